@@ -1,5 +1,6 @@
 /** Creating and deleting the objects of a resource, with their notifications (engine.md 1.1, 1.6). */
 import { Connection, Device, type Path, PeerDevice, Resource } from '../objects';
+import { announceVolume } from '../connection/added-volume';
 import { PeerLink } from '../connection/peer-link';
 import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../data/io-state';
 import { type Host } from '../host';
@@ -38,6 +39,7 @@ export function createDevice(resource: Resource, minor: number, vnr: number, opt
   resource.host.minors.set(minor, device);
   for (const connection of resource.connections) createPeerDevice(device, connection);
   resource.host.notices.deviceCreated(device);
+  announceVolume(device);
   return device;
 }
 export function destroyDevice(device: Device): void {

@@ -20,6 +20,7 @@ import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
 import { asDiskState, asRole } from '../twopc/state-values';
 import { answerIfReady } from '../twopc/participant';
+import { answerNewVolume } from './added-volume';
 import { type HandlerResult } from './packet-handler';
 
 /** The peer's announcement, in our names. */
@@ -72,6 +73,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
+  answerNewVolume(peerDevice, announced.conn);
   answerAttach(peerDevice, announced);
   const state = settleNegotiating(peerDevice, announced);
   if (!connecting && announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {

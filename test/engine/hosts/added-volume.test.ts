@@ -1,0 +1,78 @@
+/** A volume is added to hosts that are connected (engine.md 5.6). */
+import { type ControlRequest } from '../../../src/control/contract/requests';
+import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { INDEX_INTERNAL } from '../../../src/metadata/layout';
+import { createMetadata, diskSizeFor } from '../../../src/simulation/metadata-tool';
+import { type TestHost, threeInSync, twoInSync } from './two-hosts';
+
+const DISK = '/dev/sdb';
+const { Diskless, UpToDate } = DiskState;
+const newMinor: ControlRequest = { command: 'new-minor', resource: 'r0', minor: 1, volume: 1, options: {} };
+const attach: ControlRequest = {
+  command: 'attach',
+  minor: 1,
+  backingDevice: DISK,
+  metaDevice: DISK,
+  metaIndex: INDEX_INTERNAL,
+  options: {},
+};
+const firstData: ControlRequest = {
+  command: 'new-current-uuid',
+  minor: 1,
+  clearBitmap: false,
+  forceResync: true,
+};
+const seeds = [1, 2, 5];
+
+/** As drbdadm adjust, which waits for no other host. */
+function adjust(host: TestHost): void {
+  host.machine.addDisk(DISK, diskSizeFor(2048, 3));
+  createMetadata({ medium: host.machine.medium(DISK), index: INDEX_INTERNAL }, 3, 4096);
+  host.machine.input(() => host.sendOnly(newMinor, () => host.sendOnly(attach, () => undefined)));
+}
+const peerDisks = (host: TestHost) =>
+  host.engine.minors
+    .get(1)
+    ?.peerDevices.map(({ now }) => now.repl === ReplicationState.Established && now.pdsk);
+
+test('both see each other before they have disks', () => {
+  const { world, a, b } = twoInSync();
+  for (const host of [a, b]) {
+    host.must(newMinor);
+    world.run(1000);
+  }
+  expect([a, b].map(peerDisks)).toEqual([[Diskless], [Diskless]]);
+});
+
+test.each(seeds)('all add it at about the same time (seed %d)', (seed) => {
+  const { world, a, b, c } = threeInSync(seed);
+  for (const host of [a, b, c]) {
+    adjust(host);
+    world.run((seed % 16) * 0.3);
+  }
+  world.run(5000);
+  a.must(firstData);
+  world.run(30_000);
+  for (const host of [a, b, c]) {
+    expect(host.kernelLog()).not.toContain('conn( Connected ->');
+    expect(peerDisks(host)).toEqual([UpToDate, UpToDate]);
+  }
+});
+
+test.each(seeds)('who adds it late gets what was written, with a disk or without (seed %d)', (seed) => {
+  const { world, a, b, c } = threeInSync(seed);
+  const bytes = new Uint8Array(4096).fill(7);
+  adjust(a);
+  world.run(1000);
+  a.must(firstData);
+  const file = a.open(true);
+  a.write(file, 0, bytes);
+  adjust(b);
+  c.must(newMinor);
+  for (let i = 1; i < 20; i++) a.write(file, i * 4096, bytes);
+  world.run(30_000);
+  for (const host of [a, b, c]) expect(host.kernelLog()).not.toContain('conn( Connected ->');
+  expect(peerDisks(c)).toEqual([UpToDate, UpToDate]);
+  expect(c.device?.size).toBe(a.device?.size);
+  expect(new Set(b.machine.medium(DISK).readNow(0, 20 * 4096))).toEqual(new Set([7]));
+});
