@@ -1,10 +1,11 @@
 /** What kind of thing a backing path is, how large it is and in which blocks it is written. */
 import fs from 'node:fs';
+import { BLOCK_SIZES } from '../engine/admin/device-limits';
 
 export interface Geometry {
   /** Bytes. */
   readonly size: number;
-  /** 512 or 4096. */
+  /** 512 to 4096. */
   readonly blockSize: number;
   readonly isBlockDevice: boolean;
   /** Names the file or device whatever its path: for claims. */
@@ -69,7 +70,7 @@ export function geometryOf(fd: number, sysfs = '/sys'): Geometry | undefined {
     readNumber(`${folder}/queue/logical_block_size`) ?? readNumber(`${folder}/../queue/logical_block_size`);
   return {
     size: sectors === undefined ? probeSize(fd) : sectors * 512,
-    blockSize: logical === 4096 ? 4096 : 512,
+    blockSize: logical !== undefined && BLOCK_SIZES.includes(logical) ? logical : 512,
     isBlockDevice: true,
     identity: `block ${major}:${minor}`,
   };

@@ -143,7 +143,8 @@ export class FileDisk implements Disk, RoundEnd {
   private ask(job: Job): void {
     const { kind, offset, length } = job;
     if (this.closed) throw new Error(`${this.path}: ${kind} after close`);
-    if (!(offset >= 0 && offset % this.blockSize === 0 && length % this.blockSize === 0))
+    // A peer's sectors may be smaller than ours: the page cache fills them up.
+    if (!(offset >= 0 && offset % 512 === 0 && length % 512 === 0))
       throw new Error(`${this.path}: ${kind} of ${length} bytes at ${offset} is not aligned`);
     this.inFlight++;
     if (offset + length > this.size) this.finish(job, Errno.EIO);
@@ -246,7 +247,8 @@ export class FileDisk implements Disk, RoundEnd {
   }
   private startZero(job: Job, operation: RangeOperation): void {
     const { offset, length } = job;
-    if (!this.holes.takes(operation, length)) this.zeroNow(job);
+    const isAligned = offset % this.blockSize === 0 && length % this.blockSize === 0;
+    if (!isAligned || !this.holes.takes(operation, length)) this.zeroNow(job);
     else
       this.holes.start(operation, offset, length, (ok) => {
         if (ok) this.finish(job, 0);

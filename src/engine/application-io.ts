@@ -48,12 +48,15 @@ export interface ExportedDevice {
   readonly size: number;
   /** Logical block size in bytes: 512..4096. */
   readonly blockSize: number;
+  /** Bytes, if it was configured; 0: discards are not offered. */
+  readonly discardGranularity?: number | undefined;
   /** `nonBlocking` is O_NDELAY. */
   open(identity: OpenerIdentity, write: boolean, nonBlocking: boolean, waiter: OpenWaiter): void;
 }
 /** Told by the engine; the daemon keeps its exports in step. */
 export interface ExportListener {
   onDeviceAppeared(device: ExportedDevice): void;
+  /** Its size or its block size may be another one. */
   onDeviceResized(device: ExportedDevice): void;
   /** All openers are gone. */
   onDeviceGone(device: ExportedDevice): void;

@@ -287,6 +287,8 @@ export interface PeerSizes {
   uSize: number;
   cSize: number;
   maxSize: number;
+  /** Bytes: the logical block size of its disk, 0 = not known. */
+  blockSize: number;
 }
 
 /** A Primary went on from one generation to the next, without these nodes. */
@@ -343,7 +345,7 @@ export class PeerDevice {
   bitmapSlot = -1;
   /** The peer's generation identifiers as last received. */
   uuids: PeerUuids | undefined;
-  readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0 };
+  readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0, blockSize: 0 };
   staged: StagedPeerState | undefined;
   /** The peer's last announced combined connection state. */
   lastReplState: number = ReplicationState.Off;

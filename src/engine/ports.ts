@@ -77,7 +77,7 @@ export interface DiskWaiter {
  */
 export interface Disk {
   readonly path: string;
-  /** 512 or 4096: what is written at once. */
+  /** 512 to 4096: what is written at once. */
   readonly blockSize: number;
   /** Bytes; the size when opened or when last looked at with `refreshSize`. */
   readonly size: number;

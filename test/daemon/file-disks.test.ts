@@ -4,6 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import fc from 'fast-check';
 import { deviceNumbers, geometryOf } from '../../src/daemon/disk-geometry';
+import { FileDisk } from '../../src/daemon/file-disk';
 import { FileDisks } from '../../src/daemon/file-disks';
 import { InputQueue } from '../../src/daemon/input-queue';
 import { Errno } from '../../src/engine/ports';
@@ -40,6 +41,15 @@ describe('a backing file', () => {
     const back = new Uint8Array(4096);
     expect(await diskDone((w) => disk.read(8192, back, w))).toBe(0);
     expect(back).toEqual(bytes);
+  });
+  test('takes what a peer with smaller sectors writes', async () => {
+    const file = image(MiB);
+    const fd = fs.openSync(file, 'r+');
+    const opened = { fd, claimFd: undefined, release: () => fs.closeSync(fd) };
+    const disk = new FileDisk(file, opened, { size: MiB, blockSize: 4096 }, new InputQueue(throwing));
+    expect(await diskDone((w) => disk.write(512, new Uint8Array(512).fill(7), false, w))).toBe(0);
+    await diskDone((w) => disk.close(w));
+    expect([...fs.readFileSync(file).subarray(511, 513)]).toEqual([0, 7]);
   });
   test('lets whoever waits for the first of many writes go on before the last is done', async () => {
     const queue = new InputQueue(throwing);

@@ -6,8 +6,8 @@ export interface BlockDevice {
   start(): Promise<void>;
   /** Makes anew, behind the same node, what the kernel has ended. Rejects if that cannot be done, leaving nothing behind. */
   rebuild(): Promise<void>;
-  /** The device has another size now. */
-  adoptSize(): Promise<void>;
+  /** The device has another size now, or other sectors: these only count unless it is used. */
+  adoptSize(isUsed: () => boolean): Promise<void>;
   /** Takes everything away again. */
   stop(): Promise<void>;
 }

@@ -126,9 +126,10 @@ export class BlockDevices implements ExportListener {
     const entry = this.entries.get(device.minor);
     if (entry !== undefined) this.step(entry, () => this.follow(entry));
   }
-  private async follow({ block, node, device }: Entry): Promise<void> {
+  private async follow(entry: Entry): Promise<void> {
+    const { block, node, device, requests } = entry;
     if (block.loop === undefined) return;
-    await block.adoptSize();
+    await block.adoptSize(() => requests.isOpen || usersAmong(this.holdersOf(entry)).length > 0);
     const backing = this.facts.backing(device.minor);
     if (backing !== '') node.linkDisk(backing);
   }

@@ -49,6 +49,10 @@ export class DeviceRequests implements FileServer {
   get blockSize(): number {
     return this.device.blockSize;
   }
+  get discardGranularity(): number {
+    const { discardGranularity = 4096, blockSize } = this.device;
+    return Math.ceil(discardGranularity / blockSize) * blockSize;
+  }
   get isOpen(): boolean {
     return this.opener !== undefined;
   }
@@ -90,7 +94,8 @@ export class DeviceRequests implements FileServer {
   private objection({ kind, offset, length }: Transfer): ErrnoCode {
     if (this.gone) return Errno.EIO;
     if (kind === 'flush') return 0;
-    if (kind === 'punch' && !this.owner.canDiscard()) return Errno.EOPNOTSUPP;
+    if (kind === 'punch' && (this.discardGranularity === 0 || !this.owner.canDiscard()))
+      return Errno.EOPNOTSUPP;
     if (offset + length > this.device.size) return Errno.EIO;
     return offset % 512 === 0 && length % 512 === 0 ? 0 : Errno.EINVAL;
   }

@@ -33,7 +33,7 @@ export class FuseBlockDevice implements BlockDevice {
       });
       this.blockSize = this.server.blockSize;
       this.isEmpty = this.server.size === 0;
-      this.attached = await attachLoop(this.file, this.blockSize);
+      this.attached = await this.session.probed(() => attachLoop(this.file, this.blockSize));
       this.hasNode = true;
       await this.node.create(this.attached);
     } catch (error) {
@@ -60,16 +60,18 @@ export class FuseBlockDevice implements BlockDevice {
       if (isOurs && attached !== this.attached) await detachLoop(attached).catch(() => undefined);
     }
   }
-  async adoptSize(): Promise<void> {
-    if (this.session === undefined || this.attached === undefined) return;
-    // Only now the disk's sectors are known; nobody uses what has no size.
-    if (this.isEmpty && this.server.blockSize !== this.blockSize) {
-      this.blockSize = this.server.blockSize;
-      await setLoopBlockSize(this.attached, this.blockSize);
+  async adoptSize(isUsed: () => boolean): Promise<void> {
+    const { session, attached } = this;
+    if (session === undefined || attached === undefined) return;
+    const { blockSize } = this.server;
+    // Sectors do not change under a program or a file system; nobody uses what has no size.
+    if (blockSize !== this.blockSize && (this.isEmpty || !isUsed())) {
+      await session.probed(() => setLoopBlockSize(attached, blockSize));
+      this.blockSize = blockSize;
     }
     this.isEmpty = this.server.size === 0;
-    await this.session.announceSize();
-    await adoptFileSize(this.attached);
+    await session.announceSize();
+    await adoptFileSize(attached);
   }
   async stop(): Promise<void> {
     const { session, attached } = this;

@@ -46,6 +46,8 @@ export interface FileServer {
   /** Bytes, as things are now. */
   readonly size: number;
   readonly blockSize: number;
+  /** Bytes; 0: no discards. */
+  readonly discardGranularity: number;
   transfer(request: Transfer): void;
   /** Runs `action`, which calls `transfer` for all requests that were read in one go. */
   together(action: () => void): void;
@@ -57,6 +59,7 @@ export class FuseSession {
   private inFlight = 0;
   private paused = false;
   private unmounting = false;
+  private isProbed = false;
 
   private constructor(
     fd: number,
@@ -99,7 +102,7 @@ export class FuseSession {
       if (length >= 16) this.answer(uniqueOf(bytes, from), Errno.EINVAL);
       return;
     }
-    const { size, blockSize } = this.server;
+    const { size, discardGranularity } = this.server;
     switch (request.opcode) {
       case Opcode.READ:
       case Opcode.WRITE:
@@ -121,7 +124,8 @@ export class FuseSession {
         this.channel.write([openReply(request)]);
         break;
       case Opcode.STATFS:
-        this.channel.write([statfsReply(request, size, Math.max(blockSize, 4096))]);
+        if (discardGranularity === 0 && this.isProbed) this.answer(request, ENOSYS);
+        else this.channel.write([statfsReply(request, size, discardGranularity || 4096)]);
         break;
       case Opcode.RELEASE:
       case Opcode.FLUSH:
@@ -183,6 +187,18 @@ export class FuseSession {
     this.channel.resume();
   }
 
+  /**
+   * While `setUp` gives a loop device its limits. That takes the block size of statfs(2) for the granularity of discards, and offers
+   * none if the call fails; at other times df(1) would complain of that.
+   */
+  async probed<T>(setUp: () => Promise<T>): Promise<T> {
+    this.isProbed = true;
+    try {
+      return await setUp();
+    } finally {
+      this.isProbed = false;
+    }
+  }
   /** Lets the kernel ask again for the file's size; resolves when it knows it. */
   async announceSize(): Promise<void> {
     this.channel.write([attributesChanged()]);

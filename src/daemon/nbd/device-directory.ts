@@ -7,7 +7,7 @@ import { TransmissionFlag as Flag } from './protocol';
 export const READ_ONLY_NAME = 'ro';
 
 const COMMON = Flag.HAS_FLAGS | Flag.SEND_FLUSH | Flag.SEND_FUA | Flag.CAN_MULTI_CONN | Flag.SEND_CACHE;
-const WRITING = Flag.SEND_TRIM | Flag.SEND_WRITE_ZEROES | Flag.SEND_FAST_ZERO;
+const WRITING = Flag.SEND_WRITE_ZEROES | Flag.SEND_FAST_ZERO;
 
 /** What a name stands for. */
 export interface Choice {
@@ -29,10 +29,11 @@ function factsOf(
   readOnlyName: (name: string) => string,
 ): ExportFacts | undefined {
   if (choice === undefined) return undefined;
-  const { size, blockSize } = choice.device;
+  const { size, blockSize, discardGranularity } = choice.device;
+  const writing = discardGranularity === 0 ? WRITING : WRITING | Flag.SEND_TRIM;
   const own = ownName(choice.device);
   const name = choice.readOnly ? readOnlyName(own) : own;
-  return { name, size, blockSize, flags: COMMON | (choice.readOnly ? Flag.READ_ONLY : WRITING) };
+  return { name, size, blockSize, flags: COMMON | (choice.readOnly ? Flag.READ_ONLY : writing) };
 }
 
 /** A socket of one device: the empty name is the device, `ro` the device that is never written to. */

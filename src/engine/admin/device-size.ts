@@ -5,10 +5,6 @@ import { type BackingDevice } from '../data/disk/backing-device';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../objects';
 
-/** Bytes: what was configured, or the disk's sectors where they are larger. */
-export const logicalBlockSize = ({ options, backing }: Device): number =>
-  Math.max(options.blockSize, backing?.dataDisk.blockSize ?? 0);
-
 /** Smallest of the sizes that are known; 0 = none is. */
 const smallest = (sizes: readonly number[]): number => {
   const known = sizes.filter((size) => size > 0);
@@ -16,7 +12,7 @@ const smallest = (sizes: readonly number[]): number => {
 };
 
 /** Its sizes count while it is there, also when it has lost its disk meanwhile; what it once had does not bind it. */
-const tellsItsSize = (peer: PeerDevice): boolean =>
+export const tellsItsSize = (peer: PeerDevice): boolean =>
   peer.haveSizes && (peer.inHandshake || peer.connection.now.cstate >= ConnectionState.Connected);
 
 /** What the disks can hold that peers have let go of and may attach again, as they told of it last; Infinity = there are none. */

@@ -5,7 +5,7 @@ import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { FEATURE, LIMIT, NO_VOLUME } from '../../wire/features';
 import { packState, stateToWire } from '../../wire/state-word';
 import { packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
-import { logicalBlockSize } from '../admin/device-size';
+import { logicalBlockSize } from '../admin/device-limits';
 import { peerDeviceOptions } from '../apply-options';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
@@ -38,7 +38,8 @@ export function sendSyncParameters(peerDevice: PeerDevice): void {
   });
 }
 
-export function sendSizes(peerDevice: PeerDevice, ddsFlags: number): void {
+/** `room`: sectors, where other hosts allow less than our disk does. */
+export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: number): void {
   const { connection, device } = peerDevice;
   const disk = device.backing;
   const blockSize = disk?.dataDisk.blockSize ?? device.options.blockSize;
@@ -46,7 +47,7 @@ export function sendSizes(peerDevice: PeerDevice, ddsFlags: number): void {
   connection.link.sendData({
     type: 'P_SIZES',
     volume: device.vnr,
-    diskSize: disk?.maxSectors ?? 0,
+    diskSize: room ?? disk?.maxSectors ?? 0,
     userSize: device.diskOptions?.size ?? 0,
     currentSize: device.size,
     maxBioSize: LIMIT.MAX_BIO_SIZE,

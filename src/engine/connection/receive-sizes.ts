@@ -1,11 +1,15 @@
 /** P_SIZES (engine.md 5.5). Sizes in sectors. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
-import { determineSize, sizeText } from '../admin/device-size';
+import { BLOCK_SIZES } from '../admin/device-limits';
+import { determineSize, sizeText, tellsItsSize } from '../admin/device-size';
 import { type Device, type PeerDevice } from '../objects';
 import { peerFault } from '../peer-fault';
 import { hasThirdNode } from '../state/marks';
 import { logLine } from '../state/object-log';
+import { sameUuid } from '../uuid/lineage';
+import { sendSizes } from './announce';
 import { type HandlerResult } from './packet-handler';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
@@ -21,11 +25,60 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   sizes.uSize = userSize;
   sizes.cSize = currentSize;
   if (diskSize > 0) sizes.maxSize = diskSize;
+  const blockSize = packet.limits?.logicalBlockSize ?? 0;
+  sizes.blockSize = diskSize > 0 && BLOCK_SIZES.includes(blockSize) ? blockSize : 0;
   peerDevice.haveSizes = true;
   warnOfDifferences(peerDevice);
   adoptUserSize(peerDevice);
-  return device.backing === undefined ? adoptDiskless(peerDevice) : adoptWithDisk(peerDevice, told);
+  if (device.backing === undefined) return adoptDiskless(peerDevice);
+  if (!claimsMore(peerDevice)) return adoptWithDisk(peerDevice, told);
+  return awaitsUuids(peerDevice) ? 'ok' : judgeClaim(peerDevice, told, peerDevice.uuids?.currentUuid ?? 0n);
 }
+
+/** The peer has a size for which we have room, and other hosts have not as far as we know. */
+const claimsMore = ({ device, sizes }: PeerDevice): boolean =>
+  sizes.dSize > 0 && determineSize(device, false, sizes.cSize) > determineSize(device);
+/** Who connects or attaches sends its identifiers after its sizes. */
+const awaitsUuids = ({ inHandshake, uuidsReceived, now }: PeerDevice): boolean =>
+  inHandshake ? !uuidsReceived : now.pdsk <= DiskState.Negotiating || now.pdsk === DiskState.DUnknown;
+
+/** The peer's identifiers have come, `currentUuid` among them. */
+export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint): HandlerResult {
+  const isPostponed = tellsItsSize(peerDevice) && awaitsUuids(peerDevice) && claimsMore(peerDevice);
+  return isPostponed ? judgeClaim(peerDevice, 0, currentUuid) : 'ok';
+}
+
+/** A blank disk has agreed on its size with nobody: it is merely that large. */
+function judgeClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
+  if (!sameUuid(currentUuid, UUID_JUST_CREATED)) return adoptWithDisk(peerDevice, told);
+  peerDevice.sizes.cSize = determineSize(peerDevice.device);
+  const result = adoptWithDisk(peerDevice, told);
+  if (result === 'ok') holdToOurSize(peerDevice);
+  return result;
+}
+
+/** It need not see the host with the smallest disk. */
+function holdToOurSize(peerDevice: PeerDevice): void {
+  const { device, sizes } = peerDevice;
+  sizes.cSize = Math.min(sizes.cSize, device.size);
+  sendSizes(peerDevice, 0, device.size);
+}
+function passOnSmallerSize(from: PeerDevice): void {
+  const { peerDevices, size } = from.device;
+  for (const other of peerDevices)
+    if (other !== from && tellsItsSize(other) && (other.sizes.cSize > size || other.sizes.dSize === 0))
+      holdToOurSize(other);
+}
+
+/** Another peer works with data beyond `size`, which we are to get. */
+const cutsOffOthers = (peerDevice: PeerDevice, size: number): boolean =>
+  peerDevice.device.peerDevices.some(
+    (other) =>
+      other !== peerDevice &&
+      other.now.repl > ReplicationState.Off &&
+      other.now.pdsk >= DiskState.Outdated &&
+      other.sizes.cSize > size,
+  );
 
 /** In a connect transaction it is voted down; otherwise the connection is dropped. */
 function refuse(peerDevice: PeerDevice, text: string): HandlerResult {
@@ -69,7 +122,9 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const size = determineSize(device, false, sizes.dSize > 0 ? sizes.cSize : 0);
   const consistent = device.now.disk >= DiskState.Outdated;
   const joining = now.repl < ReplicationState.Established || now.pdsk === DiskState.Diskless;
-  if (device.size > 0 && size < device.size && consistent && joining) {
+  const lacksRoom = sizes.dSize > 0 && sizes.dSize < device.size;
+  const holdsData = consistent || cutsOffOthers(peerDevice, size);
+  if (device.size > 0 && size < device.size && holdsData && (joining || lacksRoom)) {
     const text = `The peer's disk size is too small! (${size} < ${device.size} sectors)`;
     sizes.maxSize = 0;
     return refuse(peerDevice, text);
@@ -81,6 +136,7 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   }
   const known = device.size;
   if (size !== device.size) resize(device, size);
+  if (size < known && lacksRoom) passOnSmallerSize(peerDevice);
   if (peerDevice.inHandshake) {
     if (sizes.dSize > 0) expectNewStorage(peerDevice, Math.min(known, sizes.cSize));
   } else if (known > 0 && size > known) {

@@ -8,6 +8,7 @@ import { uuidsOfPacket } from '../uuid/peer-uuids';
 import { receiveCurrentUuid } from '../uuid/receive-new-current';
 import { receiveUuids } from '../uuid/receive-uuids';
 import { type HandlerResult } from './packet-handler';
+import { adoptPostponedSizes } from './receive-sizes';
 
 function bitsIn(mask: bigint): number {
   let count = 0;
@@ -19,6 +20,8 @@ export function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>):
   const mask = packet.bitmapUuidsMask;
   if (mask >> BigInt(MAX_NODES) !== 0n || bitsIn(mask) > packet.otherUuids.length)
     return peerFault(peerDevice, 'malformed', `Bitmap UUIDs of nodes 0x${mask.toString(16)} missing`);
+  const sized = adoptPostponedSizes(peerDevice, packet.current);
+  if (sized !== 'ok') return sized;
   const next = receiveUuids(peerDevice, uuidsOfPacket(packet));
   if (next !== 'nothing') resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
   return 'ok';

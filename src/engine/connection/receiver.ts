@@ -311,7 +311,11 @@ export class Receiver {
     // The verdict on the disconnect is still in the data stream, or its end is.
     if (connection.disconnectExpected) return;
     logLine(connection, 'warning', 'meta connection shut down by peer.');
-    this.fail(connection, ConnectionState.NetworkFailure);
+    const fail = (): void => this.fail(connection, ConnectionState.NetworkFailure);
+    // We have refused its size: the word not to try again may be in the data stream.
+    if (connection.link.sizesError)
+      this.limitDataWait(connection, connection.options.pingTimeout * 100, fail);
+    else fail();
   }
 
   /** Handles all packets that are there, unless a handler pauses the stream. Also called after a pause. */

@@ -8,7 +8,7 @@ import {
   type OpenerIdentity,
   type OpenWaiter,
 } from '../application-io';
-import { logicalBlockSize } from '../admin/device-size';
+import { configuredGranularity, logicalBlockSize } from '../admin/device-limits';
 import { type Device, type Resource } from '../objects';
 import { Errno, type ErrnoCode } from '../ports';
 import { setRole } from '../roles/set-role';
@@ -58,6 +58,9 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
   }
   get blockSize(): number {
     return logicalBlockSize(this.device);
+  }
+  get discardGranularity(): number | undefined {
+    return configuredGranularity(this.device.options);
   }
 
   open(identity: OpenerIdentity, write: boolean, nonBlocking: boolean, waiter: OpenWaiter): void {

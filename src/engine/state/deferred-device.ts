@@ -1,5 +1,6 @@
 /** Deferred actions of a device (engine.md 2.7 step 5). */
 import { DiskState, Role } from '../../control/contract/states';
+import { followBlockSize } from '../admin/device-limits';
 import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
 import { sendStateToAll } from './deferred-peer';
 import { holdDeferred } from './deferred-queue';
@@ -13,6 +14,7 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
     node.peers.some(({ link }) => link.old.peerRole === Role.Primary && link.new.peerRole !== Role.Primary);
   if (demoted && device.backing) dataActions.writeBitmap(device);
   persistSize(node);
+  followBlockSize(node);
   const from = node.old.disk;
   const to = node.new.disk;
   if (from !== to && (to === DiskState.Failed || to === DiskState.Detaching)) {
