@@ -203,9 +203,15 @@ export class PeerRead implements Interval, DiskWaiter {
         peerDevice.io.repliesOut.add(this);
         peerDevice.io.pending++;
         peerDevice.connection.io.resyncInFlight += sectors;
-        if (block.thin && isZero(data)) sendDeallocated(peerDevice, block);
+        if (block.thin && isZero(data)) this.replyZeros();
         else sendDataPacket(peerDevice, 'P_RS_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
     }
+  }
+  /** The target may gather thousands of these before it acknowledges one: they keep no memory. */
+  private replyZeros(): void {
+    giveBack(this.data);
+    this.data = new Uint8Array(0);
+    sendDeallocated(this.peerDevice, this.block);
   }
   private isInSync(): boolean {
     const { digest } = this.block;

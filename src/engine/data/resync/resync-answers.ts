@@ -9,7 +9,6 @@ import { keepReceived, type ReceivedData } from './received-data';
 import { type BackingDevice } from '../disk/backing-device';
 import { markForOthers } from '../marks/peer-marks';
 import { DiskBatch } from '../disk/meta-data-target';
-import { discardLocally } from '../disk/local-write';
 import { handleDiskError } from '../disk/disk-errors';
 import { wakeConflicts } from '../conflicts';
 import { ReplicationState } from '../../../control/contract/states';
@@ -69,6 +68,7 @@ export function resyncDataArrived(
   }
   run.working++;
   new ResyncWrite(run, backing, request, data).start();
+  if (data === 'zeros') afterAnswer(run);
 }
 
 /** P_RS_IS_IN_SYNC. */
@@ -182,9 +182,9 @@ class ResyncWrite extends ResyncInterval {
     return true;
   }
   private write(part: SectorRange, batch: DiskBatch): void {
-    const { data, backing, device } = this;
+    const { data, backing, run } = this;
     if (data === 'zeros') {
-      discardLocally(device, backing, part.sector * 512, part.sectors * 512, batch.add());
+      run.discards.add(backing, part, batch.add());
       return;
     }
     const at = (part.sector - this.sector) * 512;
@@ -244,6 +244,7 @@ export function giveUpTurn(run: ResyncRun): void {
  * disks are ever idle.
  */
 function afterAnswer(run: ResyncRun): void {
+  run.discards.settle();
   giveUpTurn(run);
   if (!isRunning(run) || run.finishing || run.persisting > 0 || checkPassEnd(run)) return;
   const isUnderWay = run.inFlight > 0 || run.working > 0;

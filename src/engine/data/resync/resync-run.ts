@@ -2,6 +2,7 @@
 import { type PeerDevice } from '../../objects';
 import { type TimerHandle } from '../../ports';
 import { type Interval, IntervalKind } from '../interval-set';
+import { JoinedDiscards } from './joined-discards';
 import { emptyPlan, type RatePlan, type RateSettings } from './rate-controller';
 import { RequestTable } from '../writes/write-request';
 
@@ -135,6 +136,7 @@ export class ResyncRun {
   arrived = 0;
   /** Sectors that are being written. */
   writing = 0;
+  readonly discards = new JoinedDiscards(this);
   /** Sectors under way when something was asked for last: with half of them left it is time for more. */
   window = 0;
   /** Whether others had to go first, and when that was looked at. */

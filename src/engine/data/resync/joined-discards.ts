@@ -1,0 +1,111 @@
+/**
+ * Zeros of a thin resync wait for their neighbours, and are discarded together (engine.md 12.3): a disk gives back only whole chunks, which
+ * may be larger than any request. To the rest of the resync this is a disk that takes its time: nothing is acknowledged before.
+ */
+import { ReplicationState, Role } from '../../../control/contract/states';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { type PeerDevice } from '../../objects';
+import { type DiskWaiter, Errno, type TimerHandle } from '../../ports';
+import { type BackingDevice } from '../disk/backing-device';
+import { discardLocally } from '../disk/local-write';
+import { WhenDone } from '../disk/meta-data-target';
+import { IntervalKind } from '../interval-set';
+import { type ResyncRun, type SectorRange } from './resync-run';
+
+/** 128 MiB: a discard ends at a multiple of this, rounded up to whole chunks. */
+const SPAN_SECTORS = 1 << 18;
+const MOST_PIECES = 4096;
+/** Milliseconds: between two looks, and the longest wait with and without somebody who may write. */
+const LOOK = 50;
+const PATIENCE_IN_USE = 5000;
+const PATIENCE = 15_000;
+
+/** Pieces without a gap. Each waiter holds a reference on `backing`. */
+interface Stretch {
+  readonly backing: BackingDevice;
+  readonly sector: number;
+  end: number;
+  readonly since: number;
+  readonly waiters: DiskWaiter[];
+}
+
+const chunkOf = ({ backing }: Stretch): number => backing.dataDisk.discardGranularity / 512;
+const spanOf = (stretch: Stretch): number => Math.ceil(SPAN_SECTORS / chunkOf(stretch)) * chunkOf(stretch);
+
+/** The source lets no write into blocks that we have yet to acknowledge, and does not tell that one waits. */
+const mayBeWritten = ({ resource, uuids }: PeerDevice): boolean =>
+  resource.now.role === Role.Primary ||
+  resource.connections.some(({ now }) => now.peerRole === Role.Primary) ||
+  (uuids !== undefined && (uuids.flags & UUID_FLAG.STABLE) === 0n);
+
+export class JoinedDiscards {
+  /** Several: replies do not come in the order of the requests. */
+  private readonly stretches = new Set<Stretch>();
+  private timer: TimerHandle | undefined;
+
+  constructor(private readonly run: ResyncRun) {}
+
+  add(backing: BackingDevice, { sector, sectors }: SectorRange, waiter: DiskWaiter): void {
+    const { scheduler } = this.run.peerDevice.resource.host.ports;
+    const piece = { backing, sector, end: sector + sectors, since: scheduler.now(), waiters: [waiter] };
+    const before = [...this.stretches].find((other) => other.end === sector);
+    const behind = [...this.stretches].find((other) => other.sector === piece.end);
+    this.stretches.add(piece);
+    if (behind) this.join(piece, behind);
+    if (before) this.join(before, piece);
+    // What waits here keeps no disk busy, and must not hold up the requests for its neighbours.
+    this.run.writing -= sectors;
+    this.timer ??= scheduler.after(LOOK, this);
+  }
+  private join(first: Stretch, second: Stretch): void {
+    if (first.end % spanOf(first) === 0) return;
+    first.end = second.end;
+    for (const waiter of second.waiters) first.waiters.push(waiter);
+    this.stretches.delete(second);
+  }
+
+  /** Discards what has no reason to wait any more. */
+  settle(): void {
+    for (const stretch of this.stretches)
+      if (this.isDue(stretch) || !this.mayGrow(stretch)) this.discard(stretch);
+  }
+  onTimer(): void {
+    this.settle();
+    const { scheduler } = this.run.peerDevice.resource.host.ports;
+    this.timer = this.stretches.size > 0 ? scheduler.after(LOOK, this) : undefined;
+  }
+
+  private isDue(stretch: Stretch): boolean {
+    const { peerDevice, stopped, throttled } = this.run;
+    if (stopped || throttled || peerDevice.now.repl !== ReplicationState.SyncTarget) return true;
+    if (stretch.waiters.length >= MOST_PIECES || peerDevice.device.io.conflicts.length > 0) return true;
+    const waited = peerDevice.resource.host.ports.scheduler.now() - stretch.since;
+    if (!mayBeWritten(peerDevice)) return waited >= PATIENCE;
+    const isWhole = stretch.sector % chunkOf(stretch) === 0 && stretch.end % chunkOf(stretch) === 0;
+    return waited >= (isWhole ? LOOK : PATIENCE_IN_USE);
+  }
+  private mayGrow(stretch: Stretch): boolean {
+    const { backing, sector, end } = stretch;
+    const { peerDevice, nextBit, againFrom } = this.run;
+    const { bitmap } = backing;
+    if (sector % spanOf(stretch) !== 0 && this.isAskedFor(sector - 1)) return true;
+    if (end % spanOf(stretch) === 0 || end >= bitmap.sectors) return false;
+    const isNext = againFrom === Infinity && bitmap.sectorOfBit(nextBit) === end;
+    return this.isAskedFor(end) || (isNext && bitmap.anyInRange(peerDevice.bitmapSlot, end, 1));
+  }
+  private isAskedFor(sector: number): boolean {
+    return this.run.peerDevice.device.io.intervals.find(sector, 1, IntervalKind.ResyncRequest) !== undefined;
+  }
+
+  private discard(stretch: Stretch): void {
+    const { backing, sector, end, waiters } = stretch;
+    const { device, resource } = this.run.peerDevice;
+    this.stretches.delete(stretch);
+    this.run.writing += end - sector;
+    const done = new WhenDone((error) => {
+      for (const waiter of waiters) waiter.onDiskDone(error);
+    });
+    if (backing.aborted) resource.host.ports.scheduler.soon({ run: () => done.onDiskDone(Errno.EIO) });
+    else discardLocally(device, backing, sector * 512, (end - sector) * 512, done);
+  }
+}
