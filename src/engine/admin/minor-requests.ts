@@ -22,6 +22,7 @@ import { changeWord } from '../twopc/change-words';
 import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
 import { type Answer, findMinor, findResource, OK, refuse } from './answer';
 import { attach } from './attach';
+import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
 
@@ -94,11 +95,16 @@ export function changeDiskOptions(host: Host, request: ChangeDiskOptions, answer
     return answer(refuse(ErrorCode.NoDisk));
   const base = request.setDefaults ? undefined : device.diskOptions;
   const { size, bitmap } = device.diskOptions;
-  device.diskOptions = { ...diskOptions(request.options, base), size, bitmap };
+  const options = { ...diskOptions(request.options, base), size };
+  if (bitmap && !options.bitmap)
+    return answer(refuse(ErrorCode.InvalidRequest, 'Online freeing of the bitmap not supported'));
+  const getsBitmap = options.bitmap && goesWithoutBitmap(device);
+  device.diskOptions = options;
   host.dataActions.writeOrderingChanged(device.resource);
   host.dataActions.reconsiderActivityLog(device);
   host.dataActions.reconsiderResyncAfter(device);
-  answer(OK);
+  if (getsBitmap) beginBitmap(device, answer);
+  else answer(OK);
 }
 
 export function outdate(host: Host, request: Outdate, answer: Answer): void {

@@ -20,6 +20,7 @@ import { type NetOptions } from '../options';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, findConnection, findResource, OK, refuse } from './answer';
 import { freeSlot } from '../uuid/day-zero';
+import { goesWithoutBitmap } from './bitmap-option';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
 import { disconnect } from './disconnect';
@@ -102,6 +103,10 @@ export function newPeer(host: Host, request: NewPeer, answer: Answer): void {
   }
   if (resource.connectionTo(peerNodeId)) {
     const text = `Connection for peer node id ${peerNodeId} already exists`;
+    return answer(refuse(ErrorCode.InvalidRequest, text));
+  }
+  if (resource.devices.some(goesWithoutBitmap)) {
+    const text = 'Cannot add a peer while having a disk without an allocated bitmap';
     return answer(refuse(ErrorCode.InvalidRequest, text));
   }
   const name = request.options._name ?? '';
