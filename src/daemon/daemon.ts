@@ -19,6 +19,7 @@ import { LabFailures } from './lab-failures/lab-failures';
 import { LongTurns } from './long-turns';
 import { type NetworkSettings } from './nbd/network-settings';
 import { type ResidentTools } from './resident-tools';
+import { serveResyncLimit } from './resync-limit';
 import { afterLastUsers, type Parting } from './last-users';
 import { StackedDisks } from './stacked-disks';
 import { type OwnHelper } from './usermode-helpers';
@@ -34,6 +35,8 @@ export interface DaemonSettings {
   readonly nbdAddress?: NetworkSettings | undefined;
   /** Undefined: no block devices. */
   readonly blockDevices?: BlockDeviceSettings | undefined;
+  /** How many devices may sync at a time; 0 or undefined: all. */
+  readonly resyncLimit?: number;
   /** Directory of the files that ask for faults (fault-injection.ts); undefined: none. */
   readonly faultDirectory?: string | undefined;
   /** Directory of what tests of DRBD look into (debug-files.ts); undefined: none. */
@@ -55,6 +58,7 @@ export class Daemon {
     private readonly exports: DeviceExports,
     private readonly control: ControlServer,
     private readonly blockDevices: BlockDevices | undefined,
+    private readonly removeParameter: (() => Promise<void>) | undefined,
   ) {}
 
   /** Undefined if another daemon serves the run directory. Throws ControlError if that cannot be used. */
@@ -93,6 +97,7 @@ export class Daemon {
       },
     );
     if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);
+    const removeParameter = await setUpResyncLimit(settings, host, queue);
     let stopPublishing: (() => void) | undefined;
     const control: ControlServer | undefined = await ControlServer.listen(
       { directory, nodeName, release },
@@ -111,12 +116,15 @@ export class Daemon {
         onLeft: () => settings.residentTools?.onCommandEnded(),
       },
     );
-    if (control === undefined) return undefined;
+    if (control === undefined) {
+      await removeParameter?.();
+      return undefined;
+    }
     lab?.listen();
     exports.removeStale();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
     await blockDevices?.removeStale();
-    return new Daemon(settings, queue, host, exports, control, blockDevices);
+    return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter);
   }
 
   /**
@@ -136,6 +144,7 @@ export class Daemon {
       if (!(await this.takeDown(resource))) stubborn.push(resource);
     }
     await this.blockDevices?.closeAll();
+    await this.removeParameter?.();
     await this.control.close();
     return stubborn;
   }
@@ -157,6 +166,16 @@ export class Daemon {
       });
     });
   }
+}
+
+/** The parameter's file takes the rights that block devices take. It is there before anybody is told that the daemon runs. */
+async function setUpResyncLimit(
+  { resyncLimit = 0, faultDirectory, blockDevices }: DaemonSettings,
+  host: Host,
+  queue: InputQueue,
+): ReturnType<typeof serveResyncLimit> {
+  host.resyncLimit.most = resyncLimit;
+  return faultDirectory && blockDevices ? serveResyncLimit(faultDirectory, host, queue) : undefined;
 }
 
 /** A disk whose data the engine does not use yet is being attached: only meta-data are looked at. */

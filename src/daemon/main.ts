@@ -20,6 +20,7 @@ import { DaemonLog } from './daemon-log';
 import { readStopWait } from './last-users';
 import { readNetworkSettings } from './nbd/network-settings';
 import { ResidentTools } from './resident-tools';
+import { readResyncLimit } from './resync-limit';
 import { ServiceManager } from './service-manager';
 import { standFor } from './stand-by';
 import { ownHelper } from './usermode-helpers';
@@ -93,6 +94,7 @@ async function serve(options: Options): Promise<void> {
     log,
     nbdAddress: network,
     blockDevices,
+    resyncLimit: readResyncLimit(process.env.UDRBD_MAX_PARALLEL_RESYNCS),
     faultDirectory: process.env.UDRBD_MODULE_PARAMETERS,
     debugDirectory: process.env.UDRBD_DEBUG_DIRECTORY,
     residentTools,
@@ -156,6 +158,7 @@ async function main(): Promise<void> {
         'UDRBD_NBD_LISTEN (HOST:PORT: all devices over NBD), UDRBD_NBD_ALLOW (for these addresses and networks),\n' +
         'UDRBD_NBD_READ_ONLY (yes), UDRBD_NBD_TLS_CERTIFICATES (a folder) or UDRBD_NBD_TLS_PSK (a file): encrypted,\n' +
         'UDRBD_USERMODE_HELPER (handler program, default our own drbdadm, or "disabled"),\n' +
+        'UDRBD_MAX_PARALLEL_RESYNCS (devices that sync at a time, default 0: all),\n' +
         'UDRBD_RESIDENT ("no": no process stays to do commands quicker).\n' +
         'UDRBD_STOP_WAIT (seconds that the end waits for users of the devices, default 60).\n' +
         'SIGTERM waits for them, takes all resources down in order and ends the daemon; a second one does not wait.',

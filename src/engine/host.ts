@@ -9,7 +9,7 @@ import { type DataActions, type PeerActions } from './actions';
 import { Endpoints } from './endpoints';
 import { type Device, type Resource } from './objects';
 import { type PeerFault } from './peer-fault';
-import { type EnginePorts } from './ports';
+import { type EnginePorts, type TimerHandle } from './ports';
 import { Notifier, type EventSubscriber } from './notify/notifier';
 import { resourceSnapshot } from './notify/snapshot';
 import { deviceOpeners } from './roles/opener-texts';
@@ -28,6 +28,8 @@ export class Host {
   readonly minors = new Map<number, Device>();
   readonly endpoints = new Endpoints();
   readonly notices = new Notifier();
+  /** How many devices may sync at a time, 0 for all (data/resync/parallel-resyncs.ts). */
+  readonly resyncLimit: { most: number; timer: TimerHandle | undefined } = { most: 0, timer: undefined };
 
   constructor(
     readonly ports: EnginePorts,

@@ -74,6 +74,8 @@ export function pauseOf(place: Place): Pause {
       effect: 'lets it go on; nothing is lost',
     });
   }
+  if (info.resyncSuspMaxParallel)
+    causes.push('as many other devices sync on this host as UDRBD_MAX_PARALLEL_RESYNCS allows');
   if (info.resyncSuspDependency) causes.push(whatComesFirst(place));
   else if (info.resyncSuspPeer) {
     // Where this host waits for another resync the peer does so, too, and nobody has to do anything there.

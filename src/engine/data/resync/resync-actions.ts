@@ -14,6 +14,7 @@ import { sendBitmap, startFullSync } from './bitmap-exchange';
 import { finishResyncAsSource } from './resync-end';
 import { changeState } from '../../state/transaction';
 import { resyncGrownArea, syncNewStorage } from './new-storage';
+import { reconsiderResyncLimit } from './parallel-resyncs';
 import { reconsiderResyncAfter } from './resync-after';
 
 function prepareVerifyRun(peerDevice: PeerDevice): void {
@@ -96,7 +97,10 @@ export const resyncActions: ResyncActions = {
   resyncStopped,
   resyncGrownArea,
   syncNewStorage,
-  reconsiderResyncAfter,
+  reconsiderResyncAfter: (device) => {
+    reconsiderResyncAfter(device);
+    reconsiderResyncLimit(device.resource.host);
+  },
   // Writes are always replicated to a target: RESYNC_WITHOUT_REPLICATION is not offered.
   announcePeerReplication: () => undefined,
 };

@@ -11,6 +11,7 @@ import { isSyncTarget } from '../../state/derived';
 import { logLine } from '../../state/object-log';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { WhenDone } from '../disk/meta-data-target';
+import { exceedsResyncLimit } from './parallel-resyncs';
 import { abandonRequests } from './resync-answers';
 import { scheduleTick } from './resync-target';
 import { finishResyncAsSource, noteUnstableSource } from './resync-end';
@@ -69,6 +70,7 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   if (side === 'target' && device.backing) adoptInitialUuid(peerDevice);
   changeState(resource, { hard: true, verbose: true, tag }, () => {
     peerDevice.next.repl = side === 'target' ? ReplicationState.SyncTarget : ReplicationState.SyncSource;
+    peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
   });
   peerDevice.io.bitmapReceived = false;
   if (side === 'target') device.backing?.markDirty();

@@ -1,0 +1,71 @@
+/** max_parallel_resyncs: how many devices of a host sync or verify at a time (engine.md 12.7). */
+import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { type Host } from '../../host';
+import { type Device, type PeerDevice } from '../../objects';
+import { isSync, isSyncTarget, isVerify } from '../../state/derived';
+import { changeState } from '../../state/transaction';
+
+/** Milliseconds. That a target pauses by a limit of its own changes no state here: it has to be looked for. */
+const LOOK = 1000;
+
+/** Who has the better right to a turn. A verify cannot be paused. */
+const Claim = { Verifies: 0, Receives: 1, Sends: 2, Waits: 3, None: 4 } as const;
+
+function claimOfPeer({ now, device, lastReplState }: PeerDevice): number {
+  if (isVerify(now.repl)) return Claim.Verifies;
+  if (!isSync(now.repl) || now.resyncSuspUser || now.resyncSuspPeer || now.resyncSuspDependency)
+    return Claim.None;
+  if (now.repl === ReplicationState.SyncTarget) return Claim.Receives;
+  if (isSyncTarget(now.repl)) return now.pdsk >= DiskState.Outdated ? Claim.Waits : Claim.None;
+  // Else two hosts that sync each other could each keep their turn for the resync that the other one holds back.
+  if (lastReplState === ReplicationState.PausedSyncT || device.now.disk <= DiskState.Inconsistent)
+    return Claim.None;
+  return now.repl === ReplicationState.SyncSource ? Claim.Sends : Claim.Waits;
+}
+const claimOf = ({ peerDevices }: Device): number => Math.min(Claim.None, ...peerDevices.map(claimOfPeer));
+const hasTurn = (device: Device): boolean => claimOf(device) < Claim.Waits;
+
+/** Whether a resync of this device that begins now has to wait. */
+export function exceedsResyncLimit(device: Device): boolean {
+  const { minors, resyncLimit } = device.resource.host;
+  if (resyncLimit.most === 0 || hasTurn(device)) return false;
+  return [...minors.values()].filter(hasTurn).length >= resyncLimit.most;
+}
+
+/** 0: no limit. */
+export function limitResyncs(host: Host, most: number): void {
+  host.resyncLimit.most = most;
+  dealTurnsAfter(host, 0);
+}
+/** A resync has begun, paused or ended, or a verify is over. */
+export function reconsiderResyncLimit(host: Host): void {
+  if (host.resyncLimit.most > 0) dealTurnsAfter(host, 0);
+}
+
+function dealTurnsAfter(host: Host, delay: number): void {
+  host.resyncLimit.timer?.cancel();
+  host.resyncLimit.timer = host.ports.scheduler.after(delay, { onTimer: () => dealTurns(host) });
+}
+
+function dealTurns(host: Host): void {
+  const { most } = host.resyncLimit;
+  const devices = [...host.minors.values()];
+  const syncs = devices.some(({ peerDevices }) => peerDevices.some(({ now }) => isSync(now.repl)));
+  host.resyncLimit.timer = undefined;
+  if (most > 0 && syncs) dealTurnsAfter(host, LOOK);
+  // A resource is of use when all its volumes are in sync: one that has begun is finished first.
+  const begun = new Set(devices.filter(hasTurn).map(({ resource }) => resource));
+  const rank = (device: Device): number => claimOf(device) * 2 + (begun.has(device.resource) ? 0 : 1);
+  const claiming = devices.filter((device) => claimOf(device) < Claim.None);
+  const chosen = new Set(claiming.sort((one, two) => rank(one) - rank(two)).slice(0, most));
+  const isFull = most > 0 && chosen.size === most;
+  for (const device of devices) holdBack(device, isFull && !chosen.has(device));
+}
+
+function holdBack({ resource, peerDevices }: Device, waits: boolean): void {
+  const wanted = ({ now }: PeerDevice): boolean => waits && isSync(now.repl);
+  if (peerDevices.every((peer) => peer.now.resyncSuspMaxParallel === wanted(peer))) return;
+  changeState(resource, { hard: true, tag: 'resync-max-parallel' }, () => {
+    for (const peer of peerDevices) peer.next.resyncSuspMaxParallel = wanted(peer);
+  });
+}
