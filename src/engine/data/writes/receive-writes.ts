@@ -132,6 +132,8 @@ export function drainConnection(connection: Connection, done: () => void): void 
     peerDevice.io.verify?.forget();
     peerDevice.io.bitmapReceiver = undefined;
     peerDevice.io.bitmapReceived = false;
+    peerDevice.io.sentSectors = 0;
+    peerDevice.io.receivedSectors = 0;
   }
   // Writes held back for the order of epochs were never acknowledged: they are not done any more.
   for (const epoch of io.epochs.splice(0)) for (const write of epoch.held.splice(0)) write.cancel();
