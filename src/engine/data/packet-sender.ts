@@ -112,11 +112,12 @@ export function sendDagtagIfNeeded(connection: Connection, dagtag: number): void
 }
 
 /** Flags of a write (wire-protocol.md 8.1, 8.4). */
-export function writeFlags(peerDevice: PeerDevice, request: WriteRequest): number {
+export function writeFlags(peerDevice: PeerDevice, request: WriteRequest, settlesMarks = false): number {
   const { repl } = peerDevice.now;
   const { protocol } = peerDevice.connection.options;
   let flags = DP.RW_SYNC | (request.fua ? DP.FUA : 0);
-  const syncing = repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT;
+  const syncing =
+    settlesMarks || (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT);
   if (syncing) flags |= DP.MAY_SET_IN_SYNC | DP.SEND_WRITE_ACK;
   if (protocol === 'C') flags |= DP.SEND_WRITE_ACK;
   else if (protocol === 'B' && !syncing) flags |= DP.SEND_RECEIVE_ACK;

@@ -1,4 +1,5 @@
 /** Writes that were kept while I/O was suspended, when their peer is back without a resync (engine.md 10.6). */
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type Connection, type PeerDevice } from '../../objects';
 import { closeSentEpoch } from './transfer-log';
@@ -6,7 +7,7 @@ import { hasUndurable } from './undurable-writes';
 import { noteRepeated } from './unsafe-writes';
 import { sendToPeer } from './submit-write';
 import { stableOnPeer } from './peer-verdicts';
-import { bitOf } from './write-request';
+import { bitOf, type WriteRequest } from './write-request';
 import { sameUuid } from '../../uuid/lineage';
 
 /** Sends again what the peer has not made durable, but for what our disk has and the application was told: that was marked, and synced. */
@@ -24,11 +25,22 @@ export function resendRequests(connection: Connection): void {
       if ((request.pendingMask & bit) !== 0) peerDevice.io.pending--;
       request.pendingMask &= ~bit;
       if (request.completed) noteRepeated(request);
-      sendToPeer(peerDevice, request);
+      sendToPeer(peerDevice, request, settlesMarks(peerDevice, request));
     }
   }
   if (io.openEpochWrites > 0 && io.openEpoch !== connection.resource.io.epoch) closeSentEpoch(connection);
 }
+
+/**
+ * The peer has marked for us what it had received and not written when the connection was lost. With this write both disks hold the same
+ * there: a resync of it would make the peer Inconsistent for nothing.
+ */
+const settlesMarks = ({ device, now, uuids }: PeerDevice, request: WriteRequest): boolean =>
+  (uuids?.dirtyBits ?? 0) > 0 &&
+  now.repl === ReplicationState.Established &&
+  device.now.disk === DiskState.UpToDate &&
+  request.backing === device.backing &&
+  request.localOk;
 
 const wasRestarted = ({ uuids }: PeerDevice): boolean =>
   uuids !== undefined && (uuids.flags & UUID_FLAG.RECONNECT) === 0n;

@@ -68,10 +68,10 @@ function smallestEpochSize(resource: Resource): number {
   return size;
 }
 
-export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest): void {
+export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, settlesMarks = false): void {
   const { connection } = peerDevice;
   const bit = bitOf(connection.peerNodeId);
-  const flags = writeFlags(peerDevice, request);
+  const flags = writeFlags(peerDevice, request, settlesMarks);
   if (connection.io.openEpochWrites > 0 && connection.io.openEpoch !== request.epoch)
     closeSentEpoch(connection);
   sendWrite(peerDevice, request, flags);
