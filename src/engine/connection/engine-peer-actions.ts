@@ -13,6 +13,7 @@ import { wakeStateWaiters } from '../state/waiters';
 import { changeClusterWide } from '../twopc/coordinator';
 import { EMPTY_CHANGE } from '../twopc/change-words';
 import { becomeUpToDate, outdateWithoutFarPrimary } from '../twopc/remote-edit';
+import { arePrimariesIncapable } from '../twopc/twopc-state';
 import {
   sendCurrentUuid,
   sendInitialParameters,
@@ -175,7 +176,8 @@ export class EnginePeerActions implements PeerActions {
         target: undefined,
         edit: (phase, outcome) => {
           if (phase !== 'prepare') becomeUpToDate(resource);
-          if (outcome !== undefined) outdateWithoutFarPrimary(resource, outcome, false);
+          if (outcome !== undefined)
+            outdateWithoutFarPrimary(resource, outcome, arePrimariesIncapable(outcome));
         },
         word: () => EMPTY_CHANGE,
       },

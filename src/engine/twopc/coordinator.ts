@@ -11,7 +11,14 @@ import { type ChangeWord, changedField, describeChange, EMPTY_CHANGE } from './c
 import { isDiskfulPrimary, maximumSize } from '../admin/cluster-resize';
 import { misses, roomOnDetachedDisks } from '../admin/device-size';
 import { type ClusterChange, isClusterWide, localLast, type ResizePlan } from './cluster-change';
-import { anyVote, type ClusterOutcome, emptyOutcome, type Vote, type Votes } from './twopc-state';
+import {
+  anyVote,
+  arePrimariesIncapable,
+  type ClusterOutcome,
+  emptyOutcome,
+  type Vote,
+  type Votes,
+} from './twopc-state';
 import { DDS, type PacketOf } from '../../wire/packets';
 import { TWOPC_FLAG } from '../../wire/twopc';
 
@@ -418,7 +425,7 @@ export class LocalTransaction {
   }
   private sendVerdict(type: 'P_TWOPC_COMMIT' | 'P_TWOPC_ABORT'): void {
     const { outcome, resource } = this;
-    const capable = outcome.primaryNodes === NO_NODES || outcome.weakNodes !== NO_NODES;
+    const capable = !arePrimariesIncapable(outcome);
     const request = this.request(complement(this.reachImmediately()));
     const { resize } = this.change;
     const flags = capable || resize ? request.flags : request.flags | TWOPC_FLAG.PRI_INCAPABLE;

@@ -14,7 +14,7 @@ import { changeState } from '../state/transaction';
 import { changedField, type ChangeWord, describeChange, inReceiversView } from './change-words';
 import { type ClusterOutcome } from './twopc-state';
 import { editRemoteChange, isOfferOfOtherData, type RemoteEdit, takesCopiesFromPrimary } from './remote-edit';
-import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
+import { hasAccessibleDataWithout, isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
 import { anyVote, emptyOutcome, MAX_SEEN_ABORTS, type Vote, type Votes } from './twopc-state';
 
 type Prepare = PacketOf<'P_TWOPC_PREPARE'>;
@@ -235,7 +235,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   remote.outcome.reachable = reachable;
   if (resource.now.role === Role.Primary) {
     remote.outcome.primaryNodes |= ownNode(resource);
-    if (resourceHasAccessibleData(resource)) remote.outcome.weakNodes |= complement(reachable);
+    if (canWriteOn(from, packet)) remote.outcome.weakNodes |= complement(reachable);
   }
   if (resize !== undefined) {
     lookAtDisks(remote, () => {
@@ -254,6 +254,16 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
     resource.host.peerActions.beginHandshake(affected);
   }
   judge(remote, from);
+}
+/**
+ * Who asks for Primaries by way of a third host has lost us, though we may not have noticed yet. If all our data are there, it must not
+ * outdate them for our sake.
+ */
+function canWriteOn({ resource, peerNodeId }: Connection, { mask, initiatorNodeId }: Prepare): boolean {
+  const hasLostUs = mask === 0 && initiatorNodeId !== peerNodeId;
+  return hasLostUs
+    ? hasAccessibleDataWithout(resource, initiatorNodeId)
+    : resourceHasAccessibleData(resource);
 }
 function judge(remote: RemoteTransaction, from: Connection): void {
   remote.own = validate(remote);

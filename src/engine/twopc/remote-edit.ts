@@ -29,7 +29,7 @@ export function editRemoteChange(
   outcome: ClusterOutcome | undefined,
 ): void {
   const { resource, affected } = edit;
-  if (edit.packet.mask === 0) editEmpty(resource, edit.packet.initiatorNodeId, phase);
+  if (edit.packet.mask === 0) editEmpty(edit, phase);
   else if (affected === undefined) editFarAway(edit, phase, outcome);
   else if (edit.isConnect) editConnect(affected, asRole(changedField(edit.word, 'peer')), phase, outcome);
   else editNeighbour(edit, affected);
@@ -73,10 +73,10 @@ function applyStaged(peerDevice: PeerDevice): void {
   if (staged.disk !== undefined) device.next.disk = staged.disk;
 }
 
-/** We are no direct part of it; a Primary takes the far initiator of an empty change for outdated (6.4). */
-function editEmpty(resource: Resource, initiator: number, phase: ChangePhase): void {
-  if (resource.now.role === Role.Primary) {
-    const connection = resource.connectionTo(initiator);
+/** We are no direct part of it; a Primary with data takes the far initiator of an empty change for outdated (6.4). */
+function editEmpty({ resource, packet, primariesIncapable }: RemoteEdit, phase: ChangePhase): void {
+  if (resource.now.role === Role.Primary && primariesIncapable !== true) {
+    const connection = resource.connectionTo(packet.initiatorNodeId);
     if (connection !== undefined && connection.now.cstate < ConnectionState.Connected) {
       for (const peerDevice of connection.peerDevices) {
         if (peerDevice.next.pdsk > DiskState.Outdated) peerDevice.next.pdsk = DiskState.Outdated;

@@ -8,6 +8,13 @@ import { committedState } from '../state/state-change';
 export const resourceHasAccessibleData = (resource: Resource): boolean =>
   committedState(resource).devices.some((node) => hasAccessibleData(node, 'old'));
 
+/** The same, should we lose node `nodeId`. */
+export const hasAccessibleDataWithout = (resource: Resource, nodeId: number): boolean =>
+  committedState(resource).devices.some((node) => {
+    const peers = node.peers.filter(({ peerDevice }) => peerDevice.peerNodeId !== nodeId);
+    return hasAccessibleData({ ...node, peers }, 'old');
+  });
+
 /** Nobody may compare with a generation that is about to end, or that the disk has not got yet. */
 export const isBetweenGenerations = (resource: Resource): boolean =>
   resource.devices.some((device) => isStoringGeneration(device) || isAboutToBeginOne(device));

@@ -19,6 +19,10 @@ export const emptyOutcome = (reachable: NodeMask): ClusterOutcome => ({
   weakNodes: NO_NODES,
 });
 
+/** There are Primaries, and none has data to write to: one that has names some node as weak (engine.md 7.2). */
+export const arePrimariesIncapable = ({ primaryNodes, weakNodes }: ClusterOutcome): boolean =>
+  primaryNodes !== NO_NODES && weakNodes === NO_NODES;
+
 /** A neighbour's answer to PREPARE. */
 export type Vote = 'pending' | 'yes' | 'no' | 'retry';
 export type Votes = Map<Connection, Vote>;
