@@ -6,6 +6,7 @@ import { hasLetGo } from '../state/data-trust';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
 import { remembers, sameUuid } from '../uuid/lineage';
+import { yieldToNewerData } from './force-secondary';
 
 /** What the peer's disk may count as, or how the connect attempt ends. */
 export function disklessHandshake(
@@ -31,6 +32,7 @@ export function disklessHandshake(
   if (remembers(uuids, exposed)) {
     if (resource.now.role === Role.Primary) {
       logLine(peerDevice, 'warning', 'Remote node has more recent data');
+      yieldToNewerData(peerDevice);
       return 'retry';
     }
     setExposedUuid(device, peer, true);

@@ -14,6 +14,7 @@ import {
 import { logLine } from '../state/object-log';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type ComparedNode } from './compare-uuids';
+import { yieldToNewerData } from './force-secondary';
 import { overrideByDisks } from './override-by-disks';
 import { DiskState, diskStateName, Role } from '../../control/contract/states';
 import { QUORUM_OFF } from '../options';
@@ -186,9 +187,10 @@ function discardMyData(view: View, strategy: Strategy): Strategy {
 
 function refuseTargetAsPrimary(view: View, decision: Decision, strategy: Strategy): Strategy {
   const { peerDevice } = view;
-  const { resource, connection } = peerDevice;
+  const { resource, connection, device } = peerDevice;
   if (strategy.kind !== 'target' || strategy.how === 'if-both-failed') return strategy;
-  if (resource.now.role !== Role.Primary || view.ownDisk < DiskState.Consistent) return strategy;
+  // Whatever its meta-data say, the application reads nothing from a disk that is being attached.
+  if (resource.now.role !== Role.Primary || device.now.disk < DiskState.Consistent) return strategy;
   if (view.selfBits === 0 && view.peerBits === 0 && strategy.how === 'use-bitmap') return strategy;
   switch (connection.options.rrConflict) {
     case 'violently':
@@ -217,6 +219,7 @@ function refused(
     ? 'I shall become SyncTarget during attach, but I am primary!'
     : 'I shall become SyncTarget, but I am primary!';
   logLine(view.peerDevice, 'error', text);
+  if (kind === 'sync-target-primary-reconnect') yieldToNewerData(view.peerDevice);
   return { kind };
 }
 
