@@ -82,11 +82,11 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     return 'handled-drop';
   }
   if (finishedByPeer(peerDevice, state)) return 'ok';
+  peerDevice.peerQuorate = announced.quorum;
   const staged = decide(peerDevice, announced, state, connecting);
   if (isStartingSync(peerDevice.lastReplState) && !isStartingSync(announced.conn))
     peerDevice.startUnanswered = false;
   peerDevice.lastReplState = announced.conn;
-  peerDevice.peerQuorate = announced.quorum;
   peerDevice.considerResync = false;
   peerDevice.comparesOurDisk = false;
   if (connecting) return stage(peerDevice, staged);

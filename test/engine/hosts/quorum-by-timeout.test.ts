@@ -77,7 +77,7 @@ test('another host brings quorum', () => {
 test.each([
   [{ 'on-no-quorum': 'io-error' }, Errno.EIO],
   [{ quorum: 'off' }, 0],
-])('the operator sets %j', (options, result) => {
+] as const)('the operator sets %j', (options, result) => {
   const cluster = threeOfFour();
   const { world, primary, slow } = cluster;
   const results = suspend(cluster);
