@@ -397,7 +397,7 @@ const connectionRows: readonly ConnectionRow[] = [
     return peerFault(connection, 'wrong-confirmation', text);
   }),
   onConnection('P_DAGTAG', (connection, { dagtag }) => {
-    if (dagtag < connection.lastDagtag) positionWentBack(connection);
+    if (dagtag < connection.lastDagtag) positionWentBack(connection, dagtag);
     connection.lastDagtag = dagtag;
     connection.receivedDagtag = true;
     dagtagReached(connection.io.dagtagWaiters, dagtag);

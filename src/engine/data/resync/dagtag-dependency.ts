@@ -3,6 +3,7 @@ import { ConnectionState, Role } from '../../../control/contract/states';
 import { FEATURE } from '../../../wire/features';
 import { type Connection, type PeerDevice } from '../../objects';
 import { logLine } from '../../state/object-log';
+import { type ResyncRequest } from './resync-run';
 
 export interface DagtagDependency {
   readonly nodeId: number;
@@ -31,20 +32,36 @@ function positionSeen({ resource, connection }: PeerDevice): DagtagDependency | 
   return primary ? { nodeId: primary.peerNodeId, dagtag: primary.lastDagtag } : NONE;
 }
 
+const sentWith = new WeakMap<ResyncRequest, DagtagDependency>();
+
+/** The request is sent now: what its source is to wait for. */
+export function noteDependency(request: ResyncRequest): DagtagDependency {
+  const found = dagtagDependency(request.source);
+  if (found === 'several-primaries') return NONE;
+  sentWith.set(request, found);
+  return found;
+}
+
 /**
  * The Primary was restarted: what we had of its stream in its former life may be more than it has written now. A source that we have
  * asked to wait for that would do so until the Primary has written as much: what it was asked for is asked anew.
  */
-export function positionWentBack(primary: Connection): void {
+export function positionWentBack(primary: Connection, position: number): void {
   const { resource } = primary;
+  const isBeyond = (request: ResyncRequest): boolean => {
+    const { nodeId, dagtag } = sentWith.get(request) ?? NONE;
+    return nodeId === primary.peerNodeId && dagtag > position;
+  };
   for (const connection of resource.connections) {
-    if (connection === primary || !isWaitedFor(connection)) continue;
+    if (connection === primary || !openRequests(connection).some(isBeyond)) continue;
     logLine(connection, 'info', `'${primary.name}' was restarted, asking again for what depends on it.`);
     resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
   }
 }
-const isWaitedFor = ({ now, peerDevices }: Connection): boolean =>
-  now.cstate === ConnectionState.Connected && peerDevices.some(({ io }) => (io.resync?.inFlight ?? 0) > 0);
+const openRequests = ({ now, peerDevices }: Connection): ResyncRequest[] =>
+  now.cstate === ConnectionState.Connected
+    ? peerDevices.flatMap(({ io }) => io.resync?.requests.all() ?? [])
+    : [];
 
 const isConnectedPrimary = ({ now }: Connection): boolean =>
   now.cstate === ConnectionState.Connected && now.peerRole === Role.Primary;

@@ -8,7 +8,7 @@ import { judgeSource, passEnded } from './resync-end';
 import { decideRate, leastRequest, paceOf } from './rate-controller';
 import { type BackingDevice } from '../disk/backing-device';
 import { FEATURE } from '../../../wire/features';
-import { dagtagDependency } from './dagtag-dependency';
+import { dagtagDependency, noteDependency } from './dagtag-dependency';
 import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
@@ -186,8 +186,7 @@ function sendRequest(run: ResyncRun, sector: number, sectors: number, thin: bool
 function transmit(run: ResyncRun, request: ResyncRequest, digest: Uint8Array | undefined): void {
   const { peerDevice } = run;
   const { connection, device } = peerDevice;
-  const dependency = dagtagDependency(peerDevice);
-  const { nodeId, dagtag } = dependency === 'several-primaries' ? { nodeId: 0, dagtag: 0 } : dependency;
+  const { nodeId, dagtag } = noteDependency(request);
   const ids = connection.agreedProtocol >= 122;
   const common = {
     volume: device.vnr,
