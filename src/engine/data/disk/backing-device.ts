@@ -92,9 +92,6 @@ export class BackingDevice implements MetaDataTarget {
   get scheduler(): Scheduler {
     return this.owner.scheduler;
   }
-  mdFlushes(): boolean {
-    return this.owner.diskOptions().mdFlushes;
-  }
   /**
    * The superblock says on disk that there is a Primary, if there is one: without that mark apply-al ignores the log
    * after a crash (metadata.md 6.4).

@@ -39,6 +39,7 @@ function allowedOrdering(resource: Resource): WriteOrdering {
 
 /** Disks or their options changed. */
 export function recomputeWriteOrdering(resource: Resource): void {
+  resource.io.cannotFlush = false;
   const ordering = allowedOrdering(resource);
   if (ordering === resource.io.writeOrdering) return;
   resource.io.writeOrdering = ordering;
@@ -50,7 +51,8 @@ export function finishEpochs(connection: Connection): void {
   const { io, resource } = connection;
   for (let epoch = io.epochs[0]; epoch; epoch = io.epochs[0]) {
     if (epoch.barrier === undefined || epoch.active > 0 || epoch.flushing) return;
-    if (epoch.size > 0 && resource.io.writeOrdering === 'flush') {
+    // Also with `disk-flushes no`, which speaks of the disk's own cache: without a flush the writes have not even left the page cache.
+    if (epoch.size > 0 && !resource.io.cannotFlush) {
       flushDisks(connection, epoch);
       return;
     }
@@ -66,7 +68,10 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
   const batch = new DiskBatch((error) => {
     io.activeDiskIo--;
     if (error !== 0) logLine(resource, 'info', `local disk FLUSH FAILED with status ${error}`);
-    if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
+    if (flushUnsupported(error)) {
+      resource.io.cannotFlush = true;
+      resource.io.writeOrdering = 'drain';
+    }
     if (life === io.life) {
       epoch.flushing = false;
       if (error !== 0 && !flushUnsupported(error)) loseEpoch(connection);
