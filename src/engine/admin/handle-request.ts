@@ -12,8 +12,8 @@ import {
   newMinor,
   outdate,
   resumeIo,
-  suspendIo,
 } from './minor-requests';
+import { suspendIo } from './suspend-io';
 import { newCurrentUuidRequest } from './new-current-uuid-request';
 import { changeNetOptions, changePath, forgetPeer, newPeer, removePeer } from './peer-requests';
 import {

@@ -10,11 +10,10 @@ import {
   type NewMinor,
   type Outdate,
   type ResumeIo,
-  type SuspendIo,
 } from '../../control/contract/requests';
 import { deviceOptions, diskOptions } from '../apply-options';
 import { type Host } from '../host';
-import { type Device, type PeerDevice, type Resource } from '../objects';
+import { type Device, type PeerDevice } from '../objects';
 import { afterDeferred, changeState } from '../state/transaction';
 import { whenStateChanges } from '../state/waiters';
 import { changeClusterWide } from '../twopc/coordinator';
@@ -24,13 +23,11 @@ import { type Answer, findMinor, findResource, OK, refuse } from './answer';
 import { attach } from './attach';
 import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
+import { BLOCK_SIZES, configuredGranularity } from './device-limits';
 import { createDevice, destroyDevice } from './object-tree';
 
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
-/** Milliseconds between looks whether I/O has drained. */
-const DRAIN_LOOK = 5;
-const BLOCK_SIZES: readonly number[] = [512, 1024, 2048, 4096];
 
 export function newMinor(host: Host, request: NewMinor, answer: Answer): void {
   const lookup = findResource(host, request.resource);
@@ -49,6 +46,11 @@ export function newMinor(host: Host, request: NewMinor, answer: Answer): void {
   const options = deviceOptions(request.options);
   if (!BLOCK_SIZES.includes(options.blockSize)) {
     return answer(refuse(ErrorCode.InvalidRequest, 'block_size not 512, 1024, 2048, or 4096'));
+  }
+  if ((configuredGranularity(options) ?? 0) % options.blockSize !== 0) {
+    return answer(
+      refuse(ErrorCode.InvalidRequest, 'discard_granularity must be 0 or a multiple of block_size'),
+    );
   }
   const device = createDevice(resource, minor, volume, options);
   host.settings.exportListener?.onDeviceAppeared(host.exported(device));
@@ -115,24 +117,6 @@ export function outdate(host: Host, request: Outdate, answer: Answer): void {
     device.next.disk = DiskState.Outdated;
   });
   afterDeferred(device.resource, () => answer(refuse(code)));
-}
-
-export function suspendIo(host: Host, request: SuspendIo, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const { resource } = lookup.found;
-  const code = changeState(resource, { tag: 'suspend-io' }, () => {
-    resource.next.suspUser = true;
-  });
-  afterDeferred(resource, () => whenDrained(resource, () => answer(refuse(code))));
-}
-
-/** Every write that was let in is answered, but for what lost peers owe (10.6), or the suspension is over. */
-function whenDrained(resource: Resource, done: () => void): void {
-  const drained = (): boolean =>
-    !resource.now.suspUser || !resource.host.dataActions.hasUnansweredWrites(resource);
-  if (drained()) return done();
-  resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, done) });
 }
 
 export function resumeIo(host: Host, request: ResumeIo, answer: Answer): void {

@@ -12,6 +12,7 @@ import { answerFlushes } from './flush-requests';
 import { isBlocked, writableBacking } from './may-write';
 import { wakeConflicts } from '../conflicts';
 import { Errno, type ErrnoCode } from '../../ports';
+import { whenStateChanges } from '../../state/waiters';
 import { markLacking } from '../marks/resynced-blocks';
 
 export function releaseExtents(request: WriteRequest): void {
@@ -130,7 +131,23 @@ function complete(request: WriteRequest): void {
     request.postponed = true;
     return;
   }
+  if (ok && awaitsQuorum(device)) return answerWithQuorum(request);
   answer(request, ok && !device.cachedErrIo ? 0 : Errno.EIO);
+}
+
+const awaitsQuorum = ({ resource, cachedErrIo }: Device): boolean => resource.now.suspQuorum && !cachedErrIo;
+
+/**
+ * Nobody owes anything, as when a peer is to get it by a resync, but there may be fewer copies than quorum promises. Only the answer waits:
+ * the resync that brings quorum back needs these blocks.
+ */
+function answerWithQuorum(request: WriteRequest): void {
+  const { device } = request;
+  whenStateChanges(device.resource, () => {
+    if (awaitsQuorum(device)) return false;
+    answer(request, device.cachedErrIo ? Errno.EIO : 0);
+    return true;
+  });
 }
 
 export function answer(request: WriteRequest, error: ErrnoCode): void {

@@ -1,0 +1,54 @@
+/** suspend-io (engine.md 10.6): when it is answered, a snapshot of the disks below holds all that was written. */
+import { type SuspendIo } from '../../control/contract/requests';
+import { DiskState } from '../../control/contract/states';
+import { handleFlushError } from '../data/disk/disk-errors';
+import { DiskBatch, WhenDone } from '../data/disk/meta-data-target';
+import { type Host } from '../host';
+import { type Device, type Resource } from '../objects';
+import { type DiskWaiter } from '../ports';
+import { afterDeferred, changeState } from '../state/transaction';
+import { type Answer, findMinor, refuse } from './answer';
+
+/** Milliseconds between looks whether I/O has drained. */
+const DRAIN_LOOK = 5;
+
+export function suspendIo(host: Host, request: SuspendIo, answer: Answer): void {
+  const lookup = findMinor(host, request.minor);
+  if ('reply' in lookup) return answer(lookup.reply);
+  const { resource } = lookup.found;
+  const code = changeState(resource, { tag: 'suspend-io' }, () => {
+    resource.next.suspUser = true;
+  });
+  const flushAll = (): void => {
+    const batch = new DiskBatch(() => answer(refuse(code)));
+    for (const device of resource.devices) flushDisks(device, batch.add());
+    batch.started();
+  };
+  afterDeferred(resource, () => whenDrained(resource, flushAll));
+}
+
+/** Every write that was let in is answered, but for what lost peers owe, or the suspension is over. */
+function whenDrained(resource: Resource, done: () => void): void {
+  const drained = (): boolean =>
+    !resource.now.suspUser || !resource.host.dataActions.hasUnansweredWrites(resource);
+  if (drained()) return done();
+  resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, done) });
+}
+
+/** Whatever disk-flushes and md-flushes say: they speak of the disk's own cache, and a snapshot is taken below the page cache. */
+function flushDisks(device: Device, waiter: DiskWaiter): void {
+  const { backing } = device;
+  if (backing === undefined || device.now.disk < DiskState.Inconsistent) return waiter.onDiskDone(0);
+  backing.hold();
+  const batch = new DiskBatch((error) => {
+    handleFlushError(device, error);
+    backing.release();
+    waiter.onDiskDone(error);
+  });
+  backing.syncSuperblock(
+    new WhenDone(() => {
+      for (const disk of new Set([backing.dataDisk, backing.metaDisk])) disk.flush(batch.add());
+      batch.started();
+    }),
+  );
+}
