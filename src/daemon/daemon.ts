@@ -17,10 +17,12 @@ import { FaultParameters, FaultyDisks } from './fault-injection';
 import { InputQueue } from './input-queue';
 import { LabFailures } from './lab-failures/lab-failures';
 import { LongTurns } from './long-turns';
+import { PathNamespaces } from './namespaces/path-namespaces';
 import { type NetworkSettings } from './nbd/network-settings';
 import { type ResidentTools } from './resident-tools';
 import { serveResyncLimit } from './resync-limit';
 import { afterLastUsers, type Parting } from './last-users';
+import { descriptorOf } from './socket-handle';
 import { StackedDisks } from './stacked-disks';
 import { type OwnHelper } from './usermode-helpers';
 
@@ -87,7 +89,10 @@ export class Daemon {
         ? new FaultyDisks(disks, faults, queue, log, (...place) => isMetaData(host, ...place))
         : disks;
     };
-    const ports = enginePorts(queue, log, settings.helper, wrapDisks);
+    const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
+      handle(host, queue, blockDevices, request, respond);
+    const namespaces = new PathNamespaces(() => host, ask);
+    const ports = enginePorts(queue, log, settings.helper, wrapDisks, namespaces.makerOf);
     const network = lab?.wrapNetwork(ports.network) ?? ports.network;
     const host: Host = createHost(
       { ...ports, network },
@@ -102,7 +107,10 @@ export class Daemon {
     const control: ControlServer | undefined = await ControlServer.listen(
       { directory, nodeName, release },
       {
-        onRequest: (request, respond) => handle(host, queue, blockDevices, request, respond),
+        onRequest: (request, respond, from) =>
+          request.command === 'new-path'
+            ? namespaces.newPath(request, descriptorOf(from), respond)
+            : ask(request, respond),
         snapshots: (scope) => {
           blockDevices?.putBackNodes();
           return longTurns.during('told the state of resources', () => host.snapshots(scope));

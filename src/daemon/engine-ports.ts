@@ -4,7 +4,7 @@ import { FileDisks } from './file-disks';
 import { type InputQueue } from './input-queue';
 import { NodeDigests } from './node-digests';
 import { SecureRandom } from './secure-random';
-import { TcpNetwork } from './tcp-network';
+import { type MakerOf, TcpNetwork } from './tcp-network';
 import { type OwnHelper, UsermodeHelpers } from './usermode-helpers';
 
 /**
@@ -16,12 +16,13 @@ export function enginePorts(
   log: Log,
   helper: string | OwnHelper,
   wrapDisks: (disks: Disks) => Disks,
+  makerOf?: MakerOf,
 ): EnginePorts {
   return {
     scheduler: queue,
     random: new SecureRandom(),
     disks: wrapDisks(new FileDisks(queue, new DiskErrorLog(log))),
-    network: new TcpNetwork(queue),
+    network: new TcpNetwork(queue, makerOf),
     digests: new NodeDigests(),
     helpers: new UsermodeHelpers(queue, helper),
     log,

@@ -16,6 +16,7 @@ import {
   type TimerHandle,
 } from '../engine/ports';
 import { type InputQueue } from './input-queue';
+import { type BoundSocket, type SocketMaker } from './namespaces/socket-maker';
 import { errnoOf } from './os-error';
 import { encryptStream, type KeyFiles, whyNotEncrypted } from './peer-encryption';
 import { type Slab, slabPool } from './receive-memory';
@@ -23,6 +24,9 @@ import { TcpStream } from './tcp-stream';
 
 const BACKLOG = 64;
 const EAFNOSUPPORT = 97;
+
+/** Who makes the sockets of a local endpoint that is in another network namespace. */
+export type MakerOf = (local: Endpoint) => SocketMaker | undefined;
 
 /** TCP over IP is what we have: neither SDP nor SuperSockets. */
 const isSupported = (endpoint: Endpoint): boolean => endpoint.family === 'ipv4' || endpoint.family === 'ipv6';
@@ -37,6 +41,7 @@ class TcpListener implements Listener {
     private readonly queue: InputQueue,
     private readonly local: Endpoint,
     private readonly waiter: IncomingWaiter,
+    maker: SocketMaker | undefined,
   ) {
     this.server = net.createServer({ pauseOnConnect: true, noDelay: true });
     this.server.on('connection', (socket) => this.accept(socket));
@@ -46,7 +51,13 @@ class TcpListener implements Listener {
       return;
     }
     const { host, port, family } = local;
-    this.server.listen({ host, port, backlog: BACKLOG, exclusive: true, ipv6Only: family === 'ipv6' });
+    if (maker !== undefined) maker.bind(local, (bound) => this.listenOn(bound));
+    else this.server.listen({ host, port, backlog: BACKLOG, exclusive: true, ipv6Only: family === 'ipv6' });
+  }
+  private listenOn(bound: BoundSocket | ErrnoCode): void {
+    if (typeof bound === 'number') return this.failed(bound);
+    if (this.closed) return bound.close();
+    this.server.listen(bound, BACKLOG);
   }
   private accept(socket: net.Socket): void {
     // Whatever happens to it before somebody takes it must not end the daemon.
@@ -90,19 +101,26 @@ class TcpAttempt implements ConnectAttempt {
     private readonly remote: Endpoint,
     private readonly timeout: number,
     private readonly waiter: ConnectWaiter,
+    maker: SocketMaker | undefined,
   ) {
     if (!isSupported(local) || !isSupported(remote)) queue.later(() => this.failed(EAFNOSUPPORT));
+    else if (maker !== undefined) maker.bind({ ...local, port: 0 }, (bound) => this.openFrom(bound));
     // Who asked for many connections at once gets all answers before the first is tried.
     else setImmediate(() => this.open());
   }
-  private open(): void {
+  private openFrom(bound: BoundSocket | ErrnoCode): void {
+    if (typeof bound === 'number') this.queue.later(() => this.failed(bound));
+    else if (this.over) bound.close();
+    else this.open(bound);
+  }
+  private open(handle?: BoundSocket): void {
     const { over, queue, local, remote, timeout } = this;
     if (over) return;
     try {
       this.socket = net.connect({
         host: remote.host,
         port: remote.port,
-        localAddress: local.host,
+        ...(handle === undefined ? { localAddress: local.host } : { handle, manualStart: true }),
         family: remote.family === 'ipv6' ? 6 : 4,
         autoSelectFamily: false,
         noDelay: true,
@@ -147,10 +165,13 @@ class RetainedView implements Retained {
 }
 
 export class TcpNetwork implements Network {
-  constructor(private readonly queue: InputQueue) {}
+  constructor(
+    private readonly queue: InputQueue,
+    private readonly makerOf?: MakerOf,
+  ) {}
 
   listen(local: Endpoint, waiter: IncomingWaiter): Listener {
-    return new TcpListener(this.queue, local, waiter);
+    return new TcpListener(this.queue, local, waiter, this.makerOf?.(local));
   }
   retain(bytes: Uint8Array): Retained | undefined {
     const slab = slabPool.hold(bytes);
@@ -168,6 +189,6 @@ export class TcpNetwork implements Network {
     encryptStream(this.queue, stream, early, encryption, waiter);
   }
   connect(local: Endpoint, remote: Endpoint, timeout: number, waiter: ConnectWaiter): ConnectAttempt {
-    return new TcpAttempt(this.queue, local, remote, timeout, waiter);
+    return new TcpAttempt(this.queue, local, remote, timeout, waiter, this.makerOf?.(local));
   }
 }

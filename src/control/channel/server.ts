@@ -27,7 +27,7 @@ import { RequestChain } from './request-chain';
 
 export interface ControlServerCallbacks {
   /** Answers exactly once, now or later, by calling `respond`. */
-  onRequest(request: ControlRequest, respond: (reply: ControlReply) => void): void;
+  onRequest(request: ControlRequest, respond: (reply: ControlReply) => void, from: net.Socket): void;
   /** State of one resource (none if unknown), or of all in the order of their creation. */
   snapshots(scope?: DumpScope): Iterable<ResourceSnapshot>;
   openers?(): readonly DeviceOpener[];
@@ -283,7 +283,7 @@ class Client {
     let answered = false;
     const askedAt = Date.now();
     this.unanswered += 1;
-    this.callbacks.onRequest(request, (reply) => {
+    const respond = (reply: ControlReply): void => {
       if (answered) return;
       answered = true;
       this.unanswered -= 1;
@@ -291,7 +291,8 @@ class Client {
       this.send({ type: 'reply', id, reply });
       done(isSuccess(reply.code));
       if (this.waiting.length > 0) setImmediate(() => this.takeUp());
-    });
+    };
+    this.callbacks.onRequest(request, respond, this.socket);
   }
 }
 
