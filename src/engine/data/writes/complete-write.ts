@@ -95,8 +95,8 @@ export function retire(resource: Resource): void {
 const okAtPeers = ({ okMask, partialMask }: WriteRequest): number => okMask & ~partialMask;
 
 /**
- * Some disk that took it is still there, and no target of a resync. Stricter than the kernel module, to which a disk that was lost since
- * counts as well.
+ * Some disk that took it is still there, and nobody is about to replace what it holds. Stricter than the kernel module, to which a disk that
+ * was lost or invalidated since counts as well.
  */
 function isOnDisk(request: WriteRequest): boolean {
   const { device, backing, localOk } = request;
@@ -104,9 +104,7 @@ function isOnDisk(request: WriteRequest): boolean {
   const ok = okAtPeers(request);
   return device.peerDevices.some(
     ({ connection, now: { pdsk } }) =>
-      (ok & bitOf(connection.peerNodeId)) !== 0 &&
-      pdsk >= DiskState.Inconsistent &&
-      pdsk !== DiskState.DUnknown,
+      (ok & bitOf(connection.peerNodeId)) !== 0 && pdsk === DiskState.UpToDate,
   );
 }
 
