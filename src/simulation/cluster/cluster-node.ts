@@ -19,7 +19,7 @@ import { type SimulatedHost, type StopKind } from '../world/simulated-host';
 import { Application } from './application';
 import { type Cluster } from './cluster';
 import { type DiskClaims, type EngineDoor, type PeerView } from './engine-door';
-import { attachRequest, diskPath, type NodeAddress, upRequests } from './requests';
+import { attachRequest, diskPath, isDone, type NodeAddress, upRequests } from './requests';
 import { Violation } from './violation';
 
 type SuperblockFinding = Readonly<Superblock09> | { readonly defect: string };
@@ -300,7 +300,7 @@ export class ClusterNode implements NodeAddress {
     if (first.command === 'resume-io') this.askedToResume = true;
     const answered = (reply: ControlReply): void => {
       this.pending--;
-      const ok = reply.code === 101 || (reply.code >= 1 && reply.code <= 4);
+      const ok = isDone(reply);
       this.cluster.histogram.count(`${first.command}: ${ok ? 'done' : `code ${reply.code}`}`);
       this.cluster.world.trace.line(() => `${this.name} ${first.command} answered ${reply.code}`);
       // The answer comes from within an input: the operator acts on it in one of his own.

@@ -36,9 +36,20 @@ export interface ClusterSettings {
  * meaning. `quorum`: all that with quorum, diskless hosts and operators who rely on it. Votes are those of hosts, not of
  * disks: what only one disk holds may be lost with that, and another host be promoted (engine.md 3.2). `copies`: `quorum`
  * with a majority of the disks that hold every write. `grow`: `wide` with disks that grow. `reopen`: `wide`, and roles
- * follow who has the device open. `large`: `basic` on disks of terabytes, written here and there.
+ * follow who has the device open. `large`: `basic` on disks of terabytes, written here and there. `fenced`: see
+ * ../fenced.
  */
-export const mixes = ['basic', 'full', 'wide', 'quorum', 'copies', 'grow', 'reopen', 'large'] as const;
+export const mixes = [
+  'basic',
+  'full',
+  'wide',
+  'quorum',
+  'copies',
+  'grow',
+  'reopen',
+  'large',
+  'fenced',
+] as const;
 export type Mix = (typeof mixes)[number];
 
 /** 1 TiB, in sectors. */
@@ -71,6 +82,7 @@ export function randomSettings(random: RandomStream, hosts: number, mix: Mix): C
 }
 function settingsOf(random: RandomStream, hosts: number, mix: Mix): ClusterSettings {
   const plain = plainSettings(random, hosts);
+  if (mix === 'fenced') return withFencing(plain, random.split('fencing'));
   if (mix === 'grow') return { ...plain, grows: true };
   if (mix === 'large') return ofTerabytes(plain, random.split('large'));
   if (mix === 'reopen') return { ...plain, resource: { 'auto-promote': true }, reopens: true };
@@ -88,6 +100,20 @@ function ofTerabytes(plain: ClusterSettings, random: RandomStream): ClusterSetti
     dataSectors,
     hotSectors: [...hotSectors(random, dataSectors), lastBlock],
   };
+}
+/** DRBD's guide allows two Primaries among two hosts, with protocol C and stonith. */
+function withFencing(plain: ClusterSettings, random: RandomStream): ClusterSettings {
+  const fencing = random.chance(0.6)
+    ? 'resource-and-stonith'
+    : random.pick(['resource-only', 'dont-care'] as const);
+  const net: NetOptions = {
+    ...plain.net,
+    protocol: 'C',
+    fencing,
+    'allow-two-primaries': plain.hosts === 2 && fencing === 'resource-and-stonith' && random.chance(0.6),
+    ...(random.chance(0.7) && { 'csums-alg': 'crc32c' }),
+  };
+  return { ...plain, dataSectors: 512, garbage: false, resource: { 'auto-promote': false }, net };
 }
 const withCopies = (settings: ClusterSettings): ClusterSettings => ({
   ...settings,

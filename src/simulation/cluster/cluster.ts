@@ -23,6 +23,7 @@ const QUIET = 200;
 /** Hosts with one replicated device, the model of what they must hold, and the checks after every event. */
 export class Cluster {
   readonly nodes: readonly ClusterNode[];
+  private readonly peers: (readonly ClusterNode[])[] = [];
   readonly history = new WriteHistory();
   readonly positions = new DiskPositions(this.history);
   /** By two disks or more. */
@@ -62,8 +63,8 @@ export class Cluster {
     });
     world.observer = () => this.observe();
   }
-  peersOf(node: ClusterNode): ClusterNode[] {
-    return this.nodes.filter((other) => other !== node);
+  peersOf(node: ClusterNode): readonly ClusterNode[] {
+    return (this.peers[node.nodeId] ??= this.nodes.filter((other) => other !== node));
   }
   get aliveNodes(): ClusterNode[] {
     return this.nodes.filter((node) => node.alive);
@@ -343,10 +344,11 @@ export class Cluster {
       throw new Violation(`${one.name} and ${two.name} are connected and both Primary`);
     }
     if (one.isDiskless || two.isDiskless) return;
-    const source = [one, two].find((node) =>
-      [one, two].some((other) => this.syncedBy.get(other)?.source === node),
-    );
-    const ended = [this.endsResync(one, two), this.endsResync(two, one)].includes(true);
+    const isSourceOf = (node: ClusterNode, target: ClusterNode): boolean =>
+      this.syncedBy.get(target)?.source === node;
+    const source = isSourceOf(one, two) ? one : isSourceOf(two, one) ? two : undefined;
+    const oneIsThrough = this.endsResync(one, two);
+    const ended = this.endsResync(two, one) || oneIsThrough;
     if (!ended && !this.callThemselvesInSync(one, two)) return;
     const holdBoth = (position: Position): boolean =>
       [one, two].every((node) => holdsAll(this, node, position));

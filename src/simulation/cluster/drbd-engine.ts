@@ -19,6 +19,10 @@ class DrbdPeerView implements PeerView {
     private readonly host: Host,
     readonly peerDevice: PeerDevice,
   ) {}
+  get exists(): boolean {
+    const { connection, device } = this.peerDevice;
+    return !connection.unregistered && !device.unregistered;
+  }
   get cstate(): ConnectionState {
     return this.peerDevice.connection.now.cstate;
   }
@@ -49,7 +53,8 @@ class DrbdPeerView implements PeerView {
 
 /** The real engine, with the one resource of the simulation. */
 class DrbdEngine implements EngineDoor {
-  private readonly views = new Map<number, DrbdPeerView>();
+  private readonly views: (DrbdPeerView | undefined)[] = [];
+  private known: Resource | undefined;
 
   constructor(private readonly host: Host) {}
 
@@ -57,7 +62,8 @@ class DrbdEngine implements EngineDoor {
     handleRequest(this.host, request, done);
   }
   private get resource(): Resource | undefined {
-    return this.host.resources.get(resourceName);
+    if (this.known?.unregistered !== false) this.known = this.host.resources.get(resourceName);
+    return this.known;
   }
   get role(): Role {
     return this.resource?.now.role ?? Role.Secondary;
@@ -75,13 +81,10 @@ class DrbdEngine implements EngineDoor {
     return this.resource?.devices[0]?.unwrittenGeneration;
   }
   peer(nodeId: number): PeerView | undefined {
-    const connection = this.resource?.connectionTo(nodeId);
-    const peerDevice = connection?.peerDevices[0];
-    if (peerDevice === undefined) return undefined;
-    const known = this.views.get(nodeId);
-    if (known?.peerDevice === peerDevice) return known;
-    const view = new DrbdPeerView(this.host, peerDevice);
-    this.views.set(nodeId, view);
+    const known = this.views[nodeId];
+    if (known?.exists) return known;
+    const peerDevice = this.resource?.connectionTo(nodeId)?.peerDevices[0];
+    const view = (this.views[nodeId] = peerDevice && new DrbdPeerView(this.host, peerDevice));
     return view;
   }
   get claims(): DiskClaims | undefined {

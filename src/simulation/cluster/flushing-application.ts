@@ -10,7 +10,7 @@ const COMMITS = 0.3;
 export class Commits {
   private readonly random: RandomStream;
   constructor(cluster: Cluster, node: ClusterNode) {
-    this.random = cluster.world.random.split(`commits of ${node.name}, life ${node.host.lives}`);
+    this.random = cluster.world.luck.split(`commits of ${node.name}, life ${node.host.lives}`);
   }
   flushesNow(): boolean {
     return this.random.chance(COMMITS);

@@ -1,10 +1,12 @@
-import { recognise, sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
+import { recognise, recogniseWords, sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
 import { type Position, type WriteRecord } from '../model/write-history';
 import { type Cluster } from './cluster';
 import { type ClusterNode } from './cluster-node';
 import { Violation } from './violation';
 
 const chunk = 65536;
+const blockBytes = new Uint8Array(sectorsPerBlock * sectorBytes);
+const blockWords = new Int32Array(blockBytes.buffer);
 
 /** Every sector that was ever written holds what a disk at `position` may hold. */
 export function judgeMedium(cluster: Cluster, node: ClusterNode, position: Position, when: string): void {
@@ -28,10 +30,16 @@ function contradiction(
   position: Position,
   read = (offset: number, into: Uint8Array): void => node.metadata.medium.visible.read(offset, into),
 ): string | undefined {
-  const bytes = new Uint8Array(sectorBytes);
+  let held = -1;
   for (const sector of history.sectors()) {
-    read(sector * sectorBytes, bytes);
-    const wrong = history.contradiction(position, history.now, sector, recognise(bytes, 0, sector));
+    const index = sector % sectorsPerBlock;
+    if (held !== sector - index) read((held = sector - index) * sectorBytes, blockBytes);
+    const wrong = history.contradiction(
+      position,
+      history.now,
+      sector,
+      recogniseWords(blockWords, index, sector),
+    );
     if (wrong !== undefined) return wrong;
   }
   return undefined;

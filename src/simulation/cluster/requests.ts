@@ -1,4 +1,4 @@
-import { type ControlRequest } from '../../control/contract/requests';
+import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { type SocketAddress } from '../../control/contract/snapshot';
 import { MetaIndex } from '../../control/contract/states';
 import { type ResourceOptions } from '../../options/option-values';
@@ -15,6 +15,8 @@ export interface NodeAddress {
   readonly address: string;
 }
 const resource = resourceName;
+
+export const isDone = ({ code }: ControlReply): boolean => code === 101 || (code >= 1 && code <= 4);
 
 function socket(node: NodeAddress): SocketAddress {
   return { family: 'ipv4', host: node.address, port: 7788 };
@@ -74,6 +76,9 @@ export function roleRequest(role: 'primary' | 'secondary', force = false): Contr
 }
 export function disconnectRequest(peer: NodeAddress): ControlRequest {
   return { command: 'disconnect', resource, peerNodeId: peer.nodeId, force: false };
+}
+export function forcedDisconnectRequest(peer: NodeAddress): ControlRequest {
+  return { command: 'disconnect', resource, peerNodeId: peer.nodeId, force: true };
 }
 export const detachRequest: ControlRequest = { command: 'detach', minor, force: false, diskless: false };
 export const downRequest: ControlRequest = { command: 'down', resource };

@@ -7,7 +7,9 @@ import { type ClusterNode } from './cluster-node';
 import { block, type Mix } from './cluster-settings';
 import { LateNews } from './late-news';
 import { RareDeeds } from './rare-deeds';
-import { connectRequest, disconnectRequest, downRequest, roleRequest } from './requests';
+import { connectRequest, disconnectRequest, downRequest } from './requests';
+import { demote, promotable, promote } from './change-roles';
+import { drawn, pauseAfterStep } from './draw';
 
 type Deed = () => string | undefined;
 
@@ -19,7 +21,7 @@ type Deed = () => string | undefined;
  */
 export class Workload {
   private readonly deeds: (readonly [weight: number, deed: Deed])[];
-  private readonly totalWeight: number;
+
   private readonly lateNews: LateNews;
 
   /** Of the step that is being done: to leave out one step does not change the others. */
@@ -56,7 +58,6 @@ export class Workload {
     if (mix === 'reopen') this.deeds.push([8, () => this.reopen()]);
     if (!isPlain && mix !== 'full') this.deeds.push(...this.widerDeeds());
     if (cluster.settings.quorum) this.deeds.push(...this.quorumDeeds());
-    this.totalWeight = this.deeds.reduce((sum, [weight]) => sum + weight, 0);
   }
 
   private rare(): RareDeeds {
@@ -103,29 +104,14 @@ export class Workload {
     this.random = this.seeded.split(`step ${number}`);
     this.lateNews.enabled = true;
     for (let tries = 0; tries < 20; tries++) {
-      const name = this.draw()();
+      const name = drawn(this.deeds, this.random)?.();
       if (name === undefined) continue;
       this.cluster.histogram.count(`step: ${name}`);
       this.cluster.world.trace.line(() => `--- step ${number}: ${name}`);
       break;
     }
-    this.cluster.letPass(this.pause());
+    this.cluster.letPass(pauseAfterStep(this.random));
     this.lateNews.enabled = false;
-  }
-  private draw(): Deed {
-    let at = this.random.fraction() * this.totalWeight;
-    for (const [weight, deed] of this.deeds) {
-      at -= weight;
-      if (at < 0) return deed;
-    }
-    return () => undefined;
-  }
-  private pause(): number {
-    const kind = this.random.fraction();
-    if (kind < 0.7) return this.random.fraction() * 2;
-    if (kind < 0.9) return this.random.fraction() * 30;
-    if (kind < 0.985) return this.random.fraction() * 1000;
-    return this.random.fraction() * 15000;
   }
 
   // --- applications
@@ -182,36 +168,9 @@ export class Workload {
 
   // --- operators
 
-  /** Whom an operator may promote who looks at all nodes, also at those that are down. */
-  private fitForPromotion(): ClusterNode[] {
-    const { cluster } = this;
-    if (cluster.nodes.some((node) => node.isPrimary || node.changingRole || node.application.isBusy))
-      return [];
-    // The next generation may be on a slow link, and on no disk yet.
-    if (cluster.nodes.some((node) => node.hearsDisklessPrimary)) return [];
-    return cluster.aliveNodes.filter(
-      (node) =>
-        node.diskIsUpToDate &&
-        node.pending === 0 &&
-        cluster.positions.isNewest(node.name) &&
-        cluster.peersOf(node).every((peer) => node.knowsGenerationOf(peer)),
-    );
-  }
-  /** Whom he tries to promote if quorum keeps him from doing wrong. */
-  private triedForPromotion(): ClusterNode[] {
-    return this.cluster.aliveNodes.filter(
-      (node) =>
-        node.isWhole &&
-        !node.isPrimary &&
-        !node.changingRole &&
-        !node.application.isBusy &&
-        !node.application.isOpen &&
-        node.pending === 0,
-    );
-  }
   private promote(): string | undefined {
     const { cluster } = this;
-    const fit = cluster.settings.quorum ? this.triedForPromotion() : this.fitForPromotion();
+    const fit = promotable(cluster);
     if (fit.length === 0) return undefined;
     const node = this.random.pick(fit);
     const device = node.exportedDevice;
@@ -221,21 +180,13 @@ export class Workload {
       node.application.open(device);
       return 'open for writing';
     }
-    node.changingRole = true;
-    node.run('primary', [roleRequest('primary')], (reply) => {
-      node.changingRole = false;
-      if (reply !== undefined && node.isPrimary) node.application.open(device);
-    });
+    promote(node, device);
     return 'promote';
   }
   private demote(): string | undefined {
     const node = this.openApplication();
     if (node === undefined || node.changingRole) return undefined;
-    node.changingRole = true;
-    node.application.close(() => {
-      if (this.cluster.settings.reopens) node.changingRole = false;
-      else node.run('secondary', [roleRequest('secondary')], () => (node.changingRole = false));
-    });
+    demote(this.cluster, node);
     return 'demote';
   }
   /** The next user comes while the demotion for the last one's sake may be under way. */
@@ -250,7 +201,7 @@ export class Workload {
       this.cluster.world.later(pause, () => {
         if (node.exportedDevice !== device) return;
         node.changingRole = false;
-        if (!node.isPrimary && !this.fitForPromotion().includes(node)) return;
+        if (!node.isPrimary && !promotable(this.cluster).includes(node)) return;
         // Nobody attaches an older disk while the user waits for his device.
         node.changingRole = true;
         node.application.open(device, () => (node.changingRole = false));

@@ -30,11 +30,14 @@ export function taggedSectors(write: number, firstSector: number, sectors: numbe
 
 /** Recognises sector `index` of `bytes`, which comes from place `sector` of the device. */
 export function recognise(bytes: Uint8Array, index: number, sector: number): SectorContent {
-  const words = new Int32Array(bytes.buffer, bytes.byteOffset + index * sectorBytes, wordsPerSector);
-  const write = words[0] ?? 0;
+  return recogniseWords(new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length / 4), index, sector);
+}
+export function recogniseWords(words: Int32Array, index: number, sector: number): SectorContent {
+  const at = index * wordsPerSector;
+  const write = words[at] ?? 0;
   const expected = write === 0 ? 0 : filler(write, sector);
-  if ((words[1] ?? 0) !== (write === 0 ? 0 : sector | 0)) return other;
-  for (let i = 2; i < wordsPerSector; i++) if (words[i] !== expected) return other;
+  if ((words[at + 1] ?? 0) !== (write === 0 ? 0 : sector | 0)) return other;
+  for (let i = at + 2; i < at + wordsPerSector; i++) if (words[i] !== expected) return other;
   return write === 0 ? zeros : { kind: 'written', write };
 }
 

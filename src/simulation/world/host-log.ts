@@ -15,6 +15,7 @@ export class HostLog implements Log {
   private lines: LogLine[] = [];
   /** Lines ever written. */
   count = 0;
+  listener: ((line: string) => void) | undefined;
 
   constructor(
     private readonly hostName: string,
@@ -24,6 +25,7 @@ export class HostLog implements Log {
 
   write(level: LogLevel, line: string): void {
     this.count++;
+    this.listener?.(line);
     this.trace.text(line);
     this.trace.line(() => `${this.hostName} ${level}: ${line}`);
     this.lines.push({ time: this.worldNow(), level, line });

@@ -24,7 +24,7 @@ export class RandomStream implements Random {
   private c: number;
   private counter = 1;
 
-  private constructor(
+  protected constructor(
     private readonly identity: number,
     private readonly identity2: number,
   ) {
@@ -85,5 +85,18 @@ export class RandomStream implements Random {
   }
   fill(bytes: Uint8Array): void {
     for (let i = 0; i < bytes.length; i++) bytes[i] = this.u32() & 255;
+  }
+}
+
+/** No chance at all: every delay is the middle one, and nothing happens that is not more likely than not. */
+export class EvenStream extends RandomStream {
+  constructor() {
+    super(0, 0);
+  }
+  override split(): RandomStream {
+    return this;
+  }
+  override u32(): number {
+    return 2 ** 31;
   }
 }

@@ -14,6 +14,7 @@ import { type Trace } from './trace';
 export interface HostSurroundings {
   readonly events: EventQueue;
   readonly random: RandomStream;
+  readonly luck: RandomStream;
   readonly trace: Trace;
   readonly network: SimulatedNetwork;
   now(): number;
@@ -31,6 +32,7 @@ export class SimulatedHost implements NetworkMachine {
   private pendingStop: StopKind = 'power-lost';
   private readonly slots = new Map<string, DiskSlot>();
   private readonly random: RandomStream;
+  private readonly luck: RandomStream;
   private disks: SimulatedDisks | undefined;
   private life: HostLife | undefined;
   /** Told when a life ends by itself (`crashSoon`). */
@@ -43,6 +45,7 @@ export class SimulatedHost implements NetworkMachine {
     private readonly world: HostSurroundings,
   ) {
     this.random = world.random.split(`host ${name}`);
+    this.luck = world.luck.split(`host ${name}`);
     this.log = new HostLog(name, world.trace, () => world.now());
     world.network.addMachine(this);
   }
@@ -85,7 +88,7 @@ export class SimulatedHost implements NetworkMachine {
     this.life = life;
     this.lives++;
     this.running = true;
-    const random = this.random.split(`life ${this.lives}`);
+    const random = this.luck.split(`life ${this.lives}`);
     const diskWorld = {
       events: world.events,
       trace: world.trace,
@@ -98,7 +101,7 @@ export class SimulatedHost implements NetworkMachine {
     world.network.retryStalled();
     return {
       scheduler: new HostClock(life, world.events, random.split('timers'), now, random.below(100)),
-      random: random.split('engine'),
+      random: this.random.split(`life ${this.lives}`).split('engine'),
       disks: this.disks,
       network: new HostNetwork(world.network, this, life),
       digests: new PureDigests(),
@@ -114,7 +117,7 @@ export class SimulatedHost implements NetworkMachine {
     const { life, disks } = this;
     if (life === undefined || disks === undefined || !life.alive) return;
     life.alive = false;
-    const random = this.random.split(`stop ${this.lives}`);
+    const random = this.luck.split(`stop ${this.lives}`);
     if (kind === 'power-lost') {
       disks.losePower(random);
       this.running = false;

@@ -67,6 +67,7 @@ export class Pipe implements TurnEnd {
 
   write(bytes: Uint8Array): void {
     if (this.ending !== 'no') return;
+    this.target.purpose = this.source.purpose ??= purposeOf(bytes);
     this.queue.push(bytes.slice());
     this.queuedBytes += bytes.length;
     if (this.queuedBytes > lowMark) this.wasAboveLowMark = true;
@@ -142,7 +143,7 @@ export class Pipe implements TurnEnd {
   }
   private send(bytes: Content): void {
     const now = this.world.now();
-    const delay = this.link.delay(contentLength(bytes));
+    const delay = this.link.delay(contentLength(bytes)) + this.link.lag[this.source.purpose ?? 'data'];
     this.lastArrival = Math.max(this.lastArrival, now + delay);
     this.flight.push({ bytes, arrives: this.lastArrival });
     this.scheduleArrival(this.lastArrival);
@@ -206,12 +207,15 @@ export class Pipe implements TurnEnd {
     this.world.events.push(reset, this.world.now() + back.delay(0));
   }
 }
+/** The first packet of a stream has a header of 8 bytes, and is P_INITIAL_META (0xfff1) or P_INITIAL_DATA. */
+const purposeOf = (first: Uint8Array): 'data' | 'control' => (first[5] === 0xf1 ? 'control' : 'data');
 function contentLength(bytes: Content): number {
   return typeof bytes === 'string' ? 0 : bytes.length;
 }
 
 /** One end of a simulated TCP connection. */
 export class SimulatedStream implements ByteStream {
+  purpose: 'data' | 'control' | undefined;
   private outgoingPipe: Pipe | undefined;
   private incomingPipe: Pipe | undefined;
   private receiver: StreamReceiver | undefined;

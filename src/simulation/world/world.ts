@@ -23,6 +23,8 @@ export class World {
   constructor(
     readonly seed: number,
     traceSink?: (line: string) => void,
+    /** Decides delays, and what a crash leaves. Engines draw from `random`. */
+    readonly luck = RandomStream.fromSeed(seed),
   ) {
     this.random = RandomStream.fromSeed(seed);
     this.trace = new Trace(
@@ -30,12 +32,7 @@ export class World {
         ? undefined
         : (line) => traceSink(`${this.time.toFixed(3).padStart(12)} ${line}`),
     );
-    this.network = new SimulatedNetwork(
-      this.events,
-      this.random.split('network'),
-      this.trace,
-      () => this.time,
-    );
+    this.network = new SimulatedNetwork(this.events, luck.split('network'), this.trace, () => this.time);
   }
 
   /** Milliseconds since the world began. */
@@ -47,8 +44,15 @@ export class World {
   }
   /** A new machine, not started. */
   addHost(name: string, addresses: readonly string[]): SimulatedHost {
-    const { events, random, trace, network } = this;
-    const host = new SimulatedHost(name, addresses, { events, random, trace, network, now: () => this.time });
+    const { events, random, luck, trace, network } = this;
+    const host = new SimulatedHost(name, addresses, {
+      events,
+      random,
+      luck,
+      trace,
+      network,
+      now: () => this.time,
+    });
     this.hosts.set(name, host);
     return host;
   }

@@ -1,0 +1,92 @@
+/** A history as text (docs/simulation.md): how the cluster is set up, then one step a line. */
+import { type NetOptions, type ResourceOptions } from '../../options/option-values';
+import { type ClusterSettings } from '../cluster/cluster-settings';
+
+/** What passes after a deed: milliseconds, or the time until a host logs a text. */
+export type Pause = number | { readonly host: string; readonly text: string };
+export interface Step {
+  readonly verb: string;
+  readonly words: readonly string[];
+  readonly pause: Pause;
+}
+export interface History {
+  readonly settings: ClusterSettings;
+  readonly steps: readonly Step[];
+}
+
+/** Milliseconds in which hosts connect, sync and calm down. */
+export const USUAL_PAUSE = 4000;
+
+const plain: ClusterSettings = {
+  hosts: 2,
+  dataSectors: 128,
+  garbage: false,
+  hotSectors: [0],
+  resource: { 'auto-promote': false },
+  net: { protocol: 'C', 'connect-int': 1, 'verify-alg': 'crc32c' },
+  disk: { 'al-extents': 67 },
+  peerDevice: { 'resync-rate': 20000, 'c-min-rate': 0 },
+  diskless: new Set(),
+  quorum: false,
+  copies: false,
+  grows: false,
+  reopens: false,
+};
+
+const netOptions = new Map<string, NetOptions>([
+  ['protocol A', { protocol: 'A' }],
+  ['protocol B', { protocol: 'B' }],
+  ['csums-alg crc32c', { 'csums-alg': 'crc32c' }],
+]);
+const resourceOptions = new Map<string, ResourceOptions>([
+  ['quorum majority', { quorum: 'majority' }],
+  ['quorum all', { quorum: 'all' }],
+  ['quorum-minimum-redundancy majority', { 'quorum-minimum-redundancy': 'majority' }],
+  ['on-no-quorum io-error', { 'on-no-quorum': 'io-error' }],
+  ['on-no-data-accessible suspend-io', { 'on-no-data-accessible': 'suspend-io' }],
+]);
+
+/** Hosts are a, b, c, ... */
+export const nodeIdOf = (name = ''): number => (/^[a-z]$/.test(name) ? name.charCodeAt(0) - 97 : -1);
+
+/** Undefined: the line is a step. */
+function withSetting(settings: ClusterSettings, line: string): ClusterSettings | undefined {
+  const [name, value] = line.split(' ');
+  if (name === 'hosts') return { ...settings, hosts: Number(value) };
+  if (name === 'diskless') return { ...settings, diskless: new Set([...settings.diskless, nodeIdOf(value)]) };
+  if (!netOptions.has(line) && !resourceOptions.has(line)) return undefined;
+  const resource = { ...settings.resource, ...resourceOptions.get(line) };
+  return {
+    ...settings,
+    net: { ...settings.net, ...netOptions.get(line) },
+    resource,
+    quorum: 'quorum' in resource,
+    copies: 'quorum-minimum-redundancy' in resource,
+  };
+}
+
+export function parseStep(line: string): Step {
+  const parts = /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+))?)?$/.exec(line);
+  if (parts === null) throw new Error(`'${line}': after a comma comes nothing, 'N ms' or 'until HOST: TEXT'`);
+  const [, deed = '', comma, milliseconds = '0', host, text = ''] = parts;
+  const [verb = '', ...words] = deed.split(' ');
+  if (host !== undefined) return { verb, words, pause: { host, text } };
+  return {
+    verb,
+    words,
+    pause: comma === undefined && verb !== 'expect' ? USUAL_PAUSE : Number(milliseconds),
+  };
+}
+
+export function parseHistory(text: string): History {
+  let settings = plain;
+  const steps: Step[] = [];
+  for (const whole of text.split('\n')) {
+    const line = whole.replace(/#.*/, '').trim().replace(/\s+/g, ' ');
+    if (line === '') continue;
+    const changed = withSetting(settings, line);
+    if (changed === undefined) steps.push(parseStep(line));
+    else settings = changed;
+  }
+  return { settings, steps };
+}
