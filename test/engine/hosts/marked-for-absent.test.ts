@@ -1,16 +1,11 @@
 /** What two hosts may clear on each other's word while a third one of their generation is away (engine.md 4.8). */
 import { DiskState } from '../../../src/control/contract/states';
-import { type PeerDevice } from '../../../src/engine/objects';
 import { setBitmapUuid } from '../../../src/engine/uuid/generation';
 import { type World } from '../../../src/simulation/world/world';
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import { type TestHost, threeInSync } from './two-hosts';
+import { peerOf } from './inside';
 
-function peerOf(host: TestHost, peer: TestHost): PeerDevice {
-  const found = host.engine.minors.get(0)?.peerDeviceOf(peer.nodeId);
-  if (found === undefined) throw new Error(`${host.name} does not know ${peer.name}`);
-  return found;
-}
 /** `a` and `b` are connected, `c` left them without a write since. */
 function withoutThird(seed: number): { world: World; a: TestHost; b: TestHost; c: TestHost } {
   const { world, a, b, c } = threeInSync(seed);

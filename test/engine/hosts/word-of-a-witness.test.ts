@@ -1,0 +1,102 @@
+/** bravo tells alpha that it holds the same as charlie: which of alpha's marks for charlie go? */
+import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { peersInSync } from '../../../src/engine/data/marks/peers-in-sync';
+import { nodeBit } from '../../../src/engine/node-mask';
+import { setBitmapUuid } from '../../../src/engine/uuid/generation';
+import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
+import { decideAlone, mark, marks, peerOf, threeSecondaries } from './inside';
+import { DATA_SECTORS, type TestHost } from './two-hosts';
+
+type Hosts = ReturnType<typeof threeSecondaries>;
+const [FORMER, LATER] = [0x1230n, 0x4560n];
+const on = (peer: TestHost) => ({ resource: 'r0', volume: 0, peerNodeId: peer.nodeId });
+
+function byPacket({ a, b, c }: Hosts): void {
+  a.machine.input(() =>
+    peersInSync(peerOf(a, b), nodeBit(c.nodeId), { sector: 0, sectors: DATA_SECTORS }, 0),
+  );
+}
+function byIdentifiers({ world, a, b, c }: Hosts): void {
+  a.machine.input(() => setBitmapUuid(peerOf(a, c).device, c.nodeId, FORMER));
+  b.machine.input(() => b.engine.peerActions.sendUuids(peerOf(b, a), 0n));
+  world.run(100);
+}
+function goesOn({ a, c }: Hosts): void {
+  const { uuids } = peerOf(a, c);
+  if (uuids !== undefined) uuids.currentUuid = LATER;
+}
+/** What is marked, in a resync that is paused from its start. */
+function beginResync({ world }: Hosts, source: TestHost, target: TestHost): void {
+  source.must({ command: 'pause-sync', ...on(target) });
+  source.must({ command: 'invalidate-remote', ...on(target), resetBitmap: false });
+  world.run(100);
+}
+
+test.each([
+  ['P_PEERS_IN_SYNC', byPacket],
+  ['its identifiers', byIdentifiers],
+])('by %s: all but those that are marked for bravo, too', (_, tell) => {
+  const hosts = threeSecondaries();
+  const { a, b, c } = hosts;
+  for (const block of [1, 2, 3]) mark(a, c, block);
+  mark(a, b, 2);
+  tell(hosts);
+  expect(marks(a, c)).toBe(1);
+});
+
+test('none, if charlie has gone on to a generation that bravo does not know', () => {
+  const hosts = threeSecondaries();
+  const { a, c } = hosts;
+  mark(a, c, 1);
+  goesOn(hosts);
+  byIdentifiers(hosts);
+  expect(marks(a, c)).toBe(1);
+});
+
+test('none, if charlie is about to bring that generation here', () => {
+  const hosts = threeSecondaries();
+  const { a, c } = hosts;
+  beginResync(hosts, c, a);
+  mark(a, c, 1);
+  goesOn(hosts);
+  byPacket(hosts);
+  expect(marks(a, c)).toBe(1);
+});
+
+test('not that of a block which charlie took from alpha just before alpha got a newer one', () => {
+  const hosts = threeSecondaries();
+  const { world, a, b, c } = hosts;
+  mark(a, c, 1);
+  beginResync(hosts, a, c);
+  a.must({ command: 'resume-sync', ...on(c) });
+  expect(world.runUntil(() => peerOf(a, c).io.repliesOut.size > 0, 1000, 0.01)).toBe(true);
+  // bravo becomes the source of that block while charlie writes it, and has brought it when the ack is here.
+  const source = peerOf(a, b);
+  mark(a, b, 1);
+  source.now.repl = source.next.repl = ReplicationState.WFBitMapT;
+  expect(world.runUntil(() => peerOf(a, c).io.repliesOut.size === 0, 1000, 0.01)).toBe(true);
+  source.device.backing?.bitmap.clearAll(source.bitmapSlot);
+  byPacket(hosts);
+  expect(marks(a, c)).toBe(1);
+});
+
+test('bravo does not say so while it has blocks marked for charlie', () => {
+  const hosts = threeSecondaries();
+  const { a, b, c } = hosts;
+  mark(a, c, 1);
+  mark(b, c, 1);
+  byIdentifiers(hosts);
+  expect(peerOf(a, b).uuids?.bitmapUuids[c.nodeId]).toBe(UUID_NOT_IN_SYNC);
+  expect(marks(a, c)).toBe(1);
+});
+
+test('without any word, what is marked for a host that somebody else has synced is brought to it', () => {
+  const { world, a, b, c } = threeSecondaries();
+  b.must({ command: 'down', resource: 'r0' });
+  decideAlone(a, c, ({ next }) => (next.pdsk = DiskState.Inconsistent));
+  mark(a, c, 1);
+  decideAlone(a, c, ({ next }) => (next.pdsk = DiskState.UpToDate));
+  world.run(5000);
+  expect(marks(a, c)).toBe(0);
+  expect(c.kernelLog()).toContain('Began resync as SyncTarget (will sync 4 KB');
+});

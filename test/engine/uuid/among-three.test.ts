@@ -1,0 +1,234 @@
+/** What a host makes of the generations of two others. It is a; they are b and c. */
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { prepareBitmap } from '../../../src/engine/handshake/bitmap-effects';
+import { syncHandshake } from '../../../src/engine/handshake/sync-handshake';
+import { nodeBit, NO_NODES } from '../../../src/engine/node-mask';
+import { type PeerDevice } from '../../../src/engine/objects';
+import { computeQuorum } from '../../../src/engine/state/quorum-view';
+import { hasStableSource } from '../../../src/engine/state/stable-source';
+import { committedDevice } from '../../../src/engine/state/state-change';
+import { changeState } from '../../../src/engine/state/transaction';
+import { detectFinishedResyncs } from '../../../src/engine/uuid/detect-finished-resyncs';
+import { setBitmapUuid } from '../../../src/engine/uuid/generation';
+import { lineageOf, relationTo, sameUuid } from '../../../src/engine/uuid/lineage';
+import { newCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
+import { type PeerUuids } from '../../../src/engine/uuid/peer-uuids';
+import { receiveNewCurrent } from '../../../src/engine/uuid/receive-new-current';
+import { receiveUuids } from '../../../src/engine/uuid/receive-uuids';
+import { finishResyncAsTarget } from '../../../src/engine/uuid/resync-uuids';
+import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
+import {
+  attachBacking,
+  buildResource,
+  firstDevice,
+  peerDeviceNamed,
+  peerUuids,
+  place,
+  type Shape,
+  World,
+} from '../state/world';
+
+const { Diskless, Negotiating, Inconsistent, Outdated, Consistent, DUnknown, UpToDate } = DiskState;
+const { Off, Established, SyncSource, SyncTarget, PausedSyncT, WFBitMapT } = ReplicationState;
+const [DAY_ZERO, FIRST, SECOND, THIRD] = [0xd0n, 0x100n, 0x200n, 0x300n];
+
+function host(disk: DiskState, generation: bigint, role: Role = Role.Secondary, shape: Shape = {}) {
+  const world = new World();
+  const resource = buildResource(world, { peers: ['b', 'c'], ...shape });
+  const device = firstDevice(resource);
+  const { superblock } = attachBacking(device, disk, generation);
+  for (let node = 3; node < 32; node++) setBitmapUuid(device, node, DAY_ZERO);
+  if (disk === Diskless) device.backing = undefined;
+  resource.now.role = resource.next.role = role;
+  const [b, c] = [peerDeviceNamed(resource, 'b'), peerDeviceNamed(resource, 'c')];
+  const relation = (uuid: bigint): string => relationTo(lineageOf(superblock), uuid);
+  return { world, resource, device, superblock, b, c, relation };
+}
+function sees(
+  peer: PeerDevice,
+  repl: ReplicationState,
+  pdsk: DiskState,
+  generation: bigint,
+  flags = 0n,
+): PeerUuids {
+  place(peer, repl === Off ? ConnectionState.Connecting : ConnectionState.Connected, repl, pdsk);
+  peer.uuidsReceived = true;
+  return (peer.uuids = peerUuids(generation, flags));
+}
+
+describe('a Primary with a disk', () => {
+  test('goes on from an absent host whose slot has its generation with the other lowest bit', () => {
+    const { world, device, b, c, relation } = host(UpToDate, SECOND, Role.Primary);
+    sees(b, Established, UpToDate, SECOND).bitmapUuids[c.peerNodeId] = SECOND | 1n;
+    setBitmapUuid(device, c.peerNodeId, SECOND | 1n);
+    newCurrentUuid(device, false);
+    world.settle();
+    expect(relation(SECOND)).toBe('former');
+  });
+
+  test('goes on from a target that was lost with its last block on the way', () => {
+    const { world, resource, device, b, c, relation } = host(UpToDate, SECOND, Role.Primary);
+    for (const peer of [b, c]) {
+      setBitmapUuid(device, peer.peerNodeId, FIRST);
+      world.bits.set(`0/${peer.connection.name}`, 1);
+    }
+    sees(c, SyncSource, Inconsistent, FIRST);
+    c.connection.io.resyncInFlight = 8;
+    changeState(resource, { hard: true }, () => (c.connection.next.cstate = ConnectionState.BrokenPipe));
+    newCurrentUuid(device, false);
+    world.settle();
+    expect(relation(SECOND)).toBe('former');
+  });
+
+  test('stores in its history what no slot will name, and only then the next generation', () => {
+    const { world, device, superblock, c } = host(UpToDate, SECOND, Role.Primary);
+    device.mayBeOnCurrent = nodeBit(c.peerNodeId);
+    newCurrentUuid(device, false);
+    expect(world.calls.at(-1)).toBe('syncMetadata(r0/0 drbd0)');
+    expect([superblock.currentUuid, superblock.historyUuids[0]]).toEqual([SECOND, SECOND]);
+    world.settle();
+    expect(sameUuid(superblock.currentUuid, SECOND)).toBe(false);
+  });
+
+  test('remembers what a slot counted from before a full sync', () => {
+    const { device, c, relation } = host(UpToDate, THIRD, Role.Primary);
+    setBitmapUuid(device, c.peerNodeId, FIRST);
+    prepareBitmap(c, { kind: 'source', how: 'set-bitmap' }, { self: THIRD, peer: SECOND });
+    expect([relation(FIRST), relation(SECOND)]).toEqual(['former', 'former']);
+  });
+});
+
+describe('a host without a disk', () => {
+  test('as Primary goes on from a lost peer that another one was syncing', () => {
+    const { device, b, c } = host(Diskless, SECOND, Role.Primary);
+    sees(b, Established, UpToDate, SECOND).bitmapUuids.fill(FIRST);
+    sees(c, Off, DUnknown, SECOND, UUID_FLAG.SYNC_TARGET);
+    newCurrentUuid(device, false);
+    expect(sameUuid(device.exposedUuid, SECOND)).toBe(false);
+  });
+
+  test('as Primary knows that an Outdated peer does not follow', () => {
+    const { device, b, c } = host(Diskless, SECOND, Role.Primary);
+    const [follower, weak] = [sees(b, Established, UpToDate, SECOND), sees(c, Established, Outdated, FIRST)];
+    newCurrentUuid(device, false);
+    expect([follower.currentUuid, weak.currentUuid]).toEqual([device.exposedUuid, FIRST]);
+  });
+
+  test('as Primary keeps its generation when the last peer that has it is lost', () => {
+    const { resource, device, b, c } = host(Diskless, SECOND, Role.Primary);
+    sees(b, Established, UpToDate, SECOND);
+    sees(c, Established, UpToDate, FIRST);
+    changeState(resource, { hard: true }, () => (b.connection.next.cstate = ConnectionState.BrokenPipe));
+    expect(device.exposedUuid).toBe(SECOND);
+  });
+
+  test.each([
+    [SECOND, true],
+    [FIRST, false],
+  ])('has quorum by the word of a peer at generation %s: %s', (generation, has) => {
+    const shape = { resource: { quorum: 'majority', 'quorum-minimum-redundancy': 2 } } as const;
+    const { device, b, c } = host(Diskless, SECOND, Role.Secondary, shape);
+    sees(b, Established, UpToDate, SECOND).historyUuids[0] = FIRST;
+    sees(c, Established, UpToDate, generation);
+    c.peerQuorate = true;
+    expect(computeQuorum(committedDevice(device), 'new').have).toBe(has);
+  });
+});
+
+describe('the target of a resync', () => {
+  test('expects a new generation of every source that follows the Primary', () => {
+    const { resource, b, c } = host(Inconsistent, FIRST, Role.Secondary, { peers: ['b', 'c', 'primary'] });
+    const sources = [sees(b, SyncTarget, UpToDate, SECOND), sees(c, PausedSyncT, UpToDate, SECOND)];
+    receiveNewCurrent(peerDeviceNamed(resource, 'primary'), THIRD, NO_NODES);
+    expect(sources.map(({ currentUuid }) => currentUuid)).toEqual([THIRD, THIRD]);
+  });
+
+  test.each([
+    [THIRD, true],
+    [SECOND, false],
+  ])(
+    'may rely on a stable source at generation %s while the other one follows a Primary: %s',
+    (generation, may) => {
+      const { device, b, c } = host(Inconsistent, FIRST);
+      sees(b, SyncTarget, UpToDate, THIRD);
+      sees(c, PausedSyncT, UpToDate, generation, UUID_FLAG.STABLE);
+      const node = committedDevice(device);
+      expect(node.peers.some((peer) => peer.peerDevice === b && hasStableSource(node, peer, 'new'))).toBe(
+        may,
+      );
+    },
+  );
+
+  test('leaves nobody behind within its generation', () => {
+    const { superblock, b, c } = host(Inconsistent, SECOND);
+    sees(b, SyncTarget, UpToDate, SECOND).bitmapUuids[c.peerNodeId] = UUID_NOT_IN_SYNC;
+    b.rsStartUuid = SECOND;
+    expect(finishResyncAsTarget(b)).toBe(NO_NODES);
+    expect(superblock.peers[c.peerNodeId]?.bitmapUuid).toBe(0n);
+  });
+
+  test.each([
+    ['no slot', 0n],
+    ['a slot', SECOND],
+  ])('that takes older data forgets the later generation, which %s named', (_, inSlot) => {
+    const { device, superblock, b, c, relation } = host(Inconsistent, SECOND);
+    superblock.historyUuids[0] = FIRST;
+    setBitmapUuid(device, c.peerNodeId, inSlot);
+    sees(b, SyncTarget, UpToDate, FIRST).bitmapUuids[c.peerNodeId] = DAY_ZERO;
+    b.rsStartUuid = SECOND;
+    finishResyncAsTarget(b);
+    expect([relation(FIRST), relation(SECOND)]).toEqual(['same', 'unknown']);
+  });
+});
+
+describe('an Outdated disk', () => {
+  test.each([
+    [FIRST, UpToDate],
+    [SECOND, Outdated],
+  ])('whose peer becomes stable at generation %s', (generation, disk) => {
+    const { device, b } = host(Outdated, FIRST);
+    sees(b, Established, UpToDate, generation);
+    receiveUuids(b, peerUuids(generation, UUID_FLAG.STABLE | UUID_FLAG.GOT_STABLE));
+    expect(device.now.disk).toBe(disk);
+  });
+
+  test('rises beside a stable peer of its generation that offers no resync, as after its own demotion', () => {
+    const { device, b } = host(Outdated, FIRST);
+    sees(b, Established, UpToDate, FIRST);
+    receiveUuids(b, peerUuids(FIRST, UUID_FLAG.STABLE));
+    expect(device.now.disk).toBe(UpToDate);
+  });
+});
+
+describe('in a handshake', () => {
+  test.each([
+    ['nothing marked has missed nothing, but we the end of its resync', 0, true],
+    ['marks of its own was synced by others', 1, false],
+  ])('a Secondary of our generation with %s', (_, marks, isMissedEnd) => {
+    const { world, device, b } = host(UpToDate, SECOND);
+    setBitmapUuid(device, b.peerNodeId, FIRST);
+    world.bits.set('0/b', 1);
+    sees(b, Off, DUnknown, SECOND).dirtyBits = marks;
+    detectFinishedResyncs(b);
+    expect(b.rsSourceMissedEnd).toBe(isMissedEnd);
+  });
+
+  test('an Inconsistent disk of another branch that is attached beside a Primary becomes its target', () => {
+    const { device, b } = host(Negotiating, SECOND);
+    setBitmapUuid(device, b.peerNodeId, FIRST);
+    sees(b, Established, UpToDate, THIRD, UUID_FLAG.STABLE).bitmapUuids[0] = FIRST;
+    b.announced = { ...b.announced, uuidFlags: UUID_FLAG.INCONSISTENT };
+    expect(syncHandshake(b, UpToDate, Role.Primary, true)).toEqual({ kind: 'go-on', repl: WFBitMapT });
+  });
+
+  test.each([
+    [Consistent, 'go-on'],
+    [Inconsistent, 'retry'],
+  ])('a disk that was announced while it was attached, and has state %s now: %s', (disk, kind) => {
+    const { b } = host(disk, FIRST);
+    sees(b, Off, DUnknown, FIRST);
+    b.initialStateSent = true;
+    b.announced = { ...b.announced, currentUuid: FIRST, disk: Negotiating };
+    expect(syncHandshake(b, Inconsistent, Role.Secondary).kind).toBe(kind);
+  });
+});
