@@ -168,8 +168,8 @@ export interface MarkActions {
   clearSlot(device: Device, slot: number): void;
   /** No identifier will tell of what is marked in the slot. */
   noteMarksOnly(device: Device, slot: number): void;
-  /** What is marked in slot `guard` as well stays. */
-  clearSlotWhereClear(device: Device, slot: number, guard: number): void;
+  /** The peer has no bitmap UUID for that node: marks for it go as far as that is believed. */
+  clearByIdentifiers(witness: PeerDevice, node: number): void;
   copySlot(device: Device, from: number, to: number): void;
   /** The bits of `to` stay. */
   mergeSlot(device: Device, from: number, to: number): void;

@@ -1,6 +1,6 @@
 /** What a peer's identifiers tell of resyncs that have ended elsewhere (engine.md 4.8). */
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { hasNode, MAX_NODES } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
@@ -135,42 +135,9 @@ function clearGeneration(peerDevice: PeerDevice, node: number): void {
     const what = `clearing bitmap UUID and content (${bits} bits)`;
     logLine(device, 'info', `${what} for node ${node} ()(slot ${slot.bitmapIndex})`);
   }
-  // What is in sync with the peer is with us where the peer is: its generation is ours, its data need not be yet.
-  if (
-    !hasOwnWrites(peerDevice) &&
-    !takesUsForDifferent(peerDevice) &&
-    !isHalfSynced(peerDevice) &&
-    !isAttaching(peerDevice) &&
-    !hasGoneOn(device, node)
-  )
-    dataActions.clearSlotWhereClear(device, slot.bitmapIndex, peerDevice.bitmapSlot);
+  dataActions.clearByIdentifiers(peerDevice, node);
   dataActions.noteMarksOnly(device, slot.bitmapIndex);
 }
-
-/** Node `node` is here, with a generation that the peer does not know: what it had in common with the peer is of the past. */
-function hasGoneOn(device: Device, node: number): boolean {
-  const other = device.peerDeviceOf(node);
-  if (other?.uuids === undefined || other.now.repl < ReplicationState.Established) return false;
-  return !sameUuid(other.uuids.currentUuid, superblockOf(device).currentUuid);
-}
-
-/** One of us has only a part of the generation whose name it bears, and what else it has nobody knows. */
-const isHalfSynced = ({ device, uuids }: PeerDevice): boolean =>
-  device.now.disk <= DiskState.Inconsistent || ((uuids?.flags ?? 0n) & UUID_FLAG.INCONSISTENT) !== 0n;
-
-/** Until its disk has settled it does not say for which nodes it has blocks marked. */
-const isAttaching = ({ now }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Established &&
-  (now.pdsk === DiskState.Negotiating || now.pdsk === DiskState.Consistent);
-
-/** One of us: the last ones before a crash as Primary, or those that failed for want of quorum. */
-const hasOwnWrites = ({ device, uuids }: PeerDevice): boolean =>
-  device.crashedPrimary ||
-  device.primaryLostQuorum ||
-  ((uuids?.flags ?? 0n) & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM)) !== 0n;
-
-/** It has marked blocks for us, which it took from others: what it has in common with a third node we need not have. */
-const takesUsForDifferent = ({ uuids }: PeerDevice): boolean => (uuids?.dirtyBits ?? 0) > 0;
 
 function pushHistoryAfterClear(device: Device, node: number): void {
   const slot = slotOf(superblockOf(device), node);

@@ -53,6 +53,30 @@ test('none, if charlie has gone on to a generation that bravo does not know', ()
   expect(marks(a, c)).toBe(1);
 });
 
+test.each<[string, (hosts: Hosts) => void]>([
+  ['bravo has crashed as Primary', ({ a, b }) => (peerOf(b, a).device.crashedPrimary = true)],
+  [
+    'bravo is Inconsistent',
+    ({ a, b }) => decideAlone(b, a, ({ device }) => (device.next.disk = DiskState.Inconsistent)),
+  ],
+])('none by its identifiers, if %s', (_, happen) => {
+  const hosts = threeSecondaries();
+  mark(hosts.a, hosts.c, 1);
+  happen(hosts);
+  byIdentifiers(hosts);
+  expect(marks(hosts.a, hosts.c)).toBe(1);
+});
+
+test('none, if charlie is away and may lack the last writes of a lost Primary', () => {
+  const hosts = threeSecondaries();
+  const { a, c } = hosts;
+  c.must({ command: 'down', resource: 'r0' });
+  mark(a, c, 1);
+  peerOf(a, c).hasWritesInDoubt = true;
+  byPacket(hosts);
+  expect(marks(a, c)).toBe(1);
+});
+
 test('none, if charlie is about to bring that generation here', () => {
   const hosts = threeSecondaries();
   const { a, c } = hosts;

@@ -7,18 +7,17 @@ import { type Device, type PeerDevice } from '../../objects';
 import { type ResyncRequest, type SectorRange, without } from '../resync/resync-run';
 import { type DeviceBitmap } from './device-bitmap';
 import { isToBeReplaced } from './peer-marks';
+import { identifiersAreTrue } from './witness';
 
 // --- one of the two has it from the other
 
-/** The peer has written what we sent it in a resync. False: we are about to get other data there ourselves. */
-export function clearWrittenByTarget(
-  peerDevice: PeerDevice,
-  bitmap: DeviceBitmap,
-  range: SectorRange,
-): boolean {
-  if (isToBeReplaced(peerDevice, bitmap, range.sector, range.sectors)) return false;
-  bitmap.clearRange(peerDevice.bitmapSlot, range.sector, range.sectors);
-  return true;
+/** Our target has what we read for it: it has written that, or its checksum is ours. Not where we are about to get other data ourselves. */
+export function clearHeldByTarget(peerDevice: PeerDevice, { sector, sectors }: SectorRange): void {
+  const { device, bitmapSlot, io } = peerDevice;
+  const bitmap = device.backing?.bitmap;
+  if (bitmap === undefined) return;
+  if (isToBeReplaced(peerDevice, bitmap, sector, sectors)) io.resync?.noteOutdatedReply({ sector, sectors });
+  else bitmap.clearRange(bitmapSlot, sector, sectors);
 }
 
 /** We have written what the source sent us, or have the same already. False: not as the target of this resync any more. */
@@ -39,20 +38,12 @@ export function clearBroughtBySource(
   return true;
 }
 
-/** Our target sent the checksum of what it has: it is ours. */
-export function clearOfEqualChecksum(
-  { device, bitmapSlot }: PeerDevice,
-  { sector, sectors }: SectorRange,
-): void {
-  device.backing?.bitmap.clearRange(bitmapSlot, sector, sectors);
-}
-
 /** Both have a write of the application: one of them sent it, and the other one says that it is on its disk. */
 export function clearWritten(bitmap: DeviceBitmap, slot: number, { sector, sectors }: SectorRange): void {
   bitmap.clearRange(slot, sector, sectors);
 }
 
-// --- a third host says so
+// --- a third host says so (witness.ts)
 
 /**
  * `witness` says that the node of `slot` holds the same as itself: true of us as far as nothing is marked for the witness. Returns how many
@@ -67,6 +58,16 @@ export function clearByWitness(
   return bitmap.clearRangeWhereClear(slot, witness.bitmapSlot, sector, sectors);
 }
 
+/** `witness` is at our generation, and has no bitmap UUID for that node. */
+export function clearByIdentifiers(witness: PeerDevice, node: number): void {
+  const { backing } = witness.device;
+  if (backing === undefined || !identifiersAreTrue(witness, node)) return;
+  clearByWitness(backing.bitmap, backing.slotOf(node), witness, {
+    sector: 0,
+    sectors: backing.bitmap.sectors,
+  });
+}
+
 // --- the identifiers say so
 
 export function clearSlot({ backing }: Device, slot: number): void {
@@ -74,10 +75,6 @@ export function clearSlot({ backing }: Device, slot: number): void {
 }
 export function clearAllSlots({ backing }: Device): void {
   for (let slot = 0; slot < (backing?.bitmap.slots ?? 0); slot++) backing?.bitmap.clearAll(slot);
-}
-/** What is marked in slot `guard` as well stays. */
-export function clearSlotWhereClear({ backing }: Device, slot: number, guard: number): void {
-  backing?.bitmap.clearRangeWhereClear(slot, guard, 0, backing.bitmap.sectors);
 }
 /** The node of slot `to` lacks what that of `from` lacks, and no more. */
 export function copySlot({ backing }: Device, from: number, to: number): void {

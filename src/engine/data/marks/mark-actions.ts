@@ -3,7 +3,7 @@ import { type Device } from '../../objects';
 import { type ErrnoCode } from '../../ports';
 import { WhenDone } from '../disk/meta-data-target';
 import { type MarkActions } from '../../actions';
-import { clearAllSlots, clearSlot, clearSlotWhereClear, copySlot } from './clear-marks';
+import { clearAllSlots, clearSlot, clearByIdentifiers, copySlot } from './clear-marks';
 import { writeBitmapLazily } from '../disk/lazy-bitmap';
 import { announceNeighbour } from './peers-in-sync';
 import { passOnLater } from '../writes/pass-on';
@@ -34,7 +34,7 @@ export const markActions: MarkActions = {
   copySlot,
   mergeSlot: (device, from, to) => bitmapOf(device)?.mergeSlot(from, to),
   noteMarksOnly: (device, slot) => bitmapOf(device)?.noteMarksOnly(slot),
-  clearSlotWhereClear,
+  clearByIdentifiers,
   setAllSlots: (device) => bitmapOf(device)?.setEverything(),
   clearAllSlots,
   writeBitmap,

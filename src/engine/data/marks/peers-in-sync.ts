@@ -4,7 +4,7 @@ import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../../node-mask';
 import { type Device, type PeerDevice } from '../../objects';
-import { isSync, isSyncTarget } from '../../state/derived';
+import { isSync } from '../../state/derived';
 import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/activity-log';
 import { verifiedPosition } from '../resync/dagtag-dependency';
 import { APP_WRITES, IntervalKind } from '../interval-set';
@@ -12,9 +12,10 @@ import { writeBitmapLazily } from '../disk/lazy-bitmap';
 import { isConnected } from '../packet-sender';
 import { MOST_SECTORS } from './peer-marks';
 import { shortPosition } from './recent-marks';
-import { type SectorRange, without } from '../resync/resync-run';
+import { type SectorRange } from '../resync/resync-run';
 import { flushPeerAck } from '../writes/transfer-log';
 import { lineageOf, relationTo, sameUuid } from '../../uuid/lineage';
+import { stillTrue } from './witness';
 
 const ACTIVE = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite;
 
@@ -187,17 +188,11 @@ export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: Secto
   const { device } = peerDevice;
   const { backing } = device;
   if (backing === undefined) return;
-  const seen = verifiedPosition(peerDevice);
-  const writer = seen.dagtag === 0 ? undefined : seen.nodeId;
   let cleared = 0;
   backing.superblock.peers.forEach(({ bitmapIndex }, nodeId) => {
-    if (bitmapIndex < 0 || !hasNode(mask, nodeId) || isForBothToSettle(device, nodeId)) return;
-    const about = device.peerDeviceOf(nodeId);
-    if (about !== undefined && isSourceAhead(about, peerDevice)) return;
-    const outdated = about && isSync(about.now.repl) ? (about.io.resync?.outdatedReplies ?? []) : [];
-    for (const unmarked of device.io.recentMarks.unmarkedSince(asOf, writer, nodeId, range))
-      for (const part of without(unmarked, outdated))
-        cleared += clearByWitness(backing.bitmap, bitmapIndex, peerDevice, part);
+    if (bitmapIndex < 0 || !hasNode(mask, nodeId)) return;
+    for (const part of stillTrue(peerDevice, nodeId, range, asOf))
+      cleared += clearByWitness(backing.bitmap, bitmapIndex, peerDevice, part);
   });
   if (cleared > 0) {
     // A mark that a power cut brings back looks like a difference.
@@ -207,19 +202,6 @@ export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: Secto
   // A source passes on what its target says; without news it would go round for ever.
   if (cleared > 0 || peerDevice.now.repl === ReplicationState.SyncSource)
     announceInSync(peerDevice, range.sector, range.sectors);
-}
-
-/** Both were the same, and then it has got what we are to get from it now. */
-const isSourceAhead = (source: PeerDevice, sender: PeerDevice): boolean =>
-  isSyncTarget(source.now.repl) &&
-  source.uuids !== undefined &&
-  sender.uuids !== undefined &&
-  !sameUuid(source.uuids.currentUuid, sender.uuids.currentUuid);
-
-/** The sender takes both for the same by their generation: that is what we are in doubt about. */
-function isForBothToSettle(device: Device, nodeId: number): boolean {
-  const about = device.peerDeviceOf(nodeId);
-  return about?.hasWritesInDoubt === true && about.now.repl === ReplicationState.Off;
 }
 
 /** The last mark for a node has gone, which kept others from taking it for in sync with us. */

@@ -3,7 +3,7 @@
  * No read may miss a write that came before it in the peer's stream: it waits for overlapping writes (under protocol A
  * the peer's application takes them for done), and for the dagtag that the request names.
  */
-import { clearOfEqualChecksum } from '../marks/clear-marks';
+import { clearHeldByTarget } from '../marks/clear-marks';
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { type Connection, type PeerDevice } from '../../objects';
 import { type DiskWaiter } from '../../ports';
@@ -194,7 +194,7 @@ export class PeerRead implements Interval, DiskWaiter {
         return;
       case 'resync':
         if (this.isInSync()) {
-          clearOfEqualChecksum(peerDevice, block);
+          clearHeldByTarget(peerDevice, block);
           noteResynced(peerDevice.device, peerDevice.bitmapSlot, block);
           if (peerDevice.io.resync) peerDevice.io.resync.sameChecksum += sectors / 8;
           this.ack('P_RS_IS_IN_SYNC');

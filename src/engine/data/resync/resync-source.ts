@@ -1,6 +1,6 @@
 /** The source of a resync learns what has been written (wire-protocol.md 10.3). */
 import { type PeerDevice } from '../../objects';
-import { clearWrittenByTarget } from '../marks/clear-marks';
+import { clearHeldByTarget } from '../marks/clear-marks';
 import { writeBitmapLazily } from '../disk/lazy-bitmap';
 import { noteResynced } from '../marks/resynced-blocks';
 
@@ -20,7 +20,7 @@ export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: numbe
     return true;
   }
   const range = { sector, sectors };
-  if (!clearWrittenByTarget(peerDevice, bitmap, range)) io.resync?.noteOutdatedReply(range);
+  clearHeldByTarget(peerDevice, range);
   noteResynced(device, bitmapSlot, range);
   writeBitmapLazily(device);
   if (io.resync?.marks.advance(device.resource.host.ports.scheduler.now(), bitmap.count(bitmapSlot)) === true)
