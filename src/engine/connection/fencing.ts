@@ -55,8 +55,9 @@ export function fencePeer(connection: Connection, tag: string, done: (fenced: bo
     });
     return done(false);
   }
+  const { lastReconnectTime } = connection;
   runHelper('fence-peer', connection, (exitCode) => {
-    applyExitCode(connection, exitCode, tag);
+    applyExitCode(connection, exitCode, tag, connection.lastReconnectTime !== lastReconnectTime);
     done(highestPeerDisk(connection) <= DiskState.Outdated);
   });
 }
@@ -67,7 +68,8 @@ const lowerPeers = (connection: Connection, limit: DiskState): void => {
   }
 };
 
-function applyExitCode(connection: Connection, exitCode: number, tag: string): void {
+/** `wasBack`: the peer has been connected since the helper began, and may be UpToDate again. */
+function applyExitCode(connection: Connection, exitCode: number, tag: string, wasBack: boolean): void {
   const { resource } = connection;
   const text = exitText(connection, exitCode);
   if (text === undefined) {
@@ -75,7 +77,7 @@ function applyExitCode(connection: Connection, exitCode: number, tag: string): v
     return;
   }
   logLine(connection, 'info', `fence-peer helper returned ${exitCode} (${text})`);
-  if (connection.now.cstate >= ConnectionState.Connected) {
+  if (wasBack) {
     logLine(connection, 'info', 'Ignoring fence-peer exit code');
     return;
   }
