@@ -1,7 +1,7 @@
 /** Deferred actions of one peer device (engine.md 2.7 steps 2 and 4). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { whoLacksWrites } from './marks';
+import { isOutdatedBesideAttached, whoLacksWrites } from './marks';
 import { nodeBit } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { setBitmapUuidWithHistory } from '../uuid/generation';
@@ -118,6 +118,7 @@ export function deferPeerDevice(
   rotateAfterDiskLoss(change, node, peer);
   startRunning(peer);
   if (isInSync(node, peer, 'new') && !isInSync(node, peer, 'old')) dataActions.announceInSync(peerDevice);
+  if (isOutdatedBesideAttached(node, peer)) dataActions.passOnMarks(peerDevice);
   if (isDemotedOutdated(node, peer) && connected()) {
     const isOfOurs = sameUuid(currentUuidOf(node.device), peerDevice.uuids?.currentUuid ?? 0n);
     if (isOfOurs) dataActions.passOnMarks(peerDevice);

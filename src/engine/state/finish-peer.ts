@@ -16,6 +16,7 @@ import {
 import { type PeerDevice } from '../objects';
 import { type DeviceChange, type PeerDeviceChange } from './state-change';
 import { sameUuid } from '../uuid/lineage';
+import { isOutdatedBesideAttached } from './marks';
 
 export interface FinishNotes {
   /** Who replicates to whom changed: a new epoch starts. */
@@ -90,6 +91,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   if (peer.new.pdsk < DiskState.UpToDate) peerDevice.gotNegAck = false;
   else if (peer.old.pdsk < DiskState.UpToDate) peerDevice.lacksRefused = false;
   noteOtherData(node, peer);
+  if (isOutdatedBesideAttached(node, peer) && hasMarks(peerDevice)) peerDevice.marksCount = 'theirs';
   if (isSync(peer.old.repl) && !isSync(peer.new.repl)) peerDevice.syncSourceCrashedPrimary = false;
   if (
     peer.link.old.cstate === ConnectionState.Connected &&

@@ -3,7 +3,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../objects';
-import { type OpenPeerDeviceChange } from './state-change';
+import { type DeviceChange, type OpenPeerDeviceChange, type PeerDeviceChange } from './state-change';
 
 export const hasThirdNode = ({ device }: PeerDevice): boolean =>
   device.peerDevices.length > 1 ||
@@ -51,3 +51,10 @@ export function waitsForMarks({ peerDevice, old, new: now }: OpenPeerDeviceChang
   if (old.repl >= ReplicationState.Established) return peerDevice.marksCount === 'theirs' && marks > 0;
   return hasThirdNode(peerDevice) && marks > 0;
 }
+
+/** The peer's disk has turned out UpToDate, and no resync was decided: what we have marked we lack. */
+export const isOutdatedBesideAttached = (node: DeviceChange, { old, new: now }: PeerDeviceChange): boolean =>
+  node.new.disk === DiskState.Outdated &&
+  now.repl === ReplicationState.Established &&
+  old.pdsk === DiskState.Consistent &&
+  now.pdsk === DiskState.UpToDate;
