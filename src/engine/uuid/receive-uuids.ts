@@ -171,8 +171,10 @@ function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): void {
     peerDevice.next.pdsk = DiskState.UpToDate;
   });
   for (const other of device.peerDevices) {
-    if (other.now.repl > ReplicationState.Off && other.now.pdsk === DiskState.Diskless)
-      peerActions.sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
+    if (other.now.repl === ReplicationState.Off) continue;
+    if (other.now.pdsk === DiskState.Diskless) peerActions.sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
+    // It knows our disk as just created, and would take that for its generation after a resync from here.
+    else if (other !== peerDevice) peerActions.sendUuids(other, 0n);
   }
 }
 
