@@ -113,7 +113,8 @@ function withFencing(plain: ClusterSettings, random: RandomStream): ClusterSetti
     'allow-two-primaries': plain.hosts === 2 && fencing === 'resource-and-stonith' && random.chance(0.6),
     ...(random.chance(0.7) && { 'csums-alg': 'crc32c' }),
   };
-  return { ...plain, dataSectors: 512, garbage: false, resource: { 'auto-promote': false }, net };
+  const disk = { ...plain.disk, 'rs-discard-granularity': random.pick([0, 16384]) };
+  return { ...plain, dataSectors: 512, garbage: false, resource: { 'auto-promote': false }, net, disk };
 }
 const withCopies = (settings: ClusterSettings): ClusterSettings => ({
   ...settings,

@@ -215,12 +215,15 @@ function readForChecksum(run: ResyncRun, request: ResyncRequest): void {
     return;
   }
   const data = new Uint8Array(request.sectors * 512);
+  const { life } = connection.io;
   run.working++;
   backing.hold();
   backing.dataDisk.read(request.sector * 512, data, {
     onDiskDone: (error) => {
       run.working--;
-      if (isRunning(run)) transmit(run, request, error === 0 ? hash.digest(data) : undefined);
+      // Also if the resync was paused meanwhile: what counts as asked for has to be answered.
+      if (life === connection.io.life && isConnected(connection))
+        transmit(run, request, error === 0 ? hash.digest(data) : undefined);
       backing.release();
     },
   });
