@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { runBundled } from './run-bundled';
+import { type Mix } from '../../src/simulation/cluster/cluster-settings';
 
 /** One history of the simulation that has failed before. */
 export interface NamedRun {
   readonly seed: number;
   readonly hosts: number;
-  readonly mix: 'basic' | 'full' | 'wide' | 'quorum' | 'copies' | 'grow';
+  readonly mix: Mix;
   /** 300 if not named. */
   readonly steps?: number;
   /** What was wrong. */

@@ -26,6 +26,6 @@ export const facts: Readonly<Record<string, Fact>> = {
     const { nodeId } = words.host();
     return 'defect' in superblock || superblock.peers[nodeId]?.bitmapUuid === 0n ? 'none' : 'set';
   },
-  remembers: (node, words) => (node.knowsGenerationOf(words.host()) ? 'yes' : 'no'),
+
   generation: (node, words) => (node.currentUuid === words.host().currentUuid ? 'same' : 'other'),
 };
