@@ -1,4 +1,15 @@
-/** Sanitize: what a peer's state says about our own disk and about the trust in its disk (engine.md 2.3, S15-S23). */
+/**
+ * Sanitize: what a peer's state says about our own disk and about the trust in its disk (engine.md 2.3, S15-S23).
+ *
+ * Who raises our disk to UpToDate:
+ * - the end of a resync, which has brought the data (data/resync/resync-end.ts);
+ * - an attach, by the meta-data and the peers' answers (sanitize-attach.ts);
+ * - a good peer with nothing to sync: here when it connects or changes, and after a second comparison (handshake/resync-after-unstable.ts,
+ *   get-resync.ts, data/writes/pass-on.ts);
+ * - the cluster's word that no Primary has gone on (`becomeUpToDate` in twopc/remote-edit.ts);
+ * - the operator: `primary --force`, `new-current-uuid`.
+ * What forbids it is in data-trust.ts.
+ */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';

@@ -27,7 +27,7 @@ function rememberFormer({ device, peerNodeId }: PeerDevice, former: bigint): voi
 
 /**
  * Calls `done` when all have it, possibly at once; `former` is the generation before. A Primary without a disk has its own way
- * (data/confirm-generation.ts).
+ * (data/writes/confirm-generation.ts).
  */
 export function whenFollowed(device: Device, former: bigint, done: () => void): void {
   const { resource } = device;

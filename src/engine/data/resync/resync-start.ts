@@ -17,6 +17,7 @@ import { scheduleTick } from './resync-target';
 import { finishResyncAsSource, noteUnstableSource } from './resync-end';
 import { ResyncRun } from './resync-run';
 import { adoptInitialUuid } from '../../uuid/resync-uuids';
+import { sameUuid } from '../../uuid/lineage';
 
 const BUSY_MILLISECONDS = 100;
 
@@ -89,9 +90,8 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
 function wasOvertaken({ device, uuids, io }: PeerDevice): boolean {
   const superblock = device.backing?.superblock;
   if (superblock === undefined || uuids === undefined) return false;
-  const same = (a: bigint, b: bigint): boolean => (a | 1n) === (b | 1n);
   const { currentUuid } = superblock;
-  return !same(currentUuid, io.handshakeUuid) && !same(currentUuid, uuids.currentUuid);
+  return !sameUuid(currentUuid, io.handshakeUuid) && !sameUuid(currentUuid, uuids.currentUuid);
 }
 
 const hasOldWork = ({ io }: PeerDevice): boolean =>

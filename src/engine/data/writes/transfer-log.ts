@@ -84,7 +84,7 @@ export function noteSent(connection: Connection, request: WriteRequest): void {
 
 // --- the end of requests, in order of the log
 
-/** What becomes of the bits and the extents of a write that is done: write-path.ts. */
+/** What becomes of the bits and the extents of a write that is done: complete-write.ts. */
 export type FinishWrite = (request: WriteRequest) => void;
 
 /** Takes finished requests off the head of the log. */

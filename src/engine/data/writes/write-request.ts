@@ -27,7 +27,7 @@ export const WriteStage = {
 } as const;
 export type WriteStage = (typeof WriteStage)[keyof typeof WriteStage];
 
-/** What happens to requests: write-path.ts. */
+/** What happens to requests: admit-write.ts. */
 export interface WriteFlow {
   extentsActive(request: WriteRequest, error: ErrnoCode): void;
   localDone(request: WriteRequest, error: ErrnoCode): void;
