@@ -1,4 +1,4 @@
-import { Cluster } from './cluster';
+import { type Cluster } from './cluster';
 import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from './requests';
 import { Violation } from './violation';
 import { allConnected, allInSync, waitFor } from './wait-for';

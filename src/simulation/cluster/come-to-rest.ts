@@ -1,5 +1,5 @@
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { Cluster } from './cluster';
+import { type Cluster } from './cluster';
 import { type ClusterNode } from './cluster-node';
 import {
   attachRequest,

@@ -1,5 +1,5 @@
 import { type Position } from '../model/write-history';
-import { Cluster } from './cluster';
+import { type Cluster } from './cluster';
 import { compareMedia, holdsAll, judgeMedium, judgeMetadata } from './judge-disks';
 import { Violation } from './violation';
 import { describe } from './wait-for';

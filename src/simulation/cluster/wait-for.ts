@@ -5,7 +5,7 @@ import {
   replicationStateName,
   roleName,
 } from '../../control/contract/states';
-import { Cluster } from './cluster';
+import { type Cluster } from './cluster';
 import { type ClusterNode } from './cluster-node';
 import { Violation } from './violation';
 
