@@ -70,15 +70,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   }
   finishRunning(node, peer);
   settleReconciliation(peer, notes);
-  if (
-    node.new.disk === DiskState.Inconsistent &&
-    peer.old.pdsk === DiskState.Inconsistent &&
-    peer.new.pdsk === DiskState.UpToDate &&
-    peer.link.old.peerRole === Role.Secondary &&
-    peer.link.new.peerRole === Role.Primary
-  ) {
-    peerDevice.considerResync = true;
-  }
+  if (isForcedBesideUs(node, peer)) peerDevice.considerResync = true;
   if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off) {
     node.device.mayBeOnCurrent &= ~nodeBit(peerDevice.peerNodeId);
     peerDevice.hasWritesInDoubt = false;
@@ -102,6 +94,16 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
     peerDevice.initialStateReceived = false;
   }
 }
+
+/** `primary --force` there, where no disk was good: the peer begins a generation and compares, and so must we. */
+const isForcedBesideUs = (node: DeviceChange, { old, new: next, link }: PeerDeviceChange): boolean =>
+  needsForce(node.old.disk) &&
+  needsForce(old.pdsk) &&
+  next.pdsk === DiskState.UpToDate &&
+  link.old.peerRole === Role.Secondary &&
+  link.new.peerRole === Role.Primary;
+const needsForce = (disk: DiskState): boolean =>
+  disk === DiskState.Inconsistent || disk === DiskState.Outdated;
 
 /**
  * Everybody else has been compared with us. Who is not here may have more of the last writes, or less, or be brought to our generation by
