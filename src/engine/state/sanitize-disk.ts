@@ -13,7 +13,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { currentUuidOf, hasLetGo, mayBeUpToDate, mayReturnToUpToDate } from './data-trust';
+import { currentUuidOf, hasLetGo, hasReconcileHold, mayBeUpToDate, mayReturnToUpToDate } from './data-trust';
 import { isSyncTarget } from './derived';
 import { waitsForMarks } from './marks';
 import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
@@ -88,6 +88,18 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
   ) {
     node.new.disk = DiskState.UpToDate;
   }
+}
+
+/**
+ * With fencing a disk stays Consistent while a third host is away that may have gone on. A Primary of our generation has settled that, and
+ * would write without us under the same name.
+ */
+export function upgradeBesidePrimary(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
+  if (node.new.disk !== DiskState.Consistent || peer.new.repl !== ReplicationState.Established) return;
+  const isNewPrimary = peer.link.old.peerRole !== Role.Primary && peer.link.new.peerRole === Role.Primary;
+  if (!isNewPrimary || peer.new.pdsk !== DiskState.UpToDate || !hasPeersCurrentUuid(node, peer)) return;
+  if (peer.peerDevice.connection.options.fencing === 'dont-care' || hasReconcileHold(node.device)) return;
+  if (mayReturnToUpToDate(node, 'new')) node.new.disk = DiskState.UpToDate;
 }
 
 /** S22: the peer is a Primary that has just connected without a disk, or with one that it is letting go. */

@@ -14,6 +14,7 @@ import {
   distrustOlderPeer,
   distrustPeerDisk,
   readConsistentAsUpToDate,
+  upgradeBesidePrimary,
   upgradeFromOutdated,
   upgradeOwnDisk,
 } from './sanitize-disk';
@@ -106,6 +107,7 @@ function sanitizeDevice(
     }
     upgradeFromOutdated(node, peer);
     upgradeOwnDisk(node, peer);
+    upgradeBesidePrimary(node, peer);
     consumeGotStable(peer, notes);
     compareWithDisklessPrimary(node, peer, notes);
     distrustPeerDisk(change, node, peer, goodPeer);

@@ -1,7 +1,7 @@
 import { DiskState } from '../../../src/control/contract/states';
 import { setLink } from './clients';
 import { peerOf } from './inside';
-import { twoInSync } from './two-hosts';
+import { threeInSync, twoInSync } from './two-hosts';
 
 test('what fence-peer says of a peer that has been back since does not let I/O go on', () => {
   const { world, a, b } = twoInSync(1, { fencing: 'resource-and-stonith', 'connect-int': 1 });
@@ -19,4 +19,21 @@ test('what fence-peer says of a peer that has been back since does not let I/O g
   expect(a.kernelLog()).toContain('Ignoring fence-peer exit code');
   expect(peerOf(a, b).now.pdsk).toBe(DiskState.DUnknown);
   expect(peerOf(a, b).resource.cachedSuspended).toBe(true);
+});
+
+test('a host that was down when a third one was fenced gets the writes of the Primary', () => {
+  const net = { fencing: 'resource-only' };
+  const { world, a, b, c } = threeInSync(1, net);
+  a.machine.helperScript = ({ command }) =>
+    command === 'fence-peer' ? { exitCode: 4, takes: 5 } : undefined;
+  a.secondary();
+  world.run(1000);
+  for (const { machine } of [b, c]) machine.stop('process-killed');
+  world.run(1000);
+  a.primary();
+  b.start();
+  b.up([a, c], net);
+  world.run(15_000);
+  expect(a.write(a.open(true), 0, new Uint8Array(4096).fill(7))).toBe(0);
+  expect([b.disk, b.contents()[0]]).toEqual([DiskState.UpToDate, 7]);
 });
