@@ -351,6 +351,8 @@ export class PeerDevice {
   lastReplState: number = ReplicationState.Off;
   /** Both sides started a full sync by one decision, and the peer has not said that it is through with that. */
   startUnanswered = false;
+  /** Counts the resyncs that were decided on. */
+  resyncsDecided = 0;
   resyncAgain = 0;
   /** Our current UUID when the running resync (we being target) began. */
   rsStartUuid = 0n;

@@ -41,6 +41,7 @@ export function finishReplication(peer: PeerDeviceChange, notes: FinishNotes): v
     from !== to && (to === ReplicationState.WFBitMapS || to === ReplicationState.WFBitMapT);
   if (entersBitmap || (isSync(to) && !isSync(from))) peerDevice.beforeResyncHandlerDone = false;
   if (entersBitmap || (from !== to && isStartingSync(to))) {
+    peerDevice.resyncsDecided++;
     peerDevice.wasMixture = peer.new.pdsk === DiskState.Inconsistent;
     peerDevice.wasEqualTo = sharedOurGenerationWith(peerDevice);
   }

@@ -21,7 +21,7 @@ import { type DeviceBitmap } from '../marks/device-bitmap';
 import { WhenDone } from '../disk/meta-data-target';
 import { isConnected } from '../packet-sender';
 import { markAllForOthers } from '../marks/peer-marks';
-import { startResync } from './resync-start';
+import { startResync, watchDecision } from './resync-start';
 import { sameUuid } from '../../uuid/lineage';
 
 /** One slot as the wire codecs see it. */
@@ -158,15 +158,14 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
  * our old generation would take overwritten blocks for its own.
  */
 function persistThenAnswer(peerDevice: PeerDevice): void {
-  const { device, connection } = peerDevice;
-  const { backing } = device;
-  const { life } = connection.io;
+  const { backing } = peerDevice.device;
+  const stands = watchDecision(peerDevice);
   if (backing === undefined) return;
   markAllForOthers(peerDevice, backing.bitmap);
   if (isOfOurGeneration(peerDevice)) backing.bitmap.noteReplaced(peerDevice.bitmapSlot);
   backing.writeAll(
     new WhenDone((error) => {
-      if (error !== 0 || life !== connection.io.life) return;
+      if (error !== 0 || !stands()) return;
       if (peerDevice.now.repl !== ReplicationState.WFBitMapT) return;
       sendBitmap(peerDevice);
       startResync(peerDevice, 'target');

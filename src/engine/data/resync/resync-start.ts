@@ -21,17 +21,24 @@ import { sameUuid } from '../../uuid/lineage';
 
 const BUSY_MILLISECONDS = 100;
 
+/** For who waits on the way into a resync: it may be given up meanwhile, and another one decided that has its own bitmaps to exchange. */
+export function watchDecision(peerDevice: PeerDevice): () => boolean {
+  const { connection, resyncsDecided } = peerDevice;
+  const { life } = connection.io;
+  return () => life === connection.io.life && resyncsDecided === peerDevice.resyncsDecided;
+}
+
 /** Runs the before-resync helper, then enters the resync unless the connection has gone on without us. */
 export function startResync(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   const { connection } = peerDevice;
-  const { life } = connection.io;
+  const stands = watchDecision(peerDevice);
   if (peerDevice.beforeResyncHandlerDone) {
     enter(peerDevice, side);
     return;
   }
   const helper = side === 'target' ? 'before-resync-target' : 'before-resync-source';
   connection.resource.host.peerActions.runHelper(helper, peerDevice, (exitCode) => {
-    if (life !== connection.io.life) return;
+    if (!stands()) return;
     if (exitCode > 0 && side === 'source' && exitCode === 3)
       logLine(peerDevice, 'info', `${helper} handler returned ${exitCode}, ignoring. Old userland tools?`);
     else if (exitCode > 0) {
@@ -54,10 +61,10 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   const tag = now.repl === starting ? 'start-sync' : 'receive-bitmap';
   if (hasOldWork(peerDevice)) {
     logLine(peerDevice, 'info', 'postponing start_resync ...');
-    const { life } = connection.io;
+    const stands = watchDecision(peerDevice);
     resource.host.ports.scheduler.after(BUSY_MILLISECONDS, {
       onTimer: () => {
-        if (life === connection.io.life) enter(peerDevice, side);
+        if (stands()) enter(peerDevice, side);
       },
     });
     return;
