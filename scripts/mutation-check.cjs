@@ -35,8 +35,8 @@ const mutations = [
   {
     name: 'barrier-without-flush',
     file: 'data/writes/receive-epochs.ts',
-    find: "if (epoch.size > 0 && resource.io.writeOrdering === 'flush') {",
-    replace: "if (epoch.size > 1e9 && resource.io.writeOrdering === 'flush') {",
+    find: 'if (epoch.size > 0 && flushesEpochs(resource)) {',
+    replace: 'if (epoch.size > 1e9 && flushesEpochs(resource)) {',
   },
   {
     name: 'flush-without-the-peers',

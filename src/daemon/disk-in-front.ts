@@ -15,6 +15,9 @@ export class DiskInFront implements Disk {
   get discardZeroes(): boolean {
     return this.disk.discardZeroes;
   }
+  get needsWriteBack(): boolean {
+    return this.disk.needsWriteBack === true;
+  }
   get canDiscard(): boolean {
     return this.disk.canDiscard;
   }

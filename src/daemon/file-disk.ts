@@ -76,6 +76,7 @@ export interface OpenedFile {
 export class FileDisk implements Disk, RoundEnd {
   size: number;
   readonly blockSize: number;
+  readonly needsWriteBack: boolean;
   private jobs: Job[] = [];
   /** Operations asked for and not completed. */
   inFlight = 0;
@@ -89,12 +90,13 @@ export class FileDisk implements Disk, RoundEnd {
   constructor(
     readonly path: string,
     private readonly file: OpenedFile,
-    geometry: { readonly size: number; readonly blockSize: number },
+    geometry: { readonly size: number; readonly blockSize: number; readonly isBlockDevice?: boolean },
     private readonly queue: InputQueue,
     private readonly errors?: DiskErrorLog,
   ) {
     this.size = geometry.size;
     this.blockSize = geometry.blockSize;
+    this.needsWriteBack = geometry.isBlockDevice === true;
     this.inMemory = isInMemory(file.fd);
     this.holes = HolePunching.of(file.fd, file.claimFd);
   }

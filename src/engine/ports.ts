@@ -87,6 +87,11 @@ export interface Disk {
   readonly canDiscard: boolean;
   /** Bytes; of a discard, only whole multiples of it that start at one are certain to be given back. */
   readonly discardGranularity: number;
+  /**
+   * A device behind the page cache. It is flushed also with `disk-flushes no` and `md-flushes no`: these say that its own cache has a battery,
+   * and without a flush a write has not even come so far.
+   */
+  readonly needsWriteBack?: boolean;
   read(offset: number, into: Uint8Array, waiter: DiskWaiter): void;
   /** With `fua` the bytes are on stable storage when the waiter is called. */
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void;

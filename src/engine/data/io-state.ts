@@ -56,8 +56,6 @@ export class ResourceIo {
   requestTimer: TimerHandle | undefined;
   /** Write ordering method on the receiving side, as last logged. */
   writeOrdering: 'none' | 'drain' | 'flush' | 'barrier' = 'flush';
-  /** A disk has said that it knows no flushes. */
-  cannotFlush = false;
 }
 
 export class ConnectionIo {

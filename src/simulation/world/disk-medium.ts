@@ -26,6 +26,8 @@ export class DiskMedium {
   private entered = 0;
   /** Grows whenever what readers see may have changed. */
   version = 0;
+  /** Its cache is the page cache in front of a block device. */
+  needsWriteBack = false;
 
   constructor(
     readonly path: string,

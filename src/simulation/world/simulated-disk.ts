@@ -76,6 +76,9 @@ export class SimulatedDisk implements Disk {
   get path(): string {
     return this.medium.path;
   }
+  get needsWriteBack(): boolean {
+    return this.medium.needsWriteBack;
+  }
   get blockSize(): number {
     return this.medium.blockSize;
   }

@@ -1,8 +1,14 @@
 /** `disk-flushes no` and `md-flushes no` speak of a controller's cache. The page cache in front of it has no battery. */
 import { twoInSync } from './two-hosts';
 
-test('the peer has a write on stable storage after a flush of the application all the same', () => {
+const disks = [
+  ['a block device', true],
+  ['a file', false],
+] as const;
+
+test.each(disks)('a peer with %s flushes for the application: %s', (_, isDevice) => {
   const { world, a, b } = twoInSync();
+  b.machine.medium('/dev/sda').needsWriteBack = isDevice;
   const options = { 'disk-flushes': false, 'md-flushes': false };
   for (const host of [a, b]) host.must({ command: 'disk-options', minor: 0, setDefaults: false, options });
   world.run(10_000);
@@ -11,13 +17,14 @@ test('the peer has a write on stable storage after a flush of the application al
   let result: number | undefined;
   a.machine.input(() => opener.flush({ onIoDone: (error) => (result = error) }));
   expect(world.runUntil(() => result === 0, 1000, 0.05)).toBe(true);
-  expect(b.machine.medium('/dev/sda').isStable).toBe(true);
+  expect(b.machine.medium('/dev/sda').isStable).toBe(isDevice);
 });
 
-test('meta-data that were written are on stable storage all the same', () => {
+test.each(disks)('meta-data on %s are flushed: %s', (_, isDevice) => {
   const { world, a } = twoInSync();
+  a.machine.medium('/dev/sda').needsWriteBack = isDevice;
   a.must({ command: 'disk-options', minor: 0, setDefaults: false, options: { 'md-flushes': false } });
   a.secondary();
   world.run(10_000);
-  expect(a.machine.medium('/dev/sda').isStable).toBe(true);
+  expect(a.machine.medium('/dev/sda').isStable).toBe(isDevice);
 });

@@ -92,6 +92,13 @@ export class BackingDevice implements MetaDataTarget {
   get scheduler(): Scheduler {
     return this.owner.scheduler;
   }
+  mdFlushes(): boolean {
+    return (
+      this.owner.diskOptions().mdFlushes ||
+      this.metaDisk.needsWriteBack === true ||
+      this.dataDisk.needsWriteBack === true
+    );
+  }
   /**
    * The superblock says on disk that there is a Primary, if there is one: without that mark apply-al ignores the log
    * after a crash (metadata.md 6.4).

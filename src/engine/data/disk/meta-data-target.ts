@@ -8,6 +8,8 @@ export interface MetaDataTarget {
   readonly dataDisk: Disk;
   /** The same object as `dataDisk` with internal meta-data. */
   readonly metaDisk: Disk;
+  /** Disk option md-flushes, or a disk that needs them whatever that says. */
+  mdFlushes(): boolean;
   /** The disks are closed, or about to be: nothing may be written any more. */
   readonly closed: boolean;
   /** False while the superblock on disk does not say what makes apply-al look at the log. */
@@ -48,10 +50,14 @@ export class WhenDone implements DiskWaiter {
 }
 
 /**
- * Brings everything that completed so far on either disk to stable storage, whatever md-flushes says: no battery keeps the page cache.
- * With external meta-data the data disk is flushed too: meta-data that is about to be written may claim that its data is there.
+ * Brings everything that completed so far on either disk to stable storage, unless md-flushes is off. With external
+ * meta-data the data disk is flushed too: meta-data that is about to be written may claim that its data is there.
  */
 export function flushBefore(target: MetaDataTarget, done: (error: ErrnoCode) => void): void {
+  if (!target.mdFlushes()) {
+    done(0);
+    return;
+  }
   const batch = new DiskBatch(done);
   target.dataDisk.flush(batch.add());
   if (target.metaDisk !== target.dataDisk) target.metaDisk.flush(batch.add());

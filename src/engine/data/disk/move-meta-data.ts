@@ -146,7 +146,7 @@ class Move {
     const { backing } = this;
     flushBefore(backing, (error) => {
       if (error !== 0) return next(error);
-      backing.metaDisk.write(backing.layout.superblockByte, bytes, true, new WhenDone(next));
+      backing.metaDisk.write(backing.layout.superblockByte, bytes, backing.mdFlushes(), new WhenDone(next));
     });
   }
   /** What was meta-data and is room for data now reads as zeros. A disk that cannot do that keeps it. */

@@ -189,7 +189,8 @@ export class SuperblockWriter implements Task, TimerWaiter {
     };
     flushBefore(this.target, (error) => {
       if (error !== 0) finish(error);
-      else this.target.metaDisk.write(this.superblockByte, bytes, true, new WhenDone(finish));
+      else
+        this.target.metaDisk.write(this.superblockByte, bytes, this.target.mdFlushes(), new WhenDone(finish));
     });
   }
 

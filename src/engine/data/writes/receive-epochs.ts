@@ -39,20 +39,21 @@ function allowedOrdering(resource: Resource): WriteOrdering {
 
 /** Disks or their options changed. */
 export function recomputeWriteOrdering(resource: Resource): void {
-  resource.io.cannotFlush = false;
   const ordering = allowedOrdering(resource);
   if (ordering === resource.io.writeOrdering) return;
   resource.io.writeOrdering = ordering;
   logLine(resource, 'info', `Method to ensure write ordering: ${ordering}`);
 }
 
+const flushesEpochs = ({ io, devices }: Resource): boolean =>
+  io.writeOrdering === 'flush' || devices.some(({ backing }) => backing?.dataDisk.needsWriteBack);
+
 /** Acknowledges the epochs that are over, oldest first. */
 export function finishEpochs(connection: Connection): void {
   const { io, resource } = connection;
   for (let epoch = io.epochs[0]; epoch; epoch = io.epochs[0]) {
     if (epoch.barrier === undefined || epoch.active > 0 || epoch.flushing) return;
-    // Also with `disk-flushes no`, which speaks of the disk's own cache: without a flush the writes have not even left the page cache.
-    if (epoch.size > 0 && !resource.io.cannotFlush) {
+    if (epoch.size > 0 && flushesEpochs(resource)) {
       flushDisks(connection, epoch);
       return;
     }
@@ -68,10 +69,7 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
   const batch = new DiskBatch((error) => {
     io.activeDiskIo--;
     if (error !== 0) logLine(resource, 'info', `local disk FLUSH FAILED with status ${error}`);
-    if (flushUnsupported(error)) {
-      resource.io.cannotFlush = true;
-      resource.io.writeOrdering = 'drain';
-    }
+    if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
     if (life === io.life) {
       epoch.flushing = false;
       if (error !== 0 && !flushUnsupported(error)) loseEpoch(connection);
