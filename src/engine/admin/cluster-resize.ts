@@ -2,7 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DDS } from '../../wire/packets';
 import { hasNode, type NodeMask } from '../node-mask';
-import { type Device, type PeerDevice } from '../objects';
+import { type Connection, type Device, type PeerDevice } from '../objects';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
 import { sizeText } from './device-size';
@@ -24,6 +24,33 @@ export interface AgreedSize {
 export const maximumSize = (device: Device): number => device.backing?.maxSectors ?? NO_LIMIT;
 export const isDiskfulPrimary = (device: Device): boolean =>
   device.resource.now.role === Role.Primary && device.now.disk > DiskState.Diskless;
+
+/**
+ * New storage is synced from a Primary, or from who asks, and all that is marked comes with it. A kernel module knows no other direction: where
+ * that one would bring older data the resize is refused.
+ */
+export function agreesToResize(device: Device, ddsFlags: number, askedBy: readonly Connection[]): boolean {
+  if (device.peerDevices.some(({ now }) => now.repl > ReplicationState.Established)) return false;
+  if ((ddsFlags & DDS.NO_RESYNC) !== 0 || isDiskfulPrimary(device)) return true;
+  const mayBeSource = ({ connection }: PeerDevice): boolean =>
+    askedBy.includes(connection) || connection.now.peerRole === Role.Primary;
+  const older = device.peerDevices.find((peer) => mayBeSource(peer) && hasOlderData(peer));
+  if (older !== undefined)
+    logLine(
+      older,
+      'error',
+      'Refusing to resize: this peer has older data. Let it be synced first, or resize here.',
+    );
+  return older === undefined;
+}
+function hasOlderData(peerDevice: PeerDevice): boolean {
+  const { device, now, peerNodeId, resource } = peerDevice;
+  if (now.pdsk < DiskState.Inconsistent || device.now.disk <= DiskState.Inconsistent) return false;
+  const isLeftBehind = device.backing?.superblock.peers[peerNodeId]?.bitmapUuid !== 0n;
+  return (
+    now.pdsk < device.now.disk || (isLeftBehind && resource.host.dataActions.outOfSyncBits(peerDevice) > 0)
+  );
+}
 
 export function applyAgreedSize(device: Device, agreed: AgreedSize): void {
   const { backing, resource } = device;

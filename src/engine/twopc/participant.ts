@@ -1,10 +1,10 @@
 /** The side of a two-phase commit that is asked (engine.md 7.3). */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { commitReachableNodes, commitResize, TWOPC_FLAG } from '../../wire/twopc';
-import { applyAgreedSize, isDiskfulPrimary, maximumSize } from '../admin/cluster-resize';
+import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../admin/cluster-resize';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../objects';
 import { type TimerHandle } from '../ports';
@@ -291,10 +291,9 @@ function prepareResize(remote: RemoteTransaction, from: Connection): void {
   const text = `Preparing remote state change ${packet.tid} (local_max_size = ${(maximum ?? 0) / 2} KiB)`;
   logLine(from, 'info', text);
 }
-function voteOnResize({ resource, packet }: RemoteTransaction): Vote {
+function voteOnResize({ resource, packet, parents }: RemoteTransaction, { ddsFlags }: PrepareResize): Vote {
   const device = resource.volume(packet.volume);
-  if (device === undefined) return 'no';
-  return device.peerDevices.some((peer) => peer.now.repl > ReplicationState.Established) ? 'no' : 'yes';
+  return device !== undefined && agreesToResize(device, ddsFlags, parents) ? 'yes' : 'no';
 }
 function commitAgreedSize(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
   const { resource, resize } = remote;
@@ -322,7 +321,7 @@ function commitAgreedSize(remote: RemoteTransaction, packet: Verdict, from: Conn
 /** Would the change be possible here? (engine.md 7.3 step 5) */
 function validate(remote: RemoteTransaction): Vote {
   const { resource, affected } = remote;
-  if (remote.resize !== undefined) return voteOnResize(remote);
+  if (remote.resize !== undefined) return voteOnResize(remote, remote.resize);
   if (affected === undefined && isFarPromotion(remote)) {
     if (resource.now.role !== Role.Primary) return 'yes';
     const twoPrimaries = resource.connections.some((connection) => connection.options.allowTwoPrimaries);

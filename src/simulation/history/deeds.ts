@@ -12,6 +12,9 @@ import { type Words } from './words';
 /** False: it makes no sense at this moment, and is left out. */
 type Deed = (node: ClusterNode, words: Words) => boolean | void;
 
+/** Bytes by which all disks grow before a resize. */
+const GROWTH = 65536;
+
 const isIdle = (node: ClusterNode): boolean => node.alive && node.pending === 0 && !node.changingRole;
 const ask = (node: ClusterNode, request: ControlRequest, done = (): void => undefined): boolean | void =>
   isIdle(node) && node.run(request.command, [request], done);
@@ -55,6 +58,10 @@ const ofOperators: Record<string, Deed> = {
     isIdle(node) &&
     cluster.peersOf(node).some((peer) => canReplace(peer, node)) &&
     ask(node, requests.invalidateRequest, cluster.invalidates(node)),
+  resize: (node, { cluster }) => {
+    for (const each of cluster.nodes) each.growDisk(GROWTH);
+    return ask(node, requests.resizeRequest);
+  },
   verify: (node, words) => ask(node, requests.peerDeviceRequest('verify', words.host())),
   'pause-sync': (node, words) => ask(node, requests.peerDeviceRequest('pause-sync', words.host())),
   'resume-sync': (node, words) => ask(node, requests.peerDeviceRequest('resume-sync', words.host())),
