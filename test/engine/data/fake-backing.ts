@@ -74,6 +74,7 @@ export function open(
     diskOptions: () => ({ ...DISK_OPTIONS, ...options }),
     onMetaDataError: (where) => errors.push(where),
     onDirtyTimer: () => undefined,
+    onDiskTimeout: () => undefined,
   };
   let backing: BackingDevice | undefined;
   let failure: AttachFailure | undefined;

@@ -81,3 +81,19 @@ test('a disk that does not answer within disk-timeout is given up; the applicati
   expect(a.kernelLog()).toContain('Local IO failed in request_timer_fn. Detaching...');
   expect(a.read(file, 4096, 4096)).toEqual(bytes);
 });
+
+test('a flush of the meta-data that misses the disk-timeout fails the disk, which goes when it answers', () => {
+  const { world, a, b } = twoInSync();
+  a.secondary();
+  world.run(10_000);
+  a.must({ command: 'disk-options', minor: 0, setDefaults: false, options: { 'disk-timeout': 5 } });
+  a.machine.faults(DISK).slowest = 100_000;
+  const asked = world.now();
+  a.primary();
+  expect(world.now() - asked).toBeLessThan(2000);
+  expect(a.disk).toBe(DiskState.Failed);
+  expect(a.write(a.open(true), 0, bytes)).toBe(0);
+  expect(b.contents()[0]).toBe(7);
+  hangs(a, false);
+  expect(world.runUntil(() => a.disk === DiskState.Diskless, 1_000_000, 1000)).toBe(true);
+});

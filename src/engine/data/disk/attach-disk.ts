@@ -15,6 +15,7 @@ import { releaseWrittenExtents } from '../writes/peer-write';
 import { announceDue } from '../marks/peers-in-sync';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
 import { flushPeerAck, startNewEpoch } from '../writes/transfer-log';
+import { giveUpSlowDisk } from '../writes/request-timer';
 
 export type { AttachFailure, AttachWaiter } from './open-backing';
 
@@ -27,6 +28,7 @@ export function openBackingFor(device: Device, request: Attach, waiter: AttachWa
     scheduler: resource.host.ports.scheduler,
     diskOptions: () => device.diskOptions ?? options,
     onMetaDataError: (where) => handleDiskError(device, where, 'meta-data'),
+    onDiskTimeout: () => giveUpSlowDisk(device),
     onDirtyTimer: () => logLine(device, 'warning', 'md_sync_timer expired! Worker calls drbd_md_sync().'),
   };
   const where = {

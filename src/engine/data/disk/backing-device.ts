@@ -7,7 +7,7 @@ import { attachCapacitySectors, INDEX_INTERNAL, type Layout } from '../../../met
 import { type Superblock09 } from '../../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../../metadata/superblock-flags';
 import { type DiskOptions } from '../../options';
-import { type Disk, type DiskWaiter, type ErrnoCode, type Scheduler, type Task } from '../../ports';
+import { type Disk, type DiskWaiter, Errno, type ErrnoCode, type Scheduler, type Task } from '../../ports';
 import { ActivityLog } from './activity-log';
 import { BitmapWriter } from './bitmap-writer';
 import { DeviceBitmap } from '../marks/device-bitmap';
@@ -22,6 +22,8 @@ export interface BackingOwner {
   onMetaDataError(where: string, error: ErrnoCode): void;
   /** The dirty timer of the superblock expired (a log line). */
   onDirtyTimer(): void;
+  /** A flush has taken longer than disk-timeout. */
+  onDiskTimeout(): void;
 }
 
 export interface OpenedDisks {
@@ -91,6 +93,27 @@ export class BackingDevice implements MetaDataTarget {
   // --- MetaDataTarget
   get scheduler(): Scheduler {
     return this.owner.scheduler;
+  }
+  /** Behind the page cache it is a flush that meets a disk which hangs. One that is late fails, and the disk stays open until it ends. */
+  flush(disk: Disk, waiter: DiskWaiter): void {
+    const limit = this.owner.diskOptions().diskTimeout * 100;
+    if (limit === 0) return disk.flush(waiter);
+    let isLate = false;
+    const timer = this.scheduler.after(limit, {
+      onTimer: () => {
+        isLate = true;
+        this.hold();
+        this.owner.onDiskTimeout();
+        waiter.onDiskDone(Errno.EIO);
+      },
+    });
+    disk.flush({
+      onDiskDone: (error) => {
+        timer.cancel();
+        if (isLate) this.release();
+        else waiter.onDiskDone(error);
+      },
+    });
   }
   mdFlushes(): boolean {
     return (

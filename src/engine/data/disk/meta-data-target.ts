@@ -10,6 +10,8 @@ export interface MetaDataTarget {
   readonly metaDisk: Disk;
   /** Disk option md-flushes, or a disk that needs them whatever that says. */
   mdFlushes(): boolean;
+  /** Of one of the two disks, within disk-timeout. */
+  flush(disk: Disk, waiter: DiskWaiter): void;
   /** The disks are closed, or about to be: nothing may be written any more. */
   readonly closed: boolean;
   /** False while the superblock on disk does not say what makes apply-al look at the log. */
@@ -59,7 +61,7 @@ export function flushBefore(target: MetaDataTarget, done: (error: ErrnoCode) => 
     return;
   }
   const batch = new DiskBatch(done);
-  target.dataDisk.flush(batch.add());
-  if (target.metaDisk !== target.dataDisk) target.metaDisk.flush(batch.add());
+  target.flush(target.dataDisk, batch.add());
+  if (target.metaDisk !== target.dataDisk) target.flush(target.metaDisk, batch.add());
   batch.started();
 }

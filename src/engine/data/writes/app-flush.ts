@@ -120,7 +120,7 @@ class LocalFlush implements DiskWaiter {
     private readonly flush: AppFlush,
   ) {
     backing.hold();
-    backing.dataDisk.flush(this);
+    backing.flush(backing.dataDisk, this);
   }
   onDiskDone(error: ErrnoCode): void {
     this.error = error;

@@ -84,7 +84,7 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
   for (const { device, backing } of disks) {
     backing.hold();
     const waiter = batch.add();
-    backing.dataDisk.flush({
+    backing.flush(backing.dataDisk, {
       onDiskDone: (error) => {
         handleFlushError(device, error);
         waiter.onDiskDone(error);

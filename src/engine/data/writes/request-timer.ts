@@ -90,11 +90,14 @@ function lookAtDisk(device: Device, now: number): number {
   if (since === Infinity) return Infinity;
   const earliest = Math.max(since, device.reattachTime) + limit;
   if (now < earliest) return earliest;
+  giveUpSlowDisk(device);
+  return Infinity;
+}
+export function giveUpSlowDisk(device: Device): void {
   logLine(device, 'warning', 'Local backing device failed to meet the disk-timeout');
   device.forceDetach = true;
   handleDiskError(device, 'request_timer_fn', 'meta-data');
   abortLocalIo(device);
-  return Infinity;
 }
 
 /**
