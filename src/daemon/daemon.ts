@@ -99,6 +99,9 @@ export class Daemon {
       {
         nodeName,
         exportListener: exports,
+        ...(blockDevices && {
+          lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),
+        }),
       },
     );
     if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);

@@ -19,6 +19,8 @@ export interface HostSettings {
   /** `uname -n`, for messages. */
   readonly nodeName: string;
   readonly exportListener?: ExportListener;
+  /** Where a close is not told, as with a loop device: closes what nobody has open any more. `done` is an input of its own. */
+  readonly lookAtOpeners?: (done: () => void) => void;
   /** Told of every packet that breaks the protocol: between hosts of this engine, a defect of one of the two. */
   readonly onPeerFault?: (fault: PeerFault) => void;
 }

@@ -241,7 +241,7 @@ export class BlockDevices implements ExportListener {
     });
   }
   /** Openers as they are at this moment; then `action`, when the engine has taken notice. */
-  private refreshOpeners(action: () => void): void {
+  refreshOpeners(action: () => void): void {
     this.adjust([...this.entries.values()], true, action);
   }
   /**

@@ -9,7 +9,7 @@ import { peerFault, type PeerFault } from '../peer-fault';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
 import { whenStateChanges } from '../state/waiters';
-import { onPrepare, onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
+import { onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
 import { onProtocol, onProtocolUpdate } from './agree';
 import { onPing, onPingAck } from './keep-alive';
 import { plainName } from './plain-name';
@@ -23,6 +23,7 @@ import { onPeerDagtag } from './reconcile';
 import { receiveRole, receiveState } from './receive-state';
 import { receiveSizes } from './receive-sizes';
 import { onCurrentUuid, onUuids } from './receive-uuids';
+import { onPrepareWithOpenersKnown } from '../twopc/leaving-peer';
 
 const isType = <N extends PacketName>(packet: Packet | WireFault, name: N): packet is PacketOf<N> & Packet =>
   packet.type === name;
@@ -130,10 +131,7 @@ const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_DISCONNECT', receiveDisconnect),
   onConnection('P_PING', always(onPing)),
   onConnection('P_PING_ACK', always(onPingAck)),
-  onConnection(
-    'P_TWOPC_PREPARE',
-    always((connection, packet) => onPrepare(connection, packet)),
-  ),
+  onConnection('P_TWOPC_PREPARE', always(onPrepareWithOpenersKnown)),
   onConnection('P_TWOPC_PREP_RSZ', always(onPrepareResize)),
   onConnection('P_TWOPC_COMMIT', always(onVerdict)),
   onConnection('P_TWOPC_ABORT', always(onVerdict)),

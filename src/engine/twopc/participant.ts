@@ -17,7 +17,7 @@ import { editRemoteChange, isOfferOfOtherData, type RemoteEdit, takesCopiesFromP
 import { hasAccessibleDataWithout, isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
 import { anyVote, emptyOutcome, MAX_SEEN_ABORTS, type Vote, type Votes } from './twopc-state';
 
-type Prepare = PacketOf<'P_TWOPC_PREPARE'>;
+export type Prepare = PacketOf<'P_TWOPC_PREPARE'>;
 type PrepareResize = PacketOf<'P_TWOPC_PREP_RSZ'>;
 type Verdict = PacketOf<'P_TWOPC_COMMIT'> | PacketOf<'P_TWOPC_ABORT'>;
 type Reply = PacketOf<'P_TWOPC_YES'> | PacketOf<'P_TWOPC_NO'> | PacketOf<'P_TWOPC_RETRY'>;
@@ -118,8 +118,7 @@ export function onPrepare(from: Connection, packet: Prepare, resize?: PrepareRes
     local.yieldTo();
   }
   if (twopc.seenAborts.delete(keyOf(packet))) return;
-  if (comparesGenerations(packet) && isBetweenGenerations(resource))
-    return reply(from, packet, 'P_TWOPC_RETRY', emptyOutcome(directlyConnected(resource)));
+  if (comparesGenerations(packet) && isBetweenGenerations(resource)) return askToRetry(from, packet);
   accept(from, packet, resize);
 }
 
@@ -134,6 +133,9 @@ function reject(from: Connection, packet: Prepare, because: number): void {
     'info',
     `Rejecting concurrent remote state change ${packet.tid} because of state change ${because}`,
   );
+  askToRetry(from, packet);
+}
+export function askToRetry(from: Connection, packet: Prepare): void {
   reply(from, packet, 'P_TWOPC_RETRY', emptyOutcome(directlyConnected(from.resource)));
 }
 /**
