@@ -77,7 +77,7 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   ownBuffer = false;
   /** The application was answered. */
   completed = false;
-  /** Given up to be started afresh when the suspension ends; touches no bits. */
+  /** Given up to be started afresh when the suspension ends. */
   postponed = false;
   error: ErrnoCode = 0;
   /** `data` is kept for a peer that may come back without it (unsafe-writes.ts). */
