@@ -47,7 +47,8 @@ function flushDisks(device: Device, waiter: DiskWaiter): void {
   });
   backing.syncSuperblock(
     new WhenDone(() => {
-      for (const disk of new Set([backing.dataDisk, backing.metaDisk])) backing.flush(disk, batch.add());
+      for (const disk of new Set([backing.dataDisk, backing.metaDisk]))
+        disk.flush(backing.inTime(batch.add()));
       batch.started();
     }),
   );

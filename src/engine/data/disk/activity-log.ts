@@ -366,7 +366,7 @@ export class ActivityLog implements Task {
     this.contextStart = nextContextStart(this.contextStart, slots);
     this.writes++;
     const at = alByte + alBlockOfTransaction(number, geometry) * AL_BLOCK_BYTES;
-    this.target.metaDisk.write(at, this.block, this.target.mdFlushes(), waiter);
+    this.target.metaDisk.write(at, this.block, this.target.mdFlushes(), this.target.inTime(waiter));
   }
 
   private finish(granted: readonly Waiting[], updates: readonly AlUpdate[], error: ErrnoCode): void {

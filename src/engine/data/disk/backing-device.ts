@@ -22,7 +22,7 @@ export interface BackingOwner {
   onMetaDataError(where: string, error: ErrnoCode): void;
   /** The dirty timer of the superblock expired (a log line). */
   onDirtyTimer(): void;
-  /** A flush has taken longer than disk-timeout. */
+  /** The disk has taken longer than disk-timeout. */
   onDiskTimeout(): void;
 }
 
@@ -94,10 +94,10 @@ export class BackingDevice implements MetaDataTarget {
   get scheduler(): Scheduler {
     return this.owner.scheduler;
   }
-  /** Behind the page cache it is a flush that meets a disk which hangs. One that is late fails, and the disk stays open until it ends. */
-  flush(disk: Disk, waiter: DiskWaiter): void {
+  /** For flushes and writes of meta-data, which the page cache does not hide. One that is late fails; the disk stays open until it ends. */
+  inTime(waiter: DiskWaiter): DiskWaiter {
     const limit = this.owner.diskOptions().diskTimeout * 100;
-    if (limit === 0) return disk.flush(waiter);
+    if (limit === 0) return waiter;
     let isLate = false;
     const timer = this.scheduler.after(limit, {
       onTimer: () => {
@@ -107,13 +107,13 @@ export class BackingDevice implements MetaDataTarget {
         waiter.onDiskDone(Errno.EIO);
       },
     });
-    disk.flush({
+    return {
       onDiskDone: (error) => {
         timer.cancel();
         if (isLate) this.release();
         else waiter.onDiskDone(error);
       },
-    });
+    };
   }
   mdFlushes(): boolean {
     return (

@@ -10,8 +10,8 @@ export interface MetaDataTarget {
   readonly metaDisk: Disk;
   /** Disk option md-flushes, or a disk that needs them whatever that says. */
   mdFlushes(): boolean;
-  /** Of one of the two disks, within disk-timeout. */
-  flush(disk: Disk, waiter: DiskWaiter): void;
+  /** The waiter to give to the disk, so that `waiter` is told within disk-timeout. */
+  inTime(waiter: DiskWaiter): DiskWaiter;
   /** The disks are closed, or about to be: nothing may be written any more. */
   readonly closed: boolean;
   /** False while the superblock on disk does not say what makes apply-al look at the log. */
@@ -61,7 +61,7 @@ export function flushBefore(target: MetaDataTarget, done: (error: ErrnoCode) => 
     return;
   }
   const batch = new DiskBatch(done);
-  target.flush(target.dataDisk, batch.add());
-  if (target.metaDisk !== target.dataDisk) target.flush(target.metaDisk, batch.add());
+  target.dataDisk.flush(target.inTime(batch.add()));
+  if (target.metaDisk !== target.dataDisk) target.metaDisk.flush(target.inTime(batch.add()));
   batch.started();
 }

@@ -190,7 +190,12 @@ export class SuperblockWriter implements Task, TimerWaiter {
     flushBefore(this.target, (error) => {
       if (error !== 0) finish(error);
       else
-        this.target.metaDisk.write(this.superblockByte, bytes, this.target.mdFlushes(), new WhenDone(finish));
+        this.target.metaDisk.write(
+          this.superblockByte,
+          bytes,
+          this.target.mdFlushes(),
+          this.target.inTime(new WhenDone(finish)),
+        );
     });
   }
 

@@ -120,7 +120,7 @@ class LocalFlush implements DiskWaiter {
     private readonly flush: AppFlush,
   ) {
     backing.hold();
-    backing.flush(backing.dataDisk, this);
+    backing.dataDisk.flush(backing.inTime(this));
   }
   onDiskDone(error: ErrnoCode): void {
     this.error = error;
