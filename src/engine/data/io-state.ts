@@ -144,6 +144,8 @@ export class DeviceIo {
   /** Called when no application write is in flight any more. */
   quietWaiters: IoWaiter[] = [];
   lazyBitmapTimer: TimerHandle | undefined;
+  /** Writes wait for room in a send buffer. */
+  sendBufferTimer: TimerHandle | undefined;
   /** By activity log extent: peers to speak of when no write holds the extent (wire-protocol.md 10.6). */
   readonly announcementsDue = new Map<number, Set<PeerDevice>>();
   readonly recentMarks = new RecentMarks();

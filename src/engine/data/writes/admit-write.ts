@@ -5,7 +5,7 @@ import { type WriteFlow, type WriteRequest, WriteStage } from './write-request';
 import { logLine } from '../../state/object-log';
 import { answer, releaseExtents } from './complete-write';
 import { Errno, type ErrnoCode } from '../../ports';
-import { isBlocked, isSuspended, writableBacking } from './may-write';
+import { isBlocked, isSendBufferFull, isSuspended, writableBacking } from './may-write';
 import { APP_WRITES, IntervalKind } from '../interval-set';
 import { writeOwedCurrentUuid } from '../../uuid/new-current-uuid';
 import { localAborted, localDone, submit } from './submit-write';
@@ -29,6 +29,7 @@ export function startWrite(request: WriteRequest): void {
     answer(request, Errno.EIO);
   } else if (device.cachedErrIo) answer(request, Errno.EIO);
   else if (isBlocked(device)) device.io.waiting.push(request);
+  else if (isSendBufferFull(device)) awaitNetwork(request);
   else if (device.newCurrentUuidOwed) {
     device.io.waiting.push(request);
     askForNewUuid(device);
@@ -38,6 +39,21 @@ export function startWrite(request: WriteRequest): void {
     answer(request, Errno.EIO);
   } else letIn(request);
 }
+/** Milliseconds. A stream tells only when it is nearly empty, and the link would be idle by then. */
+const LOOK_AT_SEND_BUFFER = 2;
+
+function awaitNetwork(request: WriteRequest): void {
+  const { device } = request;
+  const { ports, dataActions } = device.resource.host;
+  device.io.waiting.push(request);
+  device.io.sendBufferTimer ??= ports.scheduler.after(LOOK_AT_SEND_BUFFER, {
+    onTimer: () => {
+      device.io.sendBufferTimer = undefined;
+      dataActions.requestsMayGoOn(device);
+    },
+  });
+}
+
 function letIn(request: WriteRequest): void {
   const { device } = request;
   device.hasWritten = true;

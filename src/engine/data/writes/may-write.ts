@@ -1,6 +1,6 @@
 /** May requests of a device go on, and does its disk take writes? */
 import { type Device } from '../../objects';
-import { DiskState } from '../../../control/contract/states';
+import { ConnectionState, DiskState } from '../../../control/contract/states';
 
 /** New requests of this device have to wait (engine.md 1.5, "blocked:upper"). */
 export const isBlocked = (device: Device): boolean =>
@@ -11,3 +11,15 @@ export const isSuspended = ({ resource, io, cachedUnstable }: Device): boolean =
 /** A disk that takes writes: what get_ldev is to the kernel. */
 export const writableBacking = (device: Device) =>
   device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;
+
+/** Bytes that may wait for the network, unless sndbuf-size is more. */
+const SEND_BUFFER = 4 << 20;
+
+/** Under protocol A no ack holds a writer back: a full send buffer does, or a slow link would fill the memory. */
+export function isSendBufferFull({ resource }: Device): boolean {
+  for (const { options, link, now } of resource.connections) {
+    if (options.protocol !== 'A' || now.cstate !== ConnectionState.Connected) continue;
+    if (link.queuedDataBytes > Math.max(SEND_BUFFER, options.sndbufSize)) return true;
+  }
+  return false;
+}
