@@ -16,7 +16,8 @@ export function finishLink(change: StateChange, link: LinkChange): void {
   const to = link.new.cstate;
   const connectionLost = from === ConnectionState.Connected && to < ConnectionState.Connected;
   const byAccident = isDisconnectReason(to) && to !== ConnectionState.TearDown;
-  if (connectionLost && byAccident && link.old.peerRole === Role.Primary && hasOtherPeer(change, link)) {
+  const isCutOff = connectionLost && (byAccident || isLeftInDoubt(change));
+  if (isCutOff && link.old.peerRole === Role.Primary && hasOtherPeer(change, link)) {
     connection.notifyPeersLostPrimary = true;
     connection.lostBeforeBy = leftBehindNodes(change, link);
   }
@@ -39,6 +40,10 @@ export function finishLink(change: StateChange, link: LinkChange): void {
   );
   for (const { peerDevice } of targets) dataActions.markUnackedForTarget(peerDevice);
 }
+
+/** We have ended the connection ourselves, by force: writes were under way as in an accident. */
+const isLeftInDoubt = ({ devices }: StateChange): boolean =>
+  devices.some((node) => node.old.disk === DiskState.UpToDate && node.new.disk === DiskState.Consistent);
 
 /** Somebody to compare with what we got of the lost Primary's writes (engine.md 5.13). */
 const hasOtherPeer = (change: StateChange, link: LinkChange): boolean =>
