@@ -176,8 +176,7 @@ export class VerifyRun implements TimerWaiter {
     this.wantedRate = decision.wantedRate;
     this.arrived = 0;
     this.lastTick = now;
-    if (this.marks.advance(now, this.left))
-      this.peerDevice.resource.host.notices.peerDeviceChanged(this.peerDevice);
+    this.tellProgress();
     const least = leastRequest(settings);
     const wanted = decision.request || (inFlight * 2 <= least ? least : 0);
     if (wanted > 0) this.paceEnd = now + paceOf(settings, wanted);
@@ -322,6 +321,8 @@ export class VerifyRun implements TimerWaiter {
       return;
     }
     this.left -= blocksOf(block);
+    // The target has no ticks.
+    if (peerDevice.now.repl === ReplicationState.VerifyT) this.tellProgress();
     if (!isPiece(block) && this.closerLeft > 0) this.closerLeft--;
     // Until then the pieces behind are found equal before the blocks here are known.
     const inOrder = this.closerLeft === 0;
@@ -335,6 +336,10 @@ export class VerifyRun implements TimerWaiter {
       this.skipped++;
       this.tooBusy.add(block.sector, block.sectors);
     } else this.tooBusy.endBefore(block.sector, inOrder);
+  }
+  private tellProgress(): void {
+    const { ports, notices } = this.peerDevice.resource.host;
+    if (this.marks.advance(ports.scheduler.now(), this.left)) notices.peerDeviceChanged(this.peerDevice);
   }
   private tell(block: VerifyBlock, verdict: Verdict): void {
     const { peerDevice } = this;
