@@ -1,6 +1,6 @@
 /**
- * Who leaves a Primary turns Outdated. Right after the last close, or `umount`, that must not depend on whether we have noticed it: the
- * demotion comes first, as with the kernel module, where it is a part of the close.
+ * Who leaves a Primary turns Outdated, and marks what has had no peer ack. Right after the last close, or `umount`, that must not depend on
+ * whether we have noticed it: peer ack and demotion come first, as with the kernel module, where they are a part of the close.
  */
 import { ConnectionState, Role } from '../../control/contract/states';
 import { type Connection } from '../objects';
@@ -12,8 +12,8 @@ export function onPrepareWithOpenersKnown(from: Connection, packet: Prepare): vo
   const { lookAtOpeners } = resource.host.settings;
   const leavesUs =
     packet.targetNodeId === resource.nodeId && changedField(packet, 'conn') === ConnectionState.Disconnecting;
-  const isPromotedByOpen = resource.now.role === Role.Primary && !resource.explicitPrimary;
-  if (lookAtOpeners === undefined || !leavesUs || !isPromotedByOpen) return onPrepare(from, packet);
+  if (lookAtOpeners === undefined || !leavesUs || resource.now.role !== Role.Primary)
+    return onPrepare(from, packet);
   const { generation } = link;
   link.pauseData();
   lookAtOpeners(() => {
