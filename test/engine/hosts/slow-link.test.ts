@@ -26,3 +26,13 @@ test('it goes on when the peer is lost', () => {
   for (let i = 0; i < 8; i++) expect(a.write(file, 0, bytes)).toBe(0);
   expect(a.inSyncWith(b)).toBe(false);
 });
+
+test('one that is faster than the disk of the peer is ahead by the send buffer and max-buffers', () => {
+  const { a, b } = twoInSync(1, { protocol: 'A', 'max-buffers': 256 });
+  const file = a.open(true);
+  b.machine.faults('/dev/sda').slowest = 200;
+  for (let i = 0; i < 16; i++) {
+    expect(a.write(file, i * MIB, bytes)).toBe(0);
+    expect(peerOf(b, a).io.unacked).toBeLessThan(8);
+  }
+});

@@ -15,11 +15,13 @@ export const writableBacking = (device: Device) =>
 /** Bytes that may wait for the network, unless sndbuf-size is more. */
 const SEND_BUFFER = 4 << 20;
 
-/** Under protocol A no ack holds a writer back: a full send buffer does, or a slow link would fill the memory. */
+/** Under protocol A no ack holds a writer back: full buffers do, ours and the peer's, or a slow link or disk would fill the memory. */
 export function isSendBufferFull({ resource }: Device): boolean {
-  for (const { options, link, now } of resource.connections) {
+  for (const { options, link, now, io } of resource.connections) {
     if (options.protocol !== 'A' || now.cstate !== ConnectionState.Connected) continue;
-    if (link.queuedDataBytes > Math.max(SEND_BUFFER, options.sndbufSize)) return true;
+    const room = Math.max(SEND_BUFFER, options.sndbufSize);
+    const unconfirmed = (resource.dagtag - (io.sentWrites.first()?.dagtag ?? resource.dagtag)) * 512;
+    if (link.queuedDataBytes > room || unconfirmed > room + options.maxBuffers * 4096) return true;
   }
   return false;
 }
