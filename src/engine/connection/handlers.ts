@@ -23,7 +23,7 @@ import { onPeerDagtag } from './reconcile';
 import { receiveRole, receiveState } from './receive-state';
 import { receiveSizes } from './receive-sizes';
 import { onCurrentUuid, onUuids } from './receive-uuids';
-import { onPrepareWithOpenersKnown } from '../twopc/leaving-peer';
+import { onPrepareInTurn } from '../twopc/waiting-prepares';
 
 const isType = <N extends PacketName>(packet: Packet | WireFault, name: N): packet is PacketOf<N> & Packet =>
   packet.type === name;
@@ -131,7 +131,7 @@ const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_DISCONNECT', receiveDisconnect),
   onConnection('P_PING', always(onPing)),
   onConnection('P_PING_ACK', always(onPingAck)),
-  onConnection('P_TWOPC_PREPARE', always(onPrepareWithOpenersKnown)),
+  onConnection('P_TWOPC_PREPARE', always(onPrepareInTurn)),
   onConnection('P_TWOPC_PREP_RSZ', always(onPrepareResize)),
   onConnection('P_TWOPC_COMMIT', always(onVerdict)),
   onConnection('P_TWOPC_ABORT', always(onVerdict)),

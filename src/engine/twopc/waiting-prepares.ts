@@ -1,0 +1,53 @@
+/** Changes of a peer that are looked at a moment later. Nothing that it sends overtakes them. */
+import { ConnectionState, Role } from '../../control/contract/states';
+import { type Connection } from '../objects';
+import { changedField } from './change-words';
+import { askToRetry, onPrepare, type Prepare } from './participant';
+
+export function onPrepareInTurn(from: Connection, packet: Prepare): void {
+  const { resource } = from;
+  const { lookAtOpeners } = resource.host.settings;
+  if (lookAtOpeners !== undefined && leavesPrimary(from, packet))
+    lookAtOpeners(putOff(from, () => (resource.demotions > 0 ? askToRetry : onPrepare)(from, packet)));
+  else if (overtakesVerdict(from, packet)) afterVerdict(from, putOff(from, () => onPrepare(from, packet)));
+  else onPrepare(from, packet);
+}
+
+/** Returns what goes on with `action`, unless the connection has ended by then. */
+function putOff(from: Connection, action: () => void): () => void {
+  const { link, resource } = from;
+  const { generation } = link;
+  link.pauseData();
+  return () => {
+    if (generation !== link.generation) return;
+    action();
+    resource.host.peerActions.resumeReading(from);
+  };
+}
+
+/**
+ * Who leaves a Primary turns Outdated, and marks what has had no peer ack. Right after the last close, or `umount`, that must not depend on
+ * whether we have noticed it: peer ack and demotion come first, as with the kernel module, where they are a part of the close.
+ */
+const leavesPrimary = ({ resource }: Connection, packet: Prepare): boolean =>
+  resource.now.role === Role.Primary && packet.targetNodeId === resource.nodeId && changedField(packet, 'conn') === ConnectionState.Disconnecting;
+
+/** A host connects with us, and the end of its last change is still on its way by another one. No writes wait behind that. */
+function overtakesVerdict(from: Connection, packet: Prepare): boolean {
+  const running = from.resource.twopc.remote;
+  if (running === undefined || from.now.cstate === ConnectionState.Connected || running.parents.includes(from)) return false;
+  return running.packet.initiatorNodeId === packet.initiatorNodeId && running.packet.tid !== packet.tid;
+}
+
+/** Or after a twentieth of twopc-timeout. */
+function afterVerdict({ resource }: Connection, goOn: () => void): void {
+  const { scheduler } = resource.host.ports;
+  let waits = true;
+  const end = (): void => {
+    if (waits) scheduler.soon({ run: goOn });
+    waits = false;
+    timer.cancel();
+  };
+  const timer = scheduler.after(resource.options.twopcTimeout * 5, { onTimer: end });
+  resource.twopc.remoteEndWaiters.push(end);
+}
