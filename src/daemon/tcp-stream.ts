@@ -263,6 +263,10 @@ export class TcpStream implements ByteStream, RoundEnd {
     this.ending = true;
     if (!this.asked) this.socket.end();
   }
+  reset(): void {
+    if (!this.closed && !this.socket.destroyed) this.socket.resetAndDestroy();
+    this.destroy();
+  }
   destroy(): void {
     if (this.closed) return;
     this.closed = true;

@@ -162,6 +162,8 @@ export interface ByteStream {
   end(): void;
   /** Closes at once; `onClosed` is not called any more. */
   destroy(): void;
+  /** As `destroy`, and the network does not deliver later what it has not yet. Not every kind of stream can do that. */
+  reset?(): void;
 }
 export interface IncomingWaiter {
   onIncoming(stream: ByteStream): void;

@@ -59,6 +59,17 @@ describe('a stream', () => {
     expect(one.local).toEqual(at('127.11.0.2', 7788));
     close();
   });
+  test('that is reset delivers no more, and the other side is told so', async () => {
+    const { one, two, close } = await pair();
+    const received = receive(two);
+    receive(one);
+    one.write(Buffer.from('an ack'));
+    one.reset?.();
+    one.end();
+    await received.wait(() => received.closed !== undefined);
+    expect([received.closed, received.bytes.length]).toEqual([Errno.ECONNRESET, 0]);
+    close();
+  });
   test('carries what is written, in order, whatever the sizes; buffers may be reused at once', async () => {
     const { one, two, close } = await pair();
     const received = receive(two);

@@ -24,6 +24,7 @@ const MAX_ROUNDS = 16;
 export function disconnect(connection: Connection, options: DisconnectOptions, done: ChangeDone): void {
   forgetWish(connection);
   if (options.force) {
+    if (connection.now.cstate === ConnectionState.Connected) connection.link.withdrawAcks();
     const code = setDisconnecting(connection, options.tag);
     finish(connection, options, code, [], done);
     return;

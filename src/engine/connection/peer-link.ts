@@ -190,6 +190,10 @@ export class PeerLink {
     this.data?.end();
     this.forget();
   }
+  /** The connection is about to be ended by force: an ack that is stuck on the way must not complete a write when we are long gone. */
+  withdrawAcks(): void {
+    this.control?.reset?.();
+  }
   close(): void {
     this.generation++;
     this.control?.destroy();

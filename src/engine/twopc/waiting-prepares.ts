@@ -9,7 +9,11 @@ export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   const { lookAtOpeners } = resource.host.settings;
   if (lookAtOpeners !== undefined && leavesPrimary(from, packet))
     lookAtOpeners(putOff(from, () => (resource.demotions > 0 ? askToRetry : onPrepare)(from, packet)));
-  else if (overtakesVerdict(from, packet)) afterVerdict(from, putOff(from, () => onPrepare(from, packet)));
+  else if (overtakesVerdict(from, packet))
+    afterVerdict(
+      from,
+      putOff(from, () => onPrepare(from, packet)),
+    );
   else onPrepare(from, packet);
 }
 
@@ -30,12 +34,19 @@ function putOff(from: Connection, action: () => void): () => void {
  * whether we have noticed it: peer ack and demotion come first, as with the kernel module, where they are a part of the close.
  */
 const leavesPrimary = ({ resource }: Connection, packet: Prepare): boolean =>
-  resource.now.role === Role.Primary && packet.targetNodeId === resource.nodeId && changedField(packet, 'conn') === ConnectionState.Disconnecting;
+  resource.now.role === Role.Primary &&
+  packet.targetNodeId === resource.nodeId &&
+  changedField(packet, 'conn') === ConnectionState.Disconnecting;
 
 /** A host connects with us, and the end of its last change is still on its way by another one. No writes wait behind that. */
 function overtakesVerdict(from: Connection, packet: Prepare): boolean {
   const running = from.resource.twopc.remote;
-  if (running === undefined || from.now.cstate === ConnectionState.Connected || running.parents.includes(from)) return false;
+  if (
+    running === undefined ||
+    from.now.cstate === ConnectionState.Connected ||
+    running.parents.includes(from)
+  )
+    return false;
   return running.packet.initiatorNodeId === packet.initiatorNodeId && running.packet.tid !== packet.tid;
 }
 
