@@ -157,9 +157,9 @@ export function answer(request: WriteRequest, error: ErrnoCode): void {
 function finishWrite(request: WriteRequest): void {
   const { device } = request;
   if (request.postponed) {
-// It may fail when it is tried again, and has changed our disk all the same.
-if (request.localOk) applyBits(request);
-releaseExtents(request);
+    // It may fail when it is tried again, and has changed our disk all the same.
+    if (request.localOk) applyBits(request);
+    releaseExtents(request);
     device.io.waiting.push(renewed(request));
     if (!isBlocked(device)) device.resource.host.dataActions.requestsMayGoOn(device);
     return;
