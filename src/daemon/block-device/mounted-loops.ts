@@ -30,13 +30,42 @@ export function loopOfNode(file: string): number | undefined {
  * name counts that was mounted, as that process sees it.
  */
 export function mountedLoops(proc: string): readonly MountedLoop[] {
-  let text: string;
-  try {
-    text = fs.readFileSync(path.join(proc, 'mountinfo'), 'utf8');
-  } catch {
-    return [];
+  return loopsIn(mountTable(proc), proc);
+}
+
+/**
+ * The same for many processes, by the first of those that see the same. A table shows only what is below its process's
+ * root, so one does not speak for its namespace: it may be in a chroot, and a thread of the kernel may see nothing.
+ */
+export function mountedLoopsOfAll(procs: readonly string[]): ReadonlyMap<string, readonly MountedLoop[]> {
+  const found = new Map<string, readonly MountedLoop[]>();
+  const seen = new Set<string>();
+  for (const proc of procs) {
+    const view = viewOf(proc);
+    if (view === undefined || seen.has(view)) continue;
+    const table = mountTable(proc);
+    if (table === '') continue;
+    seen.add(view);
+    found.set(proc, loopsIn(table, proc));
   }
-  const lines = text.matchAll(/^\d+ \d+ (7|0):(\d+) \S+ (\S+) .* - \S+ (\S+) (\S+)$/gm);
+  return found;
+}
+function viewOf(proc: string): string | undefined {
+  try {
+    return `${fs.readlinkSync(`${proc}/ns/mnt`)} ${fs.readlinkSync(`${proc}/root`)}`;
+  } catch {
+    return undefined;
+  }
+}
+function mountTable(proc: string): string {
+  try {
+    return fs.readFileSync(path.join(proc, 'mountinfo'), 'utf8');
+  } catch {
+    return '';
+  }
+}
+function loopsIn(table: string, proc: string): readonly MountedLoop[] {
+  const lines = table.matchAll(/^\d+ \d+ (7|0):(\d+) \S+ (\S+) .* - \S+ (\S+) (\S+)$/gm);
   return [...lines].flatMap(([, major, minor, point = '', source = '', options = '']) => {
     const loop = major === '7' ? Number(minor) : loopOfSource(proc, source);
     if (loop === undefined) return [];

@@ -3,7 +3,7 @@
  * descriptors of processes, mounts in every mount namespace, swap space, and devices stacked on top.
  */
 import fs from 'node:fs';
-import { loopOfNode, mountedLoops } from './mounted-loops';
+import { loopOfNode, mountedLoops, mountedLoopsOfAll } from './mounted-loops';
 
 export interface Holder {
   readonly command: string;
@@ -54,9 +54,9 @@ export function findHolders(wanted: readonly Wanted[]): ReadonlyMap<number, read
   const names = new Map(
     wanted.flatMap(({ loop, name }) => [[name, loop] as const, [`loop${loop}`, loop] as const]),
   );
-  const namespaces = new Set<string>();
-  for (const pid of list(PROC)) {
-    if (!/^\d+$/.test(pid)) continue;
+  const pids = list(PROC).filter((name) => /^\d+$/.test(name));
+  const mounts = mountedLoopsOfAll(pids.map((pid) => `${PROC}/${pid}`));
+  for (const pid of pids) {
     for (const fd of list(`${PROC}/${pid}/fd`)) {
       const link = readLink(`${PROC}/${pid}/fd/${fd}`);
       // Only names of ours are looked at closer: stat of a file on our own FUSE mount would wait for ourselves.
@@ -64,10 +64,7 @@ export function findHolders(wanted: readonly Wanted[]): ReadonlyMap<number, read
       if (loop !== undefined && loopOfNode(`${PROC}/${pid}/fd/${fd}`) === loop)
         found.get(loop)?.push(new Descriptor(pid, fd, link));
     }
-    const namespace = readLink(`${PROC}/${pid}/ns/mnt`);
-    if (namespace === '' || namespaces.has(namespace)) continue;
-    namespaces.add(namespace);
-    for (const { loop, write, point } of mountedLoops(`${PROC}/${pid}`))
+    for (const { loop, write, point } of mounts.get(`${PROC}/${pid}`) ?? [])
       found.get(loop)?.push(new Mount(pid, loop, write, point));
   }
   for (const { loop, name } of wanted) {

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { whatIsMissing } from '../../../src/daemon/block-device/block-device-settings';
-import { mountedLoops } from '../../../src/daemon/block-device/mounted-loops';
+import { mountedLoops, mountedLoopsOfAll } from '../../../src/daemon/block-device/mounted-loops';
 
 const missing = whatIsMissing();
 if (missing !== undefined) process.stderr.write(`SKIPPED: no test of mounted devices: ${missing}\n`);
@@ -28,6 +28,32 @@ test('a loop device is known by its number, with the place where it is mounted',
     { loop: 4, write: false, point: '/mnt' },
   ]);
   expect(mountedLoops(path.join(proc, 'gone'))).toEqual([]);
+});
+
+function processIn(name: string, namespace: number, root: string, table: string): string {
+  const directory = path.join(proc, name);
+  fs.mkdirSync(path.join(directory, 'ns'), { recursive: true });
+  fs.symlinkSync(`mnt:[${namespace}]`, path.join(directory, 'ns/mnt'));
+  fs.symlinkSync(root, path.join(directory, 'root'));
+  fs.writeFileSync(path.join(directory, 'mountinfo'), table);
+  return directory;
+}
+
+test('a process that sees only a part of its namespace does not hide the rest', () => {
+  const whole = '30 20 7:3 / /srv rw - ext4 /dev/drbd0 rw\n';
+  const found = mountedLoopsOfAll([
+    path.join(proc, 'gone'),
+    processIn('kernel-thread', 1, '/', ''),
+    processIn('in-a-chroot', 1, '/jail', '33 20 0:50 / /run rw - tmpfs tmpfs rw\n'),
+    processIn('shell', 1, '/', whole),
+    processIn('second-shell', 1, '/', whole),
+    processIn('container', 2, '/', '40 39 7:3 / /data rw - ext4 /dev/drbd0 rw\n'),
+  ]);
+  const places = [...found].flatMap(([by, loops]) => loops.map(({ point }) => [path.basename(by), point]));
+  expect(places).toEqual([
+    ['shell', '/srv'],
+    ['container', '/data'],
+  ]);
 });
 
 onMachine('Btrfs, which shows a number of its own, is known by the device that was mounted', () => {
