@@ -12,7 +12,7 @@ import { type Connection, type Device, type PeerDevice, type Resource } from '..
 import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../state/derived';
 import { committedDevice, committedState } from '../state/state-change';
 import { isInDoubt } from '../state/data-trust';
-import { hasMoreThanIdentifiersSay } from '../state/marks';
+import { hasMoreThanIdentifiersSay } from '../state/marks-within-generation';
 import { resolvedCurrent } from '../uuid/own-uuids';
 import { lacksOurWrites } from '../state/unshared-writes';
 import { sameUuid } from '../uuid/lineage';

@@ -6,7 +6,7 @@ import { BLOCK_SIZES } from '../admin/device-limits';
 import { determineSize, sizeText, tellsItsSize } from '../admin/device-size';
 import { type Device, type PeerDevice } from '../objects';
 import { peerFault } from '../peer-fault';
-import { hasThirdNode } from '../state/marks';
+import { hasThirdNode } from '../state/marks-within-generation';
 import { logLine } from '../state/object-log';
 import { sameUuid } from '../uuid/lineage';
 import { sendSizes } from './announce';

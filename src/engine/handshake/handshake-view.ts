@@ -1,4 +1,7 @@
-/** What two hosts compare: what each last told the other (engine.md 5.7). */
+/**
+ * What two hosts compare: what each last told the other (engine.md 5.7). That is the current, bitmap and former UUIDs with their
+ * flags, the states of the disks, the roles, and how many blocks each has marked for the other.
+ */
 import { type PeerDevice } from '../objects';
 import { type ComparedNode } from './compare-uuids';
 import { ConnectionState, DiskState, type Role } from '../../control/contract/states';

@@ -4,7 +4,7 @@
  * target's generation among the source's bitmap identifiers.
  */
 import { type PeerDevice } from '../objects';
-import { hasThirdNode } from '../state/marks';
+import { hasThirdNode } from '../state/marks-within-generation';
 import { type ComparedNode } from './compare-uuids';
 import { type Decision, type Strategy } from './strategy';
 import { sameUuid } from '../uuid/lineage';

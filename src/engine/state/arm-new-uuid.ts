@@ -1,4 +1,8 @@
-/** When a new current UUID becomes owed before the next write (engine.md 2.6 steps 6 and 7, 4.4). */
+/**
+ * When a new current UUID becomes owed before the next write (engine.md 2.6 steps 6 and 7, 4.4): at a promotion, and whenever a disk
+ * that bears our present one will not get a Primary's next write, because it is lost, detached or outdated, ours or a peer's.
+ * The generation itself begins in uuid/new-current-uuid.ts.
+ */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { hasAccessibleData } from './derived';
 import { nodeBit } from '../node-mask';

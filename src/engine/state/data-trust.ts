@@ -1,4 +1,7 @@
-/** May a disk be called UpToDate, or must it stay below (engine.md 2.3, the last three paragraphs)? */
+/**
+ * May a disk be called UpToDate, or must it stay below (engine.md 2.3, the last three paragraphs)? Who raises it is listed in
+ * sanitize-disk.ts.
+ */
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { MAX_NODES } from '../node-mask';

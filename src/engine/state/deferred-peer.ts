@@ -1,7 +1,7 @@
 /** Deferred actions of one peer device (engine.md 2.7 steps 2 and 4). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isOutdatedBesideAttached, whoLacksWrites } from './marks';
+import { isOutdatedBesideAttached, whoLacksWrites } from './marks-within-generation';
 import { nodeBit } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { setBitmapUuidWithHistory } from '../uuid/generation';

@@ -16,7 +16,7 @@ import {
 import { type PeerDevice } from '../objects';
 import { type DeviceChange, type PeerDeviceChange } from './state-change';
 import { sameUuid } from '../uuid/lineage';
-import { isOutdatedBesideAttached } from './marks';
+import { isOutdatedBesideAttached } from './marks-within-generation';
 
 export interface FinishNotes {
   /** Who replicates to whom changed: a new epoch starts. */

@@ -5,9 +5,10 @@
  * - the end of a resync, which has brought the data (data/resync/resync-end.ts);
  * - an attach, by the meta-data and the peers' answers (sanitize-attach.ts);
  * - a good peer with nothing to sync: here when it connects or changes, and after a second comparison (handshake/resync-after-unstable.ts,
- *   get-resync.ts, data/writes/pass-on.ts);
+ *   get-resync.ts, data/resync/pass-on.ts);
  * - the cluster's word that no Primary has gone on (`becomeUpToDate` in twopc/remote-edit.ts);
- * - the operator: `primary --force`, `new-current-uuid`.
+ * - the operator: `primary --force` (roles/set-role.ts), `new-current-uuid` (admin/new-current-uuid-request.ts, on its peers
+ *   uuid/receive-uuids.ts).
  * What forbids it is in data-trust.ts.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
@@ -15,7 +16,7 @@ import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf, hasLetGo, hasReconcileHold, mayBeUpToDate, mayReturnToUpToDate } from './data-trust';
 import { isSyncTarget } from './derived';
-import { waitsForMarks } from './marks';
+import { waitsForMarks } from './marks-within-generation';
 import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
 import { type TransactionNotes } from './transaction-notes';
 import { sameUuid } from '../uuid/lineage';

@@ -4,7 +4,7 @@ import { ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { hasNode, MAX_NODES } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
-import { hasThirdNode } from '../state/marks';
+import { hasThirdNode } from '../state/marks-within-generation';
 import { logLine } from '../state/object-log';
 import {
   markDirty,

@@ -5,7 +5,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { hasNode, nodesIn, type NodeMask } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
 import { isStable, isSyncTarget } from '../state/derived';
-import { peerMayLackWrites, whoLacksWrites } from '../state/marks';
+import { peerMayLackWrites, whoLacksWrites } from '../state/marks-within-generation';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { logLine } from '../state/object-log';
 import { committedDevice, committedState } from '../state/state-change';

@@ -4,7 +4,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type PeerDevice } from '../objects';
-import { peerMayLackWrites } from '../state/marks';
+import { peerMayLackWrites } from '../state/marks-within-generation';
 import {
   markDirty,
   pushHistoryOf,

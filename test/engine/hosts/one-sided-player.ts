@@ -20,7 +20,7 @@ import {
   type Network,
   type Random,
 } from '../../../src/engine/ports';
-import { isMarkedThoughInSync } from '../../../src/engine/state/marks';
+import { isMarkedThoughInSync } from '../../../src/engine/state/marks-within-generation';
 import { UUID_JUST_CREATED } from '../../../src/metadata/superblock-flags';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog, createMetadata } from '../../../src/simulation/metadata-tool';

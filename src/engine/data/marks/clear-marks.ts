@@ -1,6 +1,7 @@
 /**
  * The one door by which marks go. A block is marked for everyone who may lack what we hold; the mark goes when that disk is known to hold
- * what we hold now. One function for each kind of evidence, with what has to be looked at before it is believed.
+ * what we hold now. One function for each kind of evidence, with what has to be looked at before it is believed. Whole slots are
+ * cleared or copied here too.
  */
 import { ReplicationState } from '../../../control/contract/states';
 import { type Device, type PeerDevice } from '../../objects';

@@ -6,7 +6,7 @@ import { type MarkActions } from '../../actions';
 import { clearAllSlots, clearSlot, clearByIdentifiers, copySlot } from './clear-marks';
 import { writeBitmapLazily } from '../disk/lazy-bitmap';
 import { announceNeighbour } from './peers-in-sync';
-import { passOnLater } from '../writes/pass-on';
+import { passOnLater } from '../resync/pass-on';
 
 const bitmapOf = (device: Device) => device.backing?.bitmap;
 export const bitsOf = (device: Device, slot: number): number =>

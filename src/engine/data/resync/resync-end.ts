@@ -5,7 +5,7 @@ import { hasNode, NO_NODES } from '../../node-mask';
 import { type PeerDevice } from '../../objects';
 import { hasGoneOnFrom } from '../../state/data-trust';
 import { isSync, isSyncTarget } from '../../state/derived';
-import { peerMayLackWrites } from '../../state/marks';
+import { peerMayLackWrites } from '../../state/marks-within-generation';
 import { logLine } from '../../state/object-log';
 import { hasStableSource } from '../../state/stable-source';
 import { committedDevice } from '../../state/state-change';

@@ -1,4 +1,9 @@
-/** When a write is answered, and what is marked when everybody who could do it has done it (engine.md 10.4). */
+/**
+ * When a write is answered, and what is marked when everybody who could do it has done it (engine.md 10.4).
+ *
+ * `settle` answers when our disk has it, peers under protocol C have written it and those under B have received it; those under A
+ * are not waited for. A new generation has to be stored first (uuid/await-followers.ts; without a disk confirm-generation.ts).
+ */
 import { clearWritten } from '../marks/clear-marks';
 import { bitOf, type WriteRequest, WriteStage } from './write-request';
 import { type Device, type Resource } from '../../objects';
