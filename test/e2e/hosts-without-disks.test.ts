@@ -85,6 +85,8 @@ scene(
     await lab.until('beta.gamma.connection=Connected', 'gamma.beta.connection=Connected');
     await lab.until('beta.alpha.replication=SyncTarget');
     await lab.do('heal');
+    // Once the resync is over the Primary can write, and is right to outdate whom it does not reach.
+    await lab.until('connection=Connected');
     await lab.resyncRate('1G');
     await lab.until(...well);
     expect(lab.log('alpha')).not.toMatch(/ disk\(.*-> Outdated/);
