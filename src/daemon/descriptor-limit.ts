@@ -19,6 +19,9 @@ function readLimit(): number {
 
 let known: number | undefined;
 
+/** Without a reserve, what is opened for a moment can take a client's place. */
+export const hasReserve = (limit = (known ??= readLimit())): boolean => limit >= ENOUGH;
+
 export interface Room {
   readonly limit: number;
   /** There are hardly any left. */
@@ -29,6 +32,6 @@ export interface Room {
 /** After `fd` was opened. */
 export function roomAfter(fd: number, limit = (known ??= readLimit())): Room {
   const left = limit - 1 - fd;
-  const reserve = limit >= ENOUGH ? RESERVE : 0;
+  const reserve = hasReserve(limit) ? RESERVE : 0;
   return { limit, scarce: left <= reserve, reserved: left < reserve };
 }

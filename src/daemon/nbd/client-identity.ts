@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { type Socket } from 'node:net';
 import { type OpenerIdentity } from '../../engine/application-io';
 import { findProgram, runProgram } from '../block-device/run-program';
+import { hasReserve } from '../descriptor-limit';
 import { descriptorOf } from '../socket-handle';
 
 /** The process at the other end of a unix socket, from what `ss -xpnH` prints; `inode` is that of our end. */
@@ -33,13 +34,13 @@ function sockets(): Promise<string> {
   return next;
 }
 
-/** Known at once for a network client. A local one is `nbd` until it has been looked up, which needs ss(8). */
+/** Known at once for a network client. A local one is `nbd` until it has been looked up, which needs ss(8) and descriptors to spare. */
 export function identityOf(socket: Socket): OpenerIdentity {
   if (socket.remoteAddress !== undefined)
     return { command: `nbd client ${socket.remoteAddress}:${socket.remotePort}`, pid: 0 };
   const identity = { command: 'nbd', pid: 0 };
   const inode = inodeOf(descriptorOf(socket));
-  if (inode !== undefined && findProgram('ss') !== undefined)
+  if (inode !== undefined && hasReserve() && findProgram('ss') !== undefined)
     void sockets().then((text) => Object.assign(identity, processBehind(inode, text)));
   return identity;
 }
