@@ -203,7 +203,8 @@ export class Device {
   hasWritten = false;
   /**
    * Nodes that may have reached our generation although their slot still counts from an older one: connected when
-   * this host stopped, so that the end of a resync may not have got to the meta-data, or gone before they said that they have stored it.
+   * this host stopped, so that the end of a resync may not have got to the meta-data, gone before they said that they have stored it,
+   * or Primary without data of their own.
    */
   mayBeOnCurrent: NodeMask = NO_NODES;
   /**

@@ -185,3 +185,6 @@ testNamedRuns('applications that read all the time', [
     why: 'a read failed between the return of quorum and that of the data',
   },
 ]);
+testNamedRuns('a frozen Primary without a disk', [
+  { seed: 7200095, hosts: 3, mix: 'quorum', why: 'its successor wrote in its generation, and both went on' },
+]);

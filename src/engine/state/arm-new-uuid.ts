@@ -4,6 +4,7 @@
  * The generation itself begins in uuid/new-current-uuid.ts.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { mayWorkOnOurGeneration } from './absent-primary';
 import { hasAccessibleData } from './derived';
 import { nodeBit } from '../node-mask';
 import { sharesOurGeneration } from './lost-disk';
@@ -60,8 +61,9 @@ export function armNewCurrentUuid(change: StateChange): void {
   if (change.old.suspUuid) return;
   for (const node of change.devices) {
     if (isArmed(change, node)) node.device.newCurrentUuidArmed = true;
-    // Its slot counts from before the resync: by that alone it would pass for one that stays behind.
+    // Its slot counts from an older generation: by that alone it would pass for one that stays behind.
     for (const peer of node.peers)
-      if (mayHaveBecomeUpToDate(peer)) node.device.mayBeOnCurrent |= nodeBit(peer.peerDevice.peerNodeId);
+      if (mayHaveBecomeUpToDate(peer) || mayWorkOnOurGeneration(node, peer))
+        node.device.mayBeOnCurrent |= nodeBit(peer.peerDevice.peerNodeId);
   }
 }
