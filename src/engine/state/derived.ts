@@ -108,7 +108,7 @@ export function weakNodes(node: DeviceChange, side: Side): NodeMask {
   let strong = node[side].disk === DiskState.UpToDate ? nodeBit(resource.nodeId) : NO_NODES;
   for (const peer of node.peers) {
     const { pdsk } = peer[side];
-    // Whoever is Consistent gets no writes until it is known to be UpToDate.
+    // Whoever is Consistent does not follow into another generation until it is known to be UpToDate.
     const getsWrites = pdsk === DiskState.UpToDate || pdsk === DiskState.Inconsistent;
     if (!getsWrites && pdsk !== DiskState.Negotiating) continue;
     strong |= nodeBit(peer.peerDevice.peerNodeId);

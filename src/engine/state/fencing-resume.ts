@@ -22,7 +22,9 @@ export function resumeAfterFencing(connection: Connection, changeState: ChangeSt
     };
     for (const device of owing) settleOwedCurrentUuid(device, oneDone);
   } else if (peerDevices.every(({ now }) => now.repl >= ReplicationState.Established)) {
-    for (const { device } of peerDevices) {
+    for (const { device, now } of peerDevices) {
+      // A volume that does not get the next write stays behind, though its host is back.
+      if (now.pdsk <= DiskState.Outdated) continue;
       device.newCurrentUuidOwed = false;
       resource.host.dataActions.newCurrentUuidSettled(device);
     }

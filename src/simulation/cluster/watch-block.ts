@@ -47,7 +47,7 @@ function describePeer(node: ClusterNode, peer: ClusterNode, block: number): stri
         : `${connectionStateName(view.cstate)} ${diskStateName(view.pdsk)}`;
   return `${peer.nodeId} ${link} ${shortName(slot?.bitmapUuid ?? 0n)}${marked ? '*' : ''}`;
 }
-function contents(node: ClusterNode, block: number): string {
+export function contents(node: ClusterNode, block: number): string {
   if (node.isDiskless) return 'no disk';
   const first = block * sectorsPerBlock;
   const bytes = node.metadata.medium.readNow(first * sectorBytes, sectorsPerBlock * sectorBytes);

@@ -90,10 +90,11 @@ export class FencedHost implements NodeAddress {
     return this.isEstablished && this.isUpToDate && this.peerDevices.every(isEqual);
   }
   describe(): string {
-    const states = this.peerDevices.map(
-      ({ device, connection, now }) =>
-        `${device.vnr}:${diskStateName(device.now.disk)} ${connection.name} ${replicationStateName(now.repl)}/${diskStateName(now.pdsk)}`,
-    );
+    const states = this.peerDevices.map((peer) => {
+      const { device, connection, now, resource } = peer;
+      const marks = resource.host.dataActions.outOfSyncBits(peer);
+      return `${device.vnr}:${diskStateName(device.now.disk)} ${connection.name} ${replicationStateName(now.repl)}/${diskStateName(now.pdsk)} (${marks} marks)`;
+    });
     return `${this.name} ${roleName(this.resource?.now.role ?? Role.Unknown)} ${states.join(', ')}`;
   }
 

@@ -2,6 +2,7 @@
 import { connectionStateName, diskStateName, replicationStateName } from '../../control/contract/states';
 import { type ClusterNode } from '../cluster/cluster-node';
 import { type PeerView } from '../cluster/engine-door';
+import { contents } from '../cluster/watch-block';
 import { type Words } from './words';
 
 type Fact = (node: ClusterNode, words: Words) => string;
@@ -18,6 +19,7 @@ export const facts: Readonly<Record<string, Fact>> = {
   disk: (node) => diskStateName(node.diskState),
   quorum: (node) => (node.door?.ioPolicy.hasQuorum ? 'yes' : 'no'),
   unanswered: (node) => String(node.application.inFlight),
+  block: (node, words) => contents(node, words.number()).replaceAll(' ', '-'),
   connection: ofPeer(({ cstate }) => connectionStateName(cstate)),
   replication: ofPeer(({ repl }) => replicationStateName(repl)),
   'peer-disk': ofPeer(({ pdsk }) => diskStateName(pdsk)),

@@ -3,6 +3,7 @@ import { type ControlRequest } from '../../../src/control/contract/requests';
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { createMetadata, diskSizeFor } from '../../../src/simulation/metadata-tool';
+import { setLink } from './clients';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
 
 const DISK = '/dev/sdb';
@@ -75,4 +76,23 @@ test.each(seeds)('who adds it late gets what was written, with a disk or without
   expect(peerDisks(c)).toEqual([UpToDate, UpToDate]);
   expect(c.device?.size).toBe(a.device?.size);
   expect(new Set(b.machine.medium(DISK).readNow(0, 20 * 4096))).toEqual(new Set([7]));
+});
+
+test('a peer that returns while it is being fenced, with one volume Outdated, lacks no write of that one', () => {
+  const { world, a, b } = twoInSync(1, { fencing: 'resource-and-stonith', 'connect-int': 1 });
+  const file = a.open(true);
+  for (const host of [a, b]) adjust(host);
+  world.run(5000);
+  a.must(firstData);
+  world.run(30_000);
+  a.machine.helperScript = ({ command }) =>
+    command === 'fence-peer' ? { exitCode: 4, takes: 60_000 } : undefined;
+  setLink(world, a, b, false);
+  world.network.resetStreams(a.address, b.address);
+  world.run(1000);
+  b.must({ command: 'outdate', minor: 0 });
+  setLink(world, a, b, true);
+  expect(a.write(file, 0, new Uint8Array(4096).fill(7))).toBe(0);
+  world.run(20_000);
+  expect([b.disk, b.contents()[0]]).toEqual([UpToDate, 7]);
 });

@@ -37,3 +37,22 @@ test('a host that was down when a third one was fenced gets the writes of the Pr
   expect(a.write(a.open(true), 0, new Uint8Array(4096).fill(7))).toBe(0);
   expect([b.disk, b.contents()[0]]).toEqual([DiskState.UpToDate, 7]);
 });
+
+test('a write that has waited for a restarted peer reaches it before it says that it is UpToDate', () => {
+  const net = { fencing: 'resource-and-stonith', 'connect-int': 1 };
+  const { world, a, b } = twoInSync(1, net);
+  a.machine.helperScript = ({ command }) =>
+    command === 'fence-peer' ? { exitCode: 4, takes: 20_000 } : undefined;
+  const opener = a.open(true);
+  a.write(opener, 0, new Uint8Array(4096).fill(6));
+  world.run(1000);
+  b.machine.stop('process-killed');
+  world.run(1000);
+  const answers: number[] = [];
+  const onIoDone = (error: number): void => void answers.push(error);
+  a.machine.input(() => opener.write(0, new Uint8Array(4096).fill(7), true, { onIoDone }));
+  b.start();
+  b.up([a], net);
+  world.runUntil(() => answers.length > 0, 10_000, 1);
+  expect([answers, b.disk, b.contents()[0]]).toEqual([[0], DiskState.UpToDate, 7]);
+});

@@ -20,7 +20,7 @@ export function loseRequests(connection: Connection): void {
   retire(resource);
   lookAtFlushes(resource);
 }
-function losePart(connection: Connection, request: WriteRequest, bit: number): void {
+export function losePart(connection: Connection, request: WriteRequest, bit: number): void {
   if (request.completed && (request.barrierMask & bit) !== 0 && !isElsewhere(request.device, connection))
     keepForReturn(request);
   if (request.pendingMask & bit) {

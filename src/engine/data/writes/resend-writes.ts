@@ -2,6 +2,8 @@
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type Connection, type PeerDevice } from '../../objects';
+import { settle } from './complete-write';
+import { losePart } from './lost-peer-writes';
 import { closeSentEpoch } from './transfer-log';
 import { hasUndurable } from './undurable-writes';
 import { noteRepeated } from './unsafe-writes';
@@ -21,6 +23,9 @@ export function resendRequests(connection: Connection): void {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
     if (peerDevice === undefined || (request.completed && !request.keeps)) {
       stableOnPeer(connection, request);
+    } else if (holdsOtherData(peerDevice)) {
+      losePart(connection, request, bit);
+      settle(request);
     } else {
       if ((request.pendingMask & bit) !== 0) peerDevice.io.pending--;
       request.pendingMask &= ~bit;
@@ -30,6 +35,13 @@ export function resendRequests(connection: Connection): void {
   }
   if (io.openEpochWrites > 0 && io.openEpoch !== connection.resource.io.epoch) closeSentEpoch(connection);
 }
+
+/** No resync follows where we have no disk: the write would land among the blocks of another generation, and nobody would mark it. */
+const holdsOtherData = ({ device, now, uuids }: PeerDevice): boolean =>
+  device.backing === undefined &&
+  (now.pdsk === DiskState.Outdated || now.pdsk === DiskState.Consistent) &&
+  uuids !== undefined &&
+  !sameUuid(uuids.currentUuid, device.exposedUuid);
 
 /**
  * The peer has marked for us what it had received and not written when the connection was lost. With this write both disks hold the same

@@ -24,11 +24,11 @@ const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
   (now.repl >= ReplicationState.Established &&
     (now.pdsk === DiskState.Outdated || (now.pdsk === DiskState.Inconsistent && !now.replication)));
 
-/** It has come back with the data that a Primary without a disk works on, and is about to say that it is UpToDate. */
+/** It has come back with the data that we work on, and is about to say that it is UpToDate: no generation would tell what it lacks. */
 const isAboutToServe = ({ now, device, uuids }: PeerDevice): boolean =>
-  device.now.disk === DiskState.Diskless &&
   now.repl === ReplicationState.Established &&
-  now.pdsk === DiskState.Outdated &&
+  (now.pdsk === DiskState.Consistent ||
+    (now.pdsk === DiskState.Outdated && device.now.disk === DiskState.Diskless)) &&
   uuids !== undefined &&
   sameUuid(uuids.currentUuid, device.exposedUuid);
 
