@@ -155,8 +155,15 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     noteOverwritten(device, this, this.peerDevice);
     this.rememberForDisklessSender();
     device.io.writtenSectors += this.sectors;
+    this.acknowledgeReceipt();
     writeLocally(device, this.backing, this, this);
     return true;
+  }
+  /** Protocol B, and not before now: a write that still waits for its turn is given up with the connection. */
+  private acknowledgeReceipt(): void {
+    const { peerDevice, sector, sectors, flags, idHigh, idLow } = this;
+    if (flags & DP.SEND_RECEIVE_ACK)
+      sendBlockAck(peerDevice, 'P_RECV_ACK', sector, idHigh, idLow, sectors * 512);
   }
 
   /** A Primary without its disk writes only here: when the disk comes back, it lacks this. */

@@ -4,7 +4,6 @@ import { type HandlerResult } from '../../connection/packet-handler';
 import { type Connection, type PeerDevice } from '../../objects';
 import { logLine } from '../../state/object-log';
 import { peerFault, type PeerFault } from '../../peer-fault';
-import { DP } from '../../../wire/packets';
 import { maxDiscardSize, NO_VOLUME } from '../../../wire/features';
 import { wakeConflicts } from '../conflicts';
 import { APP_WRITES } from '../interval-set';
@@ -60,8 +59,6 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
     ? overlapsOwnWrite(peerDevice, sector, sectors)
     : undefined;
   if (rival !== undefined) return rival;
-  if (packet.flags & DP.SEND_RECEIVE_ACK)
-    sendBlockAck(peerDevice, 'P_RECV_ACK', sector, packet.idHigh, packet.idLow, sectors * 512);
   epoch.active++;
   io.receivedSectors += sectors;
   const write = new PeerWrite(peerDevice, backing, packet, epoch);
