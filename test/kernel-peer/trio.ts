@@ -111,8 +111,16 @@ export class Trio {
       .map((log, id) => `--- node${id}\n${log.trimEnd().split('\n').slice(-60).join('\n')}`)
       .join('\n');
   }
+  /** And nothing is marked: the last write of a crashed Primary is passed on a second after all have called themselves UpToDate. */
   async untilAllUpToDate(): Promise<void> {
     for (const id of [0, 1, 2]) await this.untilStatus(id, /disk:UpToDate[^]*(peer-disk:UpToDate[^]*){2}/);
+    const settled = /(peer-disk:UpToDate\s+received:\d+ sent:\d+ out-of-sync:0 [^]*){2}/;
+    let last = '';
+    await until(
+      () => `nothing is marked: ${last}`,
+      async () => settled.test((last = (await this.ours.ask('drbdsetup', 'status', '-s', 'r0')).stdout)),
+      60_000,
+    );
   }
   /** Offset of the first byte in which a kernel's data differ from ours; undefined if all are the same. */
   async difference(): Promise<string | undefined> {
