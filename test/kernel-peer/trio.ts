@@ -114,11 +114,12 @@ export class Trio {
   /** And nothing is marked: the last write of a crashed Primary is passed on a second after all have called themselves UpToDate. */
   async untilAllUpToDate(): Promise<void> {
     for (const id of [0, 1, 2]) await this.untilStatus(id, /disk:UpToDate[^]*(peer-disk:UpToDate[^]*){2}/);
-    const settled = /(peer-disk:UpToDate\s+received:\d+ sent:\d+ out-of-sync:0 [^]*){2}/;
+    const settled = /(peer-disk:UpToDate.*\s+received:\d+ sent:\d+ out-of-sync:0 [^]*){2}/;
     let last = '';
     await until(
       () => `nothing is marked: ${last}`,
-      async () => settled.test((last = (await this.ours.ask('drbdsetup', 'status', '-s', 'r0')).stdout)),
+      async () =>
+        settled.test((last = (await this.ours.ask('drbdsetup', 'status', '-v', '-s', 'r0')).stdout)),
       60_000,
     );
   }
