@@ -3,8 +3,9 @@
  * devices are claimed by O_EXCL.) The lock belongs to what was opened: a program that inherits the descriptor keeps it.
  */
 import fs from 'node:fs';
-import { lockSoon } from '../control/channel/file-lock';
+import { endLocking, lockSoon } from '../control/channel/file-lock';
 import { formerDiskName, takeFormerLock } from '../control/channel/former-lock';
+import { hasReserve } from './descriptor-limit';
 import { descriptorOf } from './socket-handle';
 
 export interface DiskClaim {
@@ -16,6 +17,8 @@ export interface DiskClaim {
 /** Undefined if another process holds the claim. Where a file system has no such locks only the former one is there. */
 export async function claimFile(fd: number): Promise<DiskClaim | undefined> {
   const outcome = await lockSoon(fd);
+  // The pipes to the program that locks would take the place of two clients.
+  if (!hasReserve()) endLocking();
   if (outcome === 'held' || outcome === 'failed') return undefined;
   const former = await takeFormerLock(formerDiskName(fs.fstatSync(fd))).catch(() => undefined);
   if (former === 'held') return undefined;

@@ -1,8 +1,9 @@
 /** A daemon that lives and cannot be asked is not taken for none: its devices go on serving. */
 import fs from 'node:fs';
+import net from 'node:net';
 import path from 'node:path';
 import { until } from '../until';
-import { Cluster } from './cluster';
+import { Cluster, daemonsBelow } from './cluster';
 
 let cluster: Cluster;
 beforeEach(async () => {
@@ -48,3 +49,42 @@ test('every tool fails while the control socket is gone, and works when the daem
   );
   expect(cluster.daemon(0)).toBe(daemon);
 });
+
+test('a daemon whose clients have its last descriptors is not taken for none, and says why', async () => {
+  const { runDirectory } = cluster.host(0);
+  await cluster.run(0, 'drbdadm', 'down', 'r0');
+  const former = cluster.daemon(0);
+  process.kill(former, 'SIGTERM');
+  await until('the daemon has ended', () => daemonsBelow(cluster.lab.directory).length === 0);
+  await cluster.run(0, 'prlimit', '--nofile=64', 'drbdadm', 'up', 'r0');
+  await cluster.run(0, 'drbdadm', 'primary', 'r0');
+  const clients = await takeAllDescriptors(path.join(runDirectory, 'drbd0.sock'));
+  try {
+    // Whatever the daemon had open for a while would be closed during these, and let one of them in.
+    for (const command of ['secondary', 'down', 'role']) {
+      const { exitCode, stderr } = await cluster.ask(0, 'drbdadm', command, 'r0');
+      expect([command, exitCode, stderr]).toEqual([
+        command,
+        20,
+        expect.stringContaining('runs, but takes no connection'),
+      ]);
+    }
+    expect(cluster.logs()).toContain('file descriptors are used up (limit 64)');
+  } finally {
+    for (const client of clients) client.destroy();
+  }
+  expect(await cluster.run(0, 'drbdadm', 'role', 'r0')).toBe('Primary\n');
+});
+
+/** Connects until a client gets no greeting. */
+async function takeAllDescriptors(socket: string): Promise<readonly net.Socket[]> {
+  const clients: net.Socket[] = [];
+  for (let isGreeted = true; isGreeted && clients.length < 100;) {
+    const client = net.connect(socket).on('error', () => undefined);
+    clients.push(client);
+    isGreeted = await new Promise((resolve) => {
+      client.once('data', () => resolve(true)).once('close', () => resolve(false));
+    });
+  }
+  return clients;
+}
