@@ -49,6 +49,9 @@ export class Application {
   get waitsToClose(): boolean {
     return this.closing !== undefined && this.inFlight + this.steadyReads.underWay > 0;
   }
+  get isReading(): boolean {
+    return this.steadyReads.underWay > 0;
+  }
   get inFlight(): number {
     return this.writes.size + this.others;
   }
@@ -158,12 +161,13 @@ export class Application {
     if (opener === undefined || !this.isOpen) return;
     const { node, cluster } = this;
     // What had completed before the flush was asked for is covered.
-    const position = coveredByFlush(cluster, node, this.last);
+    const covered = coveredByFlush(cluster, node, this.last);
     this.others++;
     cluster.histogram.count('flush');
     const waiter = {
       onIoDone: (error: ErrnoCode): void => {
         this.others--;
+        const position = covered();
         if (error !== 0) cluster.histogram.count(`flush: errno ${error}`);
         else if (position !== undefined) cluster.flushAnswered(node, position);
         this.closeIfIdle();
@@ -177,7 +181,7 @@ export class Application {
     const { cluster, node } = this;
     const bytes = new Uint8Array(sectors * sectorBytes);
     const source = cluster.dataSource(node);
-    const position = source === undefined ? undefined : cluster.positions.current(source);
+    const remains = source === undefined ? undefined : cluster.positions.whatRemainsOf(source);
     const asOf = cluster.history.now;
     this.others++;
     cluster.histogram.count('read');
@@ -185,7 +189,7 @@ export class Application {
       onIoDone: (error: ErrnoCode): void => {
         this.others--;
         if (error !== 0) cluster.histogram.count(`read: errno ${error}`);
-        else if (position !== undefined) this.judge(bytes, firstSector, position, asOf);
+        else if (remains !== undefined) this.judge(bytes, firstSector, remains(), asOf);
         this.closeIfIdle();
       },
     };

@@ -17,16 +17,22 @@ export class Commits {
   }
 }
 
-/** What a flush that is asked for now covers: all that `last` includes, and what the disks hold that it reaches. */
+/**
+ * What a flush that is asked for now covers when it is answered: all that `last` includes, and what the disks hold that it reaches. Of that
+ * a former Primary which has crashed may take back its unflushed writes meanwhile.
+ */
 export function coveredByFlush(
   cluster: Cluster,
   node: ClusterNode,
   last: Position | undefined,
-): Position | undefined {
+): () => Position | undefined {
   const source = cluster.dataSource(node);
-  const held = source === undefined ? undefined : cluster.positions.current(source);
-  if (last === undefined || held === undefined) return last ?? held;
-  return isAncestor(held, last) ? last : held;
+  if (source === undefined) return () => last;
+  const remains = cluster.positions.whatRemainsOf(source);
+  return () => {
+    const held = remains();
+    return last !== undefined && isAncestor(held, last) ? last : held;
+  };
 }
 
 /** The flush was answered: these disks have it on stable storage. Not one that has yet to be brought what is marked for it. */

@@ -2,12 +2,15 @@ import { type Position } from '../model/write-history';
 import { type Cluster } from './cluster';
 import { compareMedia, holdsAll, judgeMedium, judgeMetadata } from './judge-disks';
 import { Violation } from './violation';
-import { describe } from './wait-for';
+import { describe, waitFor } from './wait-for';
 
 export function judgeAtRest(cluster: Cluster): void {
   // Nobody shall overlook how often the judge looked away.
   if (cluster.positions.diverged)
     cluster.histogram.count('contents only compared: the operator gave data up');
+  // Applications never stop reading: counters are looked at between two reads.
+  const hasRead = (): boolean => cluster.nodes.every(({ application }) => !application.isReading);
+  if (!hasRead()) waitFor(cluster, 'the last reads', hasRead);
   const uuids = new Set<string>();
   for (const node of cluster.nodes) {
     for (const peer of cluster.peersOf(node)) {

@@ -43,6 +43,7 @@ function giveUpTo(disk: DiskPosition, position: Position): void {
 /** The positions of all disks of a device, by node name. */
 export class DiskPositions {
   private readonly disks = new Map<string, DiskPosition>();
+  private readonly rollBacks: { readonly to: Position; readonly from: Position }[] = [];
   /** Acknowledged writes were given up by a decision of the operator: contents are no longer judged. */
   diverged = false;
 
@@ -71,6 +72,16 @@ export class DiskPositions {
   }
   durable(node: string): Position {
     return this.disk(node).durable;
+  }
+
+  /** What `node` holds now; the answer to a later call is less by what has been rolled back since. */
+  whatRemainsOf(node: string): () => Position {
+    const held = this.current(node);
+    const before = this.rollBacks.length;
+    return () =>
+      this.rollBacks
+        .slice(before)
+        .reduce((left, { to, from }) => (isAncestor(to, left) && isAncestor(left, from) ? to : left), held);
   }
 
   /** Every one of `nodes` must have the write from now on. Returns what is wrong with that. */
@@ -268,6 +279,7 @@ export class DiskPositions {
    * that nobody else is promoted before them.
    */
   private rollBack(to: Position, from: Position): void {
+    this.rollBacks.push({ to, from });
     for (const disk of this.disks.values()) {
       if (!isAncestor(to, disk.current) || !isAncestor(disk.current, from)) continue;
       disk.current = to;
