@@ -245,12 +245,14 @@ function logDone(run: ResyncRun): void {
   );
   if (run.failed > 0) logLine(peerDevice, 'error', `            ${run.failed} failed blocks`);
   if (run.useChecksums && run.total > 0) {
-    const ratio = Math.floor((100 * run.sameChecksum) / run.total);
+    // Blocks may have been marked after the resync began.
+    const blocks = Math.max(run.total, run.sameChecksum);
+    const ratio = Math.floor((100 * run.sameChecksum) / blocks);
     logLine(
       peerDevice,
       'info',
       `${ratio} % had equal checksums, eliminated: ${run.sameChecksum * 4}K; ` +
-        `transferred ${(run.total - run.sameChecksum) * 4}K total ${run.total * 4}K`,
+        `transferred ${(blocks - run.sameChecksum) * 4}K total ${blocks * 4}K`,
     );
   }
 }
