@@ -14,7 +14,7 @@ export function setRoleRequest(host: Host, request: SetRole, answer: Answer): vo
   const { force, command } = request;
   const role = command === 'primary' ? Role.Primary : Role.Secondary;
   resource.explicitPrimary = role === Role.Primary;
-  setRole(resource, role, { force, tag: command }, (code, infoTexts) => {
+  setRole(resource, role, { force, tag: command, awaitsPeers: !force }, (code, infoTexts) => {
     if (resource.now.role !== Role.Primary) resource.explicitPrimary = false;
     if (isSuccess(code)) return answer({ code, infoTexts: [] });
     const openers = code === StateCode.DeviceInUse ? openerTexts(resource, code) : [];

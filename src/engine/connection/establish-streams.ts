@@ -76,6 +76,10 @@ export class EstablishStreams implements ConnectWaiter {
     this.held.control?.destroy();
   }
 
+  get holdsStream(): boolean {
+    return this.held.data?.closed === false || this.held.control?.closed === false;
+  }
+
   // --- ConnectWaiter
 
   onConnected(stream: ByteStream): void {

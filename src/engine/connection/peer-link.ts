@@ -98,6 +98,10 @@ export class PeerLink {
   get up(): boolean {
     return this.data !== undefined;
   }
+  /** Also while the streams are being sorted out. */
+  get hasReachedPeer(): boolean {
+    return this.up || this.establishing?.holdsStream === true;
+  }
   /** Bytes the data stream has accepted and the network has not yet taken. */
   get queuedDataBytes(): number {
     return this.data?.queuedBytes ?? 0;

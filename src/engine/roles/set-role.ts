@@ -18,6 +18,8 @@ export interface RoleOptions {
   readonly force: boolean;
   /** `primary`, `secondary`, `down`, `COMM:PID auto-promote`, ... */
   readonly tag: string;
+  /** A promotion that has no data waits for peers that are just connecting. An open has its own way to wait. */
+  readonly awaitsPeers?: boolean;
 }
 /** How a forced promotion bends the rules. */
 export interface Forced {
@@ -63,7 +65,9 @@ class RoleChange {
   /** Nothing pending that may still give us, or take from us, UpToDate data; or out of patience. */
   whenSettled(): void {
     const { resource } = this;
-    if (isSettled(resource)) return this.attempt();
+    const isReady = (): boolean =>
+      isSettled(resource) && !(this.options.awaitsPeers === true && expectsData(resource));
+    if (isReady()) return this.attempt();
     let waiting = true;
     const go = (): void => {
       if (!waiting) return;
@@ -75,7 +79,7 @@ class RoleChange {
     const patience = resource.options.autoPromoteTimeout * 100 + largestPingTimeout(resource);
     const timer = resource.host.ports.scheduler.after(patience, { onTimer: go });
     const handle = whenStateChanges(resource, () => {
-      if (waiting && isSettled(resource)) go();
+      if (waiting && isReady()) go();
       return !waiting;
     });
   }
@@ -211,6 +215,13 @@ function isSettled(resource: Resource): boolean {
       ),
   );
 }
+/** A volume has no UpToDate disk, and a peer that may have one has answered: connecting takes half a second from there. */
+const expectsData = ({ devices, connections }: Resource): boolean =>
+  connections.some(({ now, link }) => now.cstate === ConnectionState.Connecting && link.hasReachedPeer) &&
+  devices.some(
+    ({ now, peerDevices }) =>
+      now.disk !== DiskState.UpToDate && peerDevices.every((peer) => peer.now.pdsk !== DiskState.UpToDate),
+  );
 /** Milliseconds. */
 function largestPingTimeout(resource: Resource): number {
   return resource.connections.reduce(
