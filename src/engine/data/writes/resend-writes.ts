@@ -30,10 +30,16 @@ export function resendRequests(connection: Connection): void {
       if ((request.pendingMask & bit) !== 0) peerDevice.io.pending--;
       request.pendingMask &= ~bit;
       if (request.completed) noteRepeated(request);
+      forgetTargets(request);
       sendToPeer(peerDevice, request, settlesMarks(peerDevice, request));
     }
   }
   if (io.openEpochWrites > 0 && io.openEpoch !== connection.resource.io.epoch) closeSentEpoch(connection);
+}
+
+/** A disk that was being synced when it took the write may have got the older block since, from the host that returns without it. */
+function forgetTargets(request: WriteRequest): void {
+  request.okMask &= ~request.partialMask;
 }
 
 /** No resync follows where we have no disk: the write would land among the blocks of another generation, and nobody would mark it. */
