@@ -59,7 +59,7 @@ export interface PeerActions {
 
   /** A diskless Primary works on another generation than ours: is there a peer that has it (engine.md 5.12)? */
   tryToGetResync(device: Device): void;
-  /** A resync has ended without making the disk UpToDate: is there a peer that can, or will there be? */
+  /** The disk is not UpToDate: is there a peer that can make it so, or will there be? */
   seekSource(device: Device): void;
 
   /** Schedules the empty two-phase commit of engine.md 6.4. */

@@ -188,3 +188,16 @@ testNamedRuns('applications that read all the time', [
 testNamedRuns('a frozen Primary without a disk', [
   { seed: 7200095, hosts: 3, mix: 'quorum', why: 'its successor wrote in its generation, and both went on' },
 ]);
+testNamedRuns('disks that were left alone, and what the judge wrongly blamed', [
+  {
+    seed: 8100352,
+    hosts: 3,
+    mix: 'fenced',
+    why: 'a disk stayed Consistent when its source had become UpToDate',
+  },
+  { seed: 8100378, hosts: 3, mix: 'fenced', why: 'a source stayed Outdated when the Primary went on' },
+  { seed: 8100328, hosts: 3, mix: 'copies', why: 'a target lost a kept write to an older source' },
+  { seed: 8100208, hosts: 3, mix: 'quorum', why: 'a crashed Primary took back a write while a flush waited' },
+  { seed: 8100472, hosts: 4, mix: 'quorum', why: 'an Inconsistent disk was a source, and sought none' },
+  { seed: 8100257, hosts: 5, mix: 'quorum', why: 'a read was under way when the counters were looked at' },
+]);

@@ -7,7 +7,7 @@ import { type Host } from '../host';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
 import { QUORUM_OFF } from '../options';
 import { tryToGetResync } from '../handshake/get-resync';
-import { seekSource } from '../handshake/unfinished-resync';
+import { seekSource } from '../handshake/seek-source';
 import { changeState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
 import { changeClusterWide } from '../twopc/coordinator';

@@ -27,7 +27,7 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
     device.tryToGetResync = false;
     peerActions.tryToGetResync(device);
   }
-  if (to === DiskState.Inconsistent && !device.resyncFailed) peerActions.seekSource(device);
+  if (to >= DiskState.Inconsistent && to < DiskState.UpToDate) peerActions.seekSource(device);
   makeOwedGeneration(change, node);
   dataActions.syncMetadata(device);
   if (change.new.role === Role.Primary && node.old.haveQuorum && !node.new.haveQuorum) {
