@@ -14,7 +14,7 @@ import { Errno, type ErrnoCode } from '../ports';
 import { setRole } from '../roles/set-role';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
-import { whenStateChanges } from '../state/waiters';
+import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
 import { awaitsLossOfDisk, writesGoOn } from './writes/drain-writes';
 import { OpenFile, type OpenFileOwner } from './open-file';
 import { flushPeerAck, startNewEpoch } from './writes/transfer-log';
@@ -205,6 +205,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     const { device } = this;
     device.openCount--;
     if (device.openCount > 0) return;
+    if (!device.writable) wakeStateWaiters(device.resource);
     device.writable = false;
     device.resource.host.notices.deviceChanged(device);
     const { resource } = device;

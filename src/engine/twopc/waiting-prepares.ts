@@ -1,6 +1,7 @@
 /** Changes of a peer that are looked at a moment later. Nothing that it sends overtakes them. */
 import { ConnectionState, Role } from '../../control/contract/states';
-import { type Connection } from '../objects';
+import { type Connection, type Resource } from '../objects';
+import { whenStateChanges } from '../state/waiters';
 import { changedField } from './change-words';
 import { askToRetry, onPrepare, type Prepare } from './participant';
 
@@ -9,6 +10,11 @@ export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   const { lookAtOpeners } = resource.host.settings;
   if (lookAtOpeners !== undefined && leavesPrimary(from, packet))
     lookAtOpeners(putOff(from, () => (resource.demotions > 0 ? askToRetry : onPrepare)(from, packet)));
+  else if (isKeptOutByReaders(from, packet))
+    afterReaders(
+      resource,
+      putOff(from, () => onPrepare(from, packet)),
+    );
   else if (overtakesVerdict(from, packet))
     afterVerdict(
       from,
@@ -37,6 +43,35 @@ const leavesPrimary = ({ resource }: Connection, packet: Prepare): boolean =>
   resource.now.role === Role.Primary &&
   packet.targetNodeId === resource.nodeId &&
   changedField(packet, 'conn') === ConnectionState.Disconnecting;
+
+const hasReaders = ({ devices }: Resource): boolean =>
+  devices.some(({ openCount, writable }) => openCount > 0 && !writable);
+
+/** A peer is to be promoted. Most readers are about to close, as udev, or have closed unnoticed (engine.md 7.3). */
+function isKeptOutByReaders({ resource }: Connection, packet: Prepare): boolean {
+  if (changedField(packet, 'role') !== Role.Primary || changedField(packet, 'conn') !== undefined)
+    return false;
+  const initiator = resource.connectionTo(packet.initiatorNodeId);
+  if (initiator?.now.cstate !== ConnectionState.Connected || initiator.options.allowTwoPrimaries)
+    return false;
+  return resource.now.role === Role.Secondary && !resource.now.failIo && hasReaders(resource);
+}
+
+/** Or after auto-promote-timeout. */
+function afterReaders(resource: Resource, goOn: () => void): void {
+  const end = (): void => {
+    timer.cancel();
+    waiter.remove();
+    goOn();
+  };
+  const { scheduler } = resource.host.ports;
+  const timer = scheduler.after(resource.options.autoPromoteTimeout * 100, { onTimer: end });
+  const waiter = whenStateChanges(resource, () => {
+    if (hasReaders(resource)) return false;
+    end();
+    return true;
+  });
+}
 
 /** A host connects with us, and the end of its last change is still on its way by another one. No writes wait behind that. */
 function overtakesVerdict(from: Connection, packet: Prepare): boolean {
