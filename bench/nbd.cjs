@@ -149,8 +149,8 @@ const ours =
     };
   };
 /** `theirs`, or another build of ours that does the same. */
-const others = (theirs, hosts, variables) =>
-  against === '' ? theirs : ours(hosts, variables, undefined, path.resolve(against, 'bin/udrbd'));
+const others = (theirs, hosts, variables, prepare) =>
+  against === '' ? theirs : ours(hosts, variables, prepare, path.resolve(against, 'bin/udrbd'));
 /** The size of the activity log is settled when the disk is attached: 67 extents of 4 MiB, for 1 GiB of data. */
 function smallLog(exec) {
   exec('drbdadm', 'secondary', 'r0');
@@ -176,10 +176,15 @@ const groups = [
   {
     key: 'D',
     needs: ['fio', 'nbdkit'],
-    servers: { ours: ours(1), theirs: others(nbdkit, 1), cold: ours(1, {}, smallLog) },
+    servers: {
+      ours: ours(1),
+      theirs: others(nbdkit, 1),
+      cold: ours(1, {}, smallLog),
+      theirsCold: others(() => undefined, 1, {}, smallLog),
+    },
     rows: [
       ['D1: local, 4k write qd32', w32, 'ours', '1.0'],
-      ['D1, activity log cold', w32, 'cold', ''],
+      ['D1, activity log cold', w32, 'cold', '', against === '' ? 'theirs' : 'theirsCold'],
       ['D2: local, 4k write qd1', w1, 'ours', '0.85'],
       ['local, 4k read qd32', r32, 'ours', ''],
       ['D3: local, 1m write qd8', seq, 'ours', '0.7'],
@@ -303,8 +308,9 @@ function run({ key, needs, servers, rows }) {
     const results = [[], []];
     // Extents that are not active yet, and code that is not compiled yet, are not what is compared.
     for (const server of pair) measure(server, kind, warmUp);
+    // Who goes first changes with each round: it may find the processors in another state.
     for (let round = 0; round < rounds; round++)
-      pair.forEach((server, i) => results[i].push(measure(server, kind)));
+      for (const i of round % 2 === 0 ? [0, 1] : [1, 0]) results[i].push(measure(pair[i], kind));
     const [a, b] = results.map((list) => median(list.map(({ value }) => value)));
     const [c, d] = results.map((list) => median(list.map((one) => one.cpu)));
     const pairs = results[0].map(({ value }, i) => value / results[1][i].value);
