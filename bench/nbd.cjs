@@ -4,7 +4,8 @@
  *   node bench/nbd.cjs [--rounds 3] [--seconds 2] [--warm-up 5] [--only D|R|F|G|B|S] [--against FOLDER]
  * D: one host of ours over NBD against nbdkit's file plugin; cold: an activity log so small that most writes miss it.
  * R: two hosts of ours under protocol C against QEMU's quorum over nbdkit. F: the same with flushes, as databases and file systems commit.
- * G: the same against a volume of GlusterFS with two replicas (root). B: our block device against QEMU's FUSE export under the same kind of loop device (root). S: SQLite on ext4 on these, ours replicated.
+ * G: the same against a volume of GlusterFS with two replicas (root). B: our block device against QEMU's FUSE export under the same kind of loop device (root).
+ * S: SQLite on ext4, on our block device with two hosts against a loop device on a file (root).
  * With --against, all of them against another build of ours in FOLDER. R5 compares the CPU time of a replicated write with that of a C
  * program of one thread (ceiling.c), which takes its turn where a C compiler is. 1 GiB files on /dev/shm, medians, then
  * memory under load and wake-ups of idle daemons. Needs fio, nbdkit, qemu-storage-daemon.
@@ -117,6 +118,14 @@ function qemuFuse() {
   undo.push(() => execFileSync('losetup', ['-d', loop]));
   return { target: block(loop), pids: [pid] };
 }
+/** Nothing is replicated, and no process serves. A file system made on QEMU 7.2's FUSE export cannot be mounted. */
+function plainLoop() {
+  const loop = execFileSync('losetup', ['-f', '--show', sparse('plain.img')])
+    .toString()
+    .trim();
+  undo.push(() => execFileSync('losetup', ['-d', loop]));
+  return { target: block(loop), pids: [] };
+}
 const ours =
   (hosts, variables = {}, prepare = () => undefined, program = udrbd) =>
   () => {
@@ -227,8 +236,8 @@ const groups = [
   },
   {
     key: 'S',
-    needs: ['sqlite3', 'mkfs.ext4', 'qemu-storage-daemon', 'losetup'],
-    servers: { ours: ours(2, onBlockDevice), theirs: others(qemuFuse, 2, onBlockDevice) },
+    needs: ['sqlite3', 'mkfs.ext4', 'losetup'],
+    servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
     rows: [['S1: SQLite transaction', { transactions: 200, unit: 'a second' }, 'ours', '']],
   },
 ];
@@ -316,7 +325,7 @@ function run({ key, needs, servers, rows }) {
     const pairs = results[0].map(({ value }, i) => value / results[1][i].value);
     const spread = `${Math.min(...pairs).toFixed(2)}..${Math.max(...pairs).toFixed(2)}`;
     const shown = [a, b].map((value) => `${value.toFixed(0)} ${kind.unit}`).join(' | ');
-    const used = `${c.toFixed(1)} / ${d.toFixed(1)} = ${(c / d).toFixed(2)}`;
+    const used = d === 0 ? c.toFixed(1) : `${c.toFixed(1)} / ${d.toFixed(1)} = ${(c / d).toFixed(2)}`;
     process.stdout.write(
       `| ${name} | ${shown} | ${(a / b).toFixed(2)} (${spread}) | ${target} | ${used} |\n`,
     );
