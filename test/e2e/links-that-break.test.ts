@@ -164,6 +164,8 @@ async function loseBoth(lab: QuickLab, fill: number, loss: Loss): Promise<string
   if (detached !== undefined) await lab.on(detached, 'detach', '0');
   const client = await lab.open('alpha');
   await client.write(4096, block(fill));
+  // What a lost peer has not confirmed is marked for it, and brought by a resync.
+  await client.flush();
   const silent = ['beta', 'gamma'].filter((peer) => peer !== acknowledges);
   for (const peer of silent) await lab.do('cut', peer, 'alpha', '--one-way');
   let isDone = false;
