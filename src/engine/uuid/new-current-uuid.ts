@@ -187,7 +187,7 @@ function needsBump(device: Device, peerDevice: PeerDevice): boolean {
   const others = device.peerDevices.filter((other) => other !== peerDevice);
   const left = others.filter(wantsBitmap).map((other) => other.peerNodeId);
   if (!clientSelf) left.push(resource.nodeId);
-  if (left.some((node) => bitmapOf(node) === 0n)) return true;
+  if (left.some((node) => isReached(bitmapOf(node)))) return true;
   // The peer has marked what a node lacked that it never met, and which has this generation from us.
   if (others.some((other) => wantsBitmap(other) && sameUuid(bitmapOf(other.peerNodeId), device.exposedUuid)))
     return true;
