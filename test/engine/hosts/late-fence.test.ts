@@ -1,4 +1,4 @@
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { setLink } from './clients';
 import { peerOf } from './inside';
 import { threeInSync, twoInSync } from './two-hosts';
@@ -33,7 +33,9 @@ test('a host that was down when a third one was fenced gets the writes of the Pr
   a.primary();
   b.start();
   b.up([a, c], net);
-  world.run(15_000);
+  // With the connection, not by a resync that it asks for later.
+  world.runUntil(() => b.replication(a) === ReplicationState.Established, 15_000);
+  world.run(1000);
   expect(a.write(a.open(true), 0, new Uint8Array(4096).fill(7))).toBe(0);
   expect([b.disk, b.contents()[0]]).toEqual([DiskState.UpToDate, 7]);
 });
