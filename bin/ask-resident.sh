@@ -1,4 +1,4 @@
-# Part of the launchers: has a process that stays do the command, if this host has one (docs/resident.md). That reads from
+# Part of the launchers: has a process that stays do the command, if this host has one (docs/internals/resident.md). That reads from
 # /proc who asks. Where it does not answer, or not for this command, the launcher goes on by itself. Everything here is
 # built into the shell. Descriptors 4, 5 and 6 are its standard output, input and error: the first two for the resident, which
 # looks at them while the shell uses 0 and 1 for pipes, the last for what it says; 2 is for what the shell says of pipes that

@@ -24,9 +24,9 @@ const common = {
 const programs = {
   drbdadm: 'src/drbdadm/main.ts',
   'drbdadm-config': 'src/config/load-config.ts',
-  'drbdadm-more': 'src/drbdadm/more-commands.ts',
-  'drbdadm-tools': 'src/drbdadm/in-process-tools.ts',
-  'drbdadm-programs': 'src/drbdadm/other-programs.ts',
+  'drbdadm-more': 'src/drbdadm/bundles/own-commands.ts',
+  'drbdadm-tools': 'src/drbdadm/bundles/in-process-tools.ts',
+  'drbdadm-programs': 'src/drbdadm/bundles/other-programs.ts',
   'drbdadm-snapshot': 'src/drbdadm/main.ts',
   'drbdadm-run-snapshot': 'src/drbdadm/main.ts',
   'drbdadm-resident': 'src/drbdadm/resident/main.ts',
@@ -79,8 +79,8 @@ const builtins = {
 };
 /** Parts of drbdadm that are bundles of their own; bin/start.cjs finds them. */
 const parts = new Map([
-  ['../config/load-config', './drbdadm-config.cjs'],
-  ['./more-commands', './drbdadm-more.cjs'],
+  ['../../config/load-config', './drbdadm-config.cjs'],
+  ['./own-commands', './drbdadm-more.cjs'],
   ['./in-process-tools', './drbdadm-tools.cjs'],
   ['./other-programs', './drbdadm-programs.cjs'],
 ]);
@@ -93,7 +93,7 @@ const separate = (program) => ({
         path: path.join(resolveDir, 'snapshot-back-ends.ts'),
       }));
     onResolve(
-      { filter: /^\.\.?\/(config\/load-config|more-commands|in-process-tools|other-programs)$/ },
+      { filter: /^\.\.?\/(\.\.\/config\/load-config|own-commands|in-process-tools|other-programs)$/ },
       ({ path: name, kind }) =>
         kind === 'require-call' && !(program.endsWith('-snapshot') && name.includes('config'))
           ? { path: parts.get(name), external: true }

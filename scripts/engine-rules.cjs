@@ -1,5 +1,5 @@
 'use strict';
-// The files of test/engine/rules (docs/simulation.md), and an engine in which each rule can be switched off.
+// The files of test/engine/rules (docs/internals/simulation.md), and an engine in which each rule can be switched off.
 const fs = require('node:fs');
 const path = require('node:path');
 

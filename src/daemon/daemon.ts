@@ -1,5 +1,5 @@
 /** One running host: engine, ports, exports and control server put together, and taken apart in order. */
-import { DebugFiles } from './debug-files';
+import { DebugFiles } from './module-files/debug-files';
 import { ControlServer } from '../control/channel/server';
 import { isSuccess } from '../control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../control/contract/requests';
@@ -9,22 +9,22 @@ import { type Host } from '../engine/host';
 import { type Disk, type Disks } from '../engine/ports';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
 import { BlockDevices } from './block-device/block-devices';
-import { afterClosing } from './closing-devices';
-import { type DaemonLog } from './daemon-log';
-import { DeviceExports } from './device-exports';
+import { afterClosing } from './exports/closing-devices';
+import { type DaemonLog } from './logs/daemon-log';
+import { DeviceExports } from './exports/device-exports';
 import { enginePorts } from './engine-ports';
-import { FaultParameters, FaultyDisks } from './fault-injection';
-import { InputQueue } from './input-queue';
+import { FaultParameters, FaultyDisks } from './disk/fault-injection';
+import { InputQueue } from './network/input-queue';
 import { LabFailures } from './lab-failures/lab-failures';
-import { LongTurns } from './long-turns';
+import { LongTurns } from './process/long-turns';
 import { PathNamespaces } from './namespaces/path-namespaces';
 import { type NetworkSettings } from './nbd/network-settings';
-import { type ResidentTools } from './resident-tools';
-import { serveResyncLimit } from './resync-limit';
-import { afterLastUsers, type Parting } from './last-users';
-import { descriptorOf } from './socket-handle';
-import { StackedDisks } from './stacked-disks';
-import { type OwnHelper } from './usermode-helpers';
+import { type ResidentTools } from './process/resident-tools';
+import { serveResyncLimit } from './module-files/resync-limit';
+import { afterLastUsers, type Parting } from './exports/last-users';
+import { descriptorOf } from './network/socket-handle';
+import { StackedDisks } from './disk/stacked-disks';
+import { type OwnHelper } from './handlers/usermode-helpers';
 
 export interface DaemonSettings {
   readonly directory: string;

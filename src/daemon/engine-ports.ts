@@ -1,11 +1,11 @@
 import { type Disks, type EnginePorts, type Log } from '../engine/ports';
-import { DiskErrorLog } from './disk-error-log';
-import { FileDisks } from './file-disks';
-import { type InputQueue } from './input-queue';
-import { NodeDigests } from './node-digests';
-import { SecureRandom } from './secure-random';
-import { type MakerOf, TcpNetwork } from './tcp-network';
-import { type OwnHelper, UsermodeHelpers } from './usermode-helpers';
+import { DiskErrorLog } from './disk/disk-error-log';
+import { FileDisks } from './disk/file-disks';
+import { type InputQueue } from './network/input-queue';
+import { NodeDigests } from './digests/node-digests';
+import { SecureRandom } from './digests/secure-random';
+import { type MakerOf, TcpNetwork } from './network/tcp-network';
+import { type OwnHelper, UsermodeHelpers } from './handlers/usermode-helpers';
 
 /**
  * What this machine offers to the engine. `helper`: the usermode helper program, our own, or `disabled`;

@@ -16,14 +16,14 @@ import {
 import { chooseBlockDevices, whatIsMissing } from './block-device/block-device-settings';
 import { requestTimeoutWarning } from './block-device/request-timeouts';
 import { Daemon } from './daemon';
-import { DaemonLog } from './daemon-log';
-import { readStopWait } from './last-users';
+import { DaemonLog } from './logs/daemon-log';
+import { readStopWait } from './exports/last-users';
 import { readNetworkSettings } from './nbd/network-settings';
-import { ResidentTools } from './resident-tools';
-import { readResyncLimit } from './resync-limit';
-import { ServiceManager } from './service-manager';
-import { standFor } from './stand-by';
-import { ownHelper } from './usermode-helpers';
+import { ResidentTools } from './process/resident-tools';
+import { readResyncLimit } from './module-files/resync-limit';
+import { ServiceManager } from './process/service-manager';
+import { standFor } from './process/stand-by';
+import { ownHelper } from './handlers/usermode-helpers';
 
 declare const __UDRBD_VERSION__: string | undefined;
 const release = typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown';

@@ -6,36 +6,36 @@ import { driverVersion } from '../control/program/driver-version';
 import { type LoadOptions, type LoadResult } from '../config/load';
 import { type Config } from '../config/model';
 import { runDirectoryPath } from '../control/channel/run-directory';
-import { type AdjustContext } from './adjust';
-import { type ProxySettings } from './adjust-proxy';
-import { type CallRunner, type InProcessTool, runProgram } from './back-ends';
+import { type AdjustContext } from './adjust/adjust';
+import { type ProxySettings } from './adjust/adjust-proxy';
+import { type CallRunner, type InProcessTool, runProgram } from './back-ends/back-ends';
 import { type Diagnostic, shownText } from '../language/diagnostic';
 import { adviceLines, excerpt } from '../language/excerpt';
-import { buildPlan, planStatusAlone, type PlanServices } from './build-plan';
+import { buildPlan, planStatusAlone, type PlanServices } from './planning/build-plan';
 import {
   type CommandLine,
   type CommandLinePort,
   parseCommandLine,
   type ParsedCommandLine,
-} from './command-line';
-import { configuration } from './configuration';
-import { type ExtraCommandLine, findExtraCommand } from './extra-commands';
-import { executeLegacyProgram } from './legacy-program';
-import { executePlan } from './execute-plan';
-import { runAdvised } from './failure-advice';
+} from './command-line/command-line';
+import { configuration } from './bundles/configuration';
+import { type ExtraCommandLine, findExtraCommand } from './command-line/own-command-table';
+import { executeLegacyProgram } from './back-ends/legacy-program';
+import { executePlan } from './execution/execute-plan';
+import { runAdvised } from './execution/failure-advice';
 import {
   helpText,
   hiddenCommandsText,
   type ProgramVersion,
   utilitiesVersion,
   versionText,
-} from './help-text';
-import { addressFinder, bindableAddressFinder } from './local-addresses';
-import { moreCommands } from './other-bundles';
-import { ownTools } from './own-tools';
-import { type Plan, type PlannedCommand, type Tool } from './plan';
-import { configurationRegistry, registeredConfiguration, registrationOf } from './registry';
-import { runningProxies, runningState } from './running-state';
+} from './help/help-text';
+import { addressFinder, bindableAddressFinder } from './host/local-addresses';
+import { moreCommands } from './bundles/other-bundles';
+import { ownTools } from './back-ends/own-tools';
+import { type Plan, type PlannedCommand, type Tool } from './planning/plan';
+import { configurationRegistry, registeredConfiguration, registrationOf } from './host/registry';
+import { runningProxies, runningState } from './adjust/running-state';
 
 /** The world of one run of drbdadm. Texts are byte strings: one character per byte. */
 export interface DrbdadmIo {

@@ -1,5 +1,5 @@
 /** The back ends in a start-up snapshot, in place of snapshot-contents.ts. */
-import * as tools from './in-process-tools';
+import * as tools from './bundles/in-process-tools';
 import { type DrbdadmIo } from './run';
 import { warmBackEnds } from './warm-back-ends';
 

@@ -4,9 +4,9 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { fileIdentity } from './file-identity';
+import { fileIdentity } from './host/file-identity';
 import { launcherDirectory, runDrbdadm, type DrbdadmIo } from './run';
-import { loadBundlesWith, type OtherBundles } from './other-bundles';
+import { loadBundlesWith, type OtherBundles } from './bundles/other-bundles';
 import { backEnds } from './snapshot-contents';
 
 /** Commands whose functions are kept. */

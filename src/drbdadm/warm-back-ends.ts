@@ -8,7 +8,7 @@ import path from 'node:path';
 import { controlSocketPath } from '../control/channel/run-directory';
 import { ErrorCode } from '../control/contract/codes';
 import { CONTRACT_VERSION } from '../control/contract/messages';
-import { inProcessTools } from './other-bundles';
+import { inProcessTools } from './bundles/other-bundles';
 import { runDrbdadm, type DrbdadmIo } from './run';
 
 const DISK_BYTES = 1 << 22;

@@ -1,7 +1,7 @@
 /** Seeded configurations and command lines for comparing with the real drbdadm 9.22. */
 import { optionsInContext, type OptionContext, type OptionSpec } from '../../src/options/catalogue';
-import { commands } from '../../src/drbdadm/command-table';
-import { backEndOptions } from '../../src/drbdadm/option-contexts';
+import { commands } from '../../src/drbdadm/command-line/command-table';
+import { backEndOptions } from '../../src/drbdadm/command-line/option-contexts';
 
 /** A small reproducible random number generator (mulberry32). */
 export class Random {

@@ -1,9 +1,9 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { ConfiguredHandlers } from '../../src/daemon/configured-handlers';
-import { InputQueue } from '../../src/daemon/input-queue';
-import { UsermodeHelpers } from '../../src/daemon/usermode-helpers';
+import { ConfiguredHandlers } from '../../src/daemon/handlers/configured-handlers';
+import { InputQueue } from '../../src/daemon/network/input-queue';
+import { UsermodeHelpers } from '../../src/daemon/handlers/usermode-helpers';
 import { throwing } from './port-waiters';
 
 let folder: string;

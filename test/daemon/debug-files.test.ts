@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { DebugFiles } from '../../src/daemon/debug-files';
+import { DebugFiles } from '../../src/daemon/module-files/debug-files';
 import { type createHost } from '../../src/engine/create-host';
 import { until } from '../until';
 

@@ -1,9 +1,9 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { DiskErrorLog } from '../../src/daemon/disk-error-log';
-import { FileDisks } from '../../src/daemon/file-disks';
-import { InputQueue } from '../../src/daemon/input-queue';
+import { DiskErrorLog } from '../../src/daemon/disk/disk-error-log';
+import { FileDisks } from '../../src/daemon/disk/file-disks';
+import { InputQueue } from '../../src/daemon/network/input-queue';
 import { Errno } from '../../src/engine/ports';
 import { diskDone, mustOpen, throwing } from './port-waiters';
 

@@ -1,5 +1,5 @@
 import os from 'node:os';
-import { EventLoopSpin } from '../../src/daemon/event-loop-spin';
+import { EventLoopSpin } from '../../src/daemon/process/event-loop-spin';
 
 const rounds = async (count: number): Promise<void> => {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));

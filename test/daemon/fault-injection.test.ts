@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { FaultKind, FaultParameters } from '../../src/daemon/fault-injection';
+import { FaultKind, FaultParameters } from '../../src/daemon/disk/fault-injection';
 import { until } from '../until';
 
 let directory: string;

@@ -1,6 +1,6 @@
 /** Node's handle of a socket is not documented: where it cannot be had, sockets are read and written as streams. */
 import net from 'node:net';
-import { descriptorOf, readInto } from '../../src/daemon/socket-handle';
+import { descriptorOf, readInto } from '../../src/daemon/network/socket-handle';
 
 const { get } = Reflect;
 beforeAll(() => {

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import net from 'node:net';
-import { InputQueue } from '../../src/daemon/input-queue';
+import { InputQueue } from '../../src/daemon/network/input-queue';
 import { pause, stall, until } from '../until';
 
 /** What was left to a later turn of the event loop has been done. */

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { KernelLog } from '../../src/daemon/kernel-log';
+import { KernelLog } from '../../src/daemon/logs/kernel-log';
 
 let directory: string;
 beforeEach(() => (directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-kmsg-'))));

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { InputQueue } from '../../src/daemon/input-queue';
-import { LongTurns } from '../../src/daemon/long-turns';
+import { InputQueue } from '../../src/daemon/network/input-queue';
+import { LongTurns } from '../../src/daemon/process/long-turns';
 
 const lines: string[] = [];
 const queue = new InputQueue(

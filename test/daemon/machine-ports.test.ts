@@ -1,12 +1,12 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { DaemonLog } from '../../src/daemon/daemon-log';
-import { InputQueue } from '../../src/daemon/input-queue';
-import { NodeDigests } from '../../src/daemon/node-digests';
+import { DaemonLog } from '../../src/daemon/logs/daemon-log';
+import { InputQueue } from '../../src/daemon/network/input-queue';
+import { NodeDigests } from '../../src/daemon/digests/node-digests';
 import { errnoOf } from '../../src/daemon/os-error';
-import { SecureRandom } from '../../src/daemon/secure-random';
-import { type OwnHelper, UsermodeHelpers } from '../../src/daemon/usermode-helpers';
+import { SecureRandom } from '../../src/daemon/digests/secure-random';
+import { type OwnHelper, UsermodeHelpers } from '../../src/daemon/handlers/usermode-helpers';
 import { throwing } from './port-waiters';
 
 let folder: string;

@@ -1,6 +1,6 @@
 /** Memory of streams: nothing that somebody still looks at is written over, whatever comes in whatever pieces. */
 import fc from 'fast-check';
-import { ReceiveMemory, SlabPool } from '../../src/daemon/receive-memory';
+import { ReceiveMemory, SlabPool } from '../../src/daemon/network/receive-memory';
 import { ByteReader } from '../../src/daemon/nbd/byte-reader';
 import { PacketReader } from '../../src/wire/reader';
 

@@ -3,8 +3,8 @@ import fs from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { serveParameter } from '../../src/daemon/parameter-file';
-import { readResyncLimit } from '../../src/daemon/resync-limit';
+import { serveParameter } from '../../src/daemon/module-files/parameter-file';
+import { readResyncLimit } from '../../src/daemon/module-files/resync-limit';
 
 const onMachine = whatIsMissing() === undefined ? test : test.skip;
 

@@ -1,7 +1,7 @@
-import { InputQueue } from '../../src/daemon/input-queue';
-import { ipv6Bytes, isGreaterAddress } from '../../src/daemon/raw-address';
-import { type Slab, slabPool } from '../../src/daemon/receive-memory';
-import { TcpNetwork } from '../../src/daemon/tcp-network';
+import { InputQueue } from '../../src/daemon/network/input-queue';
+import { ipv6Bytes, isGreaterAddress } from '../../src/daemon/network/raw-address';
+import { type Slab, slabPool } from '../../src/daemon/network/receive-memory';
+import { TcpNetwork } from '../../src/daemon/network/tcp-network';
 import { Errno, type ByteStream, type Endpoint } from '../../src/engine/ports';
 import { pause, until } from '../until';
 import { freePort, throwing } from './port-waiters';

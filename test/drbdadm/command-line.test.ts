@@ -1,4 +1,4 @@
-import { parseCommandLine, type ParsedCommandLine } from '../../src/drbdadm/command-line';
+import { parseCommandLine, type ParsedCommandLine } from '../../src/drbdadm/command-line/command-line';
 
 const port = {
   canRead: (file: string) => file !== 'nofile',

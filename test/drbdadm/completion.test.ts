@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { commandSummaries } from '../../src/drbdadm/command-summaries';
-import { commands } from '../../src/drbdadm/command-table';
-import { completionScript } from '../../src/drbdadm/completion';
+import { commandSummaries } from '../../src/drbdadm/help/command-summaries';
+import { commands } from '../../src/drbdadm/command-line/command-table';
+import { completionScript } from '../../src/drbdadm/help/completion';
 import { drbdadm } from './run-drbdadm';
 
 const packaged = { bash: 'drbdadm', zsh: '_drbdadm' } as const;

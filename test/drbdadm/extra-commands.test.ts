@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { findExtraCommand } from '../../src/drbdadm/extra-commands';
+import { findExtraCommand } from '../../src/drbdadm/command-line/own-command-table';
 import { type Answer, drbdadm } from './run-drbdadm';
 
 let directory = '';

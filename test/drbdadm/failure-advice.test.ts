@@ -1,5 +1,5 @@
-import { failureAdvice } from '../../src/drbdadm/failure-advice';
-import { type BackEndCall, type Tool } from '../../src/drbdadm/plan';
+import { failureAdvice } from '../../src/drbdadm/execution/failure-advice';
+import { type BackEndCall, type Tool } from '../../src/drbdadm/planning/plan';
 
 const call = (tool: Tool): BackEndCall => ({
   tool,

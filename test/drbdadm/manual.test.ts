@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { commands } from '../../src/drbdadm/command-table';
-import { extraCommands } from '../../src/drbdadm/extra-commands';
+import { commands } from '../../src/drbdadm/command-line/command-table';
+import { extraCommands } from '../../src/drbdadm/command-line/own-command-table';
 import { type OptionContext, optionsInContext } from '../../src/options/catalogue';
 import { drbdadm } from './run-drbdadm';
 
@@ -20,7 +20,7 @@ test('the manual page names every command, and our own', () => {
 });
 
 test('every warning of check is documented', () => {
-  const source = fs.readFileSync(path.join(__dirname, '../../src/drbdadm/review.ts'), 'utf8');
+  const source = fs.readFileSync(path.join(__dirname, '../../src/drbdadm/check/review.ts'), 'utf8');
   const ids = [...source.matchAll(/warning\(\s*'([a-z-]+)'/g)].map((match) => match[1] ?? '');
   expect(ids.length).toBeGreaterThanOrEqual(8);
   expect(ids.filter((id) => !page.includes(`\\fB${id}\\fR`))).toEqual([]);

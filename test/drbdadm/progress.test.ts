@@ -1,5 +1,5 @@
-import { type BackEndCall, type DeferredEntry, type Plan, type Stage } from '../../src/drbdadm/plan';
-import { runDeferred } from '../../src/drbdadm/run-deferred';
+import { type BackEndCall, type DeferredEntry, type Plan, type Stage } from '../../src/drbdadm/planning/plan';
+import { runDeferred } from '../../src/drbdadm/execution/run-stages';
 
 const call: BackEndCall = {
   tool: 'drbdsetup',

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { loadConfig } from '../../src/config/load-config';
-import { reviewFstab } from '../../src/drbdadm/review-fstab';
+import { reviewFstab } from '../../src/drbdadm/check/review-fstab';
 
 let directory = '';
 beforeEach(() => (directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-fstab-'))));

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { loadConfig } from '../../src/config/load';
 import { canonicalHost } from '../../src/control/contract/host-address';
 import { shownText } from '../../src/language/diagnostic';
-import { reviewHost } from '../../src/drbdadm/review-host';
-import { type Machine, thisMachine } from '../../src/drbdadm/this-machine';
+import { reviewHost } from '../../src/drbdadm/check/review-host';
+import { type Machine, thisMachine } from '../../src/drbdadm/check/this-machine';
 
 const quiet: Machine = {
   realPath: (file) => file,

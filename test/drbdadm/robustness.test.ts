@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { commands } from '../../src/drbdadm/command-table';
+import { commands } from '../../src/drbdadm/command-line/command-table';
 import { drbdadm } from './run-drbdadm';
 
 const good = `global { usage-count no; disable-ip-verification; }

@@ -1,8 +1,8 @@
 /** Scheduled work that runs ahead looks as if it had been done stage by stage. */
-import { type CallOrder } from '../../src/drbdadm/back-ends';
-import { type DeferredEntry, type Plan, type Stage } from '../../src/drbdadm/plan';
-import { levelsAhead } from '../../src/drbdadm/run-ahead';
-import { runDeferred, type Perform } from '../../src/drbdadm/run-deferred';
+import { type CallOrder } from '../../src/drbdadm/back-ends/back-ends';
+import { type DeferredEntry, type Plan, type Stage } from '../../src/drbdadm/planning/plan';
+import { levelsAhead } from '../../src/drbdadm/execution/pipelined-stages';
+import { runDeferred, type Perform } from '../../src/drbdadm/execution/run-stages';
 
 const stageOf: Readonly<Record<string, Stage>> = {
   'new-resource': 'prerequisites',

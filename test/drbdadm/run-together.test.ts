@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 
-import { type DeferredEntry, type Plan } from '../../src/drbdadm/plan';
-import { runDeferred, type Perform } from '../../src/drbdadm/run-deferred';
+import { type DeferredEntry, type Plan } from '../../src/drbdadm/planning/plan';
+import { runDeferred, type Perform } from '../../src/drbdadm/execution/run-stages';
 
 function entry(id: number, command: string, resource: string): DeferredEntry {
   return { id, command, resource, stage: 'disk', steps: [] };

@@ -4,8 +4,13 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { runInProcess, runProgram, type CallResult, type RunSettings } from '../../src/drbdadm/back-ends';
-import { type BackEndCall } from '../../src/drbdadm/plan';
+import {
+  runInProcess,
+  runProgram,
+  type CallResult,
+  type RunSettings,
+} from '../../src/drbdadm/back-ends/back-ends';
+import { type BackEndCall } from '../../src/drbdadm/planning/plan';
 import { stall } from '../until';
 
 const call: BackEndCall = {

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { unifiedDiff } from '../../src/drbdadm/unified-diff';
+import { unifiedDiff } from '../../src/drbdadm/fmt/unified-diff';
 import { formatText } from '../../src/language/format';
 import { drbdadm } from './run-drbdadm';
 

@@ -1,4 +1,4 @@
-import { escapeWord } from '../../src/drbdadm/word-escape';
+import { escapeWord } from '../../src/drbdadm/execution/word-escape';
 
 test('words of safe characters stay as they are', () => {
   expect(escapeWord('--al-extents=6433')).toBe('--al-extents=6433');

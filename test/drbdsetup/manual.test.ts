@@ -33,9 +33,9 @@ describe('man/drbdsetup.8', () => {
   });
 });
 
-describe('docs/drbdsetup.md', () => {
+describe('docs/internals/drbdsetup.md', () => {
   it('lists every command with a test that exists', () => {
-    const table = read('docs/drbdsetup.md');
+    const table = read('docs/internals/drbdsetup.md');
     for (const name of drbdsetupCommandNames())
       expect(table).toMatch(new RegExp(`^\\| \`${name}\` \\|`, 'm'));
     for (const [, file = ''] of table.matchAll(/`(test\/[^`]*)`/g))

@@ -1,4 +1,4 @@
-/** The process that does commands for launchers (docs/resident.md), through the launchers themselves. */
+/** The process that does commands for launchers (docs/internals/resident.md), through the launchers themselves. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';

@@ -19,7 +19,7 @@ export function onKernel(suite: string): { readonly lab: KernelLab | undefined; 
   const { UDRBD_KERNEL_VM: command, UDRBD_KERNEL_MODULES: modules } = process.env;
   if (command !== undefined && modules !== undefined) return { lab: { command, modules }, test };
   process.stderr.write(
-    `SKIPPED (no UDRBD_KERNEL_VM and UDRBD_KERNEL_MODULES, docs/kernel-peer.md): ${suite}\n`,
+    `SKIPPED (no UDRBD_KERNEL_VM and UDRBD_KERNEL_MODULES, docs/internals/kernel-peer.md): ${suite}\n`,
   );
   return { lab: undefined, test: test.skip };
 }

@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { InputQueue } from '../../src/daemon/input-queue';
-import { encryptStream } from '../../src/daemon/peer-encryption';
+import { InputQueue } from '../../src/daemon/network/input-queue';
+import { encryptStream } from '../../src/daemon/network/peer-encryption';
 import { type ByteStream, type Endpoint, type StreamReceiver } from '../../src/engine/ports';
 import { throwing } from '../daemon/port-waiters';
 import { until } from '../until';

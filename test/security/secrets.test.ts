@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { DaemonLog } from '../../src/daemon/daemon-log';
+import { DaemonLog } from '../../src/daemon/logs/daemon-log';
 import { plainName } from '../../src/engine/connection/plain-name';
 
 const SECRET = 'hunter2 and more';

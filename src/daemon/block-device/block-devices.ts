@@ -6,7 +6,7 @@ import { type ControlReply, type ControlRequest } from '../../control/contract/r
 import { errorMessage } from '../../control/program/system-error';
 import { type ExportedDevice, type ExportListener, isUdev } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
-import { type InputQueue } from '../input-queue';
+import { type InputQueue } from '../network/input-queue';
 import { type BlockDevice } from './block-device';
 import { type BlockDeviceSettings } from './block-device-settings';
 import { DeviceNode } from './device-node';

@@ -11,7 +11,7 @@ import {
   type OpenerIdentity,
 } from '../../engine/application-io';
 import { Errno, type ErrnoCode } from '../../engine/ports';
-import { type InputQueue } from '../input-queue';
+import { type InputQueue } from '../network/input-queue';
 import { type FileServer, type Transfer } from './fuse-session';
 import { type Holder } from './openers';
 

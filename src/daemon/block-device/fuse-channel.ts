@@ -5,7 +5,7 @@
  */
 import fs from 'node:fs';
 import net from 'node:net';
-import { type Slab, SLAB_TURN, slabPool as slabs } from '../receive-memory';
+import { type Slab, SLAB_TURN, slabPool as slabs } from '../network/receive-memory';
 import { REQUEST_BUFFER } from './fuse-codec';
 import { newPipeHandle } from './pipe-handle';
 

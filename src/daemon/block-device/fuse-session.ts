@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { Errno } from '../../engine/ports';
-import { type Slab } from '../receive-memory';
+import { type Slab } from '../network/receive-memory';
 import { FuseChannel } from './fuse-channel';
 import {
   attributesChanged,

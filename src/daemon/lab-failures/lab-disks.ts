@@ -9,8 +9,8 @@ import {
   Errno,
   type ErrnoCode,
 } from '../../engine/ports';
-import { DiskInFront } from '../disk-in-front';
-import { type InputQueue } from '../input-queue';
+import { DiskInFront } from '../disk/disk-in-front';
+import { type InputQueue } from '../network/input-queue';
 import { type DiskFailure, type Failures } from './failure-files';
 import { UnflushedWrites } from './unflushed-writes';
 

@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
 import { type Disks, type Network } from '../../engine/ports';
-import { type InputQueue } from '../input-queue';
+import { type InputQueue } from '../network/input-queue';
 import { failureDirectory, failureSocket, readFailures } from './failure-files';
 import { LabDisks } from './lab-disks';
 import { LabNetwork } from './lab-network';

@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import { type Socket } from 'node:net';
 import { type OpenerIdentity } from '../../engine/application-io';
 import { findProgram, runProgram } from '../block-device/run-program';
-import { hasReserve } from '../descriptor-limit';
-import { descriptorOf } from '../socket-handle';
+import { hasReserve } from '../process/descriptor-limit';
+import { descriptorOf } from '../network/socket-handle';
 
 /** The process at the other end of a unix socket, from what `ss -xpnH` prints; `inode` is that of our end. */
 export function processBehind(inode: string, sockets: string): OpenerIdentity | undefined {

@@ -6,7 +6,7 @@ import { type Agreement, Negotiation } from './negotiation';
 import { type DeviceDirectory } from './device-directory';
 import { type ReplyBudget, replyBudget } from './reply-budget';
 import { Transmission } from './transmission';
-import { type SlabPool } from '../receive-memory';
+import { type SlabPool } from '../network/receive-memory';
 import { UnflushedWrites } from './unflushed-writes';
 
 const openErrors: Readonly<Record<number, string>> = {

@@ -1,10 +1,10 @@
 /** The program: start.cjs drbdadm-resident LAUNCHER DIRECTORY. It ends with whoever holds its standard input. */
 import fs from 'node:fs';
 import path from 'node:path';
-import * as tools from '../in-process-tools';
-import { fileIdentity } from '../file-identity';
-import { NotHere } from '../not-here';
-import { loadBundlesWith } from '../other-bundles';
+import * as tools from '../bundles/in-process-tools';
+import { fileIdentity } from '../host/file-identity';
+import { NotHere } from './not-here';
+import { loadBundlesWith } from '../bundles/other-bundles';
 import { launcherDirectory } from '../run';
 import { Resident } from './resident';
 

@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import tty from 'node:tty';
 import { readTypedLine } from '../../control/program/terminal';
-import { runDrbdmeta, runDrbdsetup } from '../in-process-tools';
-import { findLiveCommand } from '../extra-commands';
-import { NotHere } from '../not-here';
+import { runDrbdmeta, runDrbdsetup } from '../bundles/in-process-tools';
+import { findLiveCommand } from '../command-line/own-command-table';
+import { NotHere } from './not-here';
 import { runDrbdadm } from '../run';
 import { type Answer } from './answer';
 import { pointToWhy } from '../why/point-to-why';

@@ -1,6 +1,6 @@
 /**
  * A process that stays and does the commands of drbdadm, drbdsetup and drbdmeta for their launchers, which spares them the
- * start of Node and finds the code compiled (docs/resident.md). One command at a time: a launcher makes the file `busy`,
+ * start of Node and finds the code compiled (docs/internals/resident.md). One command at a time: a launcher makes the file `busy`,
  * writes its pid to the pipe `call`, which it keeps open, and reads the pipe `answer`. Who comes meanwhile starts a
  * process of its own.
  */
@@ -11,8 +11,8 @@ import path from 'node:path';
 import { isOurs } from '../../../bin/ownership.cjs';
 import { holdsLocks } from '../../control/channel/minor-lock';
 import { runDirectoryPath } from '../../control/channel/run-directory';
-import { forgetEverything } from '../in-process-tools';
-import { NotHere } from '../not-here';
+import { forgetEverything } from '../bundles/in-process-tools';
+import { NotHere } from './not-here';
 import { launcherDirectory } from '../run';
 import { Answer } from './answer';
 import { callerOf, standing, waits, type Caller } from './caller';

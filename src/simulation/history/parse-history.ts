@@ -1,4 +1,4 @@
-/** A history as text (docs/simulation.md): how the cluster is set up, then one step a line. */
+/** A history as text (docs/internals/simulation.md): how the cluster is set up, then one step a line. */
 import { type NetOptions, type ResourceOptions } from '../../options/option-values';
 import { type ClusterSettings } from '../cluster/cluster-settings';
 

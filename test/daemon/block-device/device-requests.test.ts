@@ -3,7 +3,7 @@ import { type ExportedDevice, type Opener, type OpenWaiter } from '../../../src/
 import { DeviceRequests } from '../../../src/daemon/block-device/device-requests';
 import { type Transfer, type TransferKind } from '../../../src/daemon/block-device/fuse-session';
 import { type Holder } from '../../../src/daemon/block-device/openers';
-import { InputQueue } from '../../../src/daemon/input-queue';
+import { InputQueue } from '../../../src/daemon/network/input-queue';
 
 const EROFS = 30;
 const EOPNOTSUPP = 95;

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
-import { InputQueue } from '../../../src/daemon/input-queue';
+import { InputQueue } from '../../../src/daemon/network/input-queue';
 import { SingleDevice } from '../../../src/daemon/nbd/device-directory';
 import { NbdServer } from '../../../src/daemon/nbd/nbd-server';
 import { ReplyBudget } from '../../../src/daemon/nbd/reply-budget';

@@ -1,6 +1,6 @@
 /** A device in memory, in place of the engine's. Completions come later, in any order if asked for. */
 import { type ExportedDevice, type IoWaiter, type Opener } from '../../../src/engine/application-io';
-import { type InputQueue } from '../../../src/daemon/input-queue';
+import { type InputQueue } from '../../../src/daemon/network/input-queue';
 
 export class MemoryDevice implements ExportedDevice {
   readonly resourceName = 'r0';

@@ -5,7 +5,7 @@ import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { InputQueue } from '../../../src/daemon/input-queue';
+import { InputQueue } from '../../../src/daemon/network/input-queue';
 import { AllDevices, SingleDevice } from '../../../src/daemon/nbd/device-directory';
 import { NbdServer } from '../../../src/daemon/nbd/nbd-server';
 import { freePort, throwing } from '../port-waiters';

@@ -1,5 +1,5 @@
 /** A client end for tests: drives one connection of the server without sockets. */
-import { InputQueue } from '../../../src/daemon/input-queue';
+import { InputQueue } from '../../../src/daemon/network/input-queue';
 import { SingleDevice } from '../../../src/daemon/nbd/device-directory';
 import { NbdConnection } from '../../../src/daemon/nbd/nbd-connection';
 import { type ByteStream, type StreamReceiver } from '../../../src/engine/ports';

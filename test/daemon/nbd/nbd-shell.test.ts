@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { InputQueue } from '../../../src/daemon/input-queue';
+import { InputQueue } from '../../../src/daemon/network/input-queue';
 import { SingleDevice } from '../../../src/daemon/nbd/device-directory';
 import { NbdServer } from '../../../src/daemon/nbd/nbd-server';
 import { until } from '../../until';

@@ -1,0 +1,29 @@
+/** What the operating system says of a disk's errors: the engine, like the kernel module, only says what it does about them. */
+import os from 'node:os';
+import { getSystemErrorMap } from 'node:util';
+import { errorText } from '../../control/program/system-error';
+import { Errno, type ErrnoCode, type Log } from '../../engine/ports';
+
+/** Milliseconds for which the same error of one disk is not told again. */
+const QUIET = 10_000;
+
+export class DiskErrorLog {
+  private readonly told = new Map<string, number>();
+
+  constructor(private readonly log: Log) {}
+
+  failed(path: string, operation: string, offset: number, error: ErrnoCode): void {
+    // The disk cannot do that at all, which whoever asked for it knows how to take.
+    if (error === Errno.EOPNOTSUPP) return;
+    const name =
+      Object.entries(os.constants.errno).find(([, value]) => value === error)?.[0] ?? `errno ${error}`;
+    const words = getSystemErrorMap().get(-error)?.[1] ?? 'system error';
+    const what = `${path} ${operation} ${name}`;
+    const now = performance.now();
+    if (now - (this.told.get(what) ?? -Infinity) < QUIET) return;
+    this.told.set(what, now);
+    const text = errorText(Object.assign(new Error(words), { code: name }));
+    const place = operation === 'flush' ? '' : ` at byte ${offset}`;
+    this.log.write('error', `disk ${path}: ${operation}${place} failed: ${text} (${name})`);
+  }
+}

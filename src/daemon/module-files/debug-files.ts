@@ -1,0 +1,67 @@
+/**
+ * What tests of DRBD itself read below /sys/kernel/debug/drbd: which change a resource is agreeing on, and the protocol of each connection.
+ * Plain files that follow what happens.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { type Host } from '../../engine/host';
+import { type Log } from '../../engine/ports';
+import { errorMessage } from '../../control/program/system-error';
+import { type Connection, type Resource } from '../../engine/objects';
+
+/** Milliseconds. */
+const PERIOD = 50;
+
+const isPlainName = (name: string): boolean => name !== '' && !name.includes('/') && !name.startsWith('.');
+
+function textsOf({ name, twopc, connections }: Resource): [string, string][] {
+  const { local, remote } = twopc;
+  const tid = remote?.packet.tid ?? (local?.preparing === true ? local.tid : undefined);
+  const ofConnection = (connection: Connection): [string, string] => [
+    path.join('resources', name, 'connections', connection.name, 'debug'),
+    `agreed_pro_version: ${connection.agreedProtocol}\n`,
+  ];
+  return [
+    [
+      path.join('resources', name, 'state_twopc'),
+      tid === undefined ? 'No state change\n' : `Executing tid: ${tid}\n`,
+    ],
+    ...connections.filter((connection) => isPlainName(connection.name)).map(ofConnection),
+  ];
+}
+
+export class DebugFiles {
+  private written = new Map<string, string>();
+  private readonly timer: NodeJS.Timeout;
+
+  constructor(
+    private readonly folder: string,
+    private readonly host: Pick<Host, 'resources'>,
+    private readonly log: Log,
+  ) {
+    this.timer = setInterval(() => this.tryToFollow(), PERIOD).unref();
+  }
+  /** Nobody's data depend on these files: without them the daemon goes on. */
+  private tryToFollow(): void {
+    try {
+      this.follow();
+    } catch (error) {
+      clearInterval(this.timer);
+      this.log.write('warning', `${this.folder} does not follow any more: ${errorMessage(error)}`);
+    }
+  }
+  private follow(): void {
+    const resources = [...this.host.resources.values()].filter(({ name }) => isPlainName(name));
+    const texts = new Map(resources.flatMap(textsOf));
+    for (const file of this.written.keys())
+      if (!texts.has(file))
+        fs.rmSync(path.join(this.folder, path.dirname(file)), { recursive: true, force: true });
+    for (const [file, text] of texts) {
+      if (this.written.get(file) === text) continue;
+      const full = path.join(this.folder, file);
+      fs.mkdirSync(path.dirname(full), { recursive: true });
+      fs.writeFileSync(full, text);
+    }
+    this.written = texts;
+  }
+}

@@ -1,0 +1,149 @@
+/** TLS 1.3 between the daemons of two hosts, each of which shows a certificate. */
+import fs from 'node:fs';
+import { Duplex } from 'node:stream';
+import tls from 'node:tls';
+import { errorCode, errorMessage, errorText } from '../../control/program/system-error';
+import {
+  type ByteStream,
+  type Encryption,
+  type EncryptionWaiter,
+  type ErrnoCode,
+  type StreamReceiver,
+} from '../../engine/ports';
+import { type InputQueue } from './input-queue';
+import { TlsStream } from './tls-stream';
+
+export type KeyFiles = Pick<Encryption, 'authorities' | 'certificate' | 'privateKey'>;
+
+/** Bytes on their way to the network at which the writer waits. */
+const FULL = 1024 * 1024;
+
+function readPem(option: string, file: string): Buffer {
+  if (!file.startsWith('/')) throw new Error(`${option} is not the full name of a PEM file: "${file}"`);
+  try {
+    return fs.readFileSync(file);
+  } catch (error) {
+    throw new Error(`${option}: cannot read ${file}: ${errorText(error)}`, { cause: error });
+  }
+}
+
+/** Read for each connection: certificates are renewed. Throws an Error that says what is wrong. */
+function readKeys({ authorities, certificate, privateKey }: KeyFiles): tls.SecureContextOptions {
+  const keys: tls.SecureContextOptions = {
+    ca: readPem('tls-keyring', authorities),
+    cert: readPem('tls-certificate', certificate),
+    key: readPem('tls-privkey', privateKey),
+    minVersion: 'TLSv1.3',
+  };
+  if ((fs.statSync(privateKey).mode & 0o004) !== 0)
+    throw new Error(`tls-privkey: every user can read ${privateKey}: make it private with chmod o-r`);
+  tls.createSecureContext(keys);
+  return keys;
+}
+
+export function whyNotEncrypted(files: KeyFiles): string | undefined {
+  try {
+    readKeys(files);
+    return undefined;
+  } catch (error) {
+    return errorMessage(error);
+  }
+}
+
+/** A stream of the engine's kind as Node's TLS wants it. */
+class PlainSide extends Duplex implements StreamReceiver {
+  private waiting: (() => void) | undefined;
+
+  constructor(
+    private readonly stream: ByteStream,
+    early: readonly Uint8Array[],
+  ) {
+    super();
+    for (const bytes of early) this.push(Buffer.from(bytes));
+    stream.setReceiver(this);
+  }
+  // --- StreamReceiver
+  onBytes(bytes: Uint8Array): void {
+    // Their memory is used again.
+    if (!this.push(Buffer.from(bytes))) this.stream.pauseReading();
+  }
+  onClosed(_error: ErrnoCode): void {
+    this.push(null);
+    this.release();
+  }
+  onDrained(): void {
+    this.release();
+  }
+  private release(): void {
+    const { waiting } = this;
+    this.waiting = undefined;
+    waiting?.();
+  }
+  // --- Duplex
+  override _read(): void {
+    this.stream.resumeReading();
+  }
+  override _write(bytes: Buffer, _encoding: BufferEncoding, done: () => void): void {
+    this.stream.write(bytes);
+    if (this.stream.queuedBytes < FULL) done();
+    else this.waiting = done;
+  }
+  override _final(done: () => void): void {
+    this.stream.end();
+    done();
+  }
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.stream.destroy();
+    done(error);
+  }
+}
+
+/** Errors of the network pass, those of certificates and protocols do not. */
+const isLasting = (error: unknown): boolean => !/^E[A-Z]+$/.test(errorCode(error));
+
+export function encryptStream(
+  queue: InputQueue,
+  stream: ByteStream,
+  early: readonly Uint8Array[],
+  encryption: Encryption,
+  waiter: EncryptionWaiter,
+): void {
+  const { isServer, peerName, timeout } = encryption;
+  const plain = new PlainSide(stream, early);
+  let over = false;
+  const end = (tell: () => void): void => {
+    if (over) return;
+    over = true;
+    clearTimeout(timer);
+    queue.later(tell);
+  };
+  const fail = (reason: string, lasting: boolean): void => {
+    plain.destroy();
+    end(() => waiter.onNotEncrypted(reason, lasting));
+  };
+  const onError = (error: unknown): void => fail(errorMessage(error), isLasting(error));
+  const timer = setTimeout(() => fail('no answer in time', false), timeout);
+  plain.on('error', onError);
+  plain.on('close', () => fail('the peer closed the connection', false));
+  const onSecure = (socket: tls.TLSSocket): void => {
+    const wrong =
+      peerName === '' ? undefined : tls.checkServerIdentity(peerName, socket.getPeerCertificate());
+    if (wrong !== undefined) onError(wrong);
+    else end(() => waiter.onEncrypted(new TlsStream(queue, socket, stream.local, stream.remote)));
+  };
+  try {
+    const keys = readKeys(encryption);
+    if (isServer) {
+      const server = tls.createServer({ ...keys, requestCert: true, rejectUnauthorized: true }, onSecure);
+      server.on('tlsClientError', onError);
+      server.emit('connection', plain);
+    } else {
+      const socket = tls.connect({ ...keys, socket: plain, checkServerIdentity: () => undefined }, () =>
+        onSecure(socket),
+      );
+      socket.on('error', onError);
+    }
+  } catch (error) {
+    fail(errorMessage(error), true);
+  }
+}

@@ -1,0 +1,4 @@
+/** What drbdadm has beyond the real one's commands. */
+export { explainCommand, extraHelp, moreCommandsText } from '../help/command-help';
+export { runExtraCommand } from '../own-commands/config-commands';
+export { runLiveCommand } from '../own-commands/status-commands';

@@ -1,0 +1,73 @@
+/** What to do about a back end's complaint: it knows devices and numbers, drbdadm knows what is configured. */
+import { type CallResult, type InProcessTool, runInProcess, type RunSettings } from '../back-ends/back-ends';
+import { type BackEndCall } from '../planning/plan';
+import { type TextOutput } from '../text-output';
+
+type World = Parameters<typeof runInProcess>[3];
+
+const unknownResource = /Failure: \(158\)/;
+const notUp = /Failure: \(158\)|^\S+: (No such|Unknown) resource$/m;
+const unknownMinor = /Failure: \(127\)/;
+const noMetaData = /^No valid meta data found$/m;
+const otherNodeId = /ambiguous node id: meta-data: (\d+), config: (\d+)/;
+
+/** Some commands of drbdmeta, as those of the real one, say nothing where they find no meta-data. */
+const NO_META_DATA = 255;
+
+/** The line below a complaint; undefined: it says all that is known. */
+export function failureAdvice(
+  { tool, resource }: BackEndCall,
+  complaint: string,
+  code: number,
+): string | undefined {
+  const nodeIds = otherNodeId.exec(complaint);
+  if (nodeIds !== null) {
+    const [, stored = '', configured = ''] = nodeIds;
+    return (
+      `the meta-data on this disk are valid, and those of node-id ${stored}: write 'node-id ${stored};' for this host ` +
+      `again,\n  or keep ${configured} and change it in them, too (drbdadm dump-md, drbdmeta restore-md)`
+    );
+  }
+  if (noMetaData.test(complaint) || (tool === 'drbdmeta' && code === NO_META_DATA && complaint === ''))
+    return `a disk that is new to DRBD gets its meta-data by 'drbdadm create-md ${resource}'`;
+  if (notUp.test(complaint))
+    return `${resource} is configured and not up: 'drbdadm up ${resource}' starts it`;
+  if (unknownMinor.test(complaint))
+    return `this device is configured and not up: 'drbdadm adjust ${resource}' brings it up`;
+  return undefined;
+}
+
+/** drbdsetup takes a wait for what does not run for done; whoever waits goes on as if it were connected. */
+function isVainWait(call: BackEndCall, complaint: string): boolean {
+  return /^wait-(connect|sync)-/.test(call.words[0] ?? '') && unknownResource.test(complaint);
+}
+
+const NOT_UP = 10;
+
+/** Runs one of our own tools, and says more where it fails; `advises`: that is wanted. */
+export async function runAdvised(
+  tool: InProcessTool,
+  call: BackEndCall,
+  settings: RunSettings,
+  world: World,
+  advises: boolean,
+): Promise<CallResult> {
+  if (settings.errors !== 'shown') return runInProcess(tool, call, settings, world);
+  let complaint = '';
+  const heard = <T extends TextOutput>(output: T): T => ({
+    ...output,
+    stderr: (text: string): void => {
+      complaint += text;
+      output.stderr(text);
+    },
+  });
+  const { output } = settings;
+  const result =
+    output === undefined
+      ? await runInProcess(tool, call, settings, heard(world))
+      : await runInProcess(tool, call, { ...settings, output: heard(output) }, world);
+  const code = result.code === 0 && isVainWait(call, complaint) ? NOT_UP : result.code;
+  const advice = code === 0 || !advises ? undefined : failureAdvice(call, complaint, code);
+  if (advice !== undefined) (output ?? world).stderr(`  ${advice}\n`);
+  return { ...result, code };
+}

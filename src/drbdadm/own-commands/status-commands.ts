@@ -1,0 +1,92 @@
+/** Runs our commands about what runs. They ask the daemon, and the configuration only for names. */
+import os from 'node:os';
+import { type LoadResult } from '../../config/load-types';
+import { driverVersion } from '../../control/program/driver-version';
+import { isTerminal } from '../../control/program/terminal';
+import { type runDrbdsetup } from '../../drbdsetup/run';
+import { configuration } from '../bundles/configuration';
+import { type ExtraCommandLine, type LiveCommandName, plainWords } from '../command-line/own-command-table';
+import { addressFinder } from '../host/local-addresses';
+import { answerUsage } from '../help/command-help';
+import { type TextOutput } from '../text-output';
+
+export interface LiveIo extends TextOutput {
+  readonly env: NodeJS.ProcessEnv;
+  readonly programName: string;
+  /** Width of the terminal that standard output is; undefined if it is none. */
+  columns(): number | undefined;
+  /** In this process. */
+  readonly drbdsetup: typeof runDrbdsetup;
+}
+
+function load(
+  extra: ExtraCommandLine<LiveCommandName>,
+  env: NodeJS.ProcessEnv,
+  nodeName: string,
+): LoadResult {
+  return configuration().loadConfig({
+    configFile: extra.configFile ?? (env.UDRBD_CONFIG || undefined),
+    filesToExclude: extra.filesToExclude,
+    nodeName,
+    inherit: true,
+    driverVersion: () => driverVersion(env),
+    isLocalAddress: addressFinder(),
+  });
+}
+
+/** The exit code. */
+export async function runLiveCommand(extra: ExtraCommandLine<LiveCommandName>, io: LiveIo): Promise<number> {
+  const answered = answerUsage(extra, io);
+  if (answered !== undefined) return answered;
+  const { env } = io;
+  const host = env.__DRBD_NODE__ || os.hostname();
+  const stdout = (text: string): void => io.stdout(Buffer.from(text, 'utf8').toString('latin1'));
+  const stderr = (text: string): void => io.stderr(Buffer.from(text, 'utf8').toString('latin1'));
+  const names = plainWords(extra.after, []);
+  switch (extra.name) {
+    case 'why':
+      return (await import('../why/why-command')).runWhy(names, {
+        env,
+        host,
+        columns: io.columns(),
+        load: () => load(extra, env, Buffer.from(host, 'utf8').toString('latin1')),
+        stdout,
+        stderr,
+      });
+    case 'top':
+      return top(extra, io, host);
+    case 'status':
+      return (await import('../top/short-status')).runStatus(names, {
+        env,
+        host,
+        columns: io.columns(),
+        short: extra.after.includes('--short'),
+        watch: extra.after.includes('--watch'),
+        drbdsetup: io.drbdsetup,
+        stdout,
+        stderr,
+      });
+  }
+}
+
+async function top(extra: ExtraCommandLine<LiveCommandName>, io: LiveIo, host: string): Promise<number> {
+  const { env } = io;
+  if (io.columns() === undefined || !isTerminal(0)) {
+    io.stderr("drbdadm top needs a terminal; 'drbdadm status --short' prints\n");
+    return 1;
+  }
+  if (env.TERM === 'dumb') {
+    io.stderr(
+      "drbdadm top: this terminal (TERM=dumb) has no cursor to move; 'drbdadm status --short' prints\n",
+    );
+    return 1;
+  }
+  const { labDirectory, labHosts, ownHost, runTop } = await import('../top/top-command');
+  const directory = labDirectory(plainWords(extra.after, [])[0], env);
+  const hosts = extra.after.includes('--lab') ? labHosts(directory, env) : [ownHost(host, env)];
+  if (hosts === undefined) {
+    io.stderr(`There is no lab in ${directory}: 'udrbd lab up' makes one.\n`);
+    return 1;
+  }
+  return runTop(hosts, !env.NO_COLOR);
+}
