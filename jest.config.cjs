@@ -25,7 +25,7 @@ module.exports = {
           '<rootDir>/test/shutdown/',
           '<rootDir>/test/install/',
           '<rootDir>/test/clients/',
-          '<rootDir>/test/simulation/(two-nodes|three-hosts|full-mix-more-hosts|short-runs|judge)',
+          '<rootDir>/test/simulation/(two-nodes|judge)',
         ]),
   ],
   setupFilesAfterEnv: ['<rootDir>/test/fixed-seed.ts'],
