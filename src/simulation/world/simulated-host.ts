@@ -5,7 +5,7 @@ import { HostClock } from './host-clock';
 import { type HelperScript, ScriptedHelpers } from './host-helpers';
 import { HostLife } from './host-life';
 import { HostLog } from './host-log';
-import { PureDigests } from './pure-digests';
+import { SimulatedDigests } from './simulated-digests';
 import { type RandomStream } from './random-stream';
 import { type DiskFaults, type DiskSlot, healthyDisk, SimulatedDisks } from './simulated-disk';
 import { HostNetwork, type NetworkMachine, type SimulatedNetwork } from './simulated-network';
@@ -104,7 +104,7 @@ export class SimulatedHost implements NetworkMachine {
       random: this.random.split(`life ${this.lives}`).split('engine'),
       disks: this.disks,
       network: new HostNetwork(world.network, this, life),
-      digests: new PureDigests(),
+      digests: new SimulatedDigests(),
       helpers: new ScriptedHelpers(life, world.events, now, () => this.helperScript),
       log: this.log,
     };

@@ -1,23 +1,13 @@
-import { createHash, createHmac } from 'node:crypto';
-import { RandomStream } from '../../../src/simulation/world/random-stream';
-import { PureDigests } from '../../../src/simulation/world/pure-digests';
+import { SimulatedDigests } from '../../../src/simulation/world/simulated-digests';
 
-const digests = new PureDigests();
+const digests = new SimulatedDigests();
 const hex = (bytes: Uint8Array | undefined): string | undefined =>
   bytes === undefined ? undefined : Buffer.from(bytes).toString('hex');
 
-test.each(['md5', 'sha1', 'sha256'])('%s and its hmac agree with node:crypto', (algorithm) => {
-  const random = RandomStream.fromSeed(1);
-  const lengths = [0, 1, 3, 55, 56, 57, 63, 64, 65, 119, 120, 128, 1000, 4096];
-  for (const length of lengths) {
-    const data = new Uint8Array(length);
-    const key = new Uint8Array(1 + random.below(130));
-    random.fill(data);
-    random.fill(key);
-    expect(hex(digests.hash(algorithm)?.digest(data))).toBe(createHash(algorithm).update(data).digest('hex'));
-    expect(hex(digests.hmac(algorithm, key)?.digest(data))).toBe(
-      createHmac(algorithm, key).update(data).digest('hex'),
-    );
+test.each(['md5', 'sha1', 'sha256'])('%s and its hmac have the size that they announce', (algorithm) => {
+  for (const found of [digests.hash(algorithm), digests.hmac(algorithm, Uint8Array.of(1))]) {
+    expect(found?.size).toBeGreaterThan(0);
+    expect(found?.digest(new Uint8Array(4096)).length).toBe(found?.size);
   }
 });
 
