@@ -17,6 +17,8 @@ const common = {
   // All licence texts stand in one file, dist/licenses.txt.
   legalComments: 'none',
   metafile: true,
+  // A native package, loaded from node_modules.
+  external: ['koffi'],
   // For chevrotain; see there.
   alias: { 'lodash-es': require.resolve('./small-lodash.mjs') },
   define: { __UDRBD_VERSION__: JSON.stringify(require('../package.json').version) },

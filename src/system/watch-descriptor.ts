@@ -1,0 +1,24 @@
+/** Lets Node's event loop wait for a descriptor that Node has no stream for. */
+import { ffi } from './libc';
+
+export interface DescriptorWatch {
+  /** Whether the watch keeps the process alive; it does at first. */
+  keepAlive(keep: boolean): void;
+  /** To be called before the descriptor is closed. */
+  close(): void;
+}
+
+/** koffi stops polling, without a word, when its handle is garbage-collected. */
+const handles = new Set<unknown>();
+
+/** Calls `onReadable` in every event-loop iteration in which `fd` can be read or has failed. Makes `fd` non-blocking. */
+export function watchDescriptor(fd: number, onReadable: () => void): DescriptorWatch {
+  const handle = ffi().node.poll(fd, { readable: true }, () => onReadable());
+  handles.add(handle);
+  return {
+    keepAlive: (keep) => (keep ? handle.ref() : handle.unref()),
+    close: () => {
+      if (handles.delete(handle)) handle.close();
+    },
+  };
+}
