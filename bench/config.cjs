@@ -64,7 +64,6 @@ function run(words) {
       ...process.env,
       __DRBD_NODE__: 'node1',
       DRBD_DRIVER_VERSION_OVERRIDE: '9.0.0',
-      XDG_CACHE_HOME: folder,
     },
   });
   const wall = Number(process.hrtime.bigint() - started) / 1e6;

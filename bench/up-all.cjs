@@ -24,7 +24,6 @@ const env = {
   DRBD_DRIVER_VERSION_OVERRIDE: '9.1.0',
   __DRBD_NODE__: 'alpha',
   LC_ALL: 'C',
-  XDG_CACHE_HOME: folder,
   UDRBD_RESIDENT: process.env.UDRBD_RESIDENT ?? 'yes',
 };
 
@@ -109,11 +108,6 @@ function awaitThat(isThere) {
   for (let i = 0; i < 300 && !isThere(); i++)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
 }
-function awaitSnapshot() {
-  ours();
-  const udrbd = path.join(folder, 'udrbd');
-  awaitThat(() => ['state', 'failed'].some((end) => fs.existsSync(path.join(udrbd, `drbdadm-run.${end}`))));
-}
 /** The daemon starts it when it has been asked a few times. */
 function awaitResident() {
   for (let i = 0; i < 5; i++) run('drbdsetup', [path.join(root, 'bin/drbdsetup'), 'status']);
@@ -122,7 +116,7 @@ function awaitResident() {
 
 function main() {
   prepare();
-  awaitSnapshot();
+  ours();
   if (env.UDRBD_RESIDENT !== 'no') awaitResident();
   const pairs = Array.from({ length: rounds }, () => ({ mine: ours(), real: forking() }));
   process.stdout.write(

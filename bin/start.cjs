@@ -14,8 +14,6 @@ const dist = `${__dirname.slice(0, __dirname.lastIndexOf('/'))}/dist`;
 function flagsName() {
   let number = 0;
   for (const flag of process.execArgv) {
-    // A file follows.
-    if (flag === '--snapshot-blob') break;
     for (let i = 0; i < flag.length; i++) number = (number * 31 + flag.charCodeAt(i)) >>> 0;
   }
   return number.toString(36);

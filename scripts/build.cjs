@@ -29,8 +29,6 @@ const programs = {
   'drbdadm-more': 'src/drbdadm/bundles/own-commands.ts',
   'drbdadm-tools': 'src/drbdadm/bundles/in-process-tools.ts',
   'drbdadm-programs': 'src/drbdadm/bundles/other-programs.ts',
-  'drbdadm-snapshot': 'src/drbdadm/main.ts',
-  'drbdadm-run-snapshot': 'src/drbdadm/main.ts',
   'drbdadm-resident': 'src/drbdadm/resident/main.ts',
   drbdsetup: 'src/drbdsetup/main.ts',
   drbdmeta: 'src/drbdmeta/main.ts',
@@ -86,23 +84,14 @@ const parts = new Map([
   ['./in-process-tools', './drbdadm-tools.cjs'],
   ['./other-programs', './drbdadm-programs.cjs'],
 ]);
-/** The configuration is in the start-up snapshots, and in one of them the back ends; all else is loaded late there, too. */
-const separate = (program) => ({
+const separate = {
   name: 'separate',
   setup({ onResolve }) {
-    if (program === 'drbdadm-run-snapshot')
-      onResolve({ filter: /\/snapshot-contents$/ }, ({ resolveDir }) => ({
-        path: path.join(resolveDir, 'snapshot-back-ends.ts'),
-      }));
-    onResolve(
-      { filter: /^\.\.?\/(\.\.\/config\/load-config|own-commands|in-process-tools|other-programs)$/ },
-      ({ path: name, kind }) =>
-        kind === 'require-call' && !(program.endsWith('-snapshot') && name.includes('config'))
-          ? { path: parts.get(name), external: true }
-          : undefined,
+    onResolve({ filter: /^\./ }, ({ path: name, kind }) =>
+      kind === 'require-call' && parts.has(name) ? { path: parts.get(name), external: true } : undefined,
     );
   },
-});
+};
 /** What programs read less of at every start: chevrotain's lexer, for we have our own, and remarks in the catalogue. */
 const unused = ['title', 'basedOn', 'fields', 'numberSuffixes', 'sectionContexts'];
 const slimJson = (name) =>
@@ -177,7 +166,7 @@ async function build() {
       minifyWhitespace: true,
       sourcemap: false,
       plugins: [
-        separate(name),
+        separate,
         slimmer,
         ...(name === 'drbdd' || name === 'simulate' ? [] : [builtins, lazyBuiltins]),
       ],

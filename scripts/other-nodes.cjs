@@ -10,7 +10,7 @@ const path = require('node:path');
 const root = path.dirname(__dirname);
 const majors = process.argv.length > 2 ? process.argv.slice(2) : ['22', '24', '26'];
 const TESTS = [
-  'test/e2e/(bad-input|clean-end|daemon-start|demo|failures|kill-both|package|resident|stacked|start-up-snapshot)',
+  'test/e2e/(bad-input|clean-end|daemon-start|demo|failures|kill-both|package|resident|stacked)',
   'test/drbdadm',
   'test/control',
 ];

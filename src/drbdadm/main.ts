@@ -8,7 +8,6 @@ import { findLiveCommand } from './command-line/own-command-table';
 import { inProcessTools, moreCommands } from './bundles/other-bundles';
 import { type LiveIo } from './own-commands/status-commands';
 import { launcherDirectory, runDrbdadm } from './run';
-import { prepareSnapshot } from './start-up-snapshot';
 import { pointToWhy } from './why/point-to-why';
 
 const DEFAULT_COLUMNS = 80;
@@ -78,26 +77,15 @@ async function main(): Promise<number> {
   return code;
 }
 
-function start(): void {
-  main()
-    .then((code) => {
-      flush();
-      // Nothing is left to do, and Node takes longer to find that out and to take itself apart.
-      process.exit(code);
-    })
-    .catch((error: unknown) => {
-      flush();
-      const reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      writeOutput(2, Buffer.from(`drbdadm: internal error: ${reason}\n`));
-      process.exit(42);
-    });
-}
-
-/** For a start-up snapshot: what main() does first and last. */
-function warm(fd: number): void {
-  isTerminal(fd);
-  writeOutput(fd, Buffer.from('\n', 'latin1'));
-}
-
-if (process.execArgv.includes('--build-snapshot')) prepareSnapshot(start, warm);
-else start();
+main()
+  .then((code) => {
+    flush();
+    // Nothing is left to do, and Node takes longer to find that out and to take itself apart.
+    process.exit(code);
+  })
+  .catch((error: unknown) => {
+    flush();
+    const reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    writeOutput(2, Buffer.from(`drbdadm: internal error: ${reason}\n`));
+    process.exit(42);
+  });

@@ -64,7 +64,6 @@ function transfer(length: number, part: (done: number) => number): void {
       done += count;
     } catch (error) {
       if (errorCode(error) !== 'EAGAIN') throw error;
-      // Not made when this is loaded: there is no such memory while a start-up snapshot is built.
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
     }
   }

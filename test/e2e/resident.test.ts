@@ -43,7 +43,6 @@ const environment = (extra: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv => ({
   __DRBD_NODE__: 'alpha',
   UDRBD_RUN_DIR: runDirectory,
   UDRBD_BLOCK_DEVICES: 'no',
-  UDRBD_SNAPSHOT: 'no',
   ...extra,
 });
 const servedOnly = { PATH: `${noNode}:/usr/bin:/bin` };

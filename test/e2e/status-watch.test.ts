@@ -14,7 +14,7 @@ const inTerminal = hasTerminal ? describe : describe.skip;
 
 inTerminal('status --watch', () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-watch-'));
-  const env = { ...process.env, UDRBD_RUN_DIR: directory, __DRBD_NODE__: 'alpha', UDRBD_SNAPSHOT: 'no' };
+  const env = { ...process.env, UDRBD_RUN_DIR: directory, __DRBD_NODE__: 'alpha' };
   let role: Role = Role.Secondary;
   const snapshot = (): ResourceSnapshot => {
     const sample = sampleSnapshot('r0');

@@ -30,7 +30,7 @@ function manyResources(): readonly ResourceSnapshot[] {
 
 inTerminal('1,000 resources', () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-top-'));
-  const env = { ...process.env, UDRBD_RUN_DIR: directory, __DRBD_NODE__: 'alpha', UDRBD_SNAPSHOT: 'no' };
+  const env = { ...process.env, UDRBD_RUN_DIR: directory, __DRBD_NODE__: 'alpha' };
   let server: ControlServer | undefined;
   beforeAll(async () => {
     const snapshots = manyResources();
@@ -89,7 +89,7 @@ inTerminal('a fail-over', () => {
   const terminals = new Map<80 | 200, Terminal>();
   beforeAll(async () => {
     cluster = await Cluster.ready(2);
-    const env = { ...hostEnvironment(cluster.host(1), cluster.lab.configFile), UDRBD_SNAPSHOT: 'no' };
+    const env = { ...hostEnvironment(cluster.host(1), cluster.lab.configFile) };
     for (const columns of [80, 200] as const)
       terminals.set(columns, new Terminal(columns, 30, env, [drbdadm, 'top', '--lab']));
   });

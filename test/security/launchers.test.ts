@@ -1,16 +1,15 @@
-/** Root's commands, and what another user has put where they look for code, pipes, snapshots and run directories. */
+/** Root's commands, and what another user has put where they look for code, pipes and run directories. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { until } from '../until';
 import { makeOtherUser, removeOtherUser } from './other-user';
 
 const root = path.resolve(__dirname, '../..');
 const other = makeOtherUser();
 afterAll(() => removeOtherUser(other));
 const withOther = other === undefined ? test.skip : test;
-const { uid: OTHER, gid: GROUP, home: HOME } = other ?? { uid: 0, gid: 0, home: '/nowhere' };
+const { uid: OTHER, gid: GROUP } = other ?? { uid: 0, gid: 0 };
 
 let folder: string;
 beforeEach(() => {
@@ -28,7 +27,7 @@ interface Outcome {
 }
 function run(words: readonly string[], env: NodeJS.ProcessEnv, command = '"$0" "$@"'): Outcome {
   const { status, stdout, stderr } = spawnSync('sh', ['-c', command, ...words], {
-    env: { PATH: process.env.PATH, UDRBD_SNAPSHOT: 'no', __DRBD_NODE__: 'alpha', ...env },
+    env: { PATH: process.env.PATH, __DRBD_NODE__: 'alpha', ...env },
     encoding: 'utf8',
   });
   return { status, stdout, stderr };
@@ -131,44 +130,4 @@ withOther("root starts no daemon in another user's run directory, nor below one"
   }
   expect(fs.readdirSync(theirs)).toEqual(['drbdd.log']);
   expect(fs.readFileSync(at('precious'), 'utf8')).toBe('');
-});
-
-describe('start-up snapshots', () => {
-  const sample = path.join(root, 'fixtures/config/start-up.conf');
-  const words = [path.join(root, 'bin/drbdadm'), '-c', sample, 'sh-resources'];
-  const env = { UDRBD_SNAPSHOT: '', UDRBD_RESIDENT: 'no' };
-
-  const system = '/var/cache/udrbd';
-  const isFree = !fs.existsSync(system);
-  if (!isFree) process.stderr.write(`SKIPPED: ${system} is in use, no snapshot was made there\n`);
-  (isFree ? withOther : test.skip)(
-    "root makes them in a folder of the system where the home is a user's",
-    async () => {
-      try {
-        const atHome = { ...env, HOME };
-        expect(run(words, atHome)).toMatchObject({ status: 0, stdout: 'r0\nr1\n' });
-        await until('a snapshot', () => fs.existsSync(`${system}/drbdadm.state`));
-        expect(run(words, atHome)).toMatchObject({ status: 0, stdout: 'r0\nr1\n' });
-        expect(fs.existsSync(path.join(HOME, '.cache'))).toBe(false);
-        await until('the end', () => !fs.existsSync(`${system}/drbdadm.lock`));
-      } finally {
-        fs.rmSync(system, { recursive: true, force: true });
-      }
-    },
-  );
-
-  test('one that a command has just chosen may go away before Node starts', async () => {
-    const own = { ...env, HOME: folder, XDG_CACHE_HOME: at('cache') };
-    const state = at('cache/udrbd/drbdadm.state');
-    run(words, own);
-    await until('a snapshot', () => fs.existsSync(state) && !fs.existsSync(at('cache/udrbd/drbdadm.lock')));
-    // The shell says what it is going to do.
-    const script = `set -T; trap 'case $BASH_COMMAND in *snapshot-blob*) rm -f ${at('cache/udrbd')}/*.blob; echo gone >&2;; esac' DEBUG; . "$0"`;
-    const { status, stdout, stderr } = spawnSync('bash', ['-c', script, ...words], {
-      env: { PATH: process.env.PATH, __DRBD_NODE__: 'alpha', ...own },
-      encoding: 'utf8',
-    });
-    expect({ status, stdout }).toEqual({ status: 0, stdout: 'r0\nr1\n' });
-    expect(stderr).toContain('gone');
-  });
 });

@@ -21,7 +21,7 @@ const good = `resource r0 {
 function drbdadm(text: string, ...words: readonly string[]): string {
   const file = path.join(folder, 'drbd.conf');
   fs.writeFileSync(file, text);
-  const env = { PATH: process.env.PATH, UDRBD_RUN_DIR: folder, __DRBD_NODE__: 'alpha', UDRBD_SNAPSHOT: 'no' };
+  const env = { PATH: process.env.PATH, UDRBD_RUN_DIR: folder, __DRBD_NODE__: 'alpha' };
   const { stdout, stderr } = spawnSync(launcher, ['-c', file, ...words], { env, encoding: 'utf8' });
   return stdout + stderr;
 }

@@ -18,7 +18,7 @@ let bundles: OtherBundles = {
   programs: () => require('./other-programs') as Programs,
 };
 
-/** For a program that has been made out of a start-up snapshot, where `require` finds Node's modules only. */
+/** For the resident process, which loads its bundles in its own way. */
 export function loadBundlesWith(loader: OtherBundles): void {
   bundles = loader;
 }

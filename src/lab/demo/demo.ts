@@ -162,8 +162,6 @@ function showLogs(stage: Stage): void {
 /** Plays it all; the result is the exit code. */
 export async function runDemo(fd: number, terminal: boolean, asInTutorials: boolean): Promise<number> {
   const script = asInTutorials ? tutorial : today;
-  // Nothing is left behind, a start-up snapshot neither.
-  process.env.UDRBD_SNAPSHOT = 'no';
   const narrator = new Narrator(fd, terminal && !process.env.NO_COLOR, terminal);
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-demo-'));
   const original = fs.readFileSync(fixture('config', script.configuration), 'utf8');
