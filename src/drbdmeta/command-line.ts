@@ -1,6 +1,7 @@
 /*
  * drbdmeta's options (metadata.md 8.1), scanned as GNU getopt_long does: options anywhere, long names abbreviated.
  */
+import { type LongOption, scanOptions } from '../options/getopt-long';
 import { parseNumber } from './number-text';
 import { Refusal } from './refusal';
 
@@ -96,9 +97,11 @@ const RULES: ReadonlyMap<string, OptionRule> = new Map([
 ]);
 /** Long names. */
 export const optionNames: readonly string[] = [...RULES.keys()];
-const SHORT: ReadonlyMap<string, OptionRule> = new Map(
-  [...RULES.values()].flatMap((rule) => (rule.short === undefined ? [] : [[rule.short, rule] as const])),
-);
+const TABLE = [...RULES].map(([name, rule]): LongOption => ({
+  ...rule,
+  name,
+  argument: rule.argument ? 'required' : 'none',
+}));
 
 function ranged(text: string, max: bigint, message: string): number {
   const value = parseNumber(text);
@@ -156,70 +159,10 @@ export function parseCommandLine(argv: readonly string[], programName: string): 
     rotateUuids: false,
   };
   if (argv.length < 3) throw new UsageError('');
-  const words: string[] = [];
-  const leading: string[] = [];
-  for (let i = 0; i < argv.length; i++) {
-    const argument = argv[i] ?? '';
-    if (argument === '--') {
-      leading.push(argument);
-      words.push(...argv.slice(i + 1));
-      break;
-    }
-    if (!argument.startsWith('-') || argument === '-') {
-      words.push(argument);
-      continue;
-    }
-    const used = argument.startsWith('--')
-      ? scanLong(argument, argv[i + 1], options, programName)
-      : scanShort(argument, argv[i + 1], options, programName);
-    leading.push(...argv.slice(i, i + 1 + used));
-    i += used;
+  const scan = scanOptions(argv, { program: programName, long: () => TABLE, short: TABLE });
+  for (const option of scan.options) {
+    if (option.kind === 'bad') throw new UsageError(`${option.message}\n`);
+    RULES.get(option.name)?.set(options, option.value ?? '');
   }
-  return { options, words, reordered: [...leading, ...words] };
-}
-
-/** Returns how many following arguments were consumed. */
-function scanLong(argument: string, next: string | undefined, options: Options, program: string): number {
-  const equals = argument.indexOf('=');
-  const typed = equals < 0 ? argument.slice(2) : argument.slice(2, equals);
-  const value = equals < 0 ? undefined : argument.slice(equals + 1);
-  const names = RULES.has(typed) ? [typed] : [...RULES.keys()].filter((name) => name.startsWith(typed));
-  const [name] = names;
-  const rule = name === undefined ? undefined : RULES.get(name);
-  if (rule === undefined || name === undefined)
-    throw new UsageError(
-      `${program}: unrecognized option '--${typed}${value === undefined ? '' : `=${value}`}'\n`,
-    );
-  if (names.length > 1) {
-    const possible = names.map((candidate) => ` '--${candidate}'`).join('');
-    throw new UsageError(`${program}: option '${argument}' is ambiguous; possibilities:${possible}\n`);
-  }
-  if (!rule.argument) {
-    if (value !== undefined)
-      throw new UsageError(`${program}: option '--${name}' doesn't allow an argument\n`);
-    rule.set(options, '');
-    return 0;
-  }
-  const text = value ?? next;
-  if (text === undefined) throw new UsageError(`${program}: option '--${name}' requires an argument\n`);
-  rule.set(options, text);
-  return value === undefined ? 1 : 0;
-}
-
-function scanShort(argument: string, next: string | undefined, options: Options, program: string): number {
-  for (let i = 1; i < argument.length; i++) {
-    const letter = argument[i] ?? '';
-    const rule = SHORT.get(letter);
-    if (rule === undefined) throw new UsageError(`${program}: invalid option -- '${letter}'\n`);
-    if (!rule.argument) {
-      rule.set(options, '');
-      continue;
-    }
-    const rest = argument.slice(i + 1);
-    const text = rest === '' ? next : rest;
-    if (text === undefined) throw new UsageError(`${program}: option requires an argument -- '${letter}'\n`);
-    rule.set(options, text);
-    return rest === '' ? 1 : 0;
-  }
-  return 0;
+  return { options, words: scan.operands, reordered: scan.reordered };
 }

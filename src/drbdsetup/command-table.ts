@@ -6,7 +6,7 @@ import {
   optionsInContext,
   type OptionSpec,
 } from '../options/catalogue';
-import { type LongOption } from './getopt';
+import { type LongOption } from '../options/getopt-long';
 
 export type ContextKind = 'resource' | 'minor' | 'peer_node_id' | 'volume';
 const contextKinds: readonly ContextKind[] = ['resource', 'minor', 'peer_node_id', 'volume'];

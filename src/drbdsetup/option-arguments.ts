@@ -11,10 +11,15 @@ import { type NumberOption, type NumberOrSymbolOption } from '../options/option-
 import { parseCommandNumber, type OptionValue } from '../options/value';
 import { aliases, options84, type CommandDefinition } from './command-table';
 import { numberRefused } from './context-arguments';
-import { type GivenOption } from './getopt';
 import { CommandExit } from './io';
 
 export type OptionValues = Readonly<Record<string, OptionValue>>;
+
+export interface GivenOption {
+  /** Full name, also where an abbreviation was typed. */
+  readonly name: string;
+  readonly value?: string | undefined;
+}
 
 export interface ParsedOptions {
   readonly values: OptionValues;

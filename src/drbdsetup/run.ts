@@ -5,7 +5,7 @@ import { findCommand, longOptions, type CommandDefinition } from './command-tabl
 import { configure, down } from './config-commands';
 import { sharedConnections } from './connections';
 import { takeContext } from './context-arguments';
-import { getopt } from './getopt';
+import { scanOptions } from '../options/getopt-long';
 import { commandHelp, usageText } from './help-text';
 import { commandXml } from './help-xml';
 import { type Command, type Invocation } from './invocation';
@@ -77,17 +77,23 @@ function execute(definition: CommandDefinition, words: readonly string[], io: Dr
   const columns = io.terminalColumns ?? DEFAULT_COLUMNS;
   const usage = (): string => usageText(io.programName, columns);
   const help = (command = definition): string => commandHelp(command, io.programName, columns);
-  const parsed = getopt(words, longOptions(definition));
-  if (parsed === undefined) throw new CommandExit(20, '', usage());
-  const byAddress = isAddressForm(definition.name, parsed.positionals[1]);
+  const known = longOptions(definition);
+  const { options, operands } = scanOptions(words, {
+    program: io.programName,
+    long: () => known,
+    short: known,
+  });
+  const given = options.filter((option) => option.kind === 'option');
+  if (given.length < options.length) throw new CommandExit(20, '', usage());
+  const byAddress = isAddressForm(definition.name, operands[1]);
   // With addresses only the resource is context.
   const leading = byAddress ? { ...definition, context: definition.context.slice(0, 1) } : definition;
-  const { context, rest } = takeContext(leading, parsed.positionals, { usage, help: () => help(definition) });
+  const { context, rest } = takeContext(leading, operands, { usage, help: () => help(definition) });
   const invocation: Invocation = {
     definition,
     context,
     rest,
-    options: parseOptions(definition, parsed.options),
+    options: parseOptions(definition, given),
     io,
     connections: io.connections ?? sharedConnections(io.env),
     directory: runDirectoryPath(io.env),

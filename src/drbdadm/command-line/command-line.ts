@@ -1,6 +1,11 @@
 /** drbdadm's own command line (drbdadm.md section 2). */
 import { type CommandDescription, findCommand, renamedCommands } from './command-table';
-import { type ArgumentNeed, type LongOption, type ScannedOption, scanOptions } from './getopt-long';
+import {
+  type ArgumentNeed,
+  type LongOption,
+  type ScannedOption,
+  scanOptions,
+} from '../../options/getopt-long';
 import { backEndCode, backEndLongOptions, backEndOptions } from './option-contexts';
 
 export interface BackEndText {
@@ -72,16 +77,14 @@ export const generalOptions: readonly GeneralOption[] = [
   { name: 'help', letter: 'h', argument: 'none' },
 ];
 
-const shortOptions = new Map(generalOptions.map((row) => [row.letter, row.argument]));
+const shortOptions = generalOptions.map(({ name, argument, letter }): LongOption => ({
+  name,
+  argument,
+  code: letter,
+  short: letter,
+}));
 
-function longOptions(): LongOption[] {
-  const general = generalOptions.map((row): LongOption => ({
-    name: row.name,
-    argument: row.argument,
-    code: row.letter,
-  }));
-  return [...general, ...backEndLongOptions()];
-}
+const longOptions = (): LongOption[] => [...shortOptions, ...backEndLongOptions()];
 
 interface Draft {
   stacked: boolean;

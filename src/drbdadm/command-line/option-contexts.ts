@@ -1,7 +1,7 @@
 import { optionsInContext, type OptionContext } from '../../options/catalogue';
 import { type OptionSpec } from '../../options/option-spec';
 import { commands } from './command-table';
-import { type LongOption } from './getopt-long';
+import { type LongOption } from '../../options/getopt-long';
 
 /** What drbdadm's command line knows of a back-end option: its name, and whether a value must follow. */
 export interface BackEndOption {

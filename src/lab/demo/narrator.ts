@@ -1,9 +1,11 @@
 /** What the demo says: every command with its answer, and every comparison with its outcome. */
 import fs from 'node:fs';
+import { Chalk } from 'chalk';
 
 export class DemoFailure extends Error {}
 
-const codes = { bold: 1, dim: 2, red: 31, green: 32, cyan: 36 } as const;
+/** The caller decides whether there is colour, not chalk's look at the environment. */
+const styles = new Chalk({ level: 1 });
 const BAR_WIDTH = 40;
 
 export class Narrator {
@@ -17,8 +19,8 @@ export class Narrator {
     private readonly live: boolean,
   ) {}
 
-  private paint(style: keyof typeof codes, text: string): string {
-    return this.colour ? `\x1b[${codes[style]}m${text}\x1b[0m` : text;
+  private paint(style: 'bold' | 'dim' | 'red' | 'green' | 'cyan', text: string): string {
+    return this.colour ? styles[style](text) : text;
   }
   private write(text: string): void {
     const bytes = Buffer.from(text);

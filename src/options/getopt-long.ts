@@ -1,6 +1,7 @@
 /**
  * The option grammar of GNU getopt_long(3): options and operands in any order, `--` ends the options,
- * long names may be abbreviated. The messages are the C library's (drbdadm.md 2.1).
+ * long names may be abbreviated. The messages are the C library's (drbdadm.md 2.1, drbdsetup.md 1.2,
+ * metadata.md 8.1).
  */
 export type ArgumentNeed = 'none' | 'required' | 'optional';
 
@@ -8,7 +9,10 @@ export type ArgumentNeed = 'none' | 'required' | 'optional';
 export interface LongOption {
   readonly name: string;
   readonly argument: ArgumentNeed;
-  readonly code: string;
+  /** What the caller knows the option by; its name if absent. */
+  readonly code?: string;
+  /** The letter of its short form. */
+  readonly short?: string;
 }
 
 export type ScannedOption =
@@ -18,6 +22,8 @@ export type ScannedOption =
 export interface OptionScan {
   readonly options: readonly ScannedOption[];
   readonly operands: readonly string[];
+  /** All arguments as getopt leaves argv: options first. */
+  readonly reordered: readonly string[];
 }
 
 interface Cursor {
@@ -25,21 +31,22 @@ interface Cursor {
   next: number;
 }
 
-function option(code: string, name: string, value: string | undefined): ScannedOption {
+const codeOf = (row: LongOption): string => row.code ?? row.name;
+
+function option(row: LongOption, value: string | undefined): ScannedOption {
+  const { name } = row;
+  const code = codeOf(row);
   return value === undefined ? { kind: 'option', code, name } : { kind: 'option', code, name, value };
 }
 
 /** Finds the row for a possibly abbreviated long name, or the rows that make it ambiguous. */
-export function findLongOption(
-  table: readonly LongOption[],
-  typed: string,
-): LongOption | readonly LongOption[] {
+function findLongOption(table: readonly LongOption[], typed: string): LongOption | readonly LongOption[] {
   const exact = table.find((row) => row.name === typed);
   if (exact !== undefined) return exact;
   const candidates = table.filter((row) => row.name.startsWith(typed));
   const first = candidates[0];
   if (first === undefined) return [];
-  const rivals = candidates.filter((row) => row.argument !== first.argument || row.code !== first.code);
+  const rivals = candidates.filter((row) => row.argument !== first.argument || codeOf(row) !== codeOf(first));
   return rivals.length === 0 ? first : [first, ...rivals];
 }
 
@@ -62,22 +69,22 @@ function scanLong(
     case 'none':
       if (value !== undefined)
         return { kind: 'bad', message: `${program}: option '--${found.name}' doesn't allow an argument` };
-      return option(found.code, found.name, undefined);
+      return option(found, undefined);
     case 'optional':
-      return option(found.code, found.name, value);
+      return option(found, value);
     case 'required': {
-      if (value !== undefined) return option(found.code, found.name, value);
+      if (value !== undefined) return option(found, value);
       const word = cursor.words[cursor.next];
       if (word === undefined)
         return { kind: 'bad', message: `${program}: option '--${found.name}' requires an argument` };
       cursor.next += 1;
-      return option(found.code, found.name, word);
+      return option(found, word);
     }
   }
 }
 
 function scanCluster(
-  shorts: ReadonlyMap<string, ArgumentNeed>,
+  shorts: readonly LongOption[],
   program: string,
   letters: string,
   cursor: Cursor,
@@ -85,22 +92,23 @@ function scanCluster(
   const found: ScannedOption[] = [];
   for (let at = 0; at < letters.length; at += 1) {
     const letter = letters.charAt(at);
-    const need = letter === ':' || letter === ';' ? undefined : shorts.get(letter);
-    if (need === undefined) {
+    const row = shorts.find(({ short }) => short === letter);
+    if (row === undefined) {
       found.push({ kind: 'bad', message: `${program}: invalid option -- '${letter}'` });
       continue;
     }
-    if (need === 'none') {
-      found.push(option(letter, letter, undefined));
+    if (row.argument === 'none') {
+      found.push(option(row, undefined));
       continue;
     }
     const rest = letters.slice(at + 1);
-    if (rest !== '') return [...found, option(letter, letter, rest)];
+    if (rest !== '') return [...found, option(row, rest)];
+    if (row.argument === 'optional') return [...found, option(row, undefined)];
     const word = cursor.words[cursor.next];
     if (word === undefined)
       return [...found, { kind: 'bad', message: `${program}: option requires an argument -- '${letter}'` }];
     cursor.next += 1;
-    return [...found, option(letter, letter, word)];
+    return [...found, option(row, word)];
   }
   return found;
 }
@@ -116,27 +124,34 @@ export function scanOptions(
     readonly program: string;
     /** Asked for the table when a long option comes. */
     readonly long: () => readonly LongOption[];
-    readonly short: ReadonlyMap<string, ArgumentNeed>;
+    /** The rows that have a short form, at least. */
+    readonly short: readonly LongOption[];
     readonly permute?: boolean;
   },
 ): OptionScan {
   const cursor: Cursor = { words, next: 0 };
   const options: ScannedOption[] = [];
   const operands: string[] = [];
+  const optionWords: string[] = [];
   let table: readonly LongOption[] | undefined;
-  for (;;) {
-    const word = words[cursor.next];
-    if (word === undefined) return { options, operands };
+  for (let word = words[0]; word !== undefined; word = words[cursor.next]) {
+    const start = cursor.next;
+    const isOperand = !word.startsWith('-') || word === '-';
+    if (isOperand && grammar.permute === false) break;
     cursor.next += 1;
-    if (word === '--') return { options, operands: [...operands, ...words.slice(cursor.next)] };
-    if (word.startsWith('--')) {
-      options.push(scanLong((table ??= grammar.long()), grammar.program, word.slice(2), cursor));
-    } else if (word.startsWith('-') && word !== '-') {
-      options.push(...scanCluster(grammar.short, grammar.program, word.slice(1), cursor));
-    } else if (grammar.permute === false) {
-      return { options, operands: [...operands, word, ...words.slice(cursor.next)] };
-    } else {
+    if (isOperand) {
       operands.push(word);
+      continue;
     }
+    if (word === '--') {
+      optionWords.push(word);
+      break;
+    }
+    if (word.startsWith('--'))
+      options.push(scanLong((table ??= grammar.long()), grammar.program, word.slice(2), cursor));
+    else options.push(...scanCluster(grammar.short, grammar.program, word.slice(1), cursor));
+    optionWords.push(...words.slice(start, cursor.next));
   }
+  const all = operands.concat(words.slice(cursor.next));
+  return { options, operands: all, reordered: optionWords.concat(all) };
 }
