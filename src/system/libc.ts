@@ -21,7 +21,6 @@ let loaded: { readonly koffi: typeof Koffi; readonly library: Koffi.LibraryHandl
 
 function load(): NonNullable<typeof loaded> {
   if (loaded !== undefined) return loaded;
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded by the first call
   const koffi = require('koffi') as typeof Koffi;
   if (koffi.config().max_async_calls !== MOST_WAITING_CALLS)
     koffi.config({ max_async_calls: MOST_WAITING_CALLS });

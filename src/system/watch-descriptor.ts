@@ -13,7 +13,11 @@ const handles = new Set<unknown>();
 
 /** Calls `onReadable` in every event-loop iteration in which `fd` can be read or has failed. Makes `fd` non-blocking. */
 export function watchDescriptor(fd: number, onReadable: () => void): DescriptorWatch {
-  const handle = ffi().node.poll(fd, { readable: true }, () => onReadable());
+  const tell = (): void => {
+    if (handles.has(handle)) onReadable();
+  };
+  // After koffi's own callback Node would neither run promises nor report an exception.
+  const handle = ffi().node.poll(fd, { readable: true }, () => void setImmediate(tell));
   handles.add(handle);
   return {
     keepAlive: (keep) => (keep ? handle.ref() : handle.unref()),
