@@ -25,10 +25,10 @@ function fetchNode(major, folder) {
   return status === 0 && fs.existsSync(program) ? program : undefined;
 }
 
-function runTests(program, ...options) {
+function runTests(program) {
   const env = { ...process.env, PATH: `${path.dirname(program)}:${process.env.PATH}` };
   const jest = path.join(root, 'node_modules/jest/bin/jest.js');
-  const { status } = spawnSync(program, [jest, ...options, ...TESTS], {
+  const { status } = spawnSync(program, [jest, ...TESTS], {
     cwd: root,
     env,
     stdio: 'inherit',
@@ -49,11 +49,7 @@ function tryMajor(major) {
     }
     const { stdout } = spawnSync(program, ['--version'], { encoding: 'latin1' });
     process.stdout.write(`Node ${stdout.trim()}\n`);
-    if (runTests(program)) return true;
-    // Some wait for other processes, which a busy machine holds up: what failed is looked at again by itself.
-    if (!runTests(program, '--onlyFailures', '--runInBand')) return false;
-    process.stderr.write(`UNSTABLE with Node ${major}: it failed at first and passed alone\n`);
-    return true;
+    return runTests(program);
   } finally {
     fs.rmSync(folder, { recursive: true, force: true });
   }

@@ -1,11 +1,12 @@
 /** Our Debian package in place of drbd-utils' tools: what drove these drives ours, as it is. */
 import { Cluster, names, other } from './cluster';
 import { DebianHosts, whatIsMissingForHosts } from './debian-hosts';
+import { areInstalled } from '../programs';
 
 const missing = whatIsMissingForHosts();
 if (missing !== undefined)
   process.stderr.write(`SKIPPED: Debian package, Pacemaker, monitoring: ${missing}\n`);
-const onMachine = missing === undefined ? describe : describe.skip;
+const onMachine = areInstalled('mmdebstrap', 'ip') && missing === undefined ? describe : describe.skip;
 
 const MINUTE = 60_000;
 jest.setTimeout(15 * MINUTE);

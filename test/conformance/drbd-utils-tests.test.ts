@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { reportMissing } from '../programs';
 
 const bin = path.join(__dirname, '../../bin');
 const clitest = '/usr/bin/clitest';
@@ -38,12 +39,12 @@ function isOf922(place: string): boolean {
 
 function missing(): string | undefined {
   if (folder === undefined) return 'DRBD_UTILS_TESTS is not set';
-  return [clitest, '/usr/bin/jq'].filter((file) => !fs.existsSync(file)).map((file) => `no ${file}`)[0];
+  return [clitest, '/usr/bin/jq'].find((file) => !fs.existsSync(file));
 }
 
 const reason = missing();
-if (reason !== undefined)
-  process.stderr.write(`SKIPPED: drbd-utils' own 34 test files for drbdadm and drbdmeta: ${reason}\n`);
+if (folder === undefined) process.stderr.write(`SKIPPED: drbd-utils' own test files: ${reason}\n`);
+else if (reason !== undefined) reportMissing(reason);
 
 (reason === undefined ? test : test.skip)(
   "drbd-utils' own test files for drbdadm and drbdmeta pass",

@@ -4,13 +4,14 @@ import path from 'node:path';
 import { drbdadm, isCutOff, withoutAnnouncement } from '../drbdadm/run-drbdadm';
 import { generateCommand, generateConfig, type GeneratedConfig, Random } from './drbdadm-generator';
 import { generateRareConfig } from './drbdadm-rare-generator';
-import { realToolPresent, runReal, withoutNewCommands } from './drbdadm-real';
+import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
+import { withPrograms } from '../programs';
 
 const configurations = Number(process.env.UDRBD_CONFIGURATIONS ?? 250);
 const commandsEach = 8;
 const seed = Number(process.env.UDRBD_SEED ?? 1);
 
-const present = realToolPresent('generated configurations against the real drbdadm');
+const withRealTool = withPrograms(realDrbdadm);
 
 /** Why a pair is not compared: what 9.34 does differently on purpose (drbdadm.md 17, config-language.md 13, 14). */
 function versionDifference(
@@ -86,13 +87,12 @@ function writeConfig(config: GeneratedConfig): void {
   for (const [name, text] of config.files) fs.writeFileSync(name, text);
 }
 
-test.each([
+withRealTool.each([
   ['usual', generateConfig],
   ['rare', generateRareConfig],
 ] as const)(
   '%s configurations and commands: output, exit code and error line of the real tool',
   async (kind, generate) => {
-    if (!present) return;
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-generated-'));
     const home = process.cwd();
     const random = new Random(seed);

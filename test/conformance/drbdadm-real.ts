@@ -1,15 +1,7 @@
 /** The real drbdadm of Debian's drbd-utils, for comparison. */
 import { spawnSync } from 'node:child_process';
-import fs from 'node:fs';
 
 export const realDrbdadm = '/usr/sbin/drbdadm';
-
-/** True if the real tool is there; says loudly that cases are skipped if not. */
-export function realToolPresent(what: string): boolean {
-  if (fs.existsSync(realDrbdadm)) return true;
-  process.stderr.write(`SKIPPED: ${what}: there is no ${realDrbdadm} (package drbd-utils)\n`);
-  return false;
-}
 
 export interface RealAnswer {
   readonly exit: number;

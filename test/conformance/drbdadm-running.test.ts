@@ -3,7 +3,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { withoutAnnouncement } from '../drbdadm/run-drbdadm';
-import { realToolPresent } from './drbdadm-real';
+import { realDrbdadm } from './drbdadm-real';
+import { withPrograms } from '../programs';
 
 const own = path.join(__dirname, '../../bin/drbdadm');
 
@@ -42,7 +43,7 @@ interface Answer {
   readonly stderr: string;
 }
 
-const present = realToolPresent('running back ends: exit codes and messages of the real drbdadm');
+const withRealTool = withPrograms(realDrbdadm);
 let directory = '';
 beforeAll(() => {
   directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-running-'));
@@ -106,31 +107,37 @@ const failures: ReadonlyArray<readonly [string, string]> = [
 // All codes that mean something to drbdadm in the slow suite, two of them otherwise.
 const codes = process.env.UDRBD_SUITE ? ['1', '5', '11', '17', '20', 'KILL'] : ['11', 'KILL'];
 
-test('failing back ends: the same calls, messages and exit code as the real tool', () => {
-  if (!present) return;
-  let compared = 0;
-  for (const [command, fail] of failures) {
-    for (const rc of codes) {
-      if (command === 'split-brain r1' && rc !== codes[0]) continue;
-      const args = command.split(' ');
-      const real = run('drbdadm', args, fail, rc);
-      const ours = run(own, args, fail, rc);
-      expect({ command, fail, rc, ...ours }).toEqual({ command, fail, rc, ...real });
-      compared += 1;
+withRealTool(
+  'failing back ends: the same calls, messages and exit code as the real tool',
+  () => {
+    let compared = 0;
+    for (const [command, fail] of failures) {
+      for (const rc of codes) {
+        if (command === 'split-brain r1' && rc !== codes[0]) continue;
+        const args = command.split(' ');
+        const real = run('drbdadm', args, fail, rc);
+        const ours = run(own, args, fail, rc);
+        expect({ command, fail, rc, ...ours }).toEqual({ command, fail, rc, ...real });
+        compared += 1;
+      }
     }
-  }
-  process.stderr.write(`running back ends: ${compared} failures handled as by the real drbdadm\n`);
-  expect(compared).toBe((failures.length - 1) * codes.length + 1);
-}, 120000);
+    process.stderr.write(`running back ends: ${compared} failures handled as by the real drbdadm\n`);
+    expect(compared).toBe((failures.length - 1) * codes.length + 1);
+  },
+  120000,
+);
 
-test('a back end that does not end within its time ends drbdadm, unless its messages were suppressed', () => {
-  if (!present) return;
-  for (const [command, fail] of [
-    ['connect r0', 'connect'],
-    ['dstate r0', 'setup dstate'],
-  ] as const) {
-    const args = command.split(' ');
-    const real = run('drbdadm', args, fail, 'SLEEP');
-    expect(run(own, args, fail, 'SLEEP')).toEqual(real);
-  }
-}, 60000);
+withRealTool(
+  'a back end that does not end within its time ends drbdadm, unless its messages were suppressed',
+  () => {
+    for (const [command, fail] of [
+      ['connect r0', 'connect'],
+      ['dstate r0', 'setup dstate'],
+    ] as const) {
+      const args = command.split(' ');
+      const real = run('drbdadm', args, fail, 'SLEEP');
+      expect(run(own, args, fail, 'SLEEP')).toEqual(real);
+    }
+  },
+  60000,
+);

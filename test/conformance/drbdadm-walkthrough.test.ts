@@ -2,7 +2,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { drbdadm, withoutAnnouncement } from '../drbdadm/run-drbdadm';
-import { realToolPresent, runReal, withoutNewCommands } from './drbdadm-real';
+import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
+import { withPrograms } from '../programs';
 
 const legacy = fs.readFileSync(path.join(__dirname, '../../fixtures/drbdadm/walkthrough.conf'), 'latin1');
 const modern = legacy.replace('syncer { rate 100M; }', 'disk { resync-rate 100M; }');
@@ -51,34 +52,36 @@ test('the old form of a forced promotion means what it says, unlike in the real 
   fs.rmSync(directory, { recursive: true, force: true });
 });
 
-const present = realToolPresent('walkthrough: drbdadm -d against the real tool');
+const withRealTool = withPrograms(realDrbdadm);
 
-test('the walkthrough in its legacy form plans what the real tool plans for the modern form', async () => {
-  if (!present) return;
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-walkthrough-'));
-  const ours = path.join(directory, 'legacy.conf');
-  fs.writeFileSync(ours, legacy);
-  fs.writeFileSync(path.join(directory, 'drbd.conf'), modern);
-  const lines: string[] = [];
-  let compared = 0;
-  for (const node of ['node1', 'node2']) {
-    for (const command of commands) {
-      const words = ['-d', ...command.split(' ')];
-      const real = runReal(directory, node, ['-c', 'drbd.conf', ...words]);
-      const own = await drbdadm(node, ['-c', ours, ...words]);
-      compared += 1;
-      expect(withoutAnnouncement(own.stderr)).toBe(
-        `${ours}:2: Warning: 'syncer { rate 100M; }' is deprecated, write 'disk { resync-rate 100M; }'.\n`,
-      );
-      lines.push(`${node} ${command}`);
-      expect({ command, exit: own.exit, stdout: withoutNewCommands(own.stdout) }).toEqual({
-        command,
-        exit: real.exit,
-        stdout: withoutNewCommands(real.stdout),
-      });
+withRealTool(
+  'the walkthrough in its legacy form plans what the real tool plans for the modern form',
+  async () => {
+    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-walkthrough-'));
+    const ours = path.join(directory, 'legacy.conf');
+    fs.writeFileSync(ours, legacy);
+    fs.writeFileSync(path.join(directory, 'drbd.conf'), modern);
+    const lines: string[] = [];
+    let compared = 0;
+    for (const node of ['node1', 'node2']) {
+      for (const command of commands) {
+        const words = ['-d', ...command.split(' ')];
+        const real = runReal(directory, node, ['-c', 'drbd.conf', ...words]);
+        const own = await drbdadm(node, ['-c', ours, ...words]);
+        compared += 1;
+        expect(withoutAnnouncement(own.stderr)).toBe(
+          `${ours}:2: Warning: 'syncer { rate 100M; }' is deprecated, write 'disk { resync-rate 100M; }'.\n`,
+        );
+        lines.push(`${node} ${command}`);
+        expect({ command, exit: own.exit, stdout: withoutNewCommands(own.stdout) }).toEqual({
+          command,
+          exit: real.exit,
+          stdout: withoutNewCommands(real.stdout),
+        });
+      }
     }
-  }
-  fs.rmSync(directory, { recursive: true, force: true });
-  process.stderr.write(`walkthrough: ${compared} dry runs equal to the real drbdadm\n`);
-  expect(compared).toBe(46);
-});
+    fs.rmSync(directory, { recursive: true, force: true });
+    process.stderr.write(`walkthrough: ${compared} dry runs equal to the real drbdadm\n`);
+    expect(compared).toBe(46);
+  },
+);

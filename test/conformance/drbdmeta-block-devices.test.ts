@@ -3,8 +3,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { REFERENCE, referenceMissing } from '../drbdmeta/compare-with-reference';
+import { REFERENCE } from '../drbdmeta/compare-with-reference';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
+import { withPrograms } from '../programs';
 
 function attach(file: string, sector: number): string | undefined {
   const result = spawnSync('losetup', ['-f', '--show', '-b', String(sector), file], { encoding: 'latin1' });
@@ -20,9 +21,9 @@ function noLoop(): string | undefined {
   return device === undefined ? 'no loop devices here (root needed)' : undefined;
 }
 
-const missing = referenceMissing() ?? noLoop();
+const missing = noLoop();
 if (missing !== undefined) process.stderr.write(`SKIPPED: drbdmeta on loop devices: ${missing}\n`);
-const onLoop = missing === undefined ? test : test.skip;
+const onLoop = missing === undefined ? withPrograms(REFERENCE) : test.skip;
 
 const scratch = new ScratchHost();
 const attached: string[] = [];

@@ -7,9 +7,10 @@ import path from 'node:path';
 import { REFERENCE, referenceMissing } from '../drbdmeta/compare-with-reference';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
 import { goldenImages, goldenRegion } from '../metadata/golden-images';
+import { reportMissing } from '../programs';
 
 const missing = referenceMissing();
-if (missing !== undefined) process.stderr.write(`SKIPPED: odd command lines of drbdmeta: ${missing}\n`);
+if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
 const scratch = new ScratchHost();

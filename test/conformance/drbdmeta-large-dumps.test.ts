@@ -8,10 +8,10 @@ import { computeLayout, INDEX_INTERNAL } from '../../src/metadata/layout';
 import { REFERENCE, referenceMissing } from '../drbdmeta/compare-with-reference';
 import { Random } from '../drbdmeta/generated-images';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
+import { reportMissing } from '../programs';
 
 const missing = referenceMissing();
-if (missing !== undefined)
-  process.stderr.write(`SKIPPED: large dumps are not compared with the reference: ${missing}\n`);
+if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
 const GIB = 2 ** 30;

@@ -1,9 +1,9 @@
 import { compareGenerated, referenceMissing, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
+import { reportMissing } from '../programs';
 
 const missing = referenceMissing();
-if (missing !== undefined)
-  process.stderr.write(`SKIPPED: drbdmeta is not compared with the reference: ${missing}\n`);
+if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
 const IMAGES = Number(process.env.DRBDMETA_IMAGES ?? 60);

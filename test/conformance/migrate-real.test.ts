@@ -5,9 +5,10 @@ import path from 'node:path';
 import { migrateText } from '../../src/config/migrate/migrate';
 import { goldenConfigurations } from '../config/golden-configurations';
 import { drbdadm } from '../drbdadm/run-drbdadm';
-import { realToolPresent, runReal, withoutNewCommands } from './drbdadm-real';
+import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
+import { withPrograms } from '../programs';
 
-const present = realToolPresent('migrated configurations');
+const withRealTool = withPrograms(realDrbdadm);
 let directory = '';
 beforeAll(() => (directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-migrate-'))));
 afterAll(() => fs.rmSync(directory, { recursive: true, force: true }));
@@ -50,48 +51,52 @@ const commands = [
   ['sh-ip', 'all'],
 ];
 
-test('accepted by the real drbdadm, with the plan of the original', async () => {
-  if (!present) return;
-  const nothing = path.join(directory, 'nothing');
-  fs.writeFileSync(nothing, '');
-  let compared = 0;
-  const differing: string[] = [];
-  for (const text of [...legacy, ...goldenConfigurations().filter((each) => !newer.test(each))]) {
-    const result = migrateText(text);
-    if (result.kind === 'broken' || result.notes.some(({ trouble }) => trouble)) continue;
-    const before = path.join(directory, 'before.conf');
-    fs.writeFileSync(before, text, 'latin1');
-    fs.writeFileSync(path.join(directory, 'drbd.conf'), result.text, 'latin1');
-    const valid = await drbdadm('alpha', ['-c', before, 'sh-nop']);
-    if (valid.exit !== 0) continue;
-    const real = runReal(directory, 'alpha', ['-c', 'drbd.conf', 'sh-nop']);
-    if (real.exit !== 0) differing.push(`refused: ${real.stderr}\n${result.text}`);
-    const nodes = [...new Set([...text.matchAll(/\bon\s+"?([\w.-]+)/g)].map(([, name]) => name ?? ''))].slice(
-      0,
-      3,
-    );
-    for (const node of nodes) {
-      for (const command of commands) {
-        // 9.22 asks DRBD Proxy in another way (drbdadm.md 17).
-        if (command[0] === 'adjust' && /\bproxy\b/.test(text)) continue;
-        const ours = await drbdadm(node, ['-c', before, '-d', ...command], { FAKE_DRBDSETUP_SHOW: nothing });
-        const theirs = runReal(directory, node, ['-c', 'drbd.conf', '-d', ...command]);
-        if (theirs.crashed || /requires a local disk/.test(theirs.stderr)) continue;
-        compared += 1;
-        const same =
-          ours.exit === theirs.exit && calls(ours.stdout).join('\n') === calls(theirs.stdout).join('\n');
-        if (!same)
-          differing.push(
-            `[${node}] ${command.join(' ')}\n${text}\n${ours.stdout}${ours.stderr}---\n${theirs.stdout}${theirs.stderr}`,
-          );
+withRealTool(
+  'accepted by the real drbdadm, with the plan of the original',
+  async () => {
+    const nothing = path.join(directory, 'nothing');
+    fs.writeFileSync(nothing, '');
+    let compared = 0;
+    const differing: string[] = [];
+    for (const text of [...legacy, ...goldenConfigurations().filter((each) => !newer.test(each))]) {
+      const result = migrateText(text);
+      if (result.kind === 'broken' || result.notes.some(({ trouble }) => trouble)) continue;
+      const before = path.join(directory, 'before.conf');
+      fs.writeFileSync(before, text, 'latin1');
+      fs.writeFileSync(path.join(directory, 'drbd.conf'), result.text, 'latin1');
+      const valid = await drbdadm('alpha', ['-c', before, 'sh-nop']);
+      if (valid.exit !== 0) continue;
+      const real = runReal(directory, 'alpha', ['-c', 'drbd.conf', 'sh-nop']);
+      if (real.exit !== 0) differing.push(`refused: ${real.stderr}\n${result.text}`);
+      const nodes = [
+        ...new Set([...text.matchAll(/\bon\s+"?([\w.-]+)/g)].map(([, name]) => name ?? '')),
+      ].slice(0, 3);
+      for (const node of nodes) {
+        for (const command of commands) {
+          // 9.22 asks DRBD Proxy in another way (drbdadm.md 17).
+          if (command[0] === 'adjust' && /\bproxy\b/.test(text)) continue;
+          const ours = await drbdadm(node, ['-c', before, '-d', ...command], {
+            FAKE_DRBDSETUP_SHOW: nothing,
+          });
+          const theirs = runReal(directory, node, ['-c', 'drbd.conf', '-d', ...command]);
+          if (theirs.crashed || /requires a local disk/.test(theirs.stderr)) continue;
+          compared += 1;
+          const same =
+            ours.exit === theirs.exit && calls(ours.stdout).join('\n') === calls(theirs.stdout).join('\n');
+          if (!same)
+            differing.push(
+              `[${node}] ${command.join(' ')}\n${text}\n${ours.stdout}${ours.stderr}---\n${theirs.stdout}${theirs.stderr}`,
+            );
+        }
       }
     }
-  }
-  process.stderr.write(
-    `migrated configurations: ${compared} plans compared with the real drbdadm's, ${differing.length} differ\n`,
-  );
-  if (process.env.UDRBD_SHOW !== undefined)
-    process.stderr.write(differing.slice(0, Number(process.env.UDRBD_SHOW)).join('\n=====\n'));
-  expect(differing.length).toBe(0);
-  expect(compared).toBeGreaterThanOrEqual(1750);
-}, 300_000);
+    process.stderr.write(
+      `migrated configurations: ${compared} plans compared with the real drbdadm's, ${differing.length} differ\n`,
+    );
+    if (process.env.UDRBD_SHOW !== undefined)
+      process.stderr.write(differing.slice(0, Number(process.env.UDRBD_SHOW)).join('\n=====\n'));
+    expect(differing.length).toBe(0);
+    expect(compared).toBeGreaterThanOrEqual(1750);
+  },
+  300_000,
+);

@@ -6,6 +6,7 @@ import { commandSummaries } from '../../src/drbdadm/help/command-summaries';
 import { commands } from '../../src/drbdadm/command-line/command-table';
 import { completionScript } from '../../src/drbdadm/help/completion';
 import { drbdadm } from './run-drbdadm';
+import { withPrograms } from '../programs';
 
 const packaged = { bash: 'drbdadm', zsh: '_drbdadm' } as const;
 let directory = '';
@@ -158,11 +159,7 @@ words=("$@"); CURRENT=$#; _drbdadm`;
   return result.stdout.split('\n').filter((line) => line !== '');
 }
 
-test('zsh: the script is sound, and offers what the one for bash does', () => {
-  if (zsh('completion', '') === undefined) {
-    process.stderr.write('SKIPPED: completion in zsh: there is no zsh\n');
-    return;
-  }
+withPrograms('zsh')('zsh: the script is sound, and offers what the one for bash does', () => {
   expect(zsh('completion', '')).toEqual(['bash', 'zsh']);
   expect(zsh('up', '')).toEqual(['r0', 'r1', 'all']);
   expect(zsh('-c', 'other', 'explain', '')).toEqual(['r9']);

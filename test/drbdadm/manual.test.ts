@@ -6,6 +6,7 @@ import { commands } from '../../src/drbdadm/command-line/command-table';
 import { extraCommands } from '../../src/drbdadm/command-line/own-command-table';
 import { type OptionContext, optionsInContext } from '../../src/options/catalogue';
 import { drbdadm } from './run-drbdadm';
+import { withPrograms } from '../programs';
 
 const file = path.join(__dirname, '../../man/drbdadm.8');
 const page = fs.readFileSync(file, 'utf8').replaceAll('\\-', '-');
@@ -42,14 +43,10 @@ test('every id of an error is documented', () => {
   expect(others.filter((id) => !page.includes(`\\fB${id}\\fR`))).toEqual([]);
 });
 
-test.each(['drbdadm.8', 'drbd.conf.5'])('groff has nothing to say about %s', (name) => {
+withPrograms('groff').each(['drbdadm.8', 'drbd.conf.5'])('groff has nothing to say about %s', (name) => {
   const groff = spawnSync('groff', ['-man', '-ww', '-z', '-Tutf8', path.join(root, 'man', name)], {
     encoding: 'utf8',
   });
-  if (groff.error !== undefined) {
-    process.stderr.write(`SKIPPED: ${name} through groff: there is no groff\n`);
-    return;
-  }
   expect({ status: groff.status, stderr: groff.stderr }).toEqual({ status: 0, stderr: '' });
 });
 

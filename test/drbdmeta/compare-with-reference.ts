@@ -20,8 +20,9 @@ import { runHere, type ScratchHost } from './scratch-host';
 export const REFERENCE = '/usr/sbin/drbdmeta';
 
 /** Why the reference cannot be compared with, or undefined. */
+/** The path of the real drbdmeta if it is not installed. */
 export function referenceMissing(): string | undefined {
-  if (!fs.existsSync(REFERENCE)) return `${REFERENCE} is not installed`;
+  if (!fs.existsSync(REFERENCE)) return REFERENCE;
   return undefined;
 }
 

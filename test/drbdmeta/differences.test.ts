@@ -2,7 +2,6 @@
  * What drbdmeta does differently from the reference on purpose; one test for a row of docs/differences.md that no other
  * test pins.
  */
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { BitmapSlotPrinter, wordsPerBuffer } from '../../src/metadata/dump-bitmap';
@@ -12,6 +11,7 @@ import { decodeSuperblock09, encodeSuperblock09 } from '../../src/metadata/super
 import { type BlockStore } from '../../src/drbdmeta/block-store';
 import { goldenText } from '../metadata/golden-images';
 import { runHere, ScratchHost } from './scratch-host';
+import { withPrograms } from '../programs';
 
 const scratch = new ScratchHost();
 afterAll(() => scratch.remove());
@@ -231,9 +231,7 @@ test('restore-md leaves a sparse file sparse, and makes holes where the dump has
   expect(fs.statSync(scratch.file('disk.img')).blocks * 512).toBeLessThan(2 ** 26);
 });
 
-const blkidMissing = spawnSync('blkid', ['--version']).status !== 0;
-if (blkidMissing) process.stderr.write('SKIPPED: blkid is not installed\n');
-(blkidMissing ? test.skip : test)('what the reference calls some data is named by blkid', async () => {
+withPrograms('blkid')('what the reference calls some data is named by blkid', async () => {
   scratch.blank('disk.img', 2 ** 26);
   patch(0, Buffer.from('LUKS\xba\xbe\0\x01', 'latin1'));
   const result = await runHere(scratch, ['-', 'v09', 'disk.img', 'internal', 'create-md', '1'], { env: {} });

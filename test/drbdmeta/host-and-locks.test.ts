@@ -4,6 +4,7 @@ import path from 'node:path';
 import { realHost } from '../../src/drbdmeta/host';
 import { until } from '../until';
 import { runHere, ScratchHost } from './scratch-host';
+import { areInstalled } from '../programs';
 
 const scratch = new ScratchHost();
 afterAll(() => scratch.remove());
@@ -89,9 +90,9 @@ test('a run directory of its own has locks and last-known sizes of its own; no d
 });
 
 const reference = '/usr/sbin/drbdmeta';
-const lockable = fs.existsSync(reference) && process.getuid?.() === 0;
-if (!lockable)
-  process.stderr.write(`SKIPPED: the lock of the reference is not tested: no ${reference} or not root\n`);
+const isRoot = process.getuid?.() === 0;
+if (!isRoot) process.stderr.write('SKIPPED: not root, the lock of the reference is not tested\n');
+const lockable = areInstalled(reference) && isRoot;
 
 (lockable ? test : test.skip)('a minor that the reference has locked is refused', async () => {
   const minor = 200_000 + (process.pid % 800_000);

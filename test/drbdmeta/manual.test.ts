@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { optionNames } from '../../src/drbdmeta/command-line';
 import { COMMANDS } from '../../src/drbdmeta/command-table';
+import { withPrograms } from '../programs';
 
 const root = path.join(__dirname, '../..');
 
@@ -16,9 +17,7 @@ describe('man/drbdmeta.8', () => {
     expect([COMMANDS.size, optionNames.length]).toEqual([19, 22]);
   });
 
-  const groff = spawnSync('groff', ['--version']).status === 0;
-  if (!groff) process.stderr.write('SKIPPED: no groff, man/drbdmeta.8 was not formatted\n');
-  (groff ? it : it.skip)('is formatted without a warning', () => {
+  withPrograms('groff')('is formatted without a warning', () => {
     const { stderr, status } = spawnSync('groff', ['-man', '-ww', '-z', '-Tutf8', 'man/drbdmeta.8'], {
       cwd: root,
       encoding: 'utf8',

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { drbdsetupCommandNames } from '../../src/options/catalogue';
+import { withPrograms } from '../programs';
 
 const root = path.join(__dirname, '../..');
 const read = (name: string): string => fs.readFileSync(path.join(root, name), 'utf8');
@@ -22,9 +23,7 @@ describe('man/drbdsetup.8', () => {
     for (const name of drbdsetupCommandNames()) expect(page).toContain(`.TP\n\\fB${name}\\fR`);
   });
 
-  const groff = spawnSync('groff', ['--version']).status === 0;
-  if (!groff) process.stderr.write('SKIPPED: no groff, the manual page was not formatted\n');
-  (groff ? it : it.skip)('is formatted without a warning', () => {
+  withPrograms('groff')('is formatted without a warning', () => {
     const { stderr, status } = spawnSync('groff', ['-man', '-ww', '-z', '-Tutf8', 'man/drbdsetup.8'], {
       cwd: root,
       encoding: 'utf8',

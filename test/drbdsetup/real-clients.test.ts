@@ -6,8 +6,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer } from './two-hosts';
+import { reportMissing, withPrograms } from '../programs';
 
-if (!TwoHosts.possible) process.stderr.write('SKIPPED: no /usr/sbin/drbdadm, no real client was run\n');
+if (!TwoHosts.possible) reportMissing('/usr/sbin/drbdadm');
 
 (TwoHosts.possible ? describe : describe.skip)('unmodified clients of DRBD 9.22', () => {
   let pair: TwoHosts;
@@ -66,53 +67,55 @@ if (!TwoHosts.possible) process.stderr.write('SKIPPED: no /usr/sbin/drbdadm, no 
     expect(pair.adm('alpha', 'role', 'r0').stdout).toBe('Primary\n');
   });
 
-  const tmux = spawnSync('tmux', ['-V']).status === 0 && fs.existsSync('/usr/sbin/drbdmon');
-  if (!tmux) process.stderr.write('SKIPPED: no tmux or no drbdmon\n');
-  (tmux ? it : it.skip)('drbdmon shows the resource and reacts to a change of role', async () => {
-    const server = ['-L', `udrbd-${process.pid}`, '-f', '/dev/null'];
-    const screen = (): string => pair.run('alpha', 'tmux', ...server, 'capture-pane', '-p').stdout;
-    pair.run('alpha', 'tmux', ...server, 'new-session', '-d', '-x', '100', '-y', '24', '/usr/sbin/drbdmon');
-    try {
-      await until('the primary', () => /r0 .*Primary/.test(screen()));
-      expect(screen()).toContain('beta');
-      expect(pair.adm('alpha', 'secondary', 'r0').status).toBe(0);
-      await until('the secondary', () => /r0 .*Secondary/.test(screen()));
-      expect(pair.adm('alpha', 'primary', 'r0').status).toBe(0);
-      await until('the primary again', () => /r0 .*Primary/.test(screen()));
-    } finally {
-      pair.run('alpha', 'tmux', ...server, 'kill-server');
-    }
-  });
+  withPrograms('tmux', '/usr/sbin/drbdmon')(
+    'drbdmon shows the resource and reacts to a change of role',
+    async () => {
+      const server = ['-L', `udrbd-${process.pid}`, '-f', '/dev/null'];
+      const screen = (): string => pair.run('alpha', 'tmux', ...server, 'capture-pane', '-p').stdout;
+      pair.run('alpha', 'tmux', ...server, 'new-session', '-d', '-x', '100', '-y', '24', '/usr/sbin/drbdmon');
+      try {
+        await until('the primary', () => /r0 .*Primary/.test(screen()));
+        expect(screen()).toContain('beta');
+        expect(pair.adm('alpha', 'secondary', 'r0').status).toBe(0);
+        await until('the secondary', () => /r0 .*Secondary/.test(screen()));
+        expect(pair.adm('alpha', 'primary', 'r0').status).toBe(0);
+        await until('the primary again', () => /r0 .*Primary/.test(screen()));
+      } finally {
+        pair.run('alpha', 'tmux', ...server, 'kill-server');
+      }
+    },
+  );
 
   const waitPromotable = '/lib/drbd/scripts/drbd-wait-promotable.sh';
   const shim = '/lib/drbd/scripts/drbd-service-shim.sh';
   const mayMount = spawnSync('unshare', ['-m', 'true']).status === 0;
-  const haveScripts = mayMount && [waitPromotable, shim].every((script) => fs.existsSync(script));
-  if (!haveScripts)
-    process.stderr.write('SKIPPED: no service scripts of drbd-utils, or no mount namespaces\n');
-  (haveScripts ? it : it.skip)('the service scripts of systemd promote, demote and wait', () => {
-    // The shim calls /usr/sbin/drbdsetup by its path: ours is put there for this process alone.
-    const ours = path.join(pair.folder, 'bin/drbdsetup');
-    const shimmed = (...args: string[]): Answer =>
-      pair.run(
-        'alpha',
-        'unshare',
-        '-m',
-        'sh',
-        '-c',
-        `mount --bind "${ours}" /usr/sbin/drbdsetup && exec "$@"`,
-        'sh',
-        shim,
-        ...args,
-      );
-    expect(shimmed('secondary', 'r0')).toMatchObject({ status: 0 });
-    expect(pair.adm('alpha', 'role', 'r0').stdout).toBe('Secondary\n');
-    // The script leaves its drbdsetup behind, which ends with the next event.
-    expect(pair.run('alpha', 'sh', '-c', `exec "${waitPromotable}" r0 >/dev/null 2>&1`).status).toBe(0);
-    expect(shimmed('primary', 'r0')).toMatchObject({ status: 0 });
-    expect(pair.adm('alpha', 'role', 'r0').stdout).toBe('Primary\n');
-    expect(shimmed('down', 'nosuch')).toMatchObject({ status: 0 });
-  });
+  if (!mayMount) process.stderr.write('SKIPPED: the service scripts: no mount namespaces\n');
+  (mayMount ? withPrograms(waitPromotable, shim) : it.skip)(
+    'the service scripts of systemd promote, demote and wait',
+    () => {
+      // The shim calls /usr/sbin/drbdsetup by its path: ours is put there for this process alone.
+      const ours = path.join(pair.folder, 'bin/drbdsetup');
+      const shimmed = (...args: string[]): Answer =>
+        pair.run(
+          'alpha',
+          'unshare',
+          '-m',
+          'sh',
+          '-c',
+          `mount --bind "${ours}" /usr/sbin/drbdsetup && exec "$@"`,
+          'sh',
+          shim,
+          ...args,
+        );
+      expect(shimmed('secondary', 'r0')).toMatchObject({ status: 0 });
+      expect(pair.adm('alpha', 'role', 'r0').stdout).toBe('Secondary\n');
+      // The script leaves its drbdsetup behind, which ends with the next event.
+      expect(pair.run('alpha', 'sh', '-c', `exec "${waitPromotable}" r0 >/dev/null 2>&1`).status).toBe(0);
+      expect(shimmed('primary', 'r0')).toMatchObject({ status: 0 });
+      expect(pair.adm('alpha', 'role', 'r0').stdout).toBe('Primary\n');
+      expect(shimmed('down', 'nosuch')).toMatchObject({ status: 0 });
+    },
+  );
 
   it('drbdadm disconnects, reconnects and takes the resource down', async () => {
     expect(pair.adm('alpha', 'disconnect', 'r0').status).toBe(0);

@@ -9,18 +9,11 @@ import { buildSync } from 'esbuild';
 import { runningPid } from '../../src/control/channel/run-directory';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer, type Host } from './two-hosts';
+import { withPrograms } from '../programs';
 
 const completion = '/usr/share/bash-completion/completions/drbdadm';
 const functions = '/usr/share/bash-completion/bash_completion';
 const fencing = '/usr/lib/drbd/crm-fence-peer.9.sh';
-
-/** Runs the tests if all files are there, says loudly which is not otherwise. */
-function given(what: string, ...files: readonly string[]): jest.It {
-  const missing = files.filter((file) => !fs.existsSync(file));
-  if (missing.length === 0) return it;
-  process.stderr.write(`SKIPPED: ${what}: no ${missing.join(', ')}\n`);
-  return it.skip;
-}
 
 describe('scripts of drbd-utils', () => {
   let pair: TwoHosts;
@@ -54,8 +47,7 @@ describe('scripts of drbd-utils', () => {
     return stdout.split('\n').filter((word) => word !== '');
   }
 
-  given(
-    'bash completion',
+  withPrograms(
     completion,
     functions,
     '/usr/sbin/drbdadm',
@@ -99,7 +91,7 @@ describe('scripts of drbd-utils', () => {
     return pair.run(host, 'unshare', '-m', 'sh', '-c', shell, 'sh', settings, script, action);
   }
 
-  (mayMount ? given('the init script', script, '/usr/sbin/drbdadm') : it.skip)(
+  (mayMount ? withPrograms(script, '/usr/sbin/drbdadm') : it.skip)(
     'the init script starts, reloads, shows and stops what is configured',
     async () => {
       // Our drbdadm is in the way of the real one, which has to be called by its bare name.
@@ -141,18 +133,17 @@ describe('scripts of drbd-utils', () => {
     },
   );
 
-  given(
-    'the fence handler',
-    fencing,
-    '/bin/bash',
-  )('crm-fence-peer.9.sh refuses to work without a cluster, with an exit status drbdadm knows', () => {
-    const { status } = pair.runWith(
-      { DRBD_RESOURCE: 'r0', DRBD_PEER_NODE_ID: '1', DRBD_MY_NODE_ID: '0', DRBD_CONF: pair.configuration },
-      'alpha',
-      fencing,
-      '--timeout',
-      '2',
-    );
-    expect(status).toBe(1);
-  });
+  withPrograms(fencing, '/bin/bash')(
+    'crm-fence-peer.9.sh refuses to work without a cluster, with an exit status drbdadm knows',
+    () => {
+      const { status } = pair.runWith(
+        { DRBD_RESOURCE: 'r0', DRBD_PEER_NODE_ID: '1', DRBD_MY_NODE_ID: '0', DRBD_CONF: pair.configuration },
+        'alpha',
+        fencing,
+        '--timeout',
+        '2',
+      );
+      expect(status).toBe(1);
+    },
+  );
 });

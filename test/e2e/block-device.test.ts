@@ -4,18 +4,16 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { findProgram } from '../../src/daemon/block-device/run-program';
 import { loopsBelow } from '../../src/daemon/block-device/loop-device';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { pause, until } from '../until';
 import { Cluster } from './cluster';
+import { withPrograms } from '../programs';
 
 const tools = ['mkfs.ext4', 'e2fsck', 'fio', 'blockdev', 'blkdiscard', 'lsblk', 'sqlite3', 'fallocate'];
-const missing =
-  whatIsMissing() ??
-  tools.filter((name) => findProgram(name) === undefined).map((name) => `${name} is not installed`)[0];
+const missing = whatIsMissing();
 if (missing !== undefined) process.stderr.write(`SKIPPED: no test of block devices: ${missing}\n`);
-const onMachine = missing === undefined ? test : test.skip;
+const onMachine = missing === undefined ? withPrograms(...tools) : test.skip;
 
 const MiB = 1024 * 1024;
 const deviceDirectory = (cluster: Cluster, index: number): string =>

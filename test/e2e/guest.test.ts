@@ -7,8 +7,9 @@ import { freePort } from '../daemon/port-waiters';
 import { until } from '../until';
 import { Cluster } from './cluster';
 import { Guest, whyNoGuest } from './guest-machine';
+import { areInstalled } from '../programs';
 
-const reason = whyNoGuest();
+const reason = areInstalled('qemu-system-x86_64') ? whyNoGuest() : 'no QEMU';
 if (reason !== undefined) process.stderr.write(`SKIPPED: no test with a guest: ${reason}\n`);
 const withGuest = reason === undefined ? test : test.skip;
 

@@ -1,9 +1,10 @@
 /** What is shipped: the package runs without what the repository has, the units are sound. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { withPrograms } from '../programs';
 
 const root = path.resolve(__dirname, '../..');
 const execute = promisify(execFile);
@@ -31,9 +32,7 @@ test('the package plays the demo from another place, without development depende
   expect(stdout).toMatch(/All as it should be/);
 });
 
-const analyzeMissing = spawnSync('which', ['systemd-analyze']).status !== 0;
-if (analyzeMissing) process.stderr.write('SKIPPED (no systemd-analyze here): units\n');
-(analyzeMissing ? test.skip : test)('systemd finds nothing wrong with the units', async () => {
+withPrograms('systemd-analyze')('systemd finds nothing wrong with the units', async () => {
   const units = fs.readdirSync(path.join(root, 'packaging/systemd'));
   for (const unit of units) {
     const text = fs.readFileSync(path.join(root, 'packaging/systemd', unit), 'utf8');
@@ -49,10 +48,13 @@ if (analyzeMissing) process.stderr.write('SKIPPED (no systemd-analyze here): uni
   expect(stderr.split('\n').filter((line) => line.includes(folder) || /drbd/.test(line))).toEqual([]);
 });
 
-const tmpfilesMissing = spawnSync('which', ['systemd-tmpfiles']).status !== 0 || process.getuid?.() !== 0;
-if (tmpfilesMissing) process.stderr.write('SKIPPED (not root, or no systemd-tmpfiles here): run directory\n');
-(tmpfilesMissing ? test.skip : test)('systemd makes a run directory that is for root only', async () => {
-  const rules = path.join(root, 'packaging/tmpfiles.d/udrbd.conf');
-  await execute('systemd-tmpfiles', [`--root=${folder}`, '--create', rules]);
-  expect(fs.statSync(path.join(folder, 'run/udrbd')).mode & 0o7777).toBe(0o700);
-});
+const isRoot = process.getuid?.() === 0;
+if (!isRoot) process.stderr.write('SKIPPED: not root, no run directory was made\n');
+(isRoot ? withPrograms('systemd-tmpfiles') : test.skip)(
+  'systemd makes a run directory that is for root only',
+  async () => {
+    const rules = path.join(root, 'packaging/tmpfiles.d/udrbd.conf');
+    await execute('systemd-tmpfiles', [`--root=${folder}`, '--create', rules]);
+    expect(fs.statSync(path.join(folder, 'run/udrbd')).mode & 0o7777).toBe(0o700);
+  },
+);

@@ -6,6 +6,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { textLines } from '../../src/drbdadm/resident/answer-lines';
 import { pause, until } from '../until';
+import { withPrograms } from '../programs';
 
 const root = path.resolve(__dirname, '../..');
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-resident-'));
@@ -17,12 +18,12 @@ const NOT_SERVED = 99;
 const disk = path.join(folder, 'disk');
 
 /** `test` where a program that it needs works here. */
-function withProgram(program: string, ...words: readonly string[]): jest.It {
+function whereItWorks(program: string, ...words: readonly string[]): jest.It {
   if (spawnSync(program, words).status === 0) return test;
   process.stderr.write(`SKIPPED: ${program} ${words.join(' ')} does not work here\n`);
   return test.skip;
 }
-const onTerminals = withProgram('script', '--version');
+const onTerminals = withPrograms('script');
 /** Only root may do without a namespace of users. */
 const otherWorld = process.getuid?.() === 0 ? ['-u'] : ['-r', '-u'];
 
@@ -283,7 +284,7 @@ test('a launcher says so when the process that does its command is killed, and t
   expect(run(['drbdsetup', 'role', 'r0']).stdout).toBe('Secondary\n');
 });
 
-withProgram(
+whereItWorks(
   'unshare',
   ...otherWorld,
   'true',

@@ -4,11 +4,11 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { findProgram } from '../../src/daemon/block-device/run-program';
 import { type LabHost, deviceSocket } from '../../src/lab/lab-host';
 import { NbdClient } from '../../src/lab/nbd-client';
 import { until } from '../until';
 import { Cluster } from './cluster';
+import { withPrograms } from '../programs';
 
 const MiB = 1024 * 1024;
 
@@ -52,11 +52,9 @@ test('a device of this host is a disk without any block device', async () => {
   }
 });
 
-const missing =
-  whatIsMissing() ??
-  ['unshare', 'nsenter'].filter((name) => findProgram(name) === undefined).map((name) => `no ${name}`)[0];
+const missing = whatIsMissing();
 if (missing !== undefined) process.stderr.write(`SKIPPED: stacked resources through drbdadm: ${missing}\n`);
-const onMachine = missing === undefined ? test : test.skip;
+const onMachine = missing === undefined ? withPrograms('unshare', 'nsenter') : test.skip;
 
 /** Lower resource on alpha and beta, the upper one on whichever of them is Primary, and on gamma. */
 function configuration(hosts: readonly LabHost[]): string {

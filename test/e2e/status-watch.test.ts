@@ -8,8 +8,9 @@ import { Role } from '../../src/control/contract/states';
 import { programDirectory } from '../../src/lab/lab-host';
 import { sampleSnapshot } from '../control/sample-snapshot';
 import { hasTerminal, Terminal } from './terminal';
+import { reportMissing } from '../programs';
 
-if (!hasTerminal) process.stderr.write('SKIPPED: no tmux: status --watch is not tested\n');
+if (!hasTerminal) reportMissing('tmux');
 const inTerminal = hasTerminal ? describe : describe.skip;
 
 inTerminal('status --watch', () => {

@@ -11,8 +11,9 @@ import { sampleSnapshot } from '../control/sample-snapshot';
 import { until } from '../until';
 import { Cluster } from './cluster';
 import { hasTerminal, Terminal } from './terminal';
+import { reportMissing } from '../programs';
 
-if (!hasTerminal) process.stderr.write('SKIPPED: no tmux: the live overview is not tested\n');
+if (!hasTerminal) reportMissing('tmux');
 const inTerminal = hasTerminal ? describe : describe.skip;
 const drbdadm = path.join(programDirectory(), 'drbdadm');
 

@@ -6,6 +6,7 @@ import { NbdClient } from '../../src/lab/nbd-client';
 import { until } from '../until';
 import { complaintOfPromtool, exportedBy, hasPromtool } from './alerts';
 import { Cluster } from './cluster';
+import { reportMissing } from '../programs';
 
 const MiB = 1024 * 1024;
 const resources = ['r0', 'r1', 'r2', 'r3'] as const;
@@ -263,7 +264,7 @@ test('no good disk is within reach', async () => {
   await untilWhy(0, 'r2', WELL);
 });
 
-if (!hasPromtool) process.stderr.write('SKIPPED: no promtool: the alert rules are not tested\n');
+if (!hasPromtool) reportMissing('promtool');
 (hasPromtool ? test : test.skip)(
   'each alert fires for what the hosts exported meanwhile, and only then',
   () => {

@@ -14,6 +14,7 @@ import {
   printValue,
   sameValue,
 } from '../../src/options/value';
+import { withPrograms } from '../programs';
 
 describe('numbers of a configuration', () => {
   it('are scaled to the unit of the option, rounding up', () => {
@@ -129,10 +130,7 @@ function realVerdict(file: string): string {
 describe('the verdict of the real drbdadm 9.22', () => {
   const cases = verdicts.flatMap(([section, id, values]) => values.map((value) => ({ section, id, value })));
 
-  const present = fs.existsSync('/usr/sbin/drbdadm');
-  if (!present) process.stderr.write(`SKIPPED: no /usr/sbin/drbdadm, ${cases.length} values not compared\n`);
-
-  (present ? it : it.skip)('is ours for every value', () => {
+  withPrograms('/usr/sbin/drbdadm')('is ours for every value', () => {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-values-'));
     const file = path.join(folder, 'drbd.conf');
     for (const { section, id, value } of cases) {

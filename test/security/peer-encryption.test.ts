@@ -8,8 +8,9 @@ import { type ByteStream, type Endpoint, type StreamReceiver } from '../../src/e
 import { throwing } from '../daemon/port-waiters';
 import { until } from '../until';
 import { hasOpenssl, makeCertificates } from './certificates';
+import { reportMissing } from '../programs';
 
-if (!hasOpenssl) process.stderr.write('SKIPPED: bytes of replication over TLS: there is no openssl\n');
+if (!hasOpenssl) reportMissing('openssl');
 const nowhere: Endpoint = { family: 'ipv4', host: '127.0.0.1', port: 0 };
 const queue = new InputQueue(throwing);
 

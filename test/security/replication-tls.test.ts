@@ -7,8 +7,9 @@ import { makeReady } from '../../src/lab/ready-cluster';
 import { Cluster } from '../e2e/cluster';
 import { until } from '../until';
 import { hasOpenssl, makeCertificates, type Wanted } from './certificates';
+import { reportMissing } from '../programs';
 
-if (!hasOpenssl) process.stderr.write('SKIPPED: replication over TLS: there is no openssl\n');
+if (!hasOpenssl) reportMissing('openssl');
 const withOpenssl = hasOpenssl ? test : test.skip;
 
 let folder: string;

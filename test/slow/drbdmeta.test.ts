@@ -3,9 +3,10 @@
  */
 import { compareGenerated, referenceMissing, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
+import { reportMissing } from '../programs';
 
 const missing = referenceMissing();
-if (missing !== undefined) process.stderr.write(`SKIPPED: a thousand images of drbdmeta: ${missing}\n`);
+if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
 const BATCH = 100;

@@ -1,5 +1,5 @@
 /** Who the clients of a device are, how long they may take, and how many are let in. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -14,6 +14,7 @@ import { until } from '../../until';
 import { throwing } from '../port-waiters';
 import { MemoryDevice } from './memory-device';
 import { clientFlags, goOption } from './nbd-session';
+import { withPrograms } from '../../programs';
 
 test('the process at the other end of a unix socket is read from what ss prints', () => {
   const text =
@@ -33,49 +34,50 @@ test('the last descriptors are not for clients, where there are enough to share'
   expect(roomAfter(39, 40)).toMatchObject({ scarce: true, reserved: false });
 });
 
-test('a client is known by its own process, and waits for the device as long as that takes', async () => {
-  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-client-'));
-  const socket = path.join(folder, 'drbd7.sock');
-  const queue = new InputQueue(throwing);
-  const device = new MemoryDevice(queue, 1 << 20);
-  const opening: { identity: OpenerIdentity; waiter: OpenWaiter }[] = [];
-  const open = device.open.bind(device);
-  device.open = (identity: OpenerIdentity, _write, _nonBlocking, waiter: OpenWaiter) =>
-    void opening.push({ identity, waiter });
-  const timers: (() => void)[] = [];
-  const scheduler: Scheduler = {
-    now: () => queue.now(),
-    wallClock: () => queue.wallClock(),
-    soon: (task) => queue.soon(task),
-    after: (_ms: number, { onTimer }: { onTimer(): void }) => {
-      timers.push(onTimer);
-      return { cancel: () => undefined };
-    },
-  };
-  const server = new NbdServer(queue, scheduler, new SingleDevice(device), (message) => {
-    throw new Error(message);
-  });
-  let client: ChildProcess | undefined;
-  try {
-    server.listenUnix(socket);
-    await until('the socket', () => fs.existsSync(socket));
-    const bytes = Buffer.concat([clientFlags, goOption()]).toString('hex');
-    const code = `const s = require('net').connect(process.argv[1]); s.write(Buffer.from('${bytes}', 'hex')); s.on('data', () => 0).on('close', () => process.exit(3))`;
-    client = spawn(process.execPath, ['-e', code, socket], { stdio: 'ignore' });
-    await until('the client has chosen', () => opening.length === 1);
-    const [{ identity, waiter } = { identity: undefined, waiter: undefined }] = opening;
-    expect(identity?.pid).not.toBe(process.pid);
-    if (spawnSync('ss', ['-V']).status === 0)
+withPrograms('ss')(
+  'a client is known by its own process, and waits for the device as long as that takes',
+  async () => {
+    const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-client-'));
+    const socket = path.join(folder, 'drbd7.sock');
+    const queue = new InputQueue(throwing);
+    const device = new MemoryDevice(queue, 1 << 20);
+    const opening: { identity: OpenerIdentity; waiter: OpenWaiter }[] = [];
+    const open = device.open.bind(device);
+    device.open = (identity: OpenerIdentity, _write, _nonBlocking, waiter: OpenWaiter) =>
+      void opening.push({ identity, waiter });
+    const timers: (() => void)[] = [];
+    const scheduler: Scheduler = {
+      now: () => queue.now(),
+      wallClock: () => queue.wallClock(),
+      soon: (task) => queue.soon(task),
+      after: (_ms: number, { onTimer }: { onTimer(): void }) => {
+        timers.push(onTimer);
+        return { cancel: () => undefined };
+      },
+    };
+    const server = new NbdServer(queue, scheduler, new SingleDevice(device), (message) => {
+      throw new Error(message);
+    });
+    let client: ChildProcess | undefined;
+    try {
+      server.listenUnix(socket);
+      await until('the socket', () => fs.existsSync(socket));
+      const bytes = Buffer.concat([clientFlags, goOption()]).toString('hex');
+      const code = `const s = require('net').connect(process.argv[1]); s.write(Buffer.from('${bytes}', 'hex')); s.on('data', () => 0).on('close', () => process.exit(3))`;
+      client = spawn(process.execPath, ['-e', code, socket], { stdio: 'ignore' });
+      await until('the client has chosen', () => opening.length === 1);
+      const [{ identity, waiter } = { identity: undefined, waiter: undefined }] = opening;
+      expect(identity?.pid).not.toBe(process.pid);
       await until('the client is known', () => identity?.pid === client?.pid);
-    else process.stderr.write('SKIPPED: no ss here, the client has no name\n');
-    for (const ring of timers.splice(0)) queue.input(ring);
-    expect(timers).toHaveLength(1);
-    if (waiter !== undefined) open(identity, false, false, waiter);
-    await until('the device is open', () => server.users === 1);
-    expect(client.exitCode).toBeNull();
-  } finally {
-    client?.kill();
-    server.close();
-    fs.rmSync(folder, { recursive: true });
-  }
-});
+      for (const ring of timers.splice(0)) queue.input(ring);
+      expect(timers).toHaveLength(1);
+      if (waiter !== undefined) open(identity, false, false, waiter);
+      await until('the device is open', () => server.users === 1);
+      expect(client.exitCode).toBeNull();
+    } finally {
+      client?.kill();
+      server.close();
+      fs.rmSync(folder, { recursive: true });
+    }
+  },
+);

@@ -1,5 +1,5 @@
 /** The NBD server as real clients see it: libnbd's tools, QEMU's, fio, nbdkit. */
-import { execFile, spawn, spawnSync } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
@@ -11,6 +11,7 @@ import { NbdServer } from '../../../src/daemon/nbd/nbd-server';
 import { freePort, throwing } from '../port-waiters';
 import { until } from '../../until';
 import { MemoryDevice } from './memory-device';
+import { withPrograms } from '../../programs';
 
 const MiB = 1024 * 1024;
 let folder: string;
@@ -36,12 +37,8 @@ afterEach(() => {
   expect(errors).toEqual([]);
 });
 
-const present = (program: string): boolean => spawnSync('which', [program]).status === 0;
 function withProgram(program: string, name: string, body: () => Promise<void>): void {
-  test(`${program}: ${name}`, async () => {
-    if (present(program)) await body();
-    else process.stderr.write(`SKIPPED (no ${program} here): ${name}\n`);
-  });
+  withPrograms(program)(`${program}: ${name}`, body);
 }
 const execute = promisify(execFile);
 async function run(program: string, ...args: string[]): Promise<string> {

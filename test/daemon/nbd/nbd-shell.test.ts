@@ -10,11 +10,12 @@ import { NbdServer } from '../../../src/daemon/nbd/nbd-server';
 import { until } from '../../until';
 import { throwing } from '../port-waiters';
 import { MemoryDevice } from './memory-device';
+import { reportMissing } from '../../programs';
 
 // The distribution's own Python: libnbd's module belongs to it.
 const python = '/usr/bin/python3';
 const present = spawnSync(python, ['-c', 'import nbd']).status === 0;
-if (!present) process.stderr.write('SKIPPED (no python3-libnbd here): the NBD server under libnbd\n');
+if (!present) reportMissing('python3-libnbd');
 const withShell = present ? test : test.skip;
 
 const MiB = 1024 * 1024;

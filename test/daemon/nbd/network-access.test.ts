@@ -1,5 +1,5 @@
 /** NBD for other machines: who is let in, and TLS as the clients of libnbd and QEMU speak it. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
@@ -18,15 +18,11 @@ import { makeCertificates } from '../../security/certificates';
 import { until } from '../../until';
 import { freePort, throwing } from '../port-waiters';
 import { MemoryDevice } from './memory-device';
+import { withPrograms } from '../../programs';
 
 const MiB = 1024 * 1024;
 const execute = promisify(execFile);
-const missing = ['nbdinfo', 'nbdcopy', 'qemu-img', 'openssl'].filter(
-  (program) => spawnSync('which', [program]).status !== 0,
-);
-if (missing.length > 0)
-  process.stderr.write(`SKIPPED (no ${missing.join(', ')} here): clients of NBD over TCP\n`);
-const withClients = missing.length > 0 ? test.skip : test;
+const withClients = withPrograms('nbdinfo', 'nbdcopy', 'qemu-img', 'openssl');
 
 let folder: string;
 const servers: NbdServer[] = [];
