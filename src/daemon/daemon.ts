@@ -118,6 +118,7 @@ export class Daemon {
           blockDevices?.putBackNodes();
           return longTurns.during('told the state of resources', () => host.snapshots(scope));
         },
+        facts: (resource) => host.facts(resource),
         openers: () => host.openers(),
         // Events that nobody reads are not made.
         onFollowed: (followed) => {

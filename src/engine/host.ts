@@ -7,13 +7,16 @@ import { type ResourceSnapshot } from '../control/contract/snapshot';
 import { type ExportedDevice, type ExportListener } from './application-io';
 import { type DataActions, type PeerActions } from './actions';
 import { Endpoints } from './endpoints';
-import { type Device, type Resource } from './objects';
+import { Connection, type Device, PeerDevice, type Resource } from './objects';
 import { type PeerFault } from './peer-fault';
 import { type EnginePorts, type TimerHandle } from './ports';
 import { Notifier, type EventSubscriber } from './notify/notifier';
 import { resourceSnapshot } from './notify/snapshot';
 import { deviceOpeners } from './roles/opener-texts';
 import { logLine } from './state/object-log';
+import { resourceFacts } from './notify/facts';
+import { type ResourceFacts } from '../control/contract/refusals';
+import { noteRefusal } from './refusals';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
@@ -47,6 +50,11 @@ export class Host {
       typeof scope === 'string' ? this.resources.get(scope) : this.minors.get(scope.minor)?.resource;
     return resource === undefined ? [] : [resourceSnapshot(resource)];
   }
+  /** Of one resource, or of all. */
+  facts(name?: string): ResourceFacts[] {
+    const resources = name === undefined ? [...this.resources.values()] : [this.resources.get(name)];
+    return resources.flatMap((resource) => (resource === undefined ? [] : [resourceFacts(resource)]));
+  }
   openers(): DeviceOpener[] {
     return [...this.minors.values()].flatMap(deviceOpeners);
   }
@@ -59,6 +67,8 @@ export class Host {
   }
   reportPeerFault(fault: PeerFault): void {
     logLine(fault.on, fault.level, fault.text);
+    const connection = fault.on instanceof PeerDevice ? fault.on.connection : fault.on;
+    if (connection instanceof Connection) noteRefusal(connection, { kind: 'peer-fault', text: fault.text });
     this.settings.onPeerFault?.(fault);
   }
   deviceResized(device: Device): void {

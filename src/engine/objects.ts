@@ -20,6 +20,7 @@ import { type BackingDevice } from './data/disk/backing-device';
 import { type PeerUuids } from './uuid/peer-uuids';
 import { type ResourceTwopc } from './twopc/twopc-state';
 import { type TransactionState } from './state/transaction-state';
+import { type ConnectionRefusal, type DeviceRefusal } from '../control/contract/refusals';
 
 export interface ResourceState {
   role: Role;
@@ -137,6 +138,8 @@ export class Connection {
   /** Agreed with the peer at the last handshake; 0 before the first. */
   agreedProtocol = 0;
   agreedFeatures = 0;
+  /** Why it was last refused or dropped (refusals.ts). */
+  refusal: ConnectionRefusal | undefined;
 
   // hidden flags, engine.md 1.4
   discardMyData = false;
@@ -184,6 +187,8 @@ export class Device {
   /** Present from Attaching until Diskless: disks, meta-data, bitmap, activity log. */
   backing: BackingDevice | undefined;
   diskOptions: DiskOptions | undefined;
+  /** Why the disk was last refused or detached, or did not grow. */
+  refusal: DeviceRefusal | undefined;
   /** Exported size in sectors; 0 = unknown. */
   size = 0;
   exposedUuid = 0n;

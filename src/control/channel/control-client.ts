@@ -18,6 +18,7 @@ import { errorCode, errorMessage } from '../program/system-error';
 import { LineReader } from './line-reader';
 import { decodeServerMessage, encodeMessage } from './message-codec';
 import { controlSocketExists, controlSocketPath } from './run-directory';
+import { type ResourceFacts } from '../contract/refusals';
 
 /** Bytes that are kept back at most: some ten requests. */
 const PIECE = 2048;
@@ -172,6 +173,19 @@ export class ControlClient {
     });
   }
 
+  /** Of one resource, or of all. Throws as `journal` does. */
+  facts(resource?: string, timeoutMs = 120_000): Promise<readonly ResourceFacts[]> {
+    return new Promise((resolve, reject) => {
+      const onAnswer = (message: ServerMessage): void => {
+        if (message.type === 'facts') resolve(message.facts);
+        else reject(unexpected());
+      };
+      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
+      if (id !== undefined)
+        this.send(encodeMessage({ type: 'facts', id, ...(resource !== undefined && { resource }) }));
+    });
+  }
+
   /** Who has devices open. Throws as `journal` does. */
   openers(timeoutMs = 120_000): Promise<readonly DeviceOpener[]> {
     return new Promise((resolve, reject) => {
@@ -300,6 +314,7 @@ export class ControlClient {
         break;
       case 'reply':
       case 'journal':
+      case 'facts':
       case 'openers':
       case 'dump-end':
       case 'skipped':

@@ -24,12 +24,14 @@ import { type Journal, journalOf } from './journal';
 import { LineReader } from './line-reader';
 import { decodeClientMessage, encodeMessage } from './message-codec';
 import { RequestChain } from './request-chain';
+import { type ResourceFacts } from '../contract/refusals';
 
 export interface ControlServerCallbacks {
   /** Answers exactly once, now or later, by calling `respond`. */
   onRequest(request: ControlRequest, respond: (reply: ControlReply) => void, from: net.Socket): void;
   /** State of one resource (none if unknown), or of all in the order of their creation. */
   snapshots(scope?: DumpScope): Iterable<ResourceSnapshot>;
+  facts?(resource?: string): readonly ResourceFacts[];
   openers?(): readonly DeviceOpener[];
   /** Somebody wants events from now on, or nobody any more: then none need be published. */
   onFollowed?(followed: boolean): void;
@@ -213,6 +215,9 @@ class Client {
         this.send({ type: 'journal', id, entries: this.journal.of(message.resource, minors) });
         break;
       }
+      case 'facts':
+        this.send({ type: 'facts', id, facts: this.callbacks.facts?.(message.resource) ?? [] });
+        break;
       case 'openers':
         this.send({ type: 'openers', id, openers: this.callbacks.openers?.() ?? [] });
         break;

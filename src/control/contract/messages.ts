@@ -1,12 +1,13 @@
 /**
  * What travels over the control socket: one JSON text a line, in both directions (no message holds a raw line
- * break). The client pipelines; the server answers each `id` exactly once with `reply`, `disk-state`, `journal`, `openers`, `dump-end` or `skipped`, in any order.
+ * break). The client pipelines; the server answers each `id` exactly once with `reply`, `disk-state`, `journal`, `facts`, `openers`, `dump-end` or `skipped`, in any order.
  */
 import { type ControlEvent } from './events';
 import { type JournalEntry } from './journal';
 import { type DeviceOpener } from './openers';
 import { type ControlReply, type ControlRequest } from './requests';
 import { type ResourceSnapshot } from './snapshot';
+import { type ResourceFacts } from './refusals';
 
 /** Raised when a message changes its meaning; both sides refuse another version. */
 export const CONTRACT_VERSION = 2;
@@ -52,6 +53,8 @@ export type ClientMessage =
     }
   /** What happened to a resource; answered with `journal`. */
   | { readonly type: 'journal'; readonly id: number; readonly resource: string }
+  /** Reasons for refusals, of one resource or of all; answered with `facts`. */
+  | { readonly type: 'facts'; readonly id: number; readonly resource?: string }
   /** Who has devices open; answered with `openers`. */
   | { readonly type: 'openers'; readonly id: number }
   /**
@@ -75,6 +78,7 @@ export type ServerMessage =
   | { readonly type: 'disk-state'; readonly id: number; readonly disk?: number }
   /** Oldest first. */
   | { readonly type: 'journal'; readonly id: number; readonly entries: readonly JournalEntry[] }
+  | { readonly type: 'facts'; readonly id: number; readonly facts: readonly ResourceFacts[] }
   /** Of each device the newest ones. */
   | { readonly type: 'openers'; readonly id: number; readonly openers: readonly DeviceOpener[] }
   | { readonly type: 'part'; readonly id: number; readonly snapshot: ResourceSnapshot }

@@ -3,6 +3,7 @@
  * engine's business, as they are the kernel's. Option objects come from the catalogue.
  */
 import { optionsInContext, type OptionContext, type OptionSpec } from '../../options/catalogue';
+import { connectionRefusals, deviceRefusals, type RefusalTable } from './refusals';
 
 /** A JSON Schema (draft 7) as plain data. */
 export interface Schema {
@@ -149,6 +150,7 @@ export const clientMessageSchema: Schema = {
     dump: { id: count, 'place?': place, 'resource?': text, 'minor?': count },
     'disk-state': { id: count, 'place?': place, minor: whole },
     journal: { id: count, resource: text },
+    facts: { id: count, 'resource?': text },
     openers: { id: count },
     events: { id: count, live: flag },
   }),
@@ -308,6 +310,16 @@ const events: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   },
 };
 
+function refusalSchema(table: RefusalTable): Schema {
+  const types = { text, number: whole, flag };
+  const factsOf = (facts: RefusalTable[string]): Record<string, Schema> =>
+    Object.fromEntries(Object.entries(facts).map(([fact, type]) => [fact, types[type]]));
+  return tagged(
+    'kind',
+    Object.fromEntries(Object.entries(table).map(([kind, facts]) => [kind, factsOf(facts)])),
+  );
+}
+
 const remembered = { at: count, times: count };
 
 /** What the daemon may send. */
@@ -328,6 +340,7 @@ export const serverMessageSchema: Schema = {
     },
     'disk-state': { id: count, 'disk?': whole },
     journal: { id: count, entries: list(ref('journalEntry')) },
+    facts: { id: count, facts: list(ref('resourceFacts')) },
     openers: { id: count, openers: list(ref('deviceOpener')) },
     part: { id: count, snapshot: ref('resourceSnapshot') },
     event: { seq: count, event: ref('event') },
@@ -341,6 +354,18 @@ export const serverMessageSchema: Schema = {
     ...stateDefinitions,
     ...snapshotDefinitions,
     event: tagged('kind', events),
+    resourceFacts: object({
+      name: text,
+      volumes: list(
+        object({
+          volume: count,
+          'refusal?': refusalSchema(deviceRefusals),
+          bitmapUuids: list(hex64),
+          unconfiguredNodes: list(count),
+        }),
+      ),
+      connections: list(object({ peerNodeId: count, refusal: refusalSchema(connectionRefusals) })),
+    }),
     deviceOpener: object({
       resource: text,
       volume: count,

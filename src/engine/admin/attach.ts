@@ -33,10 +33,16 @@ import { determineSize, sizeOfPeers, sizeText } from './device-size';
 import { tellUnusedDisk } from './unused-disk';
 import { sameUuid, withoutPrimaryBit } from '../uuid/lineage';
 
-export function attach(device: Device, request: Attach, answer: Answer): void {
+export function attach(device: Device, request: Attach, tell: Answer): void {
   if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching) {
-    return answer(refuse(ErrorCode.DiskConfigured));
+    return tell(refuse(ErrorCode.DiskConfigured));
   }
+  device.refusal = undefined;
+  const answer: Answer = (reply) => {
+    const { code, infoTexts } = reply;
+    if (!isSuccess(code)) device.refusal = { kind: 'attach-refused', code, text: infoTexts.join(' ') };
+    tell(reply);
+  };
   device.attaching = true;
   device.diskOptions = diskOptions(request.options);
   const fail = (failure: AttachFailure): void => {

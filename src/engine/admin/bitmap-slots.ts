@@ -4,6 +4,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { type AttachFailure } from '../data/disk/open-backing';
 import { type Device, type PeerDevice, wantsBitmap } from '../objects';
 import { countFromDayZero, unusedBitmapIndex } from '../uuid/day-zero';
+import { noteRefusal } from '../refusals';
 
 /** Every configured peer that wants a bitmap gets a slot, kept or new; or only `one` of them. */
 export function allocateBitmapSlots(device: Device, one?: PeerDevice): AttachFailure | undefined {
@@ -22,6 +23,13 @@ export function allocateBitmapSlots(device: Device, one?: PeerDevice): AttachFai
   const missing = wanting.filter((peer) => (superblock.peers[peer.peerNodeId]?.bitmapIndex ?? -1) < 0);
   const available = superblock.bmMaxPeers - used.size;
   if (missing.length > available) {
+    for (const { connection } of missing)
+      noteRefusal(connection, {
+        kind: 'no-bitmap-slot',
+        volume: device.vnr,
+        available,
+        needed: missing.length,
+      });
     return {
       code: ErrorCode.InvalidRequest,
       info: `Not enough free bitmap slots (available=${available}, needed=${missing.length})`,

@@ -24,6 +24,7 @@ import { goesWithoutBitmap } from './bitmap-option';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
 import { disconnect } from './disconnect';
+import { forgetRefusalOnConnect } from '../refusals';
 
 interface Refusal {
   readonly code: number;
@@ -235,6 +236,7 @@ export function connect(host: Host, request: Connect, answer: Answer): void {
     const failure = allocateBitmapSlots(peerDevice.device, peerDevice);
     if (failure !== undefined) return answer(refusal(failure));
   }
+  forgetRefusalOnConnect(connection);
   connection.discardMyData = request.discardMyData;
   for (const peerDevice of connection.peerDevices) peerDevice.discardMyData = request.discardMyData;
   connection.dryRun = request.tentative;
@@ -252,8 +254,9 @@ export function forgetPeer(host: Host, request: ForgetPeer, answer: Answer): voi
   if (request.peerNodeId < 0 || request.peerNodeId >= 32) return answer(refuse(ErrorCode.InvalidPeerNodeId));
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
-    if (slot === undefined || slot.bitmapIndex < 0) continue;
-    freeSlot(device, slot);
+    if (slot === undefined || (slot.bitmapIndex < 0 && slot.flags === 0)) continue;
+    // A diskless node has no bitmap slot, and a vote all the same.
+    if (slot.bitmapIndex >= 0) freeSlot(device, slot);
     slot.flags = 0;
     host.dataActions.writeBitmap(device);
     host.dataActions.markMetadataDirty(device);

@@ -8,14 +8,14 @@ import { NO_NODES, nodeBit } from '../node-mask';
 import { type BackingDevice } from '../data/disk/backing-device';
 import { type DisksFollowed } from '../data/disk/follow-disks';
 import { type Host } from '../host';
-import { type Device } from '../objects';
+import { type Device, directlyConnected } from '../objects';
 import { logLine } from '../state/object-log';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { EMPTY_CHANGE } from '../twopc/change-words';
 import { type Answer, findMinor, OK, refuse } from './answer';
 import { applyAgreedSize, isDiskfulPrimary, maximumSize } from './cluster-resize';
-import { determineSize } from './device-size';
+import { determineSize, misses } from './device-size';
 
 /** Of the area of an activity log, in KiB. */
 const LARGEST_LOG = 16 * 1024 * 1024;
@@ -83,6 +83,8 @@ function agree(device: Device, request: Resize, answer: Answer): void {
     (request.assumePeerHasSpace ? DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE : 0) |
     (request.assumeClean ? DDS.NO_RESYNC : 0);
   let shrinks = false;
+  const before = device.size;
+  device.refusal = undefined;
   changeClusterWide(
     resource,
     {
@@ -112,9 +114,22 @@ function agree(device: Device, request: Resize, answer: Answer): void {
     (code, infoTexts) =>
       afterDeferred(resource, () => {
         if (shrinks) answer(refuse(ErrorCode.ImplicitShrink));
-        else answer(isSuccess(code) ? OK : refuse(code, ...infoTexts));
+        else if (!isSuccess(code)) answer(refuse(code, ...infoTexts));
+        else answer(device.size === before && userSize === 0 ? explainUnchanged(device) : OK);
       }),
   );
+}
+
+/** The disk here has room, and the device has not grown: the kernel module says nothing of that. */
+function explainUnchanged(device: Device): ControlReply {
+  const { backing, size, resource } = device;
+  if (backing === undefined || backing.maxSectors <= size) return OK;
+  const absent = misses(device, backing, directlyConnected(resource));
+  device.refusal = { kind: 'resize-limited', size, possible: backing.maxSectors, absent };
+  const cause = absent
+    ? 'a node with a disk is not connected, so its size is not known'
+    : "a peer's disk is not larger";
+  return { ...OK, infoTexts: [`The size is unchanged: ${cause}. See 'drbdadm why ${resource.name}'.`] };
 }
 
 /** Nobody is connected: as far as known peers, or the operator's word, allow. False: it would shrink, unasked. */

@@ -9,6 +9,7 @@ import { type Digest } from '../ports';
 import { logLine } from '../state/object-log';
 import { packetSpec } from '../../wire/packet-table';
 import { OFFER } from './offer';
+import { noteRefusal } from '../refusals';
 
 /** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
 export type AgreeStep = 'go-on' | 'give-up' | 'retry';
@@ -37,10 +38,16 @@ export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTIO
   const agreement = agreeOnProtocol(OFFER, packet);
   if (!agreement.agreed) {
     logLine(connection, 'error', agreement.reason);
+    noteRefusal(connection, { kind: 'protocol-version', text: agreement.reason });
     return 'give-up';
   }
   const { nodeId } = connection.resource;
   if (packet.senderNodeId !== connection.peerNodeId) {
+    noteRefusal(connection, {
+      kind: 'peer-node-id',
+      presented: packet.senderNodeId,
+      configured: connection.peerNodeId,
+    });
     logLine(
       connection,
       'error',
@@ -49,6 +56,7 @@ export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTIO
     return 'retry';
   }
   if (packet.receiverNodeId !== nodeId) {
+    noteRefusal(connection, { kind: 'own-node-id', expected: packet.receiverNodeId, configured: nodeId });
     logLine(
       connection,
       'error',
@@ -78,6 +86,7 @@ export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTIO
 /** A packet that is not the one this step needs. */
 export function logUnexpected(connection: Connection, wanted: string, packet: Packet | WireFault): void {
   if (packet.type === 'fault') return;
+  if (wanted !== 'ConnectionFeatures') noteRefusal(connection, { kind: 'authentication-setup' });
   const command = packetSpec(packet.type).number.toString(16).padStart(4, '0');
   logLine(connection, 'error', `expected ${wanted} packet, received: ${packet.type} (0x${command})`);
 }
@@ -109,10 +118,12 @@ export function onChallenge(connection: Connection, packet: PacketOf<'P_AUTH_CHA
   const { link } = connection;
   if (packet.challenge.length !== CHALLENGE_BYTES) {
     logLine(connection, 'error', 'unexpected AuthChallenge payload.');
+    noteRefusal(connection, { kind: 'authentication-setup' });
     return 'give-up';
   }
   if (link.myChallenge !== undefined && same(link.myChallenge, packet.challenge)) {
     logLine(connection, 'error', 'Peer presented the same challenge!');
+    noteRefusal(connection, { kind: 'authentication-setup' });
     return 'give-up';
   }
   const digest = keyed(connection);
@@ -127,6 +138,7 @@ export function onResponse(connection: Connection, packet: PacketOf<'P_AUTH_RESP
   const { myChallenge } = connection.link;
   if (digest === undefined || myChallenge === undefined) return 'give-up';
   if (packet.response.length !== digest.size) {
+    noteRefusal(connection, { kind: 'authentication-setup' });
     logLine(
       connection,
       'error',
@@ -137,6 +149,7 @@ export function onResponse(connection: Connection, packet: PacketOf<'P_AUTH_RESP
   const expected = digest.digest(authMessage(myChallenge, connection.agreedProtocol, connection.peerNodeId));
   if (!same(expected, packet.response)) {
     logLine(connection, 'error', 'Authentication of peer failed');
+    noteRefusal(connection, { kind: 'wrong-secret' });
     return 'give-up';
   }
   logLine(connection, 'info', `Peer authenticated using ${digest.size} bytes HMAC`);
@@ -194,8 +207,10 @@ export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'
   const mismatch = firstMismatch(connection, packet);
   if (mismatch !== undefined) {
     logLine(connection, 'error', `incompatible ${mismatch} settings`);
+    noteRefusal(connection, { kind: 'setting', option: mismatch });
     return 'give-up';
   }
+  connection.refusal = undefined;
   connection.link.peerIntegrityAlg = packet.integrityAlg;
   connection.link.peerDiscardsItsData = (packet.connFlags & CF.DISCARD_MY_DATA) !== 0;
   return 'go-on';

@@ -9,6 +9,7 @@ import { changeClusterWide, ownTurn } from '../twopc/coordinator';
 import { changeWord } from '../twopc/change-words';
 import { editConnect, outdateWithoutFarPrimary } from '../twopc/remote-edit';
 import { type Receiver } from './receiver';
+import { noteRefusal } from '../refusals';
 
 /** Milliseconds. */
 const MIN_PAUSE = 50;
@@ -77,6 +78,9 @@ function afterFailure(receiver: Receiver, connection: Connection, code: number):
   ) {
     return attemptAfter(receiver, connection, MIN_PAUSE + ownTurn(resource));
   }
+  if (code === StateCode.TwoPrimaries) noteRefusal(connection, { kind: 'two-primaries' });
+  else if (refused || code === StateCode.HandshakeDisconnect)
+    noteRefusal(connection, { kind: 'refused-by-peer' });
   if (code === StateCode.HandshakeRetry || (refused && retry)) {
     connectFailed(connection, forceSecondary);
     return attemptAfter(receiver, connection, RETRY_PAUSE);
@@ -86,6 +90,7 @@ function afterFailure(receiver: Receiver, connection: Connection, code: number):
     connectFailed(connection, false, true);
     return;
   }
+  noteRefusal(connection, { kind: 'state-refused', code });
   const text = `Failure to connect: ${stateCodeText(code) ?? '?'} (${code}); retrying`;
   logLine(connection, 'info', text);
   receiver.fail(connection, ConnectionState.NetworkFailure);

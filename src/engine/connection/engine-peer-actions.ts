@@ -161,6 +161,7 @@ export class EnginePeerActions implements PeerActions {
     }
     connection.discardMyData = false;
     connection.disconnectExpected = false;
+    connection.refusal = undefined;
     primaryCameBack(connection);
     wakeStateWaiters(connection.resource);
   }

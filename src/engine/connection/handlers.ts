@@ -24,6 +24,7 @@ import { receiveRole, receiveState } from './receive-state';
 import { receiveSizes } from './receive-sizes';
 import { onCurrentUuid, onUuids } from './receive-uuids';
 import { onPrepareInTurn } from '../twopc/waiting-prepares';
+import { noteRefusal } from '../refusals';
 
 const isType = <N extends PacketName>(packet: Packet | WireFault, name: N): packet is PacketOf<N> & Packet =>
   packet.type === name;
@@ -78,6 +79,7 @@ function receiveProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'>)
 
 /** The peer has decided that connecting makes no sense (engine.md 5.4). */
 function receiveDisconnect(connection: Connection): HandlerResult {
+  noteRefusal(connection, { kind: 'refused-by-peer' });
   const code = changeState(connection.resource, { tag: 'receive-disconnect', hard: true }, () => {
     connection.next.cstate = ConnectionState.Disconnecting;
   });
@@ -96,6 +98,7 @@ function receiveSyncParameters(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_
   const connected = connection.now.cstate >= ConnectionState.Connected;
   if (csumsAlg !== options.csumsAlg) {
     if (!connected) {
+      noteRefusal(connection, { kind: 'setting', option: 'csums-alg' });
       const text = `Different csums-alg settings. me="${options.csumsAlg}" peer="${csumsAlg}"`;
       logLine(connection, 'error', text);
       connection.resource.host.peerActions.giveUpConnection(connection);

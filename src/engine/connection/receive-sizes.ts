@@ -11,6 +11,7 @@ import { logLine } from '../state/object-log';
 import { sameUuid } from '../uuid/lineage';
 import { sendSizes } from './announce';
 import { type HandlerResult } from './packet-handler';
+import { noteRefusal } from '../refusals';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
   const { sizes, device } = peerDevice;
@@ -126,12 +127,24 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const holdsData = consistent || cutsOffOthers(peerDevice, size);
   if (device.size > 0 && size < device.size && holdsData && (joining || lacksRoom)) {
     const text = `The peer's disk size is too small! (${size} < ${device.size} sectors)`;
+    noteRefusal(peerDevice.connection, {
+      kind: 'peer-disk-too-small',
+      volume: device.vnr,
+      available: size,
+      needed: device.size,
+    });
     sizes.maxSize = 0;
     return refuse(peerDevice, text);
   }
   const own = device.backing?.maxSectors ?? 0;
   if (!peerDevice.inHandshake && sizes.cSize > own) {
     const text = `Peer's size larger than my maximum capacity (${own} < ${sizes.cSize} sectors)`;
+    noteRefusal(peerDevice.connection, {
+      kind: 'own-disk-too-small',
+      volume: device.vnr,
+      available: own,
+      needed: sizes.cSize,
+    });
     return refuse(peerDevice, text);
   }
   const known = device.size;

@@ -22,6 +22,7 @@ import { asDiskState, asRole } from '../twopc/state-values';
 import { answerIfReady } from '../twopc/participant';
 import { answerNewVolume } from './added-volume';
 import { type HandlerResult } from './packet-handler';
+import { noteRefusal, noteVolumeRefusal } from '../refusals';
 
 /** The peer's announcement, in our names. */
 export interface PeerState {
@@ -64,6 +65,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (announced.disk > DiskState.Diskless && !peerDevice.options.bitmap) {
     const name = diskStateName(announced.disk);
     logLine(peerDevice, 'warning', `The peer is configured to be diskless but presents ${name}`);
+    noteVolumeRefusal(peerDevice, 'client-has-disk');
     resource.host.peerActions.giveUpConnection(connection);
     return 'handled-drop';
   }
@@ -78,6 +80,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   const state = settleNegotiating(peerDevice, announced);
   if (!connecting && announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer attaches other data than we work on, connecting again.');
+    noteVolumeRefusal(peerDevice, 'not-exposed-data');
     resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
@@ -174,6 +177,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     device.now.disk >= DiskState.Negotiating;
   if (connecting && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer has not the data that we work on, connecting again later.');
+    noteVolumeRefusal(peerDevice, 'not-exposed-data');
     return 'retry';
   }
   if (bothHaveDisks && wantsHandshake(peerDevice, announced, connecting)) {
@@ -273,6 +277,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
     tellPeerOfResync(peerDevice, announced);
     return 'ok';
   }
+  noteRefusal(connection, { kind: 'state-refused', code });
   resource.host.peerActions.giveUpConnection(connection);
   return 'handled-drop';
 }

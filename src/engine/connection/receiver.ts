@@ -37,6 +37,7 @@ import {
   type VolumeHandler,
 } from './packet-handler';
 import { watchSending } from './send-stall';
+import { noteRefusal } from '../refusals';
 
 /** After a handshake that may be tried again, milliseconds. */
 const RETRY_PAUSE = 1000;
@@ -116,6 +117,7 @@ export class Receiver {
         onEstablished: (streams) => this.awaitTurn(connection, streams),
         onCannotEstablish: (reason) => {
           logLine(connection, 'error', `Failed to initiate connection: ${reason}`);
+          noteRefusal(connection, { kind: 'cannot-listen', text: reason });
           this.giveUp(connection);
         },
       },
@@ -262,6 +264,7 @@ export class Receiver {
       onEncrypted: (encrypted) => this.onEstablished(connection, encrypted),
       onFailed: (reason, lasting) => {
         logLine(connection, 'error', `TLS handshake failed: ${reason}`);
+        noteRefusal(connection, { kind: 'tls', text: reason });
         if (lasting) this.giveUp(connection);
         else this.retry(connection);
       },

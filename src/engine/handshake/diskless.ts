@@ -7,6 +7,7 @@ import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
 import { remembers, sameUuid } from '../uuid/lineage';
 import { yieldToNewerData } from './force-secondary';
+import { noteVolumeRefusal } from '../refusals';
 
 /** What the peer's disk may count as, or how the connect attempt ends. */
 export function disklessHandshake(
@@ -21,6 +22,7 @@ export function disklessHandshake(
   if (uuids !== undefined && peerDisk > DiskState.Inconsistent && lacksOurs(peerDevice, peer)) {
     // Stricter than the kernel module: they are on the disk that this Primary has lost, if anywhere.
     logLine(peerDevice, 'error', 'Peer was restarted and may lack writes that it acknowledged.');
+    noteVolumeRefusal(peerDevice, 'peer-lacks-writes');
     return 'disconnect';
   }
   if (peerDisk !== DiskState.UpToDate || uuids === undefined) return peerDisk;
@@ -32,6 +34,7 @@ export function disklessHandshake(
   if (remembers(uuids, exposed)) {
     if (resource.now.role === Role.Primary) {
       logLine(peerDevice, 'warning', 'Remote node has more recent data');
+      noteVolumeRefusal(peerDevice, 'primary-is-older');
       yieldToNewerData(peerDevice);
       return 'retry';
     }
@@ -44,6 +47,7 @@ export function disklessHandshake(
     return peerDisk > DiskState.Outdated ? DiskState.Outdated : peerDisk;
   }
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
+  noteVolumeRefusal(peerDevice, 'not-exposed-data');
   return 'disconnect';
 }
 

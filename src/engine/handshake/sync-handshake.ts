@@ -15,6 +15,7 @@ import { compareUuids } from './compare-uuids';
 import { afterUnheardEnd } from './unheard-end';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { afterDeferred, changeState } from '../state/transaction';
+import { noteRefusal } from '../refusals';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
 export type HandshakeResult =
@@ -164,6 +165,7 @@ function conclude(view: View, strategy: Strategy): HandshakeResult {
             strategy.how === 'set-bitmap' ? 'full' : 'bit-map based'
           } resync.`;
     logLine(peerDevice, 'info', `dry-run connect: ${sync}`);
+    noteRefusal(peerDevice.connection, { kind: 'dry-run' });
     return { kind: 'dry-run' };
   }
   prepareBitmap(peerDevice, strategy, { self: view.self.current, peer: view.peer.current });

@@ -23,12 +23,14 @@ import { type PeerDevice } from '../objects';
 import { changeState } from '../state/transaction';
 import { StateCode } from '../../control/contract/codes';
 import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { noteDivergence, noteRefusal, noteVolumeRefusal } from '../refusals';
 
 export function applyPolicies(view: View, decision: Decision): Strategy {
   const { peerDevice } = view;
   let { strategy } = decision;
   if (strategy.kind === 'unrelated-data') {
     logLine(peerDevice, 'alert', 'Unrelated data, aborting!');
+    noteDivergence(peerDevice, 'unrelated-data');
     return strategy;
   }
   const unsolvable = missedEndWithoutBits(view, decision);
@@ -82,6 +84,7 @@ function missedEndWithoutBits(view: View, { rule }: Decision): Strategy | undefi
   if (rule !== 'sync-target-peer-missed-finish' || resource.now.role !== Role.Primary) return undefined;
   const text = 'To resolve this both sides have to support at least protocol 124';
   logLine(peerDevice, 'alert', text);
+  noteRefusal(connection, { kind: 'protocol-version', text });
   return { kind: 'requires-proto', protocol: 124 };
 }
 
@@ -106,6 +109,7 @@ function solveSplitBrain(view: View, found: Strategy): Strategy {
       ? 'Split-Brain detected during attach but unresolved, dropping connection!'
       : 'Split-Brain detected but unresolved, dropping connection!';
     logLine(peerDevice, 'alert', text);
+    noteDivergence(peerDevice, 'split-brain');
     resource.host.peerActions.runHelper('split-brain', peerDevice);
   }
   return strategy;
@@ -201,6 +205,7 @@ function refuseTargetAsPrimary(view: View, decision: Decision, strategy: Strateg
         logLine(peerDevice, 'warning', 'reversing resync by auto-discard');
         return reversed(strategy) ?? strategy;
       }
+      noteVolumeRefusal(peerDevice, 'primary-is-older');
       return { kind: 'sync-target-primary-disconnect' };
     case 'call-pri-lost':
       resource.host.peerActions.runHelper('pri-lost', peerDevice);
@@ -219,6 +224,7 @@ function refused(
     ? 'I shall become SyncTarget during attach, but I am primary!'
     : 'I shall become SyncTarget, but I am primary!';
   logLine(view.peerDevice, 'error', text);
+  noteVolumeRefusal(view.peerDevice, 'primary-is-older');
   if (kind === 'sync-target-primary-reconnect') yieldToNewerData(view.peerDevice);
   return { kind };
 }

@@ -20,6 +20,7 @@ export type ErrorPlace =
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
   const policy = device.diskOptions?.onIoError ?? 'detach';
   if (device.now.disk <= DiskState.Failed) return;
+  device.refusal = { kind: 'disk-error', place };
   if (policy === 'pass_on' && kind === 'data') {
     logLine(device, 'error', `Local IO failed in ${place}.`);
     if (device.now.disk > DiskState.Inconsistent) changeLater(device, DiskState.Inconsistent);

@@ -1,0 +1,71 @@
+/**
+ * Why the engine refused, declined or dropped something, with the facts, and what else `drbdadm why` needs that DRBD's
+ * status does not show. Sizes are in sectors.
+ */
+import { type Hex64 } from './snapshot';
+
+/** The facts of each kind of reason; the JSON Schema is made from this table. */
+export const connectionRefusals = {
+  'cannot-listen': { text: 'text' },
+  tls: { text: 'text' },
+  'protocol-version': { text: 'text' },
+  'peer-node-id': { presented: 'number', configured: 'number' },
+  'own-node-id': { expected: 'number', configured: 'number' },
+  'wrong-secret': {},
+  'authentication-setup': {},
+  setting: { option: 'text' },
+  'no-bitmap-slot': { volume: 'number', available: 'number', needed: 'number' },
+  'client-has-disk': { volume: 'number' },
+  'peer-disk-too-small': { volume: 'number', available: 'number', needed: 'number' },
+  'own-disk-too-small': { volume: 'number', available: 'number', needed: 'number' },
+  'split-brain': { volume: 'number', peerUuid: 'text' },
+  'unrelated-data': { volume: 'number', peerUuid: 'text' },
+  /** The peer has newer data, which a Primary cannot take over. */
+  'primary-is-older': { volume: 'number' },
+  /** This node has no good disk, and the peer's is not of the data generation that it has exposed. */
+  'not-exposed-data': { volume: 'number' },
+  'peer-lacks-writes': { volume: 'number' },
+  'two-primaries': {},
+  'dry-run': {},
+  'peer-fault': { text: 'text' },
+  'state-refused': { code: 'number' },
+  'refused-by-peer': {},
+} as const;
+
+export const deviceRefusals = {
+  'disk-error': { place: 'text' },
+  'attach-refused': { code: 'number', text: 'text' },
+  /** `absent`: a node with a disk was not reached, so its size is not known. */
+  'resize-limited': { size: 'number', possible: 'number', absent: 'flag' },
+} as const;
+
+interface FactTypes {
+  readonly text: string;
+  readonly number: number;
+  readonly flag: boolean;
+}
+export type RefusalTable = Readonly<Record<string, Readonly<Record<string, keyof FactTypes>>>>;
+type RefusalOf<Table extends RefusalTable> = {
+  [Kind in keyof Table]: { readonly kind: Kind } & {
+    readonly [Fact in keyof Table[Kind]]: FactTypes[Table[Kind][Fact]];
+  };
+}[keyof Table];
+
+export type ConnectionRefusal = RefusalOf<typeof connectionRefusals>;
+export type DeviceRefusal = RefusalOf<typeof deviceRefusals>;
+
+export interface VolumeFacts {
+  readonly volume: number;
+  readonly refusal?: DeviceRefusal;
+  /** Of all slots in the meta-data, configured or not. */
+  readonly bitmapUuids: readonly Hex64[];
+  /** Node ids that the meta-data count as voters, and that no connection is configured for. */
+  readonly unconfiguredNodes: readonly number[];
+}
+
+/** Only reasons whose cause has not ended, as far as this node can tell. */
+export interface ResourceFacts {
+  readonly name: string;
+  readonly volumes: readonly VolumeFacts[];
+  readonly connections: readonly { readonly peerNodeId: number; readonly refusal: ConnectionRefusal }[];
+}

@@ -1,0 +1,62 @@
+/** What `drbdadm why` asks beyond the status: the reasons that still hold, and the slots of the meta-data. */
+import {
+  type ConnectionRefusal,
+  type DeviceRefusal,
+  type ResourceFacts,
+  type VolumeFacts,
+} from '../../control/contract/refusals';
+import { fromHex64, toHex64 } from '../../control/contract/snapshot';
+import { DiskState, Role } from '../../control/contract/states';
+import { PeerFlag } from '../../metadata/superblock-flags';
+import { type Device, type Resource } from '../objects';
+
+const VOTER = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
+
+function hasDataOf(device: Device | undefined, uuid: bigint): boolean {
+  const superblock = device?.backing?.superblock;
+  if (superblock === undefined) return false;
+  const known = [superblock.currentUuid, ...superblock.peers.map(({ bitmapUuid }) => bitmapUuid)];
+  return known.some((one) => one >> 1n === uuid >> 1n);
+}
+
+function stillHolds(resource: Resource, refusal: ConnectionRefusal): boolean {
+  switch (refusal.kind) {
+    case 'split-brain':
+    case 'unrelated-data':
+      return !hasDataOf(resource.volume(refusal.volume), fromHex64(refusal.peerUuid));
+    case 'primary-is-older':
+    case 'peer-lacks-writes':
+    case 'two-primaries':
+      return resource.now.role === Role.Primary;
+    case 'not-exposed-data':
+      return resource.volume(refusal.volume)?.now.disk !== DiskState.UpToDate;
+    default:
+      return true;
+  }
+}
+
+const holdsForDevice = ({ now, size }: Device, refusal: DeviceRefusal): boolean =>
+  refusal.kind === 'resize-limited' ? size === refusal.size : now.disk !== DiskState.UpToDate;
+
+function volumeFacts(device: Device): VolumeFacts {
+  const { resource, refusal } = device;
+  const slots = device.backing?.superblock.peers ?? [];
+  const isUnconfigured = (node: number): boolean =>
+    node !== resource.nodeId && resource.connectionTo(node) === undefined;
+  return {
+    volume: device.vnr,
+    ...(refusal !== undefined && holdsForDevice(device, refusal) && { refusal }),
+    bitmapUuids: [...new Set(slots.map(({ bitmapUuid }) => bitmapUuid))].filter(Boolean).map(toHex64),
+    unconfiguredNodes: slots.flatMap(({ flags }, node) =>
+      (flags & VOTER) !== 0 && isUnconfigured(node) ? [node] : [],
+    ),
+  };
+}
+
+export const resourceFacts = (resource: Resource): ResourceFacts => ({
+  name: resource.name,
+  volumes: resource.devices.map(volumeFacts),
+  connections: resource.connections.flatMap(({ peerNodeId, refusal }) =>
+    refusal !== undefined && stillHolds(resource, refusal) ? [{ peerNodeId, refusal }] : [],
+  ),
+});
