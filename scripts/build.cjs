@@ -37,6 +37,7 @@ const programs = {
   udrbd: 'src/lab/main.ts',
   'drbd-module': 'src/lab/kernel-module/main.ts',
   simulate: 'src/simulation/main.ts',
+  explore: 'src/simulation/explorer/main.ts',
 };
 /** Loaded by what needs them: each takes milliseconds, and the daemon needs them all at once anyway. */
 const lazy = ['child_process', 'crypto', 'net', 'os', 'stream', 'stream/promises', 'util', 'url', 'events'];
@@ -168,7 +169,7 @@ async function build() {
       plugins: [
         separate,
         slimmer,
-        ...(name === 'drbdd' || name === 'simulate' ? [] : [builtins, lazyBuiltins]),
+        ...(['drbdd', 'simulate', 'explore'].includes(name) ? [] : [builtins, lazyBuiltins]),
       ],
     }),
   );

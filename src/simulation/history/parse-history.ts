@@ -2,8 +2,9 @@
 import { type NetOptions, type ResourceOptions } from '../../options/option-values';
 import { type ClusterSettings } from '../cluster/cluster-settings';
 
-/** What passes after a deed: milliseconds, or the time until a host logs a text. */
-export type Pause = number | { readonly host: string; readonly text: string };
+/** What passes after a deed: milliseconds, the time to settle, until a host logs a text, or until a packet is about to arrive. */
+export type Pause =
+  number | 'settle' | { readonly host: string; readonly text: string } | { readonly packet: number };
 export interface Step {
   readonly verb: string;
   readonly words: readonly string[];
@@ -11,6 +12,8 @@ export interface Step {
 }
 export interface History {
   readonly settings: ClusterSettings;
+  /** `manager a`: a cluster manager runs an application, at first on the host with this node id. */
+  readonly manager?: number;
   readonly steps: readonly Step[];
 }
 
@@ -37,11 +40,15 @@ const netOptions = new Map<string, NetOptions>([
   ['protocol A', { protocol: 'A' }],
   ['protocol B', { protocol: 'B' }],
   ['csums-alg crc32c', { 'csums-alg': 'crc32c' }],
+  ['connect-int 10', { 'connect-int': 10 }],
+  ['rr-conflict retry-connect', { 'rr-conflict': 'retry-connect' }],
 ]);
 const resourceOptions = new Map<string, ResourceOptions>([
   ['quorum majority', { quorum: 'majority' }],
   ['quorum all', { quorum: 'all' }],
   ['quorum-minimum-redundancy majority', { 'quorum-minimum-redundancy': 'majority' }],
+  ['quorum-minimum-redundancy 2', { 'quorum-minimum-redundancy': 2 }],
+  ['on-suspended-primary-outdated force-secondary', { 'on-suspended-primary-outdated': 'force-secondary' }],
   ['on-no-quorum io-error', { 'on-no-quorum': 'io-error' }],
   ['on-no-data-accessible suspend-io', { 'on-no-data-accessible': 'suspend-io' }],
 ]);
@@ -65,28 +72,38 @@ function withSetting(settings: ClusterSettings, line: string): ClusterSettings |
   };
 }
 
+export const letterOf = (nodeId: number): string => String.fromCharCode(97 + nodeId);
+
 export function parseStep(line: string): Step {
-  const parts = /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+))?)?$/.exec(line);
-  if (parts === null) throw new Error(`'${line}': after a comma comes nothing, 'N ms' or 'until HOST: TEXT'`);
-  const [, deed = '', comma, milliseconds = '0', host, text = ''] = parts;
+  const parts = /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+)| until packet (\d+))?)?$/.exec(line);
+  if (parts === null)
+    throw new Error(`'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT' or 'until packet N'`);
+  const [, deed = '', comma, milliseconds = '0', host, text = '', packet] = parts;
   const [verb = '', ...words] = deed.split(' ');
   if (host !== undefined) return { verb, words, pause: { host, text } };
-  return {
-    verb,
-    words,
-    pause: comma === undefined && verb !== 'expect' ? USUAL_PAUSE : Number(milliseconds),
-  };
+  if (packet !== undefined) return { verb, words, pause: { packet: Number(packet) } };
+  return { verb, words, pause: comma === undefined && verb !== 'expect' ? 'settle' : Number(milliseconds) };
 }
 
+export function printStep({ verb, words, pause }: Step): string {
+  const deed = [verb, ...words].join(' ');
+  if (pause === 'settle') return deed;
+  if (typeof pause === 'number') return pause === 0 ? `${deed},` : `${deed}, ${pause} ms`;
+  return `${deed}, until ${'packet' in pause ? `packet ${pause.packet}` : `${pause.host}: ${pause.text}`}`;
+}
+
+/** Lines end with a newline or with `;`. */
 export function parseHistory(text: string): History {
   let settings = plain;
+  let manager: number | undefined;
   const steps: Step[] = [];
-  for (const whole of text.split('\n')) {
-    const line = whole.replace(/#.*/, '').trim().replace(/\s+/g, ' ');
+  for (const whole of text.replace(/#.*/g, '').split(/[\n;]/)) {
+    const line = whole.trim().replace(/\s+/g, ' ');
     if (line === '') continue;
     const changed = withSetting(settings, line);
-    if (changed === undefined) steps.push(parseStep(line));
-    else settings = changed;
+    if (changed !== undefined) settings = changed;
+    else if (line.startsWith('manager ')) manager = nodeIdOf(line.split(' ')[1]);
+    else steps.push(parseStep(line));
   }
-  return { settings, steps };
+  return { settings, steps, ...(manager !== undefined && { manager }) };
 }

@@ -10,18 +10,27 @@ import { comeToRest } from '../cluster/come-to-rest';
 import { drbdEngine } from '../cluster/drbd-engine';
 import { judgeAtRest } from '../cluster/judge-at-rest';
 import { failureOf, Violation } from '../cluster/violation';
+import { layoutOf } from '../managed/layout';
+import { playManaged } from '../managed/play-managed';
 import { EvenStream } from '../world/random-stream';
 import { World } from '../world/world';
 import { deeds, healLink } from './deeds';
 import { facts } from './facts';
 import { type History, type Step, USUAL_PAUSE } from './parse-history';
-import { BadStep, Words } from './words';
+import { BadStep, withLetters, Words } from './words';
 
 type TraceSink = (line: string) => void;
 
 /** What went wrong; undefined: nothing. */
-export function playHistory({ settings, steps }: History, traceSink?: TraceSink): string | undefined {
+export function playHistory(
+  { settings, manager, steps }: History,
+  traceSink?: TraceSink,
+): string | undefined {
   try {
+    if (manager !== undefined) {
+      const sink = traceSink && ((line: string): void => traceSink(withLetters(line)));
+      return playManaged(layoutOf(settings, manager), steps, sink).findings[0]?.text;
+    }
     const cluster = beginHistory(settings, traceSink);
     for (const step of steps) playStep(cluster, step);
     endHistory(cluster);
@@ -31,10 +40,6 @@ export function playHistory({ settings, steps }: History, traceSink?: TraceSink)
     return withLetters(failureOf(error));
   }
 }
-
-/** Hosts under the names that a history has for them. */
-export const withLetters = (text: string): string =>
-  text.replace(/node(\d)/g, (_, id: string) => String.fromCharCode(97 + Number(id)));
 
 export function beginHistory(settings: ClusterSettings, traceSink?: TraceSink): Cluster {
   const world = new World(1, traceSink && ((line) => traceSink(withLetters(line))), new EvenStream());
@@ -53,8 +58,11 @@ export function playStep(cluster: Cluster, step: Step): boolean {
   if (verb === 'expect') expectFact(words, step);
   else if (verb !== 'wait') isDone = words.oneOf(deeds, verb)(words.host(), words) !== false;
   if (!isDone) cluster.world.trace.line(() => '--- left out: not possible now');
-  if (typeof pause !== 'number') awaitLine(cluster, words.host(pause.host), pause.text);
-  else if (pause > 0) cluster.letPass(pause);
+  if (pause === 'settle') cluster.letPass(USUAL_PAUSE);
+  else if (typeof pause === 'number') {
+    if (pause > 0) cluster.letPass(pause);
+  } else if ('packet' in pause) throw new BadStep(step, "the setting 'manager' with 'until packet'");
+  else awaitLine(cluster, words.host(pause.host), pause.text);
   return isDone;
 }
 

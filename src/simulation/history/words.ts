@@ -1,5 +1,4 @@
 import { type Cluster } from '../cluster/cluster';
-import { type ClusterNode } from '../cluster/cluster-node';
 import { nodeIdOf, type Step } from './parse-history';
 
 /** A mistake of the history, not of the engine. */
@@ -10,10 +9,10 @@ export class BadStep extends Error {
 }
 
 /** The words of a step, taken one after the other. */
-export class Words {
+export class Words<Hosts extends { readonly nodes: readonly object[] } = Cluster> {
   private next = 0;
   constructor(
-    readonly cluster: Cluster,
+    readonly cluster: Hosts,
     private readonly step: Step,
   ) {}
 
@@ -23,7 +22,7 @@ export class Words {
   word(): string {
     return this.step.words[this.next++] ?? '';
   }
-  host(name = this.word()): ClusterNode {
+  host(name = this.word()): Hosts['nodes'][number] {
     const node = this.cluster.nodes[nodeIdOf(name)];
     if (node === undefined) throw new BadStep(this.step, `one of its hosts, not '${name}'`);
     return node;
@@ -39,3 +38,7 @@ export class Words {
     return chosen;
   }
 }
+
+/** Hosts under the names that a history has for them. */
+export const withLetters = (text: string): string =>
+  text.replace(/node(\d)/g, (_, id: string) => String.fromCharCode(97 + Number(id)));

@@ -1,3 +1,10 @@
+/** Bytes that reach a running host, between these addresses. */
+export interface Delivery {
+  readonly from: string;
+  readonly to: string;
+  readonly bytes: Uint8Array;
+}
+
 /** Something that happens at a moment of simulated time. */
 export abstract class SimulatedEvent {
   /** Milliseconds since the world began. */
@@ -6,6 +13,9 @@ export abstract class SimulatedEvent {
   order = 0;
   cancelled = false;
   abstract happen(): void;
+  get delivery(): Delivery | undefined {
+    return undefined;
+  }
 }
 
 export class CallbackEvent extends SimulatedEvent {

@@ -7,6 +7,17 @@ const headerBytes = 16;
 /** As simulated hosts agree on it; what depends on other features is shown wrongly. */
 const context = { protocol: PROTOCOL_MAX, features: 0x3f };
 
+/** The command numbers of the packets that begin in these bytes. */
+export function packetCommands(bytes: Uint8Array): number[] {
+  const commands: number[] = [];
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let at = 0; at + headerBytes <= bytes.length && view.getUint32(at) === MAGIC_100;) {
+    commands.push(view.getUint16(at + 6));
+    at += headerBytes + view.getUint32(at + 8);
+  }
+  return commands;
+}
+
 /** The packets that begin in these bytes, for people to read; empty in the middle of one. */
 export function packetLines(bytes: Uint8Array): readonly string[] {
   const lines: string[] = [];

@@ -94,6 +94,10 @@ export class SimulatedNetwork implements StreamSurroundings {
       if (ends.includes(one) && ends.includes(two)) this.later(stream, Errno.ECONNRESET);
     }
   }
+  /** What this address has sent and has not arrived yet is lost. */
+  dropSentBy(address: string): void {
+    for (const stream of this.streams) if (stream.local.host === address) stream.outgoing.discard();
+  }
   private later(stream: SimulatedStream, error: ErrnoCode): void {
     const delay = this.random.fraction() * 0.2;
     this.events.push(new CallbackEvent(() => stream.receiveEnd(error)), this.now() + delay);

@@ -5,7 +5,7 @@ import {
   type ErrnoCode,
   type StreamReceiver,
 } from '../../engine/ports';
-import { CallbackEvent, SimulatedEvent, type EventQueue } from './event-queue';
+import { CallbackEvent, type Delivery, SimulatedEvent, type EventQueue } from './event-queue';
 import { type HostLife, type TurnEnd } from './host-life';
 import { type NetworkLink } from './network-link';
 import { packetLines } from './packet-lines';
@@ -40,6 +40,9 @@ class Arrival extends SimulatedEvent {
   }
   override happen(): void {
     this.pipe.arrive(this);
+  }
+  override get delivery(): Delivery | undefined {
+    return this.pipe.nextDelivery;
   }
 }
 
@@ -168,6 +171,11 @@ export class Pipe implements TurnEnd {
     this.queuedBytes = 0;
   }
 
+  get nextDelivery(): Delivery | undefined {
+    const bytes = this.flight[0]?.bytes;
+    if (typeof bytes !== 'object' || this.target.isGone || !this.target.canTake) return undefined;
+    return this.world.reaches(this) ? { from: this.link.from, to: this.link.to, bytes } : undefined;
+  }
   arrive(arrival: Arrival): void {
     if (this.arrival !== arrival) return;
     this.arrival = undefined;

@@ -1,4 +1,4 @@
-import { EventQueue, CallbackEvent } from './event-queue';
+import { EventQueue, CallbackEvent, type SimulatedEvent } from './event-queue';
 import { RandomStream } from './random-stream';
 import { SimulatedHost, type StopKind } from './simulated-host';
 import { SimulatedNetwork } from './simulated-network';
@@ -69,6 +69,9 @@ export class World {
     this.events.push(new CallbackEvent(action), this.time + delay);
   }
 
+  get nextEvent(): SimulatedEvent | undefined {
+    return this.events.peek();
+  }
   /** One event. False if there is none before `limit` (milliseconds since the world began). */
   step(limit = Infinity): boolean {
     const event = this.events.peek();

@@ -1,0 +1,147 @@
+/**
+ * Plays every sequence of faults and returns on a managed cluster, fewest faults first.
+ *
+ * The engine cannot be copied, so each history is replayed from the start. A run plays its history, and goes on with the
+ * first possible return for as long as it meets new states; every other choice on its way becomes a history of its own.
+ */
+import { type Step } from '../history/parse-history';
+import { type Finding } from '../managed/finding';
+import { type Layout, symmetryClasses } from '../managed/layout';
+import { type ManagedCluster } from '../managed/managed-cluster';
+import { possibleFaults, possibleReturns, stepOf } from '../managed/open-faults';
+import { playStep, withCluster } from '../managed/play-managed';
+import { InvolvedFaults } from './involved-faults';
+import { stateKey } from './state-key';
+
+/**
+ * Where a fault is placed besides in a settled cluster and together with the step before it.
+ * `involved`: at each packet, the faults that hit its sender, its receiver or its link; not after a fault that was placed
+ * so itself. `all`: every fault at each packet, after any step; and states that differ only in the engine's flags
+ * count as different.
+ */
+export type Placement = 'none' | 'involved' | 'all';
+
+export interface Failure extends Finding {
+  readonly steps: readonly Step[];
+}
+export interface Exploration {
+  readonly runs: number;
+  readonly states: number;
+  /** Shortest first. Nothing is explored beyond a failure. */
+  readonly failures: readonly Failure[];
+}
+export interface ExploreOptions {
+  readonly faults: number;
+  readonly placement: Placement;
+}
+
+/** A history that is still to be played: `before` is shared with its siblings. */
+interface Branch {
+  readonly before: readonly Step[];
+  readonly step: Step;
+  /** The state in which the last settled step ended. */
+  readonly origin: string;
+}
+
+class Explorer {
+  private readonly classes: readonly number[];
+  /** By the number of faults in them. */
+  private readonly branches: Branch[][];
+  private readonly states = new Set<string>();
+  /** A step between two states, up to symmetry: the faults at its packets are tried once. */
+  private readonly transitions = new Set<string>();
+  private readonly failures: Failure[] = [];
+
+  constructor(
+    private readonly layout: Layout,
+    private readonly options: ExploreOptions,
+  ) {
+    this.classes = symmetryClasses(layout);
+    this.branches = Array.from({ length: options.faults + 1 }, () => []);
+  }
+
+  explore(): Exploration {
+    const start = withCluster(this.layout, (cluster) => this.visit(cluster, [], this.keyOf(cluster), 0));
+    for (const finding of start.findings) this.failures.push({ ...finding, steps: [] });
+    let runs = 0;
+    for (const [faults, branches] of this.branches.entries())
+      for (const branch of branches) {
+        const failure = this.run(branch, faults);
+        if (failure !== undefined) this.failures.push(failure);
+        runs++;
+      }
+    const cost = ({ steps }: Failure): number =>
+      steps.length + steps.filter(({ pause }) => pause !== 'settle').length / 100;
+    return {
+      runs,
+      states: this.states.size,
+      failures: this.failures.sort((one, two) => cost(one) - cost(two)),
+    };
+  }
+
+  private keyOf(cluster: ManagedCluster): string {
+    return stateKey(cluster, this.classes, this.options.placement === 'all');
+  }
+
+  private run(branch: Branch, faults: number): Failure | undefined {
+    const steps = [...branch.before];
+    const { findings } = withCluster(this.layout, (cluster) => {
+      for (const step of steps) playStep(cluster, step);
+      let { origin } = branch;
+      for (let step: Step | undefined = branch.step; step !== undefined;) {
+        steps.push(step);
+        origin = this.advance(cluster, steps, origin, faults);
+        step = cluster.findings.length > 0 ? undefined : this.visit(cluster, [...steps], origin, faults);
+      }
+    });
+    return findings[0] && { ...findings[0], steps };
+  }
+
+  /** Plays the last of the steps, and notes the faults that can interrupt it. Returns the state in which it ends. */
+  private advance(cluster: ManagedCluster, steps: readonly Step[], origin: string, faults: number): string {
+    const { placement } = this.options;
+    const [before, step = stepOf('wait')] = [steps.slice(0, -1), steps.at(-1)];
+    const follows = before.at(-1)?.pause ?? 'settle';
+    const next = placement === 'all' || follows === 'settle' ? this.branches[faults + 1] : undefined;
+    const interruptions: Branch[] = [];
+    const involved = new InvolvedFaults(cluster);
+    const interrupt = (pause: Step['pause'], choices: readonly Step[]): void => {
+      const interrupted = [...before, { ...step, pause }];
+      for (const fault of choices) interruptions.push({ before: interrupted, step: fault, origin });
+    };
+    playStep(
+      cluster,
+      step,
+      next && {
+        atOnce: () => interrupt(0, possibleFaults(cluster)),
+        atPacket: (moment) => {
+          if (placement === 'all') interrupt({ packet: moment.packet }, possibleFaults(cluster));
+          else if (placement === 'involved') interrupt({ packet: moment.packet }, involved.at(moment));
+        },
+      },
+    );
+    const state = this.keyOf(cluster);
+    const transition = [origin, JSON.stringify(follows), step.verb, state].join();
+    if (!this.transitions.has(transition)) for (const branch of interruptions) next?.push(branch);
+    if (next !== undefined) this.transitions.add(transition);
+    return state;
+  }
+
+  /** Notes what can happen in a new state. Returns the one step that is left for the present run. */
+  private visit(
+    cluster: ManagedCluster,
+    before: readonly Step[],
+    origin: string,
+    faults: number,
+  ): Step | undefined {
+    if (this.states.has(origin)) return undefined;
+    this.states.add(origin);
+    const [first, ...others] = possibleReturns(cluster);
+    for (const step of others) this.branches[faults]?.push({ before, step, origin });
+    for (const step of possibleFaults(cluster)) this.branches[faults + 1]?.push({ before, step, origin });
+    return first;
+  }
+}
+
+export const explore = (layout: Layout, options: ExploreOptions): Exploration =>
+  new Explorer(layout, options).explore();

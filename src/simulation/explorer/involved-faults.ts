@@ -1,0 +1,32 @@
+/** The faults that are placed at the packets of one step: those that hit a packet's sender, its receiver or its link. */
+import { type Step } from '../history/parse-history';
+import { type ManagedCluster } from '../managed/managed-cluster';
+import { type ManagedNode } from '../managed/managed-node';
+import { statusHash } from '../managed/node-status';
+import { stepOf } from '../managed/open-faults';
+import { type Moment } from '../managed/play-managed';
+
+const diskVersion = (node: ManagedNode): number => (node.layout.diskless ? 0 : node.disk.medium.version);
+
+export class InvolvedFaults {
+  private readonly seen = new Set<string>();
+
+  constructor(private readonly cluster: ManagedCluster) {}
+
+  /** None for a packet that comes once more while no status and no disk has changed, as in a repeated two-phase commit. */
+  at({ from, to, commands }: Moment): Step[] {
+    const states = this.cluster.nodes.map((node) => [statusHash(node), diskVersion(node)]);
+    if (!this.isNew([from.index, to.index, commands, states].join())) return [];
+    // A disk shows its failure at the next operation, so one moment between two writes is enough.
+    const fails = !to.layout.diskless && !to.diskFails && this.isNew(`disk ${to.index} ${diskVersion(to)}`);
+    return [
+      ...(from.alive ? [stepOf('power-off', from)] : []),
+      stepOf('kill', to),
+      from.index < to.index ? stepOf('unplug', from, to) : stepOf('unplug', to, from),
+      ...(fails ? [stepOf('fail', to)] : []),
+    ];
+  }
+  private isNew(key: string): boolean {
+    return !this.seen.has(key) && this.seen.add(key).size > 0;
+  }
+}

@@ -1,0 +1,20 @@
+/** A way in which a managed cluster breaks the promise of the README. */
+export type FindingKind =
+  /** A Primary read data from before a flushed write, or a healthy cluster lacks one. */
+  | 'lost-write'
+  /** A Primary that has been replaced, and has not noticed yet, read old data. */
+  | 'stale-read'
+  | 'split-brain'
+  /** All faults are over, and the cluster is not healthy. */
+  | 'needs-operator'
+  | 'full-sync'
+  /** Two UpToDate disks of a healthy cluster differ. */
+  | 'disks-differ'
+  /** An exception, a failed assertion or a protocol error. */
+  | 'engine-error';
+
+export interface Finding {
+  readonly kind: FindingKind;
+  /** With hosts named a, b, c, ... */
+  readonly text: string;
+}

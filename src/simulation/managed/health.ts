@@ -1,0 +1,59 @@
+/** What must hold when all faults are over. There are no exceptions for what the kernel module would do. */
+import { DiskState, diskStateName } from '../../control/contract/states';
+import { letterOf } from '../history/parse-history';
+import { type ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+import { statusOf } from './node-status';
+import { WRITTEN_AREA } from './write-ledger';
+
+/** Without a connection to the Primary a node is Outdated by design. */
+function replicas({ nodes }: ManagedCluster): ManagedNode[] {
+  const primary = nodes.find((node) => node.isPrimary);
+  const reached =
+    primary === undefined ? nodes : nodes.filter((node) => node === primary || primary.peers.includes(node));
+  return reached.filter(({ layout }) => !layout.diskless);
+}
+
+/** Why the cluster is not healthy, the most telling reason first. */
+export function complaints(cluster: ManagedCluster): string[] {
+  const { nodes } = cluster;
+  const disks = replicas(cluster);
+  const links = nodes.flatMap((node) =>
+    statusOf(node)
+      .peers.filter(({ link }) => link !== 'Established')
+      .map(({ peer, link }) => `${node.letter} stays ${link} towards ${letterOf(peer)}`),
+  );
+  const states = disks
+    .filter((node) => node.diskState !== DiskState.UpToDate)
+    .map((node) => `${node.letter} stays ${diskStateName(node.diskState)}`);
+  const views = disks.flatMap((node) =>
+    node.peers
+      .filter((peer) => disks.includes(peer))
+      .flatMap((peer) => {
+        const pdsk = node.viewOf(peer)?.now.pdsk ?? DiskState.DUnknown;
+        if (pdsk !== DiskState.UpToDate)
+          return `${node.letter} takes ${peer.letter} for ${diskStateName(pdsk)}`;
+        return node.outOfSyncBits(peer) > 0 ? `${node.letter} keeps out-of-sync bits for ${peer.letter}` : [];
+      }),
+  );
+  const hanging = nodes.flatMap(({ application, pending, letter }) => [
+    ...(application.isWaiting ? [`I/O hangs on ${letter}`] : []),
+    ...(pending > 0 ? [`a command hangs on ${letter}`] : []),
+  ]);
+  const service = nodes.some(({ application }) => application.isServing) ? [] : ['nobody serves'];
+  return [...links, ...states, ...hanging, ...service, ...views];
+}
+
+/** Of a healthy cluster. */
+export function checkDisks(cluster: ManagedCluster): void {
+  let first: { readonly letter: string; readonly area: Uint8Array } | undefined;
+  for (const { disk, letter } of replicas(cluster)) {
+    const area = disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length);
+    const [missing] = cluster.ledger.missingIn(area);
+    first ??= { letter, area };
+    if (missing !== undefined)
+      cluster.report('lost-write', `${letter} is UpToDate and lacks flushed write ${missing}`);
+    else if (Buffer.compare(first.area, area) !== 0)
+      cluster.report('disks-differ', `${first.letter} and ${letter} are UpToDate and differ`);
+  }
+}

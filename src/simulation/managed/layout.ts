@@ -1,0 +1,80 @@
+/** The nodes of a managed cluster with their options, from the settings of a history or from a drbd.conf. */
+import {
+  type DiskOptions,
+  netDefaults,
+  type NetOptions,
+  type PeerDeviceOptions,
+  resourceDefaults,
+  type ResourceOptions,
+} from '../../options/option-values';
+import { type ClusterSettings } from '../cluster/cluster-settings';
+
+export interface ConnectionLayout {
+  /** Index into `Layout.nodes`. */
+  readonly peer: number;
+  readonly net: NetOptions;
+  readonly peerDevice: PeerDeviceOptions;
+}
+export interface NodeLayout {
+  readonly nodeId: number;
+  readonly diskless: boolean;
+  readonly resource: ResourceOptions;
+  readonly disk: DiskOptions;
+  readonly connections: readonly ConnectionLayout[];
+  readonly hasFenceHandler: boolean;
+}
+export interface Layout {
+  /** In histories these are a, b, c, ... */
+  readonly nodes: readonly NodeLayout[];
+  /** Index of the node on which the application starts. */
+  readonly firstPrimary: number;
+}
+
+export function layoutOf(settings: ClusterSettings, firstPrimary: number): Layout {
+  const ids = Array.from({ length: settings.hosts }, (_, id) => id);
+  const connectionTo = (peer: number): ConnectionLayout => ({
+    peer,
+    net: settings.net,
+    peerDevice: { ...settings.peerDevice, ...(settings.diskless.has(peer) && { bitmap: false }) },
+  });
+  const nodes = ids.map((nodeId) => ({
+    nodeId,
+    diskless: settings.diskless.has(nodeId),
+    resource: settings.resource,
+    disk: settings.disk,
+    connections: ids.filter((peer) => peer !== nodeId).map(connectionTo),
+    hasFenceHandler: false,
+  }));
+  return { nodes, firstPrimary };
+}
+
+/** Milliseconds after which every timeout of the layout has run out, and every connection has been tried twice. */
+export function longestTimeout({ nodes }: Layout): number {
+  const times = nodes.flatMap(({ resource, connections }) => [
+    { ...resourceDefaults, ...resource }['twopc-timeout'] * 100,
+    ...connections.map((connection) => {
+      const net = { ...netDefaults, ...connection.net };
+      return Math.max(net['ping-int'] * 1000 + net['ping-timeout'] * 200, net['connect-int'] * 2500);
+    }),
+  ]);
+  return Math.max(...times) + 1000;
+}
+
+/** For each node the index of the first one that can take its place: same options, and connected in the same way. */
+export function symmetryClasses({ nodes }: Layout): number[] {
+  const described = (node: NodeLayout, rename: (peer: number) => number): string =>
+    JSON.stringify({
+      ...node,
+      nodeId: 0,
+      connections: node.connections
+        .map((connection) => ({ ...connection, peer: rename(connection.peer) }))
+        .sort((one, two) => one.peer - two.peer),
+    });
+  const canSwap = (one: number, two: number): boolean => {
+    const swap = (index: number): number => (index === one ? two : index === two ? one : index);
+    return nodes.every(
+      (node, index) => described(node, swap) === described(nodes[swap(index)] ?? node, Number),
+    );
+  };
+  return nodes.map((_, index) => nodes.findIndex((_other, first) => canSwap(first, index)));
+}

@@ -1,0 +1,152 @@
+/**
+ * A cluster as it runs unattended: a cluster manager, an application that commits, and nobody who looks before he acts.
+ * The application commits at each step, and whenever the status of its node changes.
+ */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
+import { withLetters } from '../history/words';
+import { EvenStream } from '../world/random-stream';
+import { type StopKind } from '../world/simulated-host';
+import { World } from '../world/world';
+import { FenceAgent } from './fence-agent';
+import { type Finding, type FindingKind } from './finding';
+import { type Layout, longestTimeout } from './layout';
+import { ManagedNode } from './managed-node';
+import { statusHash } from './node-status';
+import { Promoter } from './promoter';
+import { UNTOUCHED_BLOCKS, type Write, WriteLedger } from './write-ledger';
+
+/** Milliseconds, one way, of a link with protocol A or B: these are chosen for distance. */
+const ASYNCHRONOUS_LAG = 10;
+
+/** For reports; it must not change anything. */
+export interface Watcher {
+  statusChanged(node: ManagedNode): void;
+  commitEnded(node: ManagedNode, write: Write, ok: boolean): void;
+  logged(node: ManagedNode, line: string): void;
+}
+
+export class ManagedCluster {
+  readonly world: World;
+  readonly nodes: readonly ManagedNode[];
+  readonly ledger = new WriteLedger();
+  readonly manager = new Promoter(this);
+  readonly fenceAgent = new FenceAgent(this);
+  /** The first of each kind. */
+  readonly findings: Finding[] = [];
+  /** Milliseconds without a change after which none is to be expected. */
+  readonly patience: number;
+  readonly isAsynchronous: boolean;
+  watcher: Watcher | undefined;
+  /** When a status last changed. */
+  lastChange = 0;
+  lastRefusal = '';
+  private readonly hashes: number[] = [];
+
+  constructor(
+    readonly layout: Layout,
+    traceSink?: (line: string) => void,
+  ) {
+    this.world = new World(1, traceSink, new EvenStream());
+    this.patience = longestTimeout(layout);
+    this.nodes = layout.nodes.map((node, index) => new ManagedNode(this, index, node));
+    this.isAsynchronous = false;
+    for (const node of this.nodes) {
+      node.machine.log.listener = (line) => this.readLog(node, line);
+      node.machine.helperScript = (call) => this.fenceAgent.answer(node, call);
+      for (const { peer, net } of node.layout.connections) {
+        if ((net.protocol ?? 'C') === 'C') continue;
+        const { lag } = this.world.network.link(node.address, this.nodes[peer]?.address ?? '');
+        lag.data = lag.control = ASYNCHRONOUS_LAG;
+        this.isAsynchronous = true;
+      }
+    }
+    this.world.observer = () => this.observe();
+  }
+
+  /** Connected and in sync, with the application on the first Primary. False if it cannot run there. */
+  bringUp(): boolean {
+    const { nodes, layout } = this;
+    const disks = nodes.filter((node) => !node.layout.diskless);
+    const [source] = disks;
+    const first = nodes[layout.firstPrimary];
+    if (source === undefined || first === undefined) return false;
+    const idle = (): boolean => nodes.every(({ pending }) => pending === 0);
+    const linked = (node: ManagedNode): boolean =>
+      node.peers.every((peer) => node.viewOf(peer)?.now.repl === ReplicationState.Established);
+    const until = (condition: () => boolean): boolean =>
+      this.world.runUntil(() => idle() && nodes.every(linked) && condition(), 4 * this.patience, 50);
+    for (const node of nodes) node.start();
+    if (!until(() => true)) return false;
+    // The disks are empty: no initial sync is needed, if the source can tell all of them so.
+    if (disks.length > 1 && disks.every((node) => node === source || source.peers.includes(node)))
+      source.ask(clearBitmapRequest);
+    else {
+      const forced = [roleRequest('primary', true), roleRequest('secondary')];
+      const quorumOff = resourceOptionsRequest({ quorum: 'off' });
+      source.askAll([
+        quorumOff,
+        ...forced,
+        resourceOptionsRequest({ quorum: 'off', ...source.layout.resource }),
+      ]);
+    }
+    if (!until(() => disks.every((node) => node.diskState === DiskState.UpToDate))) return false;
+    this.world.run(100);
+    this.manager.promote(first);
+    if (!until(() => first.application.isServing)) return false;
+    this.world.run(1000);
+    this.findings.length = 0;
+    this.manager.isOn = true;
+    return true;
+  }
+
+  stop(node: ManagedNode, kind: StopKind): void {
+    node.stop(kind);
+    this.observe();
+  }
+  commit(): void {
+    for (const { application } of this.nodes) application.commit();
+  }
+  commitEnded(node: ManagedNode, write: Write, ok: boolean): void {
+    this.world.trace.line(
+      () => `${node.letter} application: write ${write.id} ${ok ? 'is flushed' : 'failed'}`,
+    );
+    this.watcher?.commitEnded(node, write, ok);
+    if (!ok) return;
+    this.ledger.flushed(write);
+    // A former Primary that has not noticed yet must not serve what is old now.
+    for (const other of this.nodes) if (other !== node) other.application.read('stale-read');
+  }
+  report(kind: FindingKind, text: string): void {
+    if (this.findings.some((finding) => finding.kind === kind)) return;
+    this.world.trace.line(() => `!!! ${text}`);
+    this.findings.push({ kind, text: withLetters(text) });
+  }
+
+  private observe(): void {
+    for (const node of this.nodes) {
+      const hash = statusHash(node);
+      if (hash === this.hashes[node.index]) continue;
+      this.hashes[node.index] = hash;
+      this.lastChange = this.world.now();
+      this.watcher?.statusChanged(node);
+      this.fenceAgent.liftBans();
+      if (!node.alive) continue;
+      this.manager.lookAt(node);
+      if (node.application.isOpen) node.later(0, () => node.application.commit());
+    }
+  }
+  private readLog(node: ManagedNode, line: string): void {
+    this.watcher?.logged(node, line);
+    if (/Split-Brain detected.*unresolved|Unrelated data/.test(line))
+      this.report('split-brain', `${node.letter} logs: ${line}`);
+    else if ((resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
+      this.report('full-sync', `${node.letter} is synced as a whole`);
+  }
+}
+
+/** How many blocks a sync target is about to get, if the log line says so. */
+export function resyncBits(line: string): number | undefined {
+  const found = /Began resync as \w*SyncT.*\[(\d+) bits set/.exec(line);
+  return found === null ? undefined : Number(found[1]);
+}

@@ -1,0 +1,57 @@
+/** The steps of a history with `manager`: faults and their ends. Roles and writes are the manager's business. */
+import { type Words } from '../history/words';
+import { type ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+
+type Action = (words: Words<ManagedCluster>, cluster: ManagedCluster) => void;
+
+export const isCut = ({ world }: ManagedCluster, one: ManagedNode, two: ManagedNode): boolean =>
+  world.network.link(one.address, two.address).blackholed;
+
+function setLinks(
+  cluster: ManagedCluster,
+  some: readonly ManagedNode[],
+  others: readonly ManagedNode[],
+  cut: boolean,
+): void {
+  const { network } = cluster.world;
+  for (const one of some)
+    for (const two of others) {
+      if (one === two || isCut(cluster, one, two) === cut) continue;
+      network[cut ? 'blackhole' : 'heal'](one.address, two.address);
+      network[cut ? 'blackhole' : 'heal'](two.address, one.address);
+    }
+}
+
+export const managedSteps: Readonly<Record<string, Action>> = {
+  wait: () => undefined,
+  kill: (words, cluster) => cluster.stop(words.host(), 'process-killed'),
+  'power-off': (words, cluster) => cluster.stop(words.host(), 'power-lost'),
+  up: (words) => {
+    const node = words.host();
+    if (!node.alive) node.start();
+  },
+  fail: (words) => void (words.host().diskFails = true),
+  mend: (words) => {
+    const node = words.host();
+    node.diskFails = false;
+    if (node.alive && node.pending === 0) node.attach();
+  },
+  unplug: (words, cluster) => setLinks(cluster, [words.host()], [words.host()], true),
+  isolate: (words, cluster) => {
+    const group = [words.host()];
+    while (!words.isAtEnd) group.push(words.host());
+    setLinks(
+      cluster,
+      group,
+      cluster.nodes.filter((node) => !group.includes(node)),
+      true,
+    );
+  },
+  heal: (words, cluster) => {
+    if (words.isAtEnd) setLinks(cluster, cluster.nodes, cluster.nodes, false);
+    else setLinks(cluster, [words.host()], [words.host()], false);
+  },
+  'break-fencing': (words, { fenceAgent }) => void (fenceAgent.brokenAnswer = words.number()),
+  'mend-fencing': (_, { fenceAgent }) => void (fenceAgent.brokenAnswer = undefined),
+};

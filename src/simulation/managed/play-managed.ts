@@ -1,0 +1,153 @@
+/** Plays steps on a managed cluster, and checks the promise whenever it has settled. */
+import { PACKETS } from '../../wire/packet-table';
+import { failureOf, Violation } from '../cluster/violation';
+import { printStep, type Step } from '../history/parse-history';
+import { BadStep, withLetters, Words } from '../history/words';
+import { packetCommands } from '../world/packet-lines';
+import { checkDisks, complaints } from './health';
+import { type Layout } from './layout';
+import { ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+import { managedSteps } from './managed-steps';
+import { possibleReturns } from './open-faults';
+
+/** The packets of handshakes, UUID changes and two-phase commits, by command number. */
+const DECISIVE = new Set<number>(
+  Object.entries(PACKETS)
+    .filter(([name]) => /UUID|TWOPC|BITMAP|^P_(STATE|PEER_DAGTAG)$/.test(name))
+    .map(([, { number }]) => number),
+);
+/** A cluster that still changes after so many times its longest timeout will do so for ever. */
+const ROUNDS = 6;
+
+/** Such a packet is about to arrive. `packet` counts them from 1 since the last step. */
+export interface Moment {
+  readonly packet: number;
+  readonly from: ManagedNode;
+  readonly to: ManagedNode;
+  /** Those that arrive together with it included. */
+  readonly commands: readonly number[];
+}
+
+/** Told of the moments at which a step that waits for the cluster to settle could be interrupted. */
+interface Interruptions {
+  readonly atOnce: () => void;
+  readonly atPacket: (moment: Moment) => void;
+}
+
+export function playStep(cluster: ManagedCluster, step: Step, interruptions?: Interruptions): void {
+  const { world } = cluster;
+  const { pause } = step;
+  const words = new Words(cluster, step);
+  if (cluster.isAsynchronous) {
+    // The step comes when the application has been told of a write that is still on its way to the peers.
+    cluster.commit();
+    world.run(5);
+  }
+  world.trace.line(() => `--- ${printStep(step)}`);
+  words.oneOf(managedSteps, step.verb)(words, cluster);
+  cluster.commit();
+  interruptions?.atOnce();
+  if (pause === 'settle') settle(cluster, interruptions?.atPacket);
+  else if (typeof pause === 'number') {
+    if (pause > 0) world.run(pause);
+  } else if ('packet' in pause) runUntilQuiet(cluster, ({ packet }) => packet === pause.packet);
+  else awaitLine(cluster, words.host(pause.host), pause.text);
+}
+
+function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boolean | void): void {
+  const { world, nodes, patience } = cluster;
+  const began = world.now();
+  const end = (): number =>
+    Math.min(Math.max(began, cluster.lastChange) + patience, began + ROUNDS * patience);
+  let packet = 0;
+  for (let event = world.nextEvent; event !== undefined && event.time <= end(); event = world.nextEvent) {
+    const delivery = endsAt && event.delivery;
+    const commands = delivery && packetCommands(delivery.bytes).filter((command) => DECISIVE.has(command));
+    if (delivery !== undefined && commands?.length) {
+      const [from, to] = [delivery.from, delivery.to].map((at) =>
+        nodes.find(({ address }) => address === at),
+      );
+      if (
+        from !== undefined &&
+        to !== undefined &&
+        endsAt?.({ packet: ++packet, from, to, commands }) === true
+      )
+        return;
+    }
+    world.step();
+  }
+  world.run(Math.max(0, end() - world.now()));
+}
+
+function awaitLine({ world, patience }: ManagedCluster, { machine }: ManagedNode, text: string): void {
+  const { listener } = machine.log;
+  let isLogged = false;
+  machine.log.listener = (line) => {
+    listener?.(line);
+    isLogged ||= withLetters(line).includes(text);
+  };
+  const end = world.now() + ROUNDS * patience;
+  while (!isLogged && world.step(end));
+  machine.log.listener = listener;
+}
+
+/** The manager tries again what was refused, and the application reads and commits. True if that changed a status. */
+function nudge(cluster: ManagedCluster): boolean {
+  const began = cluster.world.now();
+  for (const node of cluster.nodes) {
+    if (!node.alive) continue;
+    if (node.pending === 0) node.attach();
+    cluster.manager.lookAt(node);
+    node.application.read('lost-write', () => node.application.commit());
+  }
+  cluster.world.run(2000);
+  return cluster.lastChange >= began;
+}
+
+export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => void): void {
+  runUntilQuiet(cluster, atPacket);
+  if (nudge(cluster)) runUntilQuiet(cluster);
+  if (possibleReturns(cluster).length > 0) return;
+  for (let round = 0; round < 2 && complaints(cluster).length > 0; round++) {
+    nudge(cluster);
+    runUntilQuiet(cluster);
+  }
+  const wrong = complaints(cluster);
+  if (wrong.length === 0) checkDisks(cluster);
+  else cluster.report('needs-operator', wrong.slice(0, 4).join(', '));
+}
+
+/** Brings a cluster up and hands it to `play`. What the engine throws becomes a finding. */
+export function withCluster(
+  layout: Layout,
+  play: (cluster: ManagedCluster) => void,
+  traceSink?: (line: string) => void,
+): ManagedCluster {
+  const cluster = new ManagedCluster(layout, traceSink);
+  try {
+    if (!cluster.bringUp()) throw new Violation(`the application does not start (${cluster.lastRefusal})`);
+    play(cluster);
+  } catch (error) {
+    if (error instanceof BadStep) throw error;
+    cluster.report('engine-error', failureOf(error));
+  }
+  return cluster;
+}
+
+/** Faults that the steps leave in force end one after the other. */
+export function playManaged(
+  layout: Layout,
+  steps: readonly Step[],
+  traceSink?: (line: string) => void,
+): ManagedCluster {
+  const play = (cluster: ManagedCluster): void => {
+    for (const step of steps) playStep(cluster, step);
+    if (steps.at(-1)?.pause !== 'settle') settle(cluster);
+    for (let left = 4 * cluster.nodes.length ** 2; left > 0; left--) {
+      const [step] = possibleReturns(cluster);
+      if (step !== undefined) playStep(cluster, step);
+    }
+  };
+  return withCluster(layout, play, traceSink);
+}

@@ -1,0 +1,74 @@
+/**
+ * The cluster manager, modelled on drbd-reactor's promoter. Each node decides by its own status alone: it promotes when
+ * DRBD would allow that, and stops the application and demotes after an I/O error. Nothing is ever promoted by force.
+ */
+import { DiskState, Role } from '../../control/contract/states';
+import { roleRequest } from '../cluster/requests';
+import { type ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+
+/** Milliseconds that each node waits longer than the one before it. */
+const TURN = 100;
+/** Milliseconds after a demotion in which the others come first. */
+const BACK_OFF = 5000;
+
+/** `may_promote` of `drbdsetup events2`; with fencing a Consistent disk is tried too, for the handler to decide. */
+function mayPromote({ device, layout }: ManagedNode): boolean {
+  if (device === undefined || !device.now.haveQuorum) return false;
+  if (device.resource.connections.some(({ now }) => now.peerRole === Role.Primary)) return false;
+  if (device.now.disk === DiskState.Consistent && layout.hasFenceHandler) return true;
+  return (
+    device.now.disk === DiskState.UpToDate ||
+    device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate)
+  );
+}
+
+export class Promoter {
+  /** False while an operator has taken over. */
+  isOn = false;
+  /** Applications, one for each life of a node, for which a look is scheduled. */
+  private readonly due = new Set<object>();
+
+  constructor(private readonly cluster: ManagedCluster) {}
+
+  lookAt(node: ManagedNode, delay = this.delayOf(node)): void {
+    const { application } = node;
+    if (!this.isOn || !node.alive || this.due.has(application)) return;
+    this.due.add(application);
+    node.later(delay, () => {
+      this.due.delete(application);
+      if (!this.isOn) return;
+      if (node.pending > 0) this.lookAt(node, 10 * TURN);
+      else this.act(node);
+    });
+  }
+  /** The first Primary is preferred, then nodes with a disk. */
+  private delayOf({ index, layout }: ManagedNode): number {
+    const { firstPrimary, nodes } = this.cluster.layout;
+    return TURN * (index === firstPrimary ? 1 : 2 + index + (layout.diskless ? nodes.length : 0));
+  }
+  private act(node: ManagedNode): void {
+    const { application } = node;
+    if (node.isPrimary || application.isOpen) {
+      if (application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
+    } else if (mayPromote(node) && !this.cluster.fenceAgent.isBanned(node)) this.promote(node);
+  }
+
+  promote(node: ManagedNode, force = false): void {
+    node.ask(roleRequest('primary', force), (ok) => {
+      if (!ok || node.exported === undefined) return;
+      node.pending++;
+      node.application.start(node.exported, () => node.pending--);
+    });
+  }
+  /** Requests that are suspended are failed by force first. */
+  demote(node: ManagedNode, done = (): void => this.lookAt(node, BACK_OFF)): void {
+    const stop = (): void => {
+      if (node.application.isWaiting) return done();
+      node.application.stop();
+      node.ask(roleRequest('secondary'), done);
+    };
+    if (node.application.isWaiting) node.ask(roleRequest('secondary', true), () => node.later(1, stop));
+    else stop();
+  }
+}
