@@ -37,7 +37,10 @@ withPrograms('systemd-analyze')('systemd finds nothing wrong with the units', as
   for (const unit of units) {
     const text = fs.readFileSync(path.join(root, 'packaging/systemd', unit), 'utf8');
     // The programs are not installed here; those of the repository stand in.
-    fs.writeFileSync(path.join(folder, unit), text.replaceAll('/usr/bin/', `${root}/bin/`));
+    fs.writeFileSync(
+      path.join(folder, unit),
+      text.replaceAll('/usr/bin/', `${root}/bin/`).replaceAll('/usr/lib/drbd/scripts/', `${root}/packaging/`),
+    );
   }
   const names = units.map((unit) => path.join(folder, unit.replace('@.', '@r0.')));
   for (const unit of units.filter((name) => name.includes('@.')))
