@@ -132,6 +132,7 @@ export class Daemon {
       await removeParameter?.();
       return undefined;
     }
+    ports.helpers.publish(directory);
     lab?.listen();
     exports.removeStale();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);

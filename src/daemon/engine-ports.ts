@@ -17,7 +17,7 @@ export function enginePorts(
   helper: string | OwnHelper,
   wrapDisks: (disks: Disks) => Disks,
   makerOf?: MakerOf,
-): EnginePorts {
+): EnginePorts & { readonly helpers: UsermodeHelpers } {
   return {
     scheduler: queue,
     random: new SecureRandom(),

@@ -71,7 +71,8 @@ export function hostEnvironment(host: LabHost, configFile: string): NodeJS.Proce
     PATH: searchPath,
     ...ownVariables(host, configFile),
   };
-  delete environment.UDRBD_USERMODE_HELPER;
+  // The machine's own helper program knows nothing of a lab.
+  if (environment.UDRBD_USERMODE_HELPER !== 'disabled') delete environment.UDRBD_USERMODE_HELPER;
   return environment;
 }
 

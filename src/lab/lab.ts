@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { whyNotOurs } from '../../bin/ownership.cjs';
+import { removeWithMounts } from './remove-with-mounts';
 import { removeStaleDevices } from '../daemon/block-device/stale-devices';
 import { failureDirectory } from '../daemon/lab-failures/failure-files';
 import { dropDaemons, stopDaemons } from './daemons';
@@ -173,7 +174,7 @@ export async function destroyLab(lab: Lab): Promise<void> {
   // A daemon that died has nobody to clear away its block devices.
   for (const { directory, runDirectory } of lab.hosts)
     if (fs.existsSync(runDirectory)) await removeStaleDevices(runDirectory, path.join(directory, 'dev'));
-  for (const host of lab.hosts) fs.rmSync(host.directory, { recursive: true, force: true });
+  for (const host of lab.hosts) await removeWithMounts(host.directory);
   fs.rmSync(lab.configFile, { force: true });
   fs.rmSync(path.join(lab.directory, stateFile), { force: true });
   const top = lab.madeFrom ?? lab.directory;

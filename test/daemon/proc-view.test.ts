@@ -41,6 +41,10 @@ onMachine('a program finds /proc/drbd while the daemon runs, and everything else
     expect(sh('with-proc-drbd ls /sys/module').trim().split('\n').sort()).toEqual(
       [...fs.readdirSync('/sys/module'), 'drbd'].sort(),
     );
+    const helper = '/sys/module/drbd/parameters/usermode_helper';
+    expect(sh(`with-proc-drbd cat ${helper}`)).toBe(`${bin}/drbdadm\n`);
+    sh(`with-proc-drbd sh -c 'echo -n disabled >${helper}'`);
+    expect(sh(`with-proc-drbd cat ${helper}`)).toBe('disabled');
     expect(fs.existsSync('/proc/drbd')).toBe(false);
     end();
     expect(sh('with-proc-drbd ls -d /proc/drbd /sys/module/drbd 2>/dev/null || echo none')).toBe('none\n');
@@ -48,4 +52,10 @@ onMachine('a program finds /proc/drbd while the daemon runs, and everything else
     sh('cd "$UDRBD_RUN_DIR-proc"; umount -l view block module real real-block real-module');
     fs.rmSync(directory, { recursive: true, force: true });
   }
+});
+
+test('with-proc-drbd answers --help without mounting anything', () => {
+  const env = { ...process.env, UDRBD_RUN_DIR: '/dev/null/run' };
+  const help = execFileSync(path.join(bin, 'with-proc-drbd'), ['--help'], { env, encoding: 'utf8' });
+  expect(help).toMatch(/^usage: with-proc-drbd COMMAND/);
 });

@@ -1,11 +1,8 @@
 /** Whether this host makes block devices, where, and why not. */
 import fs from 'node:fs';
-import { canReadInEventLoop } from './pipe-handle';
-import { findProgram } from './run-program';
 
 /** The run directory of the machine's own host: block devices are on by default only there. */
 const OWN_HOST = '/run/udrbd';
-const PROGRAMS = ['mount', 'umount', 'losetup', 'mknod'];
 
 export interface BlockDeviceSettings {
   /** For device nodes and the directory `drbd` of links. */
@@ -49,9 +46,7 @@ export function whatIsMissing(): string | undefined {
   if (capability !== undefined) return `this process lacks the capability ${capability}`;
   for (const file of ['/dev/fuse', '/dev/loop-control'])
     if (!fs.existsSync(file)) return `${file} is not there`;
-  const missing = PROGRAMS.find((name) => findProgram(name) === undefined);
-  if (missing !== undefined) return `the program ${missing} is not installed`;
-  return canReadInEventLoop() ? undefined : 'this Node.js cannot read /dev/fuse in its event loop';
+  return undefined;
 }
 
 /** `missing`: as `whatIsMissing` says. */

@@ -1,13 +1,10 @@
 /** Names of a block device: `/dev/drbdN`, `/dev/drbd/by-res/RESOURCE/VOLUME`, `/dev/drbd/by-disk/BACKING`. */
-import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { LOOP_MAJOR, loopFile } from './loop-device';
-import { findProgram, runProgram } from './run-program';
+import { makeBlockNode } from '../../system/device-files';
+import { LOOP_MAJOR, loopFile, majorOf, minorOf } from './loop-device';
 
-/** As stat(2) packs device numbers. */
-export const majorOf = (rdev: number): number => (rdev >>> 8) & 0xfff;
-export const minorOf = (rdev: number): number => (rdev & 0xff) | ((rdev >>> 12) & 0xfff00);
+export { majorOf, minorOf };
 
 const identityOf = ({ dev, ino, rdev }: fs.Stats): string => `${dev}:${ino}:${rdev}`;
 
@@ -55,18 +52,16 @@ export class DeviceNode {
     return loops.includes(loop) || loopFile(loop) === undefined || this.wasMadeAs(stat);
   }
   /** A node with the numbers of the loop device. Throws if there may be none. */
-  async create(loop: number): Promise<void> {
+  create(loop: number): void {
     const objection = this.objection();
     if (objection !== undefined) throw new Error(objection);
-    makeDirectory(this.directory);
     fs.rmSync(this.path, { force: true });
-    await runProgram('mknod', this.mknodWords(loop));
-    this.remember();
+    this.make(loop);
   }
-  private readonly mknodWords = (loop: number): readonly string[] => [
-    ...['-m', '0660', this.path, 'b', String(LOOP_MAJOR), String(loop)],
-  ];
-  private remember(): void {
+  private make(loop: number): void {
+    makeDirectory(this.directory);
+    makeBlockNode(this.path, 0o600, LOOP_MAJOR, loop);
+    fs.chmodSync(this.path, 0o660);
     fs.writeFileSync(this.record, identityOf(fs.lstatSync(this.path)));
   }
   /**
@@ -75,9 +70,7 @@ export class DeviceNode {
    */
   putBack(loop: number): boolean {
     if (fs.lstatSync(this.path, { throwIfNoEntry: false }) !== undefined) return false;
-    makeDirectory(this.directory);
-    execFileSync(findProgram('mknod') ?? 'mknod', this.mknodWords(loop), { stdio: 'pipe' });
-    this.remember();
+    this.make(loop);
     for (const link of this.links.splice(0)) this.makeLink(link);
     return true;
   }

@@ -35,7 +35,7 @@ export class FuseBlockDevice implements BlockDevice {
       this.isEmpty = this.server.size === 0;
       this.attached = await this.session.probed(() => attachLoop(this.file, this.blockSize));
       this.hasNode = true;
-      await this.node.create(this.attached);
+      this.node.create(this.attached);
     } catch (error) {
       await this.stop().catch(() => undefined);
       throw error;

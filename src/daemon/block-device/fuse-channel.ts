@@ -1,13 +1,12 @@
-/**
- * Reading requests from an open /dev/fuse within the event loop. libuv's pipe handle takes any descriptor that can be
- * polled; `net.Socket({fd})` refuses character devices. One read per wake-up is libuv's way, so what else waits is
- * read directly.
- */
+/** Mounting a FUSE file system, and reading its requests from /dev/fuse within the event loop. */
 import fs from 'node:fs';
-import net from 'node:net';
-import { type Slab, SLAB_TURN, slabPool as slabs } from '../network/receive-memory';
+import os from 'node:os';
+import { mountFuse } from '../../system/mounts';
+import { readAt } from '../../system/pinned-memory';
+import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
+import { type Slab, slabPool } from '../network/receive-memory';
 import { REQUEST_BUFFER } from './fuse-codec';
-import { newPipeHandle } from './pipe-handle';
+import { RequestMemory } from './request-memory';
 
 /** Taken from the module once: a bundle looks up what is imported with every use. */
 const files = fs;
@@ -57,110 +56,58 @@ export class BurstLength {
   }
 }
 
+/** Returns the descriptor by which the file system is served. `options` begin with `rootmode=`. */
+export async function openFuse(source: string, point: string, options: string): Promise<number> {
+  const fd = fs.openSync('/dev/fuse', 'r+');
+  try {
+    await mountFuse(source, point, `fd=${fd},user_id=0,group_id=0,${options}`);
+  } catch (error) {
+    fs.closeSync(fd);
+    throw error;
+  }
+  return fd;
+}
+
+/** What a read gives when the connection is over. */
+const ENDED = [-os.constants.errno.ENODEV, -os.constants.errno.ECONNABORTED];
+let sharedMemory: RequestMemory | undefined;
+
 export class FuseChannel {
-  private readonly socket: net.Socket;
-  /** Requests lie one behind the other: none is copied, and a slab lasts for hundreds of small ones. */
-  private slab = slabs.take(REQUEST_BUFFER);
-  private at = 0;
-  /** Length of the request that libuv has read. */
-  private arrived = 0;
-  /** Of the requests of one burst. */
-  private readonly lengths: number[] = [];
+  private readonly memory = (sharedMemory ??= new RequestMemory());
   private readonly burst = new BurstLength();
-  private closed = false;
+  private watch: DescriptorWatch | undefined;
+  /** From then on the descriptor's number may be another file's. */
+  private over = false;
 
   /** Takes over the descriptor. */
   constructor(
-    private readonly fd: number,
+    readonly fd: number,
     private readonly reader: RequestReader,
   ) {
-    const handle = newPipeHandle();
-    if (handle === undefined) throw new Error('this Node.js cannot read /dev/fuse in its event loop');
-    if (handle.open(fd) !== 0) throw new Error('cannot poll /dev/fuse');
-    const options = {
-      allowHalfOpen: false,
-      handle,
-      onread: {
-        buffer: () => this.space(),
-        callback: (length: number) => {
-          this.arrived = length;
-          reader.together(this.takeAll);
-          return true;
-        },
-      },
-    };
-    this.socket = new net.Socket(options);
-    // ENODEV; `close` follows.
-    this.socket.on('error', () => undefined);
-    this.socket.on('close', () => {
-      if (!this.closed) reader.onEnd();
-    });
-  }
-  /** From this moment on the descriptor's number may be another file's. */
-  private get over(): boolean {
-    return this.socket.destroyed;
+    this.resume();
   }
 
-  /** Room for the largest request. */
-  private space(): Buffer {
-    this.makeRoom();
-    return this.slab.bytes.subarray(this.at, this.at + REQUEST_BUFFER);
-  }
-  private makeRoom(): void {
-    const { slab } = this;
-    if (slab.users === 1) this.at = 0;
-    else if (this.at >= SLAB_TURN || slab.bytes.length - this.at < REQUEST_BUFFER) {
-      slabs.release(slab);
-      this.slab = slabs.take(REQUEST_BUFFER);
-      this.at = 0;
-    }
-  }
-  /** Reads what else is there, as far as the slab reaches, then hands over all of it. */
   private readonly takeAll = (): void => {
-    const { slab, lengths } = this;
-    let from = this.at;
-    lengths.length = 0;
-    lengths.push(this.arrived);
-    this.at += this.arrived;
-    this.readMore();
-    for (const length of lengths) {
-      this.reader.onRequest(slab, from, length);
-      from += length;
+    const { memory, burst } = this;
+    let count = 0;
+    let length = 0;
+    while (count < burst.expected && this.watch !== undefined) {
+      memory.makeRoom();
+      const { slab, at } = memory;
+      length = readAt(this.fd, memory.address, REQUEST_BUFFER);
+      if (length <= 0) break;
+      count++;
+      memory.filled(length);
+      this.reader.onRequest(slab, at, length);
     }
+    burst.was(count, length <= 0);
+    if (length >= 0 || !ENDED.includes(length)) return;
+    this.close();
+    setImmediate(() => this.reader.onEnd());
   };
-  private readMore(): void {
-    const { slab, lengths, burst } = this;
-    let empty = false;
-    const limit = Error.stackTraceLimit;
-    // EAGAIN is no surprise: an exception without a trace is cheap.
-    Error.stackTraceLimit = 0;
-    while (
-      lengths.length < burst.expected &&
-      !empty &&
-      !this.over &&
-      slab.bytes.length - this.at >= REQUEST_BUFFER
-    ) {
-      const length = this.readNow();
-      empty = length === 0;
-      if (empty) break;
-      lengths.push(length);
-      this.at += length;
-    }
-    Error.stackTraceLimit = limit;
-    burst.was(lengths.length, empty);
-  }
-  /** 0 if nothing is there. */
-  private readNow(): number {
-    try {
-      return files.readSync(this.fd, this.slab.bytes, this.at, REQUEST_BUFFER, null);
-    } catch {
-      // EAGAIN; whatever else it is, the event loop will find it too.
-      return 0;
-    }
-  }
   /** One user less. */
   release(slab: Slab): void {
-    slabs.release(slab);
+    slabPool.release(slab);
   }
 
   /** Writes one message; false if nobody waits for it any more. */
@@ -185,15 +132,19 @@ export class FuseChannel {
     }
   }
   pause(): void {
-    this.socket.pause();
+    this.watch?.close();
+    this.watch = undefined;
   }
   resume(): void {
-    if (!this.over) this.socket.resume();
+    if (!this.over) this.watch ??= watchDescriptor(this.fd, () => this.reader.together(this.takeAll));
+  }
+  /** Stops serving and leaves the descriptor open, to the caller. */
+  giveUp(): number {
+    this.pause();
+    this.over = true;
+    return this.fd;
   }
   close(): void {
-    if (this.closed) return;
-    this.closed = true;
-    slabs.forget(this.slab);
-    this.socket.destroy();
+    if (!this.over) fs.closeSync(this.giveUp());
   }
 }

@@ -26,7 +26,7 @@ export const Opcode = {
 export const FallocateMode = { KEEP_SIZE: 1, PUNCH_HOLE: 2, ZERO_RANGE: 16 } as const;
 
 export const REQUEST_HEADER = 40;
-const WRITE_DATA = 80;
+export const WRITE_DATA = 80;
 const REPLY_HEADER = 16;
 /** Bytes of one read or write at most. */
 export const MAX_TRANSFER = 1 << 20;
@@ -38,6 +38,7 @@ const CONGESTION = 48;
 
 const PROTOCOL = { major: 7, minor: 31 } as const;
 const InitFlag = { ASYNC_READ: 1 << 0, BIG_WRITES: 1 << 5, ASYNC_DIO: 1 << 15, MAX_PAGES: 1 << 22 } as const;
+const OPEN_NO_FLUSH = 1 << 5;
 const ROOT_INODE = 1;
 const REGULAR_FILE = 0o100600;
 const INVALIDATE_INODE = 2;
@@ -189,8 +190,15 @@ export function attributesReply(unique: Unique, size: number): Buffer {
   bytes.writeUInt32LE(PAGE, attributes + 80);
   return bytes;
 }
-/** No handle and no flags: who opens with O_DIRECT passes the page cache, as a loop device with direct I/O does. */
-export const openReply = (unique: Unique): Buffer => replyOf(unique, 16);
+/**
+ * No handle: who opens with O_DIRECT passes the page cache, as a loop device with direct I/O does. No FLUSH at close:
+ * the daemon opens the file itself, and could not answer one while it exits or forks.
+ */
+export function openReply(unique: Unique): Buffer {
+  const bytes = replyOf(unique, 16);
+  bytes.writeUInt32LE(OPEN_NO_FLUSH, REPLY_HEADER + 8);
+  return bytes;
+}
 
 /** Valid until the next call. */
 export function writeReply(unique: Unique, length: number): Buffer {

@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { Errno } from '../../engine/ports';
 import { type Slab } from '../network/receive-memory';
-import { FuseChannel } from './fuse-channel';
+import { FuseChannel, openFuse } from './fuse-channel';
 import {
   attributesChanged,
   attributesReply,
@@ -24,7 +24,7 @@ import {
   writeReply,
 } from './fuse-codec';
 import { giveBack, pooledMemory } from '../../engine/data/disk/buffer-pool';
-import { runProgram } from './run-program';
+import { detachMount } from '../../system/mounts';
 
 const ENOSYS = 38;
 /** Requests in flight at which no further one is read; the kernel gives 64 and those of synchronous readers. */
@@ -77,21 +77,13 @@ export class FuseSession {
   }
 
   /**
-   * Mounts over `file`, which is made if need be. Rejects with what mount(8) says. `onLost`: the kernel has ended the
+   * Mounts over `file`, which is made if need be. Rejects with what mount(2) says. `onLost`: the kernel has ended the
    * connection without having been asked by us; whoever uses the file gets errors.
    */
   static async mount(file: string, server: FileServer, onLost: () => void): Promise<FuseSession> {
     fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
     fs.closeSync(fs.openSync(file, 'a', 0o600));
-    const fd = fs.openSync('/dev/fuse', 'r+');
-    // The kernel ties the mount to the open file, not to the process that mounts.
-    const options = `fd=3,rootmode=100600,user_id=0,group_id=0`;
-    try {
-      await runProgram('mount', ['-i', '-t', 'fuse', '-o', options, 'udrbd', file], fd);
-    } catch (error) {
-      fs.closeSync(fd);
-      throw error;
-    }
+    const fd = await openFuse('udrbd', file, 'rootmode=100600');
     return new FuseSession(fd, file, server, onLost);
   }
 
@@ -128,7 +120,6 @@ export class FuseSession {
         else this.channel.write([statfsReply(request, size, discardGranularity || 4096)]);
         break;
       case Opcode.RELEASE:
-      case Opcode.FLUSH:
       case Opcode.ACCESS:
       case Opcode.DESTROY:
         this.answer(request, 0);
@@ -207,11 +198,7 @@ export class FuseSession {
   /** Unmounts; at once if nobody uses the file, else when the last user is gone. */
   async unmount(): Promise<void> {
     this.unmounting = true;
-    try {
-      await runProgram('umount', ['-i', this.file]);
-    } catch {
-      await runProgram('umount', ['-i', '-l', this.file]);
-    }
+    await detachMount(this.file);
     fs.rmSync(this.file, { force: true });
   }
   /** Breaks the connection: whoever still uses the file gets errors. */

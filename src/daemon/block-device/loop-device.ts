@@ -1,47 +1,124 @@
-/** Loop devices, through losetup(8). */
+/** Loop devices, by the ioctls of loop(4). All calls run on threads: most of them make the kernel ask our FUSE file. */
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
-import { runProgram } from './run-program';
+import { ioctl } from '../../system/device-files';
+import { checked } from '../../system/libc';
 
 export const LOOP_MAJOR = 7;
 const BLOCKS = '/sys/block';
 
-/** Minor number of `/dev/loopN`. */
-export function loopNumber(device: string): number {
-  const match = /^\/dev\/loop(\d+)$/.exec(device);
-  if (match?.[1] === undefined) throw new Error(`${device} is no loop device`);
-  return Number(match[1]);
+const Request = {
+  SET_FD: 0x4c00,
+  CLR_FD: 0x4c01,
+  SET_STATUS64: 0x4c04,
+  GET_STATUS64: 0x4c05,
+  SET_CAPACITY: 0x4c07,
+  SET_DIRECT_IO: 0x4c08,
+  SET_BLOCK_SIZE: 0x4c09,
+  CONFIGURE: 0x4c0a,
+  GET_FREE: 0x4c82,
+  BLKROSET: 0x125d,
+} as const;
+/** Sizes and offsets in struct loop_config, and in the struct loop_info64 that is part of it. */
+const Config = { BYTES: 304, BLOCK_SIZE: 4, INFO: 8 } as const;
+const Info = { BYTES: 232, FLAGS: 52, NAME: 56, NAME_BYTES: 63 } as const;
+const DIRECT_IO = 16;
+/** Others may take the same free loop device first. */
+const ATTACH_TRIES = 256;
+
+const { EBUSY, EINVAL } = os.constants.errno;
+const { O_RDONLY, O_RDWR, O_DIRECT } = fs.constants;
+
+/** As stat(2) packs device numbers. */
+export const majorOf = (rdev: number): number => (rdev >>> 8) & 0xfff;
+export const minorOf = (rdev: number): number => (rdev & 0xff) | ((rdev >>> 12) & 0xfff00);
+
+export const loopPath = (loop: number): string => `/dev/loop${loop}`;
+
+async function withOpen<T>(file: string, flags: number, use: (fd: number) => Promise<T>): Promise<T> {
+  const handle = await fs.promises.open(file, flags);
+  try {
+    return await use(handle.fd);
+  } finally {
+    await handle.close();
+  }
 }
+async function command(loop: number, name: keyof typeof Request, argument?: number | Buffer): Promise<void> {
+  const result = await withOpen(loopPath(loop), O_RDONLY, (fd) => ioctl(fd, Request[name], argument));
+  checked(result, `ioctl ${name}`, loopPath(loop));
+}
+
+let lastAttach: Promise<unknown> = Promise.resolve();
 
 /** Attaches `file` with direct I/O to a free loop device and returns its number. `blockSize` in bytes. */
 export async function attachLoop(file: string, blockSize: number): Promise<number> {
-  const sector = blockSize === 512 ? [] : ['--sector-size', String(blockSize)];
-  const device = await runProgram('losetup', ['-f', '--show', '--direct-io=on', ...sector, file]);
-  const loop = loopNumber(device.trim());
-  try {
-    // Pages under way to the device must not change, or replicas differ.
-    fs.writeFileSync(path.join(BLOCKS, `loop${loop}`, 'queue/stable_writes'), '1');
-  } catch {
-    // Older kernels do not offer it.
-  }
+  // One at a time, or all would be given the same free device.
+  const attached = lastAttach.then(() =>
+    withOpen(file, O_RDWR | O_DIRECT, (backing) => attachToFree(file, backing, blockSize)),
+  );
+  lastAttach = attached.catch(() => undefined);
+  const loop = await attached;
+  // Pages under way to the device must not change, or replicas differ. Older kernels do not offer it.
+  await fs.promises
+    .writeFile(path.join(BLOCKS, `loop${loop}`, 'queue/stable_writes'), '1')
+    .catch(() => undefined);
   return loop;
 }
+async function attachToFree(file: string, backing: number, blockSize: number): Promise<number> {
+  for (let tries = 1; ; tries++) {
+    const free = await withOpen('/dev/loop-control', O_RDWR, (fd) => ioctl(fd, Request.GET_FREE));
+    const loop = checked(free, 'ioctl GET_FREE', '/dev/loop-control');
+    const result = await withOpen(loopPath(loop), O_RDWR, (fd) => configure(fd, file, backing, blockSize));
+    if (result === -EBUSY && tries < ATTACH_TRIES) continue;
+    checked(result, 'ioctl CONFIGURE', loopPath(loop));
+    return loop;
+  }
+}
+async function configure(fd: number, file: string, backing: number, blockSize: number): Promise<number> {
+  const config = Buffer.alloc(Config.BYTES);
+  const info = config.subarray(Config.INFO, Config.INFO + Info.BYTES);
+  config.writeUInt32LE(backing, 0);
+  config.writeUInt32LE(blockSize, Config.BLOCK_SIZE);
+  info.writeUInt32LE(DIRECT_IO, Info.FLAGS);
+  info.write(file, Info.NAME, Info.NAME_BYTES);
+  let result = await ioctl(fd, Request.CONFIGURE, config);
+  if (result === -EINVAL) {
+    // Linux before 5.8.
+    result = await ioctl(fd, Request.SET_FD, backing);
+    if (result < 0) return result;
+    await ioctl(fd, Request.SET_STATUS64, info);
+    await ioctl(fd, Request.SET_DIRECT_IO, 1);
+    result = await ioctl(fd, Request.SET_BLOCK_SIZE, blockSize);
+    if (result < 0) await ioctl(fd, Request.CLR_FD);
+  }
+  // The flag outlives the device's previous user.
+  return result < 0 ? result : ioctl(fd, Request.BLKROSET, new Int32Array([0]));
+}
+
 /** Lets go of the file; a loop device in use does so when it is closed for the last time. */
-export const detachLoop = (loop: number): Promise<string> =>
-  runProgram('losetup', ['-d', `/dev/loop${loop}`]);
+export async function detachLoop(loop: number): Promise<void> {
+  await setReadOnly(loop, false);
+  await command(loop, 'CLR_FD');
+}
 /** Changes the logical block size, bytes, of a loop device that nobody uses. */
-export const setLoopBlockSize = (loop: number, blockSize: number): Promise<string> =>
-  runProgram('losetup', ['--sector-size', String(blockSize), `/dev/loop${loop}`]);
+export const setLoopBlockSize = (loop: number, blockSize: number): Promise<void> =>
+  command(loop, 'SET_BLOCK_SIZE', blockSize);
 /** Makes the loop device as large as its file is now. */
-export const adoptFileSize = (loop: number): Promise<string> =>
-  runProgram('losetup', ['-c', `/dev/loop${loop}`]);
+export const adoptFileSize = (loop: number): Promise<void> => command(loop, 'SET_CAPACITY');
+/** While it is read-only, write(2) fails at once and nothing gets into the page cache. */
+export const setReadOnly = (loop: number, readOnly: boolean): Promise<void> =>
+  command(loop, 'BLKROSET', Buffer.from(new Int32Array([Number(readOnly)]).buffer));
 
 /** The device (`MAJOR:MINOR`) that the file behind a loop device is on, '' if the kernel does not say. */
 export async function deviceBehind(loop: number): Promise<string> {
-  const output = await runProgram('losetup', ['-n', '-O', 'BACK-MAJ:MIN', `/dev/loop${loop}`]).catch(
-    () => '',
-  );
-  return output.trim();
+  const info = Buffer.alloc(Info.BYTES);
+  try {
+    await command(loop, 'GET_STATUS64', info);
+  } catch {
+    return '';
+  }
+  return `${majorOf(info.readUInt32LE(0))}:${minorOf(info.readUInt32LE(0))}`;
 }
 /** The file behind a loop device; undefined if it has none. */
 export function loopFile(loop: number): string | undefined {

@@ -1,4 +1,7 @@
-/** The few programs of util-linux and coreutils that a block device takes. */
+/**
+ * Runs a program of the system. What waits for I/O on one of our own devices has to be a process of its own: a thread
+ * of ours that waited would keep a killed daemon from ending.
+ */
 import fs from 'node:fs';
 import path from 'node:path';
 import { spawn } from 'node:child_process';

@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorMessage } from '../../control/program/system-error';
+import { detachMount } from '../../system/mounts';
 import { DeviceNode } from './device-node';
 import { detachLoop, deviceBehind, loopFile, loopsBelow } from './loop-device';
 import { unescapeMount } from './mounted-loops';
-import { runProgram } from './run-program';
 
 /** Of this process: hosts in containers have the same paths, and the kernel shows whose loop device it is by path only. */
 const session = randomBytes(8).toString('hex');
@@ -77,7 +77,7 @@ export async function removeStaleDevices(
   };
   await remove(top, await formerLoops(top));
   for (const name of sessionsIn(top)) await remove(path.join(top, name), loopsIn(path.join(top, name)));
-  for (const point of mountsBelow(top, ownMounts())) await attempt(runProgram('umount', ['-i', '-l', point]));
+  for (const point of mountsBelow(top, ownMounts())) await attempt(detachMount(point, { abort: true }));
   fs.rmSync(top, { recursive: true, force: true });
   return problems;
 }

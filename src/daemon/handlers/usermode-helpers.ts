@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { type Helpers, type HelperWaiter } from '../../engine/ports';
+import { publishHelper } from '../module-files/helper-parameter';
 import { ConfiguredHandlers } from './configured-handlers';
 import { type InputQueue } from '../network/input-queue';
 
@@ -60,8 +61,9 @@ const signalNumber = (name: string): number =>
   Object.entries(os.constants.signals).find(([signal]) => signal === name)?.[1] ?? 9;
 
 export class UsermodeHelpers implements Helpers {
-  readonly program: string;
-  private readonly own: OwnHelper | undefined;
+  private readonly initial: string;
+  private readonly ours: OwnHelper | undefined;
+  private parameter = (): string | undefined => undefined;
   private readonly configured = new ConfiguredHandlers();
   private busy = 0;
   private readonly waiting: (() => void)[] = [];
@@ -71,8 +73,19 @@ export class UsermodeHelpers implements Helpers {
     private readonly queue: InputQueue,
     helper: string | OwnHelper,
   ) {
-    this.own = typeof helper === 'string' ? undefined : helper;
-    this.program = typeof helper === 'string' ? helper : helper.launcher;
+    this.ours = typeof helper === 'string' ? undefined : helper;
+    this.initial = typeof helper === 'string' ? helper : helper.launcher;
+  }
+
+  /** From now on the program is the one that the parameter's file in this run directory names. */
+  publish(runDirectory: string): void {
+    this.parameter = publishHelper(runDirectory, this.initial);
+  }
+  get program(): string {
+    return this.parameter() ?? this.initial;
+  }
+  private get own(): OwnHelper | undefined {
+    return this.program === this.initial ? this.ours : undefined;
   }
 
   /** A resource that came from no configuration has no handlers: our drbdadm could only complain. */

@@ -1,7 +1,7 @@
 /** A module parameter as sysfs has it: a write of what is no value fails. No plain file can do that, so FUSE serves it. */
 import fs from 'node:fs';
 import { Errno } from '../../engine/ports';
-import { FuseChannel } from '../block-device/fuse-channel';
+import { FuseChannel, openFuse } from '../block-device/fuse-channel';
 import {
   attributesReply,
   decodeRequest,
@@ -11,7 +11,7 @@ import {
   uniqueOf,
   writeReply,
 } from '../block-device/fuse-codec';
-import { runProgram } from '../block-device/run-program';
+import { detachMount } from '../../system/mounts';
 import { openBody, replyBytes } from '../proc-view/view-codec';
 
 const ENOSYS = 38;
@@ -26,21 +26,14 @@ export interface Parameter {
 
 /** Mounts over `file`; the function that is returned takes it away. */
 export async function serveParameter(file: string, parameter: Parameter): Promise<() => Promise<void>> {
-  const unmount = (): Promise<unknown> => runProgram('umount', ['-i', '-l', file]).catch(() => undefined);
+  const unmount = (): Promise<unknown> => detachMount(file).catch(() => undefined);
   try {
     await fs.promises.appendFile(file, '');
   } catch {
     // The mount of a daemon that was killed.
     await unmount();
   }
-  const fd = fs.openSync('/dev/fuse', 'r+');
-  const options = 'fd=3,rootmode=100600,user_id=0,group_id=0';
-  try {
-    await runProgram('mount', ['-i', '-t', 'fuse', '-o', options, 'udrbd-parameter', file], fd);
-  } catch (error) {
-    fs.closeSync(fd);
-    throw error;
-  }
+  const fd = await openFuse('udrbd-parameter', file, 'rootmode=100600');
   const channel: FuseChannel = new FuseChannel(fd, {
     onRequest: ({ bytes }, from, length) => {
       const reply = replyTo(bytes.subarray(from, from + length), parameter);

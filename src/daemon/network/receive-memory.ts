@@ -18,6 +18,8 @@ export interface Slab {
   readonly bytes: Buffer;
   /** Its stream, and everybody who holds a view of it. */
   users: number;
+  /** Of a slab that is only lent to the pool: it goes back to its owner. */
+  onUnused?(): void;
 }
 
 const newSlab = (size: number): Slab => ({ bytes: Buffer.allocUnsafeSlow(size), users: 1 });
@@ -39,6 +41,10 @@ export class SlabPool {
     this.used.set(slab.bytes.buffer, slab);
     return slab;
   }
+  /** Users of another's slab are counted here, too, until `forget`. */
+  lend(slab: Slab): void {
+    this.used.set(slab.bytes.buffer, slab);
+  }
   /** The slab that `bytes` is a view of has one user more; undefined if it is none of ours. */
   hold({ buffer }: { readonly buffer: ArrayBufferLike }): Slab | undefined {
     if (this.last?.bytes.buffer !== buffer) this.last = this.used.get(buffer);
@@ -53,6 +59,7 @@ export class SlabPool {
   }
   release(slab: Slab): void {
     if (--slab.users > 0) return;
+    if (slab.onUnused !== undefined) return slab.onUnused();
     this.last = undefined;
     if (!this.used.delete(slab.bytes.buffer)) return;
     if (slab.bytes.length === LARGE && this.spare.length < MOST_SPARE) this.spare.push(slab);

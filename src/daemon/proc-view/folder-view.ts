@@ -2,11 +2,9 @@
  * A folder served by FUSE that has everything another one has, as links into it, and files of our own besides. It is made
  * for /proc, where nobody can make a file.
  */
-import fs from 'node:fs';
 import { Errno } from '../../engine/ports';
-import { FuseChannel } from '../block-device/fuse-channel';
+import { FuseChannel, openFuse } from '../block-device/fuse-channel';
 import { initReply } from '../block-device/fuse-codec';
-import { runProgram } from '../block-device/run-program';
 import {
   attributesBody,
   decodeViewRequest,
@@ -75,14 +73,7 @@ export class FolderView {
     own: ReadonlyMap<string, OwnFile>,
     onEnd: () => void,
   ): Promise<FolderView> {
-    const fd = fs.openSync('/dev/fuse', 'r+');
-    const options = 'fd=3,rootmode=40000,user_id=0,group_id=0,allow_other';
-    try {
-      await runProgram('mount', ['-i', '-t', 'fuse', '-o', options, 'udrbd-proc', folder], fd);
-    } catch (error) {
-      fs.closeSync(fd);
-      throw error;
-    }
+    const fd = await openFuse('udrbd-proc', folder, 'rootmode=40000,allow_other');
     return new FolderView(fd, behind, own, onEnd);
   }
 

@@ -6,7 +6,8 @@ import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { runDirectoryPath, runningPid } from '../../control/channel/run-directory';
-import { runProgram } from '../block-device/run-program';
+import { bindMount } from '../../system/mounts';
+import { helperParameterPath } from '../module-files/helper-parameter';
 import { blockFolder } from './block-folder';
 import { FolderView, type OwnFile } from './folder-view';
 import { moduleFolder } from './module-folder';
@@ -36,7 +37,7 @@ function ownFiles(directory: string, real: string): ReadonlyMap<string, OwnFile>
 /** Another name for a folder of the kernel's, where it can be reached while ours is mounted over it. */
 async function keepReal(folder: string, name: string): Promise<void> {
   fs.mkdirSync(name, { recursive: true, mode: 0o755 });
-  if (fs.readdirSync(name).length === 0) await runProgram('mount', ['--bind', folder, name]);
+  if (fs.readdirSync(name).length === 0) await bindMount(folder, name);
 }
 
 async function main(): Promise<void> {
@@ -54,7 +55,8 @@ async function main(): Promise<void> {
   const devices = process.env.UDRBD_DEVICE_DIR ?? '/dev';
   await FolderView.mount(at('block'), blockFolder(at('real-block'), devices), new Map(), end);
   const isLoaded = (): boolean => runningPid(directory) !== undefined;
-  await FolderView.mount(at('module'), moduleFolder(at('real-module'), at('drbd'), isLoaded), new Map(), end);
+  const modules = moduleFolder(at('real-module'), at('drbd'), helperParameterPath(directory), isLoaded);
+  await FolderView.mount(at('module'), modules, new Map(), end);
   const behind = {
     names: () => fs.readdirSync(real, 'latin1'),
     target: (name: string) => fs.lstatSync(`${real}/${name}`, { throwIfNoEntry: false }) && `${real}/${name}`,

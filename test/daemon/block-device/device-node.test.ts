@@ -33,7 +33,7 @@ interface Place {
   readonly files: string;
   readonly loop: number;
 }
-async function withLoop(use: (place: Place) => Promise<void>): Promise<void> {
+async function withLoop(use: (place: Place) => unknown): Promise<void> {
   const top = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-node-'));
   const files = path.join(top, 'block');
   fs.mkdirSync(files);
@@ -50,11 +50,11 @@ async function withLoop(use: (place: Place) => Promise<void>): Promise<void> {
 }
 
 onMachine('a node and its links come and go together', async () => {
-  await withLoop(async ({ dev, files, loop }) => {
+  await withLoop(({ dev, files, loop }) => {
     expect(loopFile(loop)).toBe(path.join(files, 'minor-3'));
     expect(loopsBelow(files)).toEqual([loop]);
     const node = new DeviceNode(dev, 3, files);
-    await node.create(loop);
+    node.create(loop);
     node.linkResource('r0', 2);
     node.linkDisk('/dev/vg/lv');
     node.linkDisk('/srv/disks/../../etc/passwd');
@@ -71,10 +71,10 @@ onMachine('a node and its links come and go together', async () => {
 });
 
 onMachine("another's node is neither replaced nor removed", async () => {
-  await withLoop(async ({ top, dev, files, loop }) => {
-    await new DeviceNode(dev, 3, files).create(loop);
+  await withLoop(({ top, dev, files, loop }) => {
+    new DeviceNode(dev, 3, files).create(loop);
     const other = new DeviceNode(dev, 3, path.join(top, 'elsewhere'));
-    await expect(other.create(loop)).rejects.toThrow(/drbd3 belongs to another daemon .*UDRBD_DEVICE_DIR/);
+    expect(() => other.create(loop)).toThrow(/drbd3 belongs to another daemon .*UDRBD_DEVICE_DIR/);
     other.remove();
     expect(fs.existsSync(path.join(dev, 'drbd3'))).toBe(true);
     fs.writeFileSync(path.join(dev, 'drbd4'), '');
@@ -85,9 +85,9 @@ onMachine("another's node is neither replaced nor removed", async () => {
 });
 
 onMachine('openers are found, with how they opened it, and are missed when they are gone', async () => {
-  await withLoop(async ({ dev, files, loop }) => {
+  await withLoop(({ dev, files, loop }) => {
     const node = new DeviceNode(dev, 3, files);
-    await node.create(loop);
+    node.create(loop);
     const holders = () => findHolders([{ loop, name: 'drbd3' }]).get(loop) ?? [];
     expect(holders()).toEqual([]);
     const reader = fs.openSync(node.path, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
