@@ -1,5 +1,5 @@
 'use strict';
-// The floors of docs/architecture.md: a room imports only what its row names.
+// The layers of docs/architecture.md: a module imports only what its row names.
 const may = {
   language: [],
   metadata: [],
@@ -25,23 +25,23 @@ const may = {
     'daemon/lab-failures/failure-files',
   ],
 };
-const rooms = Object.entries(may).map(([room, allowed]) => ({
-  name: `room-${room}`,
-  comment: `src/${room} may import from: ${allowed.join(', ') || 'nothing'}`,
+const layers = Object.entries(may).map(([folder, allowed]) => ({
+  name: `folder-${folder}`,
+  comment: `src/${folder} may import from: ${allowed.join(', ') || 'nothing'}`,
   severity: 'error',
-  from: { path: `^src/${room}/` },
-  to: { path: '^src/', pathNot: [room, ...allowed].map((name) => `^src/${name}[/.]`) },
+  from: { path: `^src/${folder}/` },
+  to: { path: '^src/', pathNot: [folder, ...allowed].map((name) => `^src/${name}[/.]`) },
 }));
-// Exactly what design.md section 2 lists; language reads files through one port.
+// Exactly what architecture.md section 2 lists; language reads files through one port.
 const pure = ['engine', 'wire', 'metadata', 'options', 'language', 'control/contract'];
 const nodeModules = `^(${require('node:module')
   .builtinModules.filter((name) => !name.includes('/'))
   .join('|')})$`;
-const pureRules = pure.map((room) => ({
-  name: `no-node-${room.replace('/', '-')}`,
-  comment: `nothing from node: is reachable from src/${room}`,
+const pureRules = pure.map((folder) => ({
+  name: `no-node-${folder.replace('/', '-')}`,
+  comment: `nothing from node: is reachable from src/${folder}`,
   severity: 'error',
-  from: { path: `^src/${room}/`, pathNot: '^src/language/read-files\\.ts$' },
+  from: { path: `^src/${folder}/`, pathNot: '^src/language/read-files\\.ts$' },
   to: { path: nodeModules, reachable: true },
 }));
 module.exports = {
@@ -58,7 +58,7 @@ module.exports = {
       from: { path: '^src/' },
       to: { path: '^(test|bench|scripts)/' },
     },
-    ...rooms,
+    ...layers,
     ...pureRules,
   ],
   options: {

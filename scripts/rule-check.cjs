@@ -18,11 +18,8 @@ const rules = readRules();
 
 /** Each row about the engine ends with the name of its rule. */
 function rowsWithoutRule() {
-  const page = fs.readFileSync(path.join(root, 'docs/differences.md'), 'utf8');
-  const rows = page
-    .split(/^## /m)
-    .find((section) => section.startsWith('Engine'))
-    .match(/^\| (?!what \|).*/gm);
+  const page = fs.readFileSync(path.join(root, 'docs/internals/engine-rules.md'), 'utf8');
+  const rows = page.match(/^\| (?!situation \|).*/gm);
   return rows.filter((row) => !rules.some(({ name }) => row.endsWith(`| \`${name}\` |`)));
 }
 
@@ -99,7 +96,7 @@ async function main() {
   if (chosen.length === 0)
     throw new Error(`no rule in test/engine/rules has such a name: ${positionals.join(' ')}`);
   const results = rowsWithoutRule().map((row) => ({
-    name: 'docs/differences.md',
+    name: 'docs/internals/engine-rules.md',
     wrong: `no rule for ${row}`,
   }));
   const folder = fs.mkdtempSync(path.join(root, 'dist/rules-'));

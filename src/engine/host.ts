@@ -1,5 +1,5 @@
 /**
- * One DRBD host: the registry of its resources and minors, and the door for requests (design.md section 4).
+ * One DRBD host: the registry of its resources and minors, and the door for requests (architecture.md section 4).
  */
 import { type DeviceOpener } from '../control/contract/openers';
 import { type ControlRequest, type ControlReply } from '../control/contract/requests';

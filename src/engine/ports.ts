@@ -1,5 +1,5 @@
 /**
- * What the engine needs of a machine (design.md section 4). Two implementations exist: the daemon's and the
+ * What the engine needs of a machine (architecture.md section 4). Two implementations exist: the daemon's and the
  * simulator's. Rules that hold for every port:
  *
  * - A completion is never called from within the call that asked for it; it comes as an input of its own.

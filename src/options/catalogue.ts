@@ -1,4 +1,4 @@
-// Typed access to grammar/options.json, the one list of every option (design.md section 2).
+// Typed access to grammar/options.json, the one list of every option (architecture.md section 2).
 import type json from '../../grammar/options.json';
 import { readOption, type OptionSpec, type RawOption } from './option-spec';
 

@@ -1,5 +1,5 @@
 /**
- * The run directory of a host: control socket, exports, pid file, log (design.md section 1). Several hosts on one
+ * The run directory of a host: control socket, exports, pid file, log (architecture.md section 1). Several hosts on one
  * machine are several run directories.
  */
 import fs from 'node:fs';

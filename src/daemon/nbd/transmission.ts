@@ -1,6 +1,6 @@
 /**
  * The transmission phase of one connection: requests to an opener, answers in the order in which they are ready. A
- * connection is a read-only opener until its first write, trim or zero (design.md section 5). What is in flight is
+ * connection is a read-only opener until its first write, trim or zero (architecture.md section 5). What is in flight is
  * bounded; a client that does not read its answers is not read from.
  */
 import { type IoWaiter, type Opener } from '../../engine/application-io';

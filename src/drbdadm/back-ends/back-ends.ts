@@ -1,4 +1,4 @@
-/** How back ends are run: in this process when they are our own, as programs otherwise (design.md sections 2, 7). */
+/** How back ends are run: in this process when they are our own, as programs otherwise (architecture.md section 2). */
 import { type BackEndCall, type ErrorOutput } from '../planning/plan';
 import { type TextOutput } from '../text-output';
 import { otherPrograms } from '../bundles/other-bundles';

@@ -1,5 +1,5 @@
 /**
- * A plan: everything one drbdadm command will do, as data (design.md section 2). Dry run prints it, the executor
+ * A plan: everything one drbdadm command will do, as data (architecture.md section 2). Dry run prints it, the executor
  * runs it, tests compare it. Texts and words are byte strings: one character per byte.
  */
 import { type Config } from '../../config/model';
