@@ -9,6 +9,7 @@ import { type Host } from '../engine/host';
 import { type Disk, type Disks } from '../engine/ports';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
 import { BlockDevices } from './block-device/block-devices';
+import { factsOf } from './block-device/engine-facts';
 import { afterClosing } from './exports/closing-devices';
 import { type DaemonLog } from './logs/daemon-log';
 import { DeviceExports } from './exports/device-exports';
@@ -70,11 +71,14 @@ export class Daemon {
     const queue = new InputQueue(settings.onFault, longTurns);
     const blockDevices =
       settings.blockDevices &&
-      new BlockDevices(directory, settings.blockDevices, queue, log, {
-        backing: (minor) => host.minors.get(minor)?.backing?.dataDisk.path ?? '',
-        canDiscard: (minor) => host.minors.get(minor)?.backing?.dataDisk.canDiscard ?? true,
-        openCount: (minor) => host.minors.get(minor)?.openCount ?? 0,
-      });
+      new BlockDevices(
+        directory,
+        settings.blockDevices,
+        queue,
+        log,
+        factsOf(() => host),
+        () => undefined,
+      );
     const exports = new DeviceExports(directory, queue, log, blockDevices);
     const faults = settings.faultDirectory ? new FaultParameters(settings.faultDirectory) : undefined;
     const lab = LabFailures.of(directory, queue);
@@ -104,6 +108,7 @@ export class Daemon {
         }),
       },
     );
+    if (blockDevices) host.subscribe(({ resource }) => followState(host, blockDevices, resource));
     if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);
     const removeParameter = await setUpResyncLimit(settings, host, queue);
     let stopPublishing: (() => void) | undefined;
@@ -212,6 +217,16 @@ function handle(
     afterClosing(host, request, () =>
       queue.input(() => handleRequest(host, request, answer), `the request ${request.command}`),
     );
-  if (blockDevices === undefined) ask(respond);
-  else blockDevices.attend(request, respond, ask);
+  if (blockDevices === undefined) return ask(respond);
+  blockDevices.attend(request, respond, (answer) =>
+    ask((reply) => {
+      // Options change without an event, and the event of a change may come after the answer.
+      const name = 'resource' in request ? request.resource : host.minors.get(request.minor)?.resource.name;
+      followState(host, blockDevices, name ?? '');
+      answer(reply);
+    }),
+  );
+}
+function followState(host: Host, blockDevices: BlockDevices, resource: string): void {
+  for (const { minor } of host.resources.get(resource)?.devices ?? []) blockDevices.onStateChanged(minor);
 }

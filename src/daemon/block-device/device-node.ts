@@ -13,7 +13,7 @@ const isPlain = (name: string): boolean => name !== '' && !name.split('/').inclu
 
 export class DeviceNode {
   readonly path: string;
-  private readonly links: string[] = [];
+  readonly links: string[] = [];
 
   /** What the node was when we made it: the number of a loop device may be another's by now. */
   private readonly record: string;
@@ -73,6 +73,10 @@ export class DeviceNode {
     this.make(loop);
     for (const link of this.links.splice(0)) this.makeLink(link);
     return true;
+  }
+  /** Those that an earlier daemon has made. */
+  adoptLinks(links: readonly string[]): void {
+    this.links.push(...links);
   }
   linkResource(resource: string, volume: number): void {
     this.link('by-res', `${resource}/${volume}`);

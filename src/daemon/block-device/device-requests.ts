@@ -13,7 +13,10 @@ import {
 import { Errno, type ErrnoCode } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
 import { type FileServer, type Transfer } from './fuse-session';
-import { type Holder } from './openers';
+import { findMounter, type Holder } from './openers';
+
+/** Milliseconds after a refusal in which the same program does not wait for auto-promote-timeout again. */
+const REFUSAL_LASTS = 10_000;
 
 const changesData = ({ kind }: Transfer): boolean => kind === 'write' || kind === 'punch' || kind === 'zero';
 
@@ -22,12 +25,26 @@ export interface RequestsOwner {
   findHolders(): readonly Holder[];
   /** Whether the disk below discards. Else only zeroes by name are served, and mkfs does not zero whole disks. */
   canDiscard(): boolean;
-  onOpened(): void;
+  /** Why the resource cannot be promoted; undefined if it can, or is Primary. */
+  obstacle(): string | undefined;
+  /** Undefined unless the loop device's read-only flag is just being changed. */
+  flagSettled(): Promise<void> | undefined;
+  /** It was opened, closed, or has got a writer. */
+  onUseChanged(): void;
+  onRefused(identity: OpenerIdentity, write: boolean): void;
+}
+
+/** The one opener that stands for all who hold a block device. */
+export interface Use {
+  readonly identity: OpenerIdentity;
+  readonly write: boolean;
 }
 
 export class DeviceRequests implements FileServer {
   private opener: Opener | undefined;
-  private identity: OpenerIdentity | undefined;
+  /** The engine keeps this object, and so names whom it names now. */
+  private readonly identity = { command: 'kernel', pid: 0 };
+  private refusal: { readonly pid: number; readonly at: number; readonly error: ErrnoCode } | undefined;
   private opening = false;
   private promoting = false;
   private readonly waiting: Transfer[] = [];
@@ -36,6 +53,8 @@ export class DeviceRequests implements FileServer {
   private inInput = false;
   /** Requests so far: tells whether there were any between two looks. */
   taken = 0;
+  /** Those of them that change data. */
+  changes = 0;
 
   constructor(
     private readonly device: ExportedDevice,
@@ -59,12 +78,19 @@ export class DeviceRequests implements FileServer {
   get isWritable(): boolean {
     return this.opener?.writable === true;
   }
+  get isOpening(): boolean {
+    return this.opening || this.promoting;
+  }
   get isQuiet(): boolean {
-    return this.inFlight === 0 && this.waiting.length === 0 && !this.opening && !this.promoting;
+    return this.inFlight === 0 && this.waiting.length === 0 && !this.isOpening;
+  }
+  get use(): Use | undefined {
+    return this.opener && { identity: this.identity, write: this.isWritable };
   }
 
   transfer(request: Transfer): void {
     this.taken++;
+    if (request.kind !== 'read') this.changes++;
     if (this.inInput) this.take(request);
     else this.queue.input(() => this.take(request));
   }
@@ -81,6 +107,11 @@ export class DeviceRequests implements FileServer {
     const error = this.objection(request);
     if (error !== 0) {
       request.answer(error);
+      return;
+    }
+    if (!this.isWritable && changesData(request) && this.owner.obstacle() !== undefined) {
+      // Left in the page cache from before: it must not wait for a promotion, and then overwrite what a peer has written.
+      request.answer(Errno.EROFS);
       return;
     }
     if (this.opener === undefined || this.promoting) {
@@ -116,43 +147,77 @@ export class DeviceRequests implements FileServer {
   }
 
   /** Opens the device for a request, or for a holder that was found without one. */
-  private open(write: boolean): void {
+  private open(changes: boolean): void {
     if (this.opening) return;
-    this.opening = true;
     const holders = this.owner.findHolders();
     // The engine refuses udev, but not those who come at the same time.
     const holder =
       holders.find((one) => one.write) ?? holders.find(({ command }) => !isUdev(command)) ?? holders[0];
-    this.identity = { command: holder?.command ?? 'loop', pid: holder?.pid ?? 0 };
-    const promote = write || holder?.write === true;
-    const atOnce = holder?.nonBlocking === true && !promote;
-    this.device.open(this.identity, promote, atOnce, {
+    this.nameOpener(holder ?? findMounter(`drbd${this.device.minor}`) ?? { command: 'kernel', pid: 0 });
+    const write = changes || holder?.write === true;
+    const isBlocked = this.owner.obstacle() !== undefined;
+    const again = this.recentRefusal();
+    if (again !== undefined && write && isBlocked) return this.refuseWaiting(again);
+    // mount(8) waits while it probes, so that it finds the device writable. Past that it has settled for read-only.
+    const doesNotWait = holder === undefined ? isBlocked : holder.nonBlocking && holder.command !== 'mount';
+    this.openAs(write, again !== undefined || (doesNotWait && !write));
+  }
+  private openAs(write: boolean, atOnce: boolean): void {
+    this.opening = true;
+    this.device.open(this.identity, write, atOnce, {
       onOpened: (opener) => {
-        this.opening = false;
-        if (this.gone) return;
-        this.opener = opener;
-        this.owner.onOpened();
-        this.goOn();
+        const flagged = this.owner.flagSettled();
+        if (flagged === undefined) this.opened(opener);
+        else void flagged.then(() => this.queue.input(() => this.opened(opener)));
       },
       onOpenFailed: (error) => {
         this.opening = false;
+        this.refused(error, write);
         this.refuseWaiting(error);
       },
     });
   }
+  private opened(opener: Opener): void {
+    this.opening = false;
+    if (this.gone) return;
+    this.opener = opener;
+    if (opener.writable) this.refusal = undefined;
+    this.owner.onUseChanged();
+    this.goOn();
+  }
   private promote(opener: Opener): void {
+    const again = this.recentRefusal();
+    if (again !== undefined) return this.refuseChanges(again);
     this.promoting = true;
     opener.becomeWriter({
       onIoDone: (error) => {
         this.promoting = false;
         if (error !== 0) {
-          for (const request of this.waiting.splice(0)) {
-            if (changesData(request)) request.answer(error);
-            else this.take(request);
-          }
-        } else this.goOn();
+          this.refused(error, true);
+          this.refuseChanges(error);
+          return;
+        }
+        this.owner.onUseChanged();
+        this.goOn();
       },
     });
+  }
+  private refuseChanges(error: ErrnoCode): void {
+    for (const request of this.waiting.splice(0)) {
+      if (changesData(request)) request.answer(error);
+      else this.take(request);
+    }
+  }
+  private refused(error: ErrnoCode, write: boolean): void {
+    const { identity } = this;
+    if (isUdev(identity.command)) return;
+    if (this.recentRefusal() === undefined) this.refusal = { pid: identity.pid, at: this.queue.now(), error };
+    this.owner.onRefused(identity, write);
+  }
+  private recentRefusal(): ErrnoCode | undefined {
+    const { refusal } = this;
+    const isRecent = refusal?.pid === this.identity.pid && this.queue.now() - refusal.at < REFUSAL_LASTS;
+    return isRecent ? refusal.error : undefined;
   }
   private goOn(): void {
     for (const request of this.waiting.splice(0)) this.take(request);
@@ -161,6 +226,18 @@ export class DeviceRequests implements FileServer {
     for (const request of this.waiting.splice(0)) request.answer(error);
   }
 
+  forgetRefusals(): void {
+    this.refusal = undefined;
+  }
+  /** Whom "held open by" names from now on. */
+  nameOpener({ command, pid }: OpenerIdentity): void {
+    Object.assign(this.identity, { command, pid });
+  }
+  /** For whom an earlier daemon had it open. */
+  reopen({ identity, write }: Use): void {
+    this.nameOpener(identity);
+    this.openAs(write, false);
+  }
   /** Somebody has the device open, perhaps without having read or written: counts as an opener from now on. */
   noticeHolder(write: boolean): void {
     if (this.gone || this.device.size === 0 || !this.isQuiet) return;
@@ -171,7 +248,9 @@ export class DeviceRequests implements FileServer {
   close(): void {
     const { opener } = this;
     this.opener = undefined;
+    this.refusal = undefined;
     opener?.close();
+    this.owner.onUseChanged();
   }
   /** The engine has forgotten the device. */
   end(): void {

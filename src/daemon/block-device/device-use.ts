@@ -1,6 +1,7 @@
 /** Who uses a block device, in words, and having the kernel write what it keeps for it. */
 import { type ExportedDevice } from '../../engine/application-io';
-import { type Holder } from './openers';
+import { loopPath } from './loop-device';
+import { FLUSHER, type Holder } from './openers';
 import { runProgram } from './run-program';
 
 export interface DeviceUse {
@@ -16,26 +17,28 @@ export interface DeviceUse {
   readonly busy: boolean;
 }
 
-/** The program that `writeBack` runs is no user of its own. */
-const FLUSHER = 'blockdev';
-
 function nameOf({ command, pid, mountPoint }: Holder): string {
   if (mountPoint !== undefined) return `mounted on ${mountPoint}`;
-  if (command === 'kernel') return 'swap space, or a device on top (LVM, RAID)';
-  return pid === 0 ? `${command} under way` : `${command} (pid ${pid})`;
+  if (command === 'kernel')
+    return 'swap space, a device on top (LVM, RAID, loop), or a file system that is being unmounted';
+  return `${command} (pid ${pid})`;
 }
 /** Each user once, however many descriptors or mount namespaces have it. */
-export const usersOf = ({ holders }: DeviceUse): string[] => [
-  ...new Set(holders.filter(({ command }) => command !== FLUSHER).map(nameOf)),
-];
+export const usersOf = ({ holders }: DeviceUse): string[] => [...new Set(holders.map(nameOf))];
+
+/** Writes back and drops what the page cache holds of the device itself; false if that failed. */
+export const flushPageCache = (loop: number): Promise<boolean> =>
+  runProgram(FLUSHER, ['--flushbufs', loopPath(loop)]).then(
+    () => true,
+    () => false,
+  );
 
 /** Has written what file systems and the page cache above the device still keep. Resolves however that ends. */
-export async function writeBack({ node, holders }: DeviceUse): Promise<void> {
+export async function writeBack({ loop, holders }: DeviceUse): Promise<void> {
   const places = holders.flatMap(({ pid, mountPoint }) =>
     mountPoint === undefined ? [] : [`/proc/${pid}/root${mountPoint}`],
   );
   const steps = places.map((place) => runProgram('sync', ['-f', place]));
   // The file system, too, where it is mounted nowhere any more.
-  steps.push(runProgram(FLUSHER, ['--flushbufs', node]));
-  await Promise.allSettled(steps);
+  await Promise.allSettled([...steps, flushPageCache(loop)]);
 }

@@ -1,14 +1,34 @@
 /** One `/dev/drbdN` made of a FUSE file, a loop device with direct I/O over it, and a node with the loop's number. */
-import { type BlockDevice } from './block-device';
+import { setTimeout as pause } from 'node:timers/promises';
 import { type DeviceNode } from './device-node';
 import { FuseSession, type FileServer } from './fuse-session';
-import { adoptFileSize, attachLoop, detachLoop, loopFile, setLoopBlockSize } from './loop-device';
+import {
+  adoptFileSize,
+  attachLoop,
+  detachLoop,
+  loopFile,
+  setLoopBlockSize,
+  setReadOnly,
+} from './loop-device';
 
-export class FuseBlockDevice implements BlockDevice {
+/** Milliseconds that anybody waits for the read-only flag. */
+const FLAG_PATIENCE = 1_000;
+
+export interface LoopOverFile {
+  readonly file: string;
+  readonly loop: number;
+  readonly blockSize: number;
+}
+
+/** `start`, `rebuild`, `adoptSize` and `stop` come one at a time. The first two leave nothing behind when they reject. */
+export class FuseBlockDevice {
   private session: FuseSession | undefined;
   private attached: number | undefined;
   /** Bytes; of the loop device. */
-  private blockSize = 0;
+  blockSize = 0;
+  /** As last asked for; undefined if it is not known. */
+  private readOnly: boolean | undefined;
+  private flagging: Promise<void> | undefined;
   private isEmpty = true;
   private hasNode = false;
 
@@ -23,6 +43,50 @@ export class FuseBlockDevice implements BlockDevice {
   get loop(): number | undefined {
     return this.attached;
   }
+  /** The FUSE descriptor, if the kernel can send requests again that a killed daemon had read. */
+  get resendableFd(): number | undefined {
+    return this.session?.canResend === true ? this.session.fd : undefined;
+  }
+  describe(): LoopOverFile | undefined {
+    const { file, attached, blockSize } = this;
+    return attached === undefined ? undefined : { file, loop: attached, blockSize };
+  }
+  adopt({ loop, blockSize }: LoopOverFile, fd: number): void {
+    this.attached = loop;
+    this.blockSize = blockSize;
+    this.isEmpty = false;
+    this.hasNode = true;
+    this.session = FuseSession.adopt(fd, this.file, this.server, this.onLost);
+  }
+  hold(held: boolean): void {
+    this.session?.hold(held);
+  }
+  giveUp(): number | undefined {
+    const { session } = this;
+    this.session = undefined;
+    this.attached = undefined;
+    return session?.giveUp();
+  }
+
+  /** Undefined if there is nothing to do. */
+  setReadOnly(readOnly: boolean): Promise<void> | undefined {
+    const { attached } = this;
+    if (attached === undefined || readOnly === this.readOnly) return undefined;
+    this.readOnly = readOnly;
+    const set = (this.flagging ?? Promise.resolve()).then(() => setReadOnly(attached, readOnly));
+    const flagging = set
+      .catch(() => undefined)
+      .then(() => {
+        if (this.flagging === flagging) this.flagging = undefined;
+      });
+    this.flagging = flagging;
+    return set;
+  }
+  /** Undefined if the flag is as it was asked for. */
+  flagSettled(): Promise<void> | undefined {
+    return this.flagging && Promise.race([this.flagging, pause(FLAG_PATIENCE, undefined, { ref: false })]);
+  }
+
   async start(): Promise<void> {
     const objection = this.node.objection();
     if (objection !== undefined) throw new Error(objection);
@@ -34,6 +98,7 @@ export class FuseBlockDevice implements BlockDevice {
       this.blockSize = this.server.blockSize;
       this.isEmpty = this.server.size === 0;
       this.attached = await this.session.probed(() => attachLoop(this.file, this.blockSize));
+      this.readOnly = false;
       this.hasNode = true;
       this.node.create(this.attached);
     } catch (error) {
@@ -53,6 +118,7 @@ export class FuseBlockDevice implements BlockDevice {
     session?.close();
     this.session = undefined;
     this.attached = undefined;
+    await this.flagging;
     try {
       await this.start();
     } finally {
@@ -85,6 +151,7 @@ export class FuseBlockDevice implements BlockDevice {
       );
     if (this.hasNode) this.node.remove();
     this.hasNode = false;
+    await this.flagging;
     // Somebody may have detached it; the number is the next one's then.
     if (attached !== undefined && loopFile(attached) === this.file) await attempt(detachLoop(attached));
     if (session !== undefined) {

@@ -42,6 +42,9 @@ const OPEN_NO_FLUSH = 1 << 5;
 const ROOT_INODE = 1;
 const REGULAR_FILE = 0o100600;
 const INVALIDATE_INODE = 2;
+const RESEND = 7;
+/** Bit 39 of the flags, whose upper half has a field of its own. */
+const HAS_RESEND = { at: REQUEST_HEADER + 16, bit: 1 << 7 } as const;
 /** Seconds for which the kernel may keep attributes. */
 const ATTRIBUTES_VALID = 3600;
 const MAX_READAHEAD = 128 * 1024;
@@ -223,5 +226,17 @@ export function attributesChanged(): Buffer {
   bytes.writeInt32LE(INVALIDATE_INODE, 4);
   bytes.writeBigUInt64LE(BigInt(ROOT_INODE), REPLY_HEADER);
   bytes.writeBigInt64LE(-1n, REPLY_HEADER + 8);
+  return bytes;
+}
+
+/** Of the whole INIT request. */
+export const offersResend = (request: Buffer): boolean =>
+  request.length >= HAS_RESEND.at + 4 && (request.readUInt32LE(HAS_RESEND.at) & HAS_RESEND.bit) !== 0;
+
+/** Has the kernel queue again what was read and not answered. Those requests have bit 63 of their mark set. */
+export function resendNotice(): Buffer {
+  const bytes = Buffer.alloc(REPLY_HEADER);
+  bytes.writeUInt32LE(bytes.length, 0);
+  bytes.writeInt32LE(RESEND, 4);
   return bytes;
 }

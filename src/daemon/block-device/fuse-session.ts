@@ -15,9 +15,11 @@ import {
   FallocateMode,
   type FuseRequest,
   initReply,
+  offersResend,
   Opcode,
   openReply,
   replyHeader,
+  resendNotice,
   statfsReply,
   type Unique,
   uniqueOf,
@@ -58,11 +60,14 @@ export class FuseSession {
   private readonly channel: FuseChannel;
   private inFlight = 0;
   private paused = false;
+  private held = false;
+  /** Whether the kernel has FUSE_NOTIFY_RESEND (Linux 6.9). */
+  canResend = false;
   private unmounting = false;
   private isProbed = false;
 
   private constructor(
-    fd: number,
+    readonly fd: number,
     readonly file: string,
     private readonly server: FileServer,
     onLost: () => void,
@@ -87,6 +92,22 @@ export class FuseSession {
     return new FuseSession(fd, file, server, onLost);
   }
 
+  /** Serves what another daemon has mounted. Requests that it had read and not answered come again. */
+  static adopt(fd: number, file: string, server: FileServer, onLost: () => void): FuseSession {
+    const session = new FuseSession(fd, file, server, onLost);
+    session.canResend = session.channel.writeOne(resendNotice());
+    return session;
+  }
+  /** While it is held, requests stay in the kernel. */
+  hold(held: boolean): void {
+    this.held = held;
+    if (held) this.channel.pause();
+    else if (!this.paused) this.channel.resume();
+  }
+  giveUp(): number {
+    return this.channel.giveUp();
+  }
+
   private onRequest(slab: Slab, from: number, length: number): void {
     const { request } = this;
     const { bytes } = slab;
@@ -104,6 +125,7 @@ export class FuseSession {
         break;
       case Opcode.INIT: {
         const reply = initReply(request, bytes.subarray(from, from + length));
+        this.canResend = offersResend(bytes.subarray(from, from + length));
         if (reply === undefined) this.answer(request, Errno.EIO);
         else this.channel.write([reply]);
         break;
@@ -175,7 +197,7 @@ export class FuseSession {
     if (kept !== undefined) this.channel.release(kept);
     if (!this.paused || this.inFlight >= MAX_IN_FLIGHT / 2) return;
     this.paused = false;
-    this.channel.resume();
+    if (!this.held) this.channel.resume();
   }
 
   /**
@@ -195,10 +217,11 @@ export class FuseSession {
     this.channel.write([attributesChanged()]);
     await fs.promises.stat(this.file);
   }
-  /** Unmounts; at once if nobody uses the file, else when the last user is gone. */
+  /** Whoever still uses the file gets errors. */
   async unmount(): Promise<void> {
     this.unmounting = true;
-    await detachMount(this.file);
+    // The keeper may hold the descriptor, too.
+    await detachMount(this.file, { abort: true });
     fs.rmSync(this.file, { force: true });
   }
   /** Breaks the connection: whoever still uses the file gets errors. */

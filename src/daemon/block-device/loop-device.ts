@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { ioctl } from '../../system/device-files';
+import { errorCode } from '../../control/program/system-error';
 import { checked } from '../../system/libc';
 
 export const LOOP_MAJOR = 7;
@@ -28,7 +29,7 @@ const DIRECT_IO = 16;
 const ATTACH_TRIES = 256;
 
 const { EBUSY, EINVAL } = os.constants.errno;
-const { O_RDONLY, O_RDWR, O_DIRECT } = fs.constants;
+const { O_RDONLY, O_RDWR, O_DIRECT, O_EXCL } = fs.constants;
 
 /** As stat(2) packs device numbers. */
 export const majorOf = (rdev: number): number => (rdev >>> 8) & 0xfff;
@@ -49,6 +50,7 @@ async function command(loop: number, name: keyof typeof Request, argument?: numb
   checked(result, `ioctl ${name}`, loopPath(loop));
 }
 
+let ioctlTellsClaims: boolean | undefined;
 let lastAttach: Promise<unknown> = Promise.resolve();
 
 /** Attaches `file` with direct I/O to a free loop device and returns its number. `blockSize` in bytes. */
@@ -63,6 +65,8 @@ export async function attachLoop(file: string, blockSize: number): Promise<numbe
   await fs.promises
     .writeFile(path.join(BLOCKS, `loop${loop}`, 'queue/stable_writes'), '1')
     .catch(() => undefined);
+  // Found out now, while the exclusive open that it takes can be in nobody's way.
+  if (ioctlTellsClaims === undefined) await isClaimed(loop, blockSize).catch(() => undefined);
   return loop;
 }
 async function attachToFree(file: string, backing: number, blockSize: number): Promise<number> {
@@ -110,6 +114,26 @@ export const adoptFileSize = (loop: number): Promise<void> => command(loop, 'SET
 export const setReadOnly = (loop: number, readOnly: boolean): Promise<void> =>
   command(loop, 'BLKROSET', Buffer.from(new Int32Array([Number(readOnly)]).buffer));
 
+/**
+ * Whether a file system, swap space, a device on top or an O_EXCL opener has claimed the device or a partition of it. An
+ * exclusive open tells, but makes a mount fail that comes at the same moment. Newer kernels also refuse to set the block
+ * size of a claimed device, even to what it is, which disturbs nobody.
+ */
+export function isClaimed(loop: number, blockSize: number): Promise<boolean> {
+  return withOpen(loopPath(loop), O_RDONLY, async (fd) => {
+    const isRefused = async (): Promise<boolean> =>
+      (await ioctl(fd, Request.SET_BLOCK_SIZE, blockSize)) === -EBUSY;
+    if (ioctlTellsClaims === true) return isRefused();
+    try {
+      await withOpen(loopPath(loop), O_RDONLY | O_EXCL, async () => (ioctlTellsClaims ??= await isRefused()));
+      return false;
+    } catch (error) {
+      if (errorCode(error) === 'EBUSY') return true;
+      throw error;
+    }
+  });
+}
+
 /** The device (`MAJOR:MINOR`) that the file behind a loop device is on, '' if the kernel does not say. */
 export async function deviceBehind(loop: number): Promise<string> {
   const info = Buffer.alloc(Info.BYTES);
@@ -128,12 +152,11 @@ export function loopFile(loop: number): string | undefined {
     return undefined;
   }
 }
-/** Numbers of the loop devices whose file lies in `directory`. */
-export function loopsBelow(directory: string): readonly number[] {
-  return fs
+export const allLoops = (): readonly number[] =>
+  fs
     .readdirSync(BLOCKS)
-    .map((name) => /^loop(\d+)$/.exec(name)?.[1])
-    .filter((number) => number !== undefined)
-    .map(Number)
-    .filter((loop) => loopFile(loop)?.startsWith(`${directory}/`) === true);
-}
+    .filter((name) => /^loop\d+$/.test(name))
+    .map((name) => Number(name.slice('loop'.length)));
+/** Numbers of the loop devices whose file lies in `directory`. */
+export const loopsBelow = (directory: string): readonly number[] =>
+  allLoops().filter((loop) => loopFile(loop)?.startsWith(`${directory}/`) === true);

@@ -1,8 +1,7 @@
 /** Loop devices with a file system mounted, read from the mount table of a process. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { majorOf, minorOf } from './device-node';
-import { LOOP_MAJOR } from './loop-device';
+import { LOOP_MAJOR, majorOf, minorOf } from './loop-device';
 
 export interface MountedLoop {
   readonly loop: number;
@@ -74,5 +73,7 @@ function loopsIn(table: string, proc: string): readonly MountedLoop[] {
 }
 function loopOfSource(proc: string, source: string): number | undefined {
   // Only names of devices: to look at a file on a mount of ours would be to wait for ourselves.
-  return source.startsWith('/dev/') ? loopOfNode(`${proc}/root${unescapeMount(source)}`) : undefined;
+  return /^\/dev\/|^\/.*\/drbd\d+$/.test(source)
+    ? loopOfNode(`${proc}/root${unescapeMount(source)}`)
+    : undefined;
 }

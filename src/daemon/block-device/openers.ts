@@ -3,6 +3,8 @@
  * descriptors of processes, mounts in every mount namespace, swap space, and devices stacked on top.
  */
 import fs from 'node:fs';
+import { isUdev } from '../../engine/application-io';
+import { allLoops, loopFile } from './loop-device';
 import { loopOfNode, mountedLoops, mountedLoopsOfAll } from './mounted-loops';
 
 export interface Holder {
@@ -48,24 +50,62 @@ function list(directory: string): readonly string[] {
   }
 }
 
-/** Holders of each wanted device, in one pass over /proc. */
-export function findHolders(wanted: readonly Wanted[]): ReadonlyMap<number, readonly Holder[]> {
-  const found = new Map<number, Holder[]>(wanted.map(({ loop }) => [loop, []]));
+/** The program by which the daemon has the page cache written back. */
+export const FLUSHER = 'blockdev';
+
+/** Neither udev's look nor a flush is a use: nobody waits for its end. */
+export const usersAmong = (holders: readonly Holder[] = []): readonly Holder[] =>
+  holders.filter(({ command, write }) => !isUdev(command) && (write || command !== FLUSHER));
+
+export const commandOf = (pid: number | string): string | undefined =>
+  readText(`${PROC}/${pid}/comm`).trimEnd() || undefined;
+
+const allPids = (): readonly string[] => list(PROC).filter((name) => /^\d+$/.test(name));
+
+/** Tells which of the wanted devices an open file is, from its name and a path that leads to it. */
+function matcher(wanted: readonly Wanted[]): (name: string, file: string) => number | undefined {
   const names = new Map(
     wanted.flatMap(({ loop, name }) => [[name, loop] as const, [`loop${loop}`, loop] as const]),
   );
-  const pids = list(PROC).filter((name) => /^\d+$/.test(name));
+  return (name, file) => {
+    const [, whole = '', partition] = /\/((?:drbd|loop)\d+)(p\d+)?(?: \(deleted\))?$/.exec(name) ?? [];
+    // Only names of ours are looked at closer: stat of a file on our own FUSE mount would wait for ourselves.
+    const loop = names.get(whole);
+    if (loop === undefined) return undefined;
+    return (partition === undefined ? loopOfNode(file) === loop : whole === `loop${loop}`) ? loop : undefined;
+  };
+}
+function* descriptorsOf(pid: string, match: ReturnType<typeof matcher>): Generator<[number, Holder]> {
+  for (const fd of list(`${PROC}/${pid}/fd`)) {
+    const link = readLink(`${PROC}/${pid}/fd/${fd}`);
+    const loop = match(link, `${PROC}/${pid}/fd/${fd}`);
+    if (loop !== undefined) yield [loop, new Descriptor(pid, fd, link)];
+  }
+}
+
+export const hasOpenForWriting = (pid: number, wanted: Wanted): boolean =>
+  [...descriptorsOf(String(pid), matcher([wanted]))].some(([, { write }]) => write);
+
+/** Holders of each wanted device, in one pass over /proc. Descriptors of the process `ignored` do not count. */
+export function findHolders(
+  wanted: readonly Wanted[],
+  ignored?: number,
+): ReadonlyMap<number, readonly Holder[]> {
+  const found = new Map<number, Holder[]>(wanted.map(({ loop }) => [loop, []]));
+  const match = matcher(wanted);
+  const pids = allPids();
   const mounts = mountedLoopsOfAll(pids.map((pid) => `${PROC}/${pid}`));
   for (const pid of pids) {
-    for (const fd of list(`${PROC}/${pid}/fd`)) {
-      const link = readLink(`${PROC}/${pid}/fd/${fd}`);
-      // Only names of ours are looked at closer: stat of a file on our own FUSE mount would wait for ourselves.
-      const loop = names.get(link.slice(link.lastIndexOf('/') + 1));
-      if (loop !== undefined && loopOfNode(`${PROC}/${pid}/fd/${fd}`) === loop)
-        found.get(loop)?.push(new Descriptor(pid, fd, link));
-    }
+    if (Number(pid) !== ignored)
+      for (const [loop, holder] of descriptorsOf(pid, match)) found.get(loop)?.push(holder);
     for (const { loop, write, point } of mounts.get(`${PROC}/${pid}`) ?? [])
       found.get(loop)?.push(new Mount(pid, loop, write, point));
+  }
+  // A loop device on top claims nothing.
+  for (const upper of allLoops()) {
+    const file = loopFile(upper) ?? '';
+    const write = (): boolean => readText(`/sys/block/loop${upper}/ro`).trim() !== '1';
+    found.get(match(file, file) ?? -1)?.push(inKernel(write(), () => loopFile(upper) === file));
   }
   for (const { loop, name } of wanted) {
     const other = kernelUser(loop, name);
@@ -73,6 +113,14 @@ export function findHolders(wanted: readonly Wanted[]): ReadonlyMap<number, read
   }
   return found;
 }
+
+/** The mount(8) whose file system is reading its superblock: it has no descriptor, and is in no mount table yet. */
+export function findMounter(name: string): { command: string; pid: number } | undefined {
+  const mounters = allPids().filter((pid) => commandOf(pid) === 'mount');
+  const pid = mounters.find((one) => readText(`${PROC}/${one}/cmdline`).includes(`${name}\0`)) ?? mounters[0];
+  return pid === undefined ? undefined : { command: 'mount', pid: Number(pid) };
+}
+
 class Descriptor implements Holder {
   readonly pid: number;
   readonly command: string;
@@ -84,7 +132,7 @@ class Descriptor implements Holder {
     private readonly link: string,
   ) {
     this.pid = Number(process);
-    this.command = readText(`${PROC}/${process}/comm`).trimEnd() || '?';
+    this.command = commandOf(process) ?? '?';
     const bits = openFlags(process, fd);
     this.write = (bits & O_ACCMODE) !== 0;
     this.nonBlocking = (bits & O_NONBLOCK) !== 0;
@@ -123,17 +171,18 @@ function kernelUser(loop: number, name: string): Holder | undefined {
     readText(`${PROC}/swaps`)
       .split('\n')
       .some((line) => line.startsWith(`/dev/${name} `) || line.startsWith(`/dev/loop${loop} `));
-  return present()
-    ? { command: 'kernel', pid: 0, write: true, nonBlocking: false, stillThere: present }
-    : undefined;
+  return present() ? inKernel(true, present) : undefined;
 }
+const inKernel = (write: boolean, stillThere: () => boolean): Holder => ({
+  command: 'kernel',
+  pid: 0,
+  write,
+  nonBlocking: false,
+  stillThere,
+});
 
 /**
- * A file system that is mounted nowhere any more and still at work: being unmounted, or only detached (`umount -l`) with
- * files open. Only ext4 and XFS can be seen. `write`: whether it was mounted for writing, which is not to be seen.
+ * Whoever has claimed a device without showing in /proc: a file system on a partition, in another PID namespace, or
+ * mounted nowhere any more. It is asked for again at every look.
  */
-export function findDetachedFileSystem(loop: number, write: boolean): Holder | undefined {
-  const journal = list(`${PROC}/fs/jbd2`).some((name) => name.startsWith(`loop${loop}-`));
-  if (!journal && !list('/sys/fs/xfs').includes(`loop${loop}`)) return undefined;
-  return { command: 'umount', pid: 0, write, nonBlocking: false, stillThere: () => false };
-}
+export const unseenClaimant = (write: boolean): Holder => inKernel(write, () => false);

@@ -51,36 +51,68 @@ async function formerLoops(directory: string): Promise<readonly number[]> {
   return found;
 }
 
-/** Call this only while no daemon serves the run directory. Yields what went wrong. */
-export async function removeStaleDevices(
-  runDirectory: string,
-  deviceDirectory: string,
-): Promise<readonly string[]> {
-  const top = allSessions(runDirectory);
-  const problems: string[] = [];
-  const attempt = async (step: Promise<unknown>): Promise<void> => {
-    try {
-      await step;
-    } catch (error) {
-      problems.push(errorMessage(error));
-    }
-  };
-  if (!fs.existsSync(top)) return problems;
-  const remove = async (directory: string, loops: readonly number[]): Promise<void> => {
-    for (const minor of minorsIn(directory)) {
-      const node = new DeviceNode(deviceDirectory, minor, directory);
+/** Collects what goes wrong, so that the rest is still removed. */
+class Removal {
+  readonly problems: string[] = [];
+  constructor(private readonly deviceDirectory: string) {}
+
+  async attempt(step: Promise<unknown>): Promise<void> {
+    await step.catch((error: unknown) => this.problems.push(errorMessage(error)));
+  }
+  async devices(directory: string, minors: readonly number[], loops: readonly number[]): Promise<void> {
+    for (const minor of minors) {
+      const node = new DeviceNode(this.deviceDirectory, minor, directory);
       if (!node.isLeftBy(loops)) continue;
       node.removeStaleLinks();
       node.remove();
     }
-    for (const loop of loops) await attempt(detachLoop(loop));
-  };
-  await remove(top, await formerLoops(top));
-  for (const name of sessionsIn(top)) await remove(path.join(top, name), loopsIn(path.join(top, name)));
-  for (const point of mountsBelow(top, ownMounts())) await attempt(detachMount(point, { abort: true }));
-  fs.rmSync(top, { recursive: true, force: true });
-  return problems;
+    for (const loop of loops) await this.attempt(detachLoop(loop));
+  }
+  async file(point: string): Promise<void> {
+    await this.attempt(
+      detachMount(point, { abort: true }).then(() => fs.promises.rm(point, { force: true })),
+    );
+  }
 }
+
+/** Call this only while no other daemon serves the run directory. `kept`: FUSE files that stay. Yields what went wrong. */
+export async function removeStaleDevices(
+  runDirectory: string,
+  deviceDirectory: string,
+  kept: readonly string[] = [],
+): Promise<readonly string[]> {
+  const top = allSessions(runDirectory);
+  const removal = new Removal(deviceDirectory);
+  if (!fs.existsSync(top)) return [];
+  await removal.devices(top, minorsIn(top), await formerLoops(top));
+  const keptNames = new Set(kept.map((file) => path.basename(file)));
+  const sessions = sessionsIn(top).map((name) => path.join(top, name));
+  for (const directory of sessions) {
+    const minors = minorsIn(directory).filter((minor) => !keptNames.has(`minor-${minor}`));
+    const loops = loopsIn(directory).filter((loop) => !kept.includes(loopFile(loop) ?? ''));
+    await removal.devices(directory, minors, loops);
+  }
+  for (const point of mountsBelow(top, ownMounts())) if (!kept.includes(point)) await removal.file(point);
+  const unused =
+    kept.length === 0 ? [top] : sessions.filter((one) => !kept.some((file) => path.dirname(file) === one));
+  for (const directory of unused) fs.rmSync(directory, { recursive: true, force: true });
+  return removal.problems;
+}
+
+/** One device that was inherited and cannot be served. */
+export async function removeKeptDevice(
+  { file, minor, loop, fd }: { file: string; minor: number; loop: number; fd: number },
+  deviceDirectory: string,
+): Promise<readonly string[]> {
+  const removal = new Removal(deviceDirectory);
+  const loops = loopFile(loop) === file ? [loop] : [];
+  // First, for whoever closes the loop device may be waiting for requests.
+  await removal.file(file);
+  fs.closeSync(fd);
+  await removal.devices(path.dirname(file), [minor], loops);
+  return removal.problems;
+}
+
 /** Names only: the files' servers are dead, or ourselves. */
 const sessionsIn = (directory: string): readonly string[] =>
   fs.readdirSync(directory).filter((name) => /^[0-9a-f]{16}$/.test(name));

@@ -59,12 +59,19 @@ class ScriptedDevice implements ExportedDevice {
     };
   }
 }
-function setUp(holders: readonly Holder[] = [], canDiscard = true) {
+function setUp(holders: readonly Holder[] = [], canDiscard = true, obstacle?: string) {
   const device = new ScriptedDevice();
   const queue = new InputQueue((error) => {
     throw error;
   });
-  const owner = { findHolders: () => holders, canDiscard: () => canDiscard, onOpened: () => undefined };
+  const owner = {
+    findHolders: () => holders,
+    canDiscard: () => canDiscard,
+    obstacle: () => obstacle,
+    flagSettled: () => undefined,
+    onUseChanged: () => undefined,
+    onRefused: () => undefined,
+  };
   return { device, requests: new DeviceRequests(device, queue, owner) };
 }
 function transfer(kind: TransferKind, offset: number, length: number, answers: number[]): Transfer {
@@ -106,15 +113,22 @@ test('udev, which the engine refuses, does not stand for others who read at the 
   expect(device.said).toEqual(['open dd read']);
 });
 
-test('a refused open fails what waits for it, and the next request tries again', () => {
-  const { device, requests } = setUp();
+test('a refused open fails what waits for it, and the next request tries again without waiting', () => {
+  const { device, requests } = setUp([holder('dd', false)]);
   const answers: number[] = [];
   requests.transfer(transfer('write', 0, 512, answers));
   requests.transfer(transfer('read', 0, 512, answers));
   device.pendingOpen?.onOpenFailed(EROFS);
   expect(answers).toEqual([EROFS, EROFS]);
   requests.transfer(transfer('read', 0, 512, answers));
-  expect(device.said).toEqual(['open loop write', 'open loop read']);
+  expect(device.said).toEqual(['open dd write', 'open dd read ndelay']);
+});
+
+test('what the page cache writes back while the resource cannot be promoted fails at once', () => {
+  const { device, requests } = setUp([], true, 'beta is Primary');
+  const answers: number[] = [];
+  requests.transfer(transfer('write', 0, 512, answers));
+  expect([answers, device.said]).toEqual([[EROFS], []]);
 });
 
 test('writes wait while a reader becomes a writer; a refusal fails them and not the reads', async () => {
@@ -132,6 +146,8 @@ test('writes wait while a reader becomes a writer; a refusal fails them and not 
   await soon();
   expect(answers).toEqual([EROFS, EROFS]);
   expect(reads).toEqual([0, 0]);
+  // The state has changed.
+  requests.forgetRefusals();
   requests.transfer(transfer('write', 0, 512, answers));
   device.decidePromotion?.(0);
   await soon();

@@ -1,0 +1,34 @@
+/** What block devices read from the engine's state. */
+import { DiskState, Role } from '../../control/contract/states';
+import { type Host } from '../../engine/host';
+import { type Device, type Resource } from '../../engine/objects';
+import { type DeviceFacts } from './served-device';
+
+const hasData = ({ now, peerDevices }: Device): boolean =>
+  now.disk === DiskState.UpToDate || peerDevices.some((peer) => peer.now.pdsk === DiskState.UpToDate);
+
+/** Why an open for writing would be refused (engine.md 8.2). Undefined if only a peer could still object. */
+function writeObstacle({ now, options, connections, devices }: Resource): string | undefined {
+  if (now.failIo) return 'it was demoted by force and fails all I/O until every opener has closed it';
+  if (now.role === Role.Primary) return undefined;
+  const rival = connections.find(
+    (peer) => peer.now.peerRole === Role.Primary && !peer.options.allowTwoPrimaries,
+  );
+  if (rival !== undefined) return `${rival.name || `node ${rival.peerNodeId}`} is Primary`;
+  if (!options.autoPromote) return 'it is Secondary and auto-promote is off';
+  if (!devices.every(hasData)) return 'it has no access to UpToDate data';
+  return devices.every((device) => device.now.haveQuorum) ? undefined : 'it has no quorum';
+}
+
+export function factsOf(host: () => Host): DeviceFacts {
+  const device = (minor: number): Device | undefined => host().minors.get(minor);
+  return {
+    backing: (minor) => device(minor)?.backing?.dataDisk.path ?? '',
+    canDiscard: (minor) => device(minor)?.backing?.dataDisk.canDiscard ?? true,
+    openCount: (minor) => device(minor)?.openCount ?? 0,
+    obstacle: (minor) => {
+      const resource = device(minor)?.resource;
+      return resource && writeObstacle(resource);
+    },
+  };
+}

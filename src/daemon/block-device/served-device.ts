@@ -1,0 +1,234 @@
+/** One minor as a block device: its FUSE file, loop device and names, kept in step with the engine's device. */
+import path from 'node:path';
+import { errorMessage } from '../../control/program/system-error';
+import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
+import { type Log } from '../../engine/ports';
+import { type OpenEvent, type OpenEvents } from '../../system/open-events';
+import { type InputQueue } from '../network/input-queue';
+import { DeviceNode } from './device-node';
+import { DeviceRequests, type Use } from './device-requests';
+import { flushPageCache } from './device-use';
+import { FuseBlockDevice, type LoopOverFile } from './fuse-block-device';
+import { commandOf, findHolders, type Holder, hasOpenForWriting, usersAmong, type Wanted } from './openers';
+
+/** Processes whose names are remembered between their open and their close. */
+const MOST_NAMES = 64;
+
+/** What is asked of the engine beyond what an ExportedDevice tells. */
+export interface DeviceFacts {
+  /** Path of the disk below, '' without one. */
+  backing(minor: number): string;
+  canDiscard(minor: number): boolean;
+  openCount(minor: number): number;
+  /** Why it may not be written; undefined if it may. */
+  obstacle(minor: number): string | undefined;
+}
+
+/** What the block devices of a host share. */
+export interface DeviceContext {
+  readonly deviceDirectory: string;
+  readonly queue: InputQueue;
+  readonly log: Log;
+  readonly facts: DeviceFacts;
+  readonly openEvents: OpenEvents;
+  /** Commands are answered when such work has ended. */
+  track(work: Promise<void>): void;
+  /** The device was opened or closed in the engine. */
+  onUseChanged(served: ServedDevice): void;
+  /** A process has closed the node. */
+  onNodeClosed(): void;
+}
+
+/** A block device as another daemon needs it, together with the descriptor of its FUSE connection. */
+export interface KeptBlockDevice extends LoopOverFile {
+  readonly minor: number;
+  readonly links: readonly string[];
+  readonly use: Use | undefined;
+}
+
+export class ServedDevice {
+  readonly requests: DeviceRequests;
+  readonly block: FuseBlockDevice;
+  readonly node: DeviceNode;
+  /** One who has it open, a writer if there is one. */
+  holder: Holder | undefined;
+  takenAtLastLook = 0;
+  private gone = false;
+  private obstacle: string | undefined;
+  private readonly names = new Map<number, string>();
+  private lastRefusal = '';
+  private stopWatching = (): void => undefined;
+
+  /** `chain`: what the steps of this device wait for; afterwards, the steps so far. */
+  constructor(
+    readonly device: ExportedDevice,
+    file: string,
+    private readonly context: DeviceContext,
+    public chain: Promise<void>,
+  ) {
+    const { minor } = device;
+    const { facts } = context;
+    this.node = new DeviceNode(context.deviceDirectory, minor, path.dirname(file));
+    this.requests = new DeviceRequests(device, context.queue, {
+      findHolders: () => this.holders(),
+      canDiscard: () => facts.canDiscard(minor),
+      obstacle: () => facts.obstacle(minor),
+      flagSettled: () => this.block.flagSettled(),
+      onUseChanged: () => context.onUseChanged(this),
+      onRefused: (identity, write) => this.logRefusal(identity, write),
+    });
+    this.block = new FuseBlockDevice(file, this.requests, this.node, () => this.onLost());
+  }
+
+  get wanted(): Wanted | undefined {
+    const { loop } = this.block;
+    return loop === undefined ? undefined : { loop, name: `drbd${this.device.minor}` };
+  }
+  private holders(): readonly Holder[] {
+    const { wanted } = this;
+    return wanted === undefined ? [] : (findHolders([wanted], process.pid).get(wanted.loop) ?? []);
+  }
+
+  start(): void {
+    this.step(async () => {
+      await this.block.start();
+      this.node.linkResource(this.device.resourceName, this.device.volume);
+      this.watchNode();
+      await this.follow();
+    });
+  }
+  /** Goes on where another daemon has stopped. The engine counts its opener before this returns to the event loop. */
+  adopt(kept: KeptBlockDevice, fd: number): void {
+    this.node.adoptLinks(kept.links);
+    this.block.adopt(kept, fd);
+    this.watchNode();
+    const { use } = kept;
+    if (use !== undefined) this.context.queue.input(() => this.requests.reopen(use));
+    this.resized();
+  }
+  /** Undefined while there is no loop device. */
+  describe(): KeptBlockDevice | undefined {
+    const loop = this.block.describe();
+    return loop && { ...loop, minor: this.device.minor, links: this.node.links, use: this.requests.use };
+  }
+  /** Closes the device in the engine and leaves everything else as it is. Returns the FUSE descriptor. */
+  giveUp(): number | undefined {
+    this.gone = true;
+    this.stopWatching();
+    this.context.queue.input(() => this.requests.close());
+    return this.block.giveUp();
+  }
+  end(): void {
+    this.gone = true;
+    this.stopWatching();
+    this.requests.end();
+    this.step(() => this.block.stop());
+  }
+
+  resized(): void {
+    this.step(() => this.follow());
+  }
+  private async follow(): Promise<void> {
+    const { block, node, device, requests } = this;
+    if (block.loop === undefined) return;
+    // The flag first: nothing can be written before there is a size.
+    this.followState();
+    await block.flagSettled();
+    await block.adoptSize(() => requests.isOpen || usersAmong(this.holders()).length > 0);
+    const backing = this.context.facts.backing(device.minor);
+    if (backing !== '') node.linkDisk(backing);
+  }
+
+  /**
+   * The loop device is read-only while the resource cannot be promoted, or buffered writes would seem to succeed and could
+   * reach the disk later. What the page cache holds by then is dropped: a peer is about to write, or has written.
+   */
+  followState(): void {
+    const { block, context, device } = this;
+    const { loop } = block;
+    if (this.gone || loop === undefined) return;
+    const obstacle = context.facts.obstacle(device.minor);
+    const changed = obstacle !== this.obstacle;
+    this.obstacle = obstacle;
+    if (changed) this.requests.forgetRefusals();
+    const flagged = block.setReadOnly(obstacle !== undefined && device.size > 0);
+    if (flagged !== undefined) context.track(flagged.catch((error: unknown) => this.logError(error)));
+    const mayBeCached = this.requests.taken > 0 || this.names.size > 0;
+    if (changed && obstacle !== undefined && mayBeCached)
+      void Promise.resolve(block.flagSettled()).then(() => flushPageCache(loop));
+  }
+
+  /** A node that somebody has removed is there again afterwards. */
+  putBackNode(): void {
+    const { block, node } = this;
+    try {
+      if (block.loop === undefined || !node.putBack(block.loop)) return;
+      this.watchNode();
+      this.say('warning', `${node.path} was gone, and is there again`);
+    } catch (error) {
+      this.say('error', `${node.path} cannot be made again: ${errorMessage(error)}`);
+    }
+  }
+
+  private watchNode(): void {
+    this.stopWatching();
+    if (this.gone) return;
+    this.stopWatching = this.context.openEvents.watch(this.node.path, (event) => this.onNodeEvent(event));
+  }
+  private onNodeEvent({ pid, opened, closed }: OpenEvent): void {
+    const { names, requests, wanted, context } = this;
+    // At once: a program whose write is refused is gone in a moment.
+    const command = (opened ? commandOf(pid) : undefined) ?? names.get(pid) ?? 'a program';
+    if (names.size >= MOST_NAMES) names.clear();
+    names.set(pid, command);
+    if (closed === 'writer' && this.obstacle !== undefined) this.logRefusal({ command, pid }, true);
+    if (closed !== undefined && requests.isOpen) context.onNodeClosed();
+    // As with DRBD, the open promotes: what is written may stay in the page cache for long.
+    const mayPromote = opened && wanted !== undefined && !requests.isWritable && this.obstacle === undefined;
+    if (mayPromote && hasOpenForWriting(pid, wanted)) context.queue.input(() => requests.noticeHolder(true));
+  }
+  private logRefusal({ command, pid }: OpenerIdentity, write: boolean): void {
+    const { resourceName, volume, minor } = this.device;
+    const reason =
+      this.context.facts.obstacle(minor) ?? (write ? 'the promotion failed' : 'the state is changing');
+    const refusal = `${pid} ${write} ${reason}`;
+    if (refusal === this.lastRefusal) return;
+    this.lastRefusal = refusal;
+    this.context.log.write(
+      'warning',
+      `drbd ${resourceName}/${volume} drbd${minor}: Refused to let ${command} (pid ${pid}) ${write ? 'write' : 'read'}: ${reason}`,
+    );
+  }
+
+  /** Aborted by somebody, or by the kernel because a request took too long. */
+  private onLost(): void {
+    const { block, node } = this;
+    if (this.gone) return;
+    this.say(
+      'warning',
+      `the kernel has ended the FUSE connection of ${node.path} (aborted, or a request took too long): ` +
+        'making it anew; programs that have it open get I/O errors until they open it again',
+    );
+    this.step(async () => {
+      if (this.gone) return;
+      await block.rebuild();
+      this.watchNode();
+      this.followState();
+      // Whoever holds the old loop device does not use this one.
+      this.holder = undefined;
+      this.context.onUseChanged(this);
+      this.say('notice', `${node.path} works again`);
+    });
+  }
+
+  private step(action: () => Promise<void>): void {
+    this.chain = this.chain.then(action).catch((error: unknown) => this.logError(error));
+    this.context.track(this.chain);
+  }
+  private logError(error: unknown): void {
+    this.say('error', `block device of minor ${this.device.minor}: ${errorMessage(error)}`);
+  }
+  private say(level: 'notice' | 'warning' | 'error', text: string): void {
+    this.context.log.write(level, `drbd ${this.device.resourceName}: ${text}`);
+  }
+}
