@@ -23,9 +23,9 @@ const head = [
   '.SH DESCRIPTION',
   ...prose(
     'The configuration says which resources exist, on which hosts, with which disks, and how the hosts reach each other. All',
-    'hosts have the same text; `drbdadm`(8) finds out what concerns the host it runs on. Without `-c` it reads the first of',
-    '/etc/drbd-90.conf, /etc/drbd-84.conf, /etc/drbd-83.conf, /etc/drbd-82.conf, /etc/drbd-08.conf and /etc/drbd.conf that is',
-    'there. Usually that file includes one file for what is common and one for each resource:',
+    'hosts use the same file; `drbdadm`(8) picks the parts that apply to the local host. Without `-c` it reads the first of',
+    '/etc/drbd-90.conf, /etc/drbd-84.conf, /etc/drbd-83.conf, /etc/drbd-82.conf, /etc/drbd-08.conf and /etc/drbd.conf that',
+    'exists. Usually that file includes one file with common options and one for each resource:',
   ),
   ...example('include "drbd.d/global_common.conf";\ninclude "drbd.d/*.res";'),
   '.PP',
@@ -52,13 +52,13 @@ resource r0 {
 }`),
   '.PP',
   ...prose(
-    '`drbdadm check` reads all files and reports every problem with its place, `drbdadm explain` shows what is in effect and',
-    'where it was written, `drbdadm fmt` lays a file out, `drbdadm migrate` brings one of DRBD 8.3 or 8.4 up to date.',
+    '`drbdadm check` reads all files and reports every problem with file and line. `drbdadm explain` shows the options in effect and',
+    'where they are set. `drbdadm fmt` reformats a file, and `drbdadm migrate` converts one from DRBD 8.3 or 8.4.',
   ),
   '.SH LANGUAGE',
   ...prose(
-    'A statement is a keyword with its words and a semicolon, a section a keyword with statements in braces; there is no',
-    'semicolon behind a brace. `#` starts a comment that goes to the end of the line. Blanks and line breaks mean nothing else.',
+    'A statement is a keyword with its arguments and a semicolon. A section is a keyword with statements in braces, and no',
+    'semicolon after them. `#` starts a comment that goes to the end of the line. Spaces and line breaks only separate words.',
   ),
   '.PP',
   ...prose(
@@ -68,20 +68,23 @@ resource r0 {
   ),
   '.PP',
   ...prose(
-    'A number may have one of the suffixes K, M, G (1024, its square, its cube bytes) and s (sectors of 512 bytes); without one',
+    'A number may have one of the suffixes K, M, G (KiB, MiB, GiB) and s (sectors of 512 bytes); without one',
     'it counts in the unit of the option, which the reference below names. A boolean option without value means yes; `no-` in',
     'front of its name means no.',
   ),
   '.SH SECTIONS',
-  '.SS In the file itself',
+  '.SS At the top level',
   ...items([
     [
       'include FILE;',
-      'Reads other files; * and ? and [ ] stand for what they do in a shell (in quotes). Relative names are relative to',
-      'the file that includes. A file is read once.',
+      'Reads other files. A quoted name may contain the shell wildcards *, ? and [ ]. Relative names are relative to',
+      'the including file. Each file is read only once.',
     ],
     ['global { }', 'Settings of the tools: see GLOBAL STATEMENTS.'],
-    ['common { }', 'Options that every resource inherits: the sections of a resource but for hosts.'],
+    [
+      'common { }',
+      'Options that every resource inherits. Takes the option sections of a resource, but no hosts.',
+    ],
     ['resource NAME { }', 'One resource.'],
     [
       'skip ... { }',
@@ -96,8 +99,8 @@ resource r0 {
   ...items([
     [
       'on HOST... { }',
-      'A host: `node-id N;`, `address [FAMILY] ADDRESS:PORT;`, and statements about volumes that hold for it alone. Several',
-      'names are several hosts with one section, as for a stacked resource above.',
+      'A host: `node-id N;`, `address [FAMILY] ADDRESS:PORT;`, and statements about volumes that apply to this host only. Several',
+      'hosts can share one section, as the hosts of a stacked resource do.',
     ],
     ['floating [FAMILY] ADDRESS:PORT { }', 'A host that is known by its address.'],
     [
@@ -108,17 +111,17 @@ resource r0 {
       'volume N { }',
       'A volume: `device [NAME] minor N;`, `disk PATH;` or `disk none;` (diskless), `meta-disk internal;`, `meta-disk PATH;`',
       '(flexible) or `meta-disk PATH [INDEX];`, `disk { }` with options, and in a host `tiebreaker no;`. In a resource it',
-      'holds for all hosts. A resource with one volume may do without `volume 0 { }` around these statements.',
+      'applies to all hosts. A resource with one volume may omit `volume 0 { }` around these statements.',
     ],
     [
       'connection { }',
-      'Two hosts: `host A [address ADDRESS:PORT | port N];` twice, or in one `path { }` for each way between them; `net { }`,',
-      '`disk { }` and `volume N { disk { } }` with options for this connection alone. Behind an address may stand `via proxy on',
+      'Two hosts: `host A [address ADDRESS:PORT | port N];` twice, or in one `path { }` for each network path; `net { }`,',
+      '`disk { }` and `volume N { disk { } }` with options for this connection alone. An address may be followed by `via proxy on',
       'HOST { inside ADDRESS; outside ADDRESS; }` or `via outside-address ADDRESS`, the address under which others reach it.',
     ],
     [
       'connection-mesh { hosts A B C; net { } }',
-      'A connection between each two of these hosts. Two hosts need neither this nor a connection section.',
+      'A connection between every pair of these hosts. Two hosts need neither this nor a connection section.',
     ],
     ['template-file FILE;', 'Options come from the `common { }` of that file instead of the common one.'],
     ['options { }, net { }, disk { }, startup { }, handlers { }, proxy { }', 'Options: see below.'],
@@ -127,15 +130,15 @@ resource r0 {
   ...prose(
     '`10.0.0.1:7789`, `ipv4 10.0.0.1:7789`, `ipv6 [fd00::1]:7789`, `sdp 10.0.0.1:7789` or `ssocks 10.0.0.1:7789`.',
   ),
-  '.SS What overrides what',
+  '.SS Precedence',
   ...prose(
     'Options of a resource take precedence over common ones, those of a connection over those of its resource, those of a host',
-    'volume over those of the resource. What a volume of the resource, or a connection for the disks, says in contradiction to',
+    'volume over those of the resource. A disk option in a volume of the resource, or in a connection, that contradicts',
     'an outer section is an error, not an override. The node ids of two hosts without `node-id` are derived from their addresses.',
   ),
   '.SH GLOBAL STATEMENTS',
   ...items([
-    ['usage-count yes|no|ask;', 'Accepted for old files. Nobody is ever told about an installation.'],
+    ['usage-count yes|no|ask;', 'Accepted and ignored. udrbd never reports an installation.'],
     ['disable-ip-verification;', 'Do not check that the address of this host is configured on it.'],
     [
       'udev-always-use-vnr;',
@@ -148,7 +151,7 @@ resource r0 {
     ],
     [
       'cmd-timeout-short, cmd-timeout-medium, cmd-timeout-long N;',
-      'How long a back end may take, in seconds (0 to 900, 0 is for ever; default 5, 600 and 0).',
+      'How long drbdsetup or drbdmeta may take, in seconds (0 to 900, 0 is forever; default 5, 600 and 0).',
     ],
   ]),
 ];
@@ -160,14 +163,12 @@ const sections = [
   [
     'disk, between a volume and a peer',
     'peer_device_options',
-    [
-      'Options of the resynchronisation of a volume with a peer; where the other `disk` options stand, and in a connection.',
-    ],
+    ['Resync options of a volume and a peer; in any `disk` section, also that of a connection.'],
   ],
   [
     'disk, of the device',
     'device_options',
-    ['Options of the device itself; where the other `disk` options stand.'],
+    ['Options of the device itself; in the same `disk` sections as the options of the local disk.'],
   ],
   [
     'startup',
@@ -181,7 +182,7 @@ const sections = [
     'handlers',
     'handlers',
     [
-      'Programs that are run on events, each a line for a shell; in `common` or a resource. They find the resource in',
+      'Shell commands that are run on events; in `common` or a resource. They find the resource in',
       'DRBD_RESOURCE, volumes in DRBD_VOLUME, DRBD_MINOR and DRBD_LL_DISK, node ids in DRBD_MY_NODE_ID and DRBD_NODE_ID_N.',
     ],
   ],
@@ -218,13 +219,13 @@ function sectionReference(document, descriptions, [title, context, introduction]
 const tail = [
   '.SH OLD FORMS',
   ...prose(
-    'Configurations of DRBD 8.3 and 8.4 are understood. What DRBD 9 has in another place or no more is accepted with a warning',
-    'that shows the line of today: `syncer { }`, `become-primary-on`, `outdate-peer`, `rate` and `after` in `disk { }`, `ignore-on`,',
+    'Configurations of DRBD 8.3 and 8.4 are understood. Statements that DRBD 9 has moved or removed are accepted with a warning',
+    'that shows the DRBD 9 form: `syncer { }`, `become-primary-on`, `outdate-peer`, `rate` and `after` in `disk { }`, `ignore-on`,',
     '`unplug-watermark`, `max-bio-bvecs`, `use-bmbv`. `drbdadm migrate` rewrites a file.',
   ),
   '.SH EXAMPLE',
   ...prose(
-    'Two hosts with data, a third one as tiebreaker without, two volumes, and two networks between the first two:',
+    'Two hosts with disks, a diskless tiebreaker, two volumes, and two networks between the first two:',
   ),
   ...example(`
 resource data {

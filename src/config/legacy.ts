@@ -51,7 +51,7 @@ export function warnDiskAliases(reading: Reading, node: OptionsNode): void {
   }
 }
 
-const slowsProbes = 'the resync controller (c-plan-ahead) does it';
+const slowsProbes = 'the resync controller (c-plan-ahead) replaces it';
 
 /** Options of 8.3 and 8.4 that DRBD 9 knows no more and does not need, and why (config-language.md 11). */
 const droppedOptions: ReadonlyMap<string, string> = new Map([

@@ -49,6 +49,6 @@ export async function refuseDiskOfDaemon(tool: Tool): Promise<void> {
   if (user !== undefined)
     refuse(
       20,
-      `'${deviceName}' is a disk of the running resource '${user.resource}' (minor ${user.minor}). Take that down first.\n`,
+      `'${deviceName}' is a disk of the running resource '${user.resource}' (minor ${user.minor}). Take that resource down first.\n`,
     );
 }

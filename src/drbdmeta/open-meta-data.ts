@@ -93,7 +93,7 @@ function openStore(tool: Tool): BlockStore {
       if (error instanceof DiskInUse)
         return refuse(
           20,
-          `'${tool.deviceName}' is a disk of a running resource ('drbdsetup show' lists them). Take that down first.\n`,
+          `'${tool.deviceName}' is a disk of a running resource ('drbdsetup show' lists them). Take that resource down first.\n`,
         );
       if (code === 'EBUSY' && exclusive) {
         const hopeless = tool.command === 'apply-al' && !tool.options.force;

@@ -68,7 +68,7 @@ function lockOf({ directory }: Invocation, minor: number): () => void {
 
 /** The form of DRBD 8.4, in which hosts have no numbers: our daemon refuses it. */
 const withoutNodeId = (resource: string): string =>
-  `${resource}: a node id is missing, this host's number among those of the resource: drbdsetup new-resource ${resource} 0\n`;
+  `${resource}: a node id is missing, which identifies this host within the resource. For example: drbdsetup new-resource ${resource} 0\n`;
 
 async function send(invocation: Invocation, request: ControlRequest): Promise<number> {
   const { definition, context, options, io } = invocation;

@@ -22,7 +22,7 @@ export class Recorder {
       fs.accessSync(directory, fs.constants.W_OK);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw new LabError(`Nothing can be kept in ${directory}: ${reason}.`);
+      throw new LabError(`Cannot save artifacts in ${directory}: ${reason}.`);
     }
   }
   begin(lab: Lab): void {

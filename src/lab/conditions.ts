@@ -13,12 +13,12 @@ export interface Condition {
 
 export function parseCondition(text: string, hosts: readonly string[]): Condition {
   const match = /^((?:[\w-]+\.)*)([a-z][a-z0-9-]*)(!?=)(.*)$/i.exec(text);
-  if (match === null) throw new LabError(`'${text}' is no condition: write for example disk=UpToDate.`);
+  if (match === null) throw new LabError(`'${text}' is not a condition: write for example disk=UpToDate.`);
   const [, prefix = '', field = '', operator, value = ''] = match;
   const names = prefix.split('.').filter(Boolean);
   const [host] = names;
   if (host !== undefined && !hosts.includes(host))
-    throw new LabError(`'${text}' names no host of this lab, but: ${hosts.join(' ')}`);
+    throw new LabError(`'${text}' names no host of this lab. Its hosts are: ${hosts.join(' ')}`);
   return { names, field, value, isNegated: operator === '!=' };
 }
 

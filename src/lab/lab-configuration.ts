@@ -37,7 +37,7 @@ export function optionStatement(text: string): { readonly section: string; reado
     optionsInSection(one).some((option) => option.name === name),
   );
   if (section === undefined)
-    throw new LabError(`'${text}' is no option of drbd.conf: write for example quorum=majority.`);
+    throw new LabError(`'${text}' is not an option of drbd.conf: write for example quorum=majority.`);
   return { section, statement: `${name} ${/^[\w.-]+$/.test(value) ? value : `"${value}"`};` };
 }
 function optionSections(options: readonly string[]): string {

@@ -30,7 +30,7 @@ export function programDirectory(): string {
     const candidate = path.resolve(__dirname, up, 'bin');
     if (fs.existsSync(path.join(candidate, 'drbdadm'))) return candidate;
   }
-  throw new Error('the programs (bin/drbdadm) are not where they should be');
+  throw new Error('cannot find bin/drbdadm: install udrbd again');
 }
 
 export const disksOf = (host: LabHost): readonly string[] => host.disks ?? [host.disk];

@@ -23,7 +23,7 @@ function mustBeUp(host: LabHost): void {
   const state = hostState(host);
   if (state === 'off') throw new LabError(`${host.name} is off: 'udrbd lab start ${host.name}' starts it.`);
   if (state === 'stopped')
-    throw new LabError(`${host.name} is stopped: 'udrbd lab continue ${host.name}' lets it go on.`);
+    throw new LabError(`${host.name} is stopped: 'udrbd lab continue ${host.name}' resumes it.`);
 }
 
 /** Runs it with our own terminal; the result is its exit code, as a shell would show it. */

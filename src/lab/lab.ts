@@ -87,7 +87,7 @@ export function planHost(
   const home = path.join(directory, name);
   const runDirectory = path.join(home, 'run');
   if (Buffer.byteLength(runDirectory) > LONGEST_RUN_DIRECTORY)
-    throw new LabError(`${runDirectory} is too long for sockets in it: choose another place with --dir.`);
+    throw new LabError(`${runDirectory} is too long for sockets in it: choose a shorter path with --dir.`);
   const disks = clients.includes(name) ? [] : shape && diskFiles(home, shape);
   return {
     name,

@@ -12,7 +12,7 @@ import { hostState } from './daemons';
 function mustBeGrown(lab: Lab): void {
   if (lab.shape === undefined)
     throw new LabError(
-      'This lab has a configuration of your own: change that, and make the lab anew with --config.',
+      'This lab uses your own configuration: edit that file, and create the lab again with --config.',
     );
 }
 const running = (lab: Lab): readonly LabHost[] => lab.hosts.filter((host) => hostState(host) === 'up');

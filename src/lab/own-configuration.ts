@@ -87,7 +87,7 @@ function disksIn(config: Config, host: string, home: string): readonly string[] 
   return [...named].map((file = '') => {
     if (path.dirname(file) !== home)
       throw new LabError(
-        `${host} would use ${file} of this machine: write its disks into the sections of its resource.`,
+        `${host} would use ${file} of this machine: move the disk statements into the resource, so that the lab can replace them.`,
       );
     return file;
   });

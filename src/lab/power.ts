@@ -44,7 +44,7 @@ export function continueHost(host: LabHost): void {
 /** As a machine boots: everything comes up, and peers notice that their old connections are void. */
 export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   if (hostState(host) === 'stopped')
-    throw new LabError(`${host.name} is stopped: 'udrbd lab continue ${host.name}' lets it go on.`);
+    throw new LabError(`${host.name} is stopped: 'udrbd lab continue ${host.name}' resumes it.`);
   const peers = peersOf(lab, host);
   changePower(host, peers, false);
   await lookAgain(peers);

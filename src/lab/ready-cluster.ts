@@ -106,7 +106,7 @@ async function untilAll(lab: Lab, conditions: readonly Condition[]): Promise<voi
     const status = onlyResource(await labStatus(lab));
     const left = conditions.map((one) => whyNot(status(one.names), one)).find((text) => text !== undefined);
     if (left === undefined) return;
-    if (Date.now() > deadline) throw new LabError(`The hosts wait in vain for one another: ${left}`);
+    if (Date.now() > deadline) throw new LabError(`Timed out waiting for the hosts to connect: ${left}`);
     await pause(wait);
   }
 }

@@ -26,6 +26,6 @@ test('a file for each resource, gone with it; a folder that cannot be written to
   fs.writeFileSync(folder, 'no folder');
   (resources as Map<string, unknown>).set('r0', resource);
   await until('the debug files', () => lines.length > 0);
-  expect(lines).toEqual([expect.stringContaining(`${folder} does not follow any more: `)]);
+  expect(lines).toEqual([expect.stringContaining(`${folder} is no longer updated: `)]);
   fs.rmSync(folder);
 });

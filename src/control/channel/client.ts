@@ -54,7 +54,7 @@ function unreachable(directory: string): ControlError {
   return new ControlError(
     'unreachable',
     `the daemon that serves ${directory}${pid === undefined ? '' : ` (pid ${pid})`} runs, but takes no connection. ` +
-      `What it has configured is not known, so nothing was done. Try again in a few seconds, or see ${logFilePath(directory)}`,
+      `Its state is unknown, so nothing was done. Try again in a few seconds, or see ${logFilePath(directory)}`,
   );
 }
 

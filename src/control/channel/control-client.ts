@@ -297,9 +297,7 @@ export class ControlClient {
       case 'hello':
         if (message.version !== CONTRACT_VERSION) {
           const versions = `contract version ${message.version}, this program ${CONTRACT_VERSION}`;
-          this.fail(
-            new ControlError('protocol', `the daemon speaks ${versions}: it has to be started again`),
-          );
+          this.fail(new ControlError('protocol', `the daemon speaks ${versions}: restart the daemon`));
         } else {
           this.greeted = true;
           this.onHello?.(message);

@@ -31,7 +31,7 @@ export class ControlError extends Error {
 /** The daemon did nothing, since something before it in its chain had failed. */
 export class RequestSkipped extends Error {
   constructor() {
-    super('something that was asked for before failed');
+    super('skipped, because an earlier request failed');
     this.name = 'RequestSkipped';
   }
 }

@@ -100,7 +100,7 @@ export function controlSocketExists(directory: string): boolean {
     const folder = fs.lstatSync(directory);
     checkOwner(directory, folder);
     const stat = fs.lstatSync(socket);
-    if (!stat.isSocket()) refuse(directory, 'holds a control.sock that is no socket.');
+    if (!stat.isSocket()) refuse(directory, 'holds a control.sock that is not a socket.');
     if (stat.uid !== folder.uid) refuse(directory, 'holds a control.sock of another user.');
     return true;
   } catch (error) {

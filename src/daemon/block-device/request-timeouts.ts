@@ -17,7 +17,7 @@ export function requestTimeoutWarning(directory = '/proc/sys/fs/fuse'): string |
   });
   if (limits.length === 0) return undefined;
   return (
-    `${limits.join(', ')}: the kernel takes a block device away from its users when its I/O is suspended for so many seconds; ` +
+    `${limits.join(', ')}: the kernel aborts a DRBD block device whose I/O is suspended for that many seconds; ` +
     'write 0 there before resources are brought up'
   );
 }

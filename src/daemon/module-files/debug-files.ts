@@ -47,7 +47,7 @@ export class DebugFiles {
       this.follow();
     } catch (error) {
       clearInterval(this.timer);
-      this.log.write('warning', `${this.folder} does not follow any more: ${errorMessage(error)}`);
+      this.log.write('warning', `${this.folder} is no longer updated: ${errorMessage(error)}`);
     }
   }
   private follow(): void {

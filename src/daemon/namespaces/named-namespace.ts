@@ -51,6 +51,6 @@ export async function namespaceOfClient(
   }
   // Names of sockets may have line breaks, and pass for rows.
   if (new Set(found.map(({ inode }) => inode)).size > 1)
-    throw new Error('several network namespaces show the caller');
+    throw new Error('cannot tell which network namespace the caller is in');
   return found[0];
 }

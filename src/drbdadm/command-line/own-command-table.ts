@@ -22,7 +22,7 @@ export const extraCommands = [
     name: 'explain',
     usage: 'RESOURCE [OPTION] [--defaults]',
     summary:
-      'show the values in effect on this host and where each was written; with --defaults all, and what they do',
+      'show the options in effect and where each is set; --defaults adds all others, with descriptions',
     options: { defaults: 'alone' },
     words: 'resources',
   },
@@ -36,7 +36,7 @@ export const extraCommands = [
   {
     name: 'fmt',
     usage: '[--check|--diff] FILE...',
-    summary: 'bring files into the canonical layout, or show with --diff what that would change',
+    summary: 'reformat files in the canonical layout; --diff only shows the changes',
     options: { check: 'alone', diff: 'alone' },
     words: 'files',
   },

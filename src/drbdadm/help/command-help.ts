@@ -67,8 +67,8 @@ function optionsText(options: readonly OptionSpec[], ownDirectory: string): stri
 }
 
 const argumentForms: Readonly<Record<CommandDescription['resources'], string>> = {
-  required: 'Wants resources, or all.',
-  'all-if-none': 'Takes resources; without any it is about all.',
+  required: 'Needs one or more resources, or all.',
+  'all-if-none': 'Takes resources; the default is all.',
   optional: 'Takes a resource.',
   none: 'Takes no resources.',
 };

@@ -6,7 +6,7 @@ import { chosenDirectory, type LabChoice, labTitle, labWords } from '../places';
 
 export function withChoice(command: Command): Command {
   return command
-    .option('--lab <name>', 'the lab with this name (default: $UDRBD_LAB, else the one without a name)')
+    .option('--lab <name>', 'the lab with this name (default: $UDRBD_LAB, else the unnamed lab)')
     .option('--dir <directory>', 'the lab in this folder');
 }
 

@@ -20,7 +20,7 @@ async function changeLinks(lab: Lab, directions: readonly Direction[], change: C
 
 /** The link between two hosts that are named. */
 function linkBetween(lab: Lab, one: string, other: string, isOneWay = false): readonly Direction[] {
-  if (one === other) throw new LabError(`A link is between two hosts: name another one beside ${one}.`);
+  if (one === other) throw new LabError(`A link is between two hosts: name a second host besides ${one}.`);
   return between([hostOf(lab, one)], [hostOf(lab, other)], isOneWay);
 }
 
@@ -62,23 +62,23 @@ function addCommandsForPower(lab: Command): void {
       },
     );
   };
-  command('kill', 'the daemon dies, its connections end', (_, hosts) => Promise.all(hosts.map(killHost)));
-  command('power-off', 'the host is gone without a word, and with it what was not flushed', powerOff);
-  command('start', 'a host that was killed or switched off comes up again', (chosen, hosts) =>
+  command('kill', 'kill the daemon; its connections close', (_, hosts) => Promise.all(hosts.map(killHost)));
+  command('power-off', 'cut the power: the host vanishes and loses its unflushed writes', powerOff);
+  command('start', 'start a host that was killed or powered off', (chosen, hosts) =>
     Promise.all(hosts.map((host) => startHost(chosen, host))),
   );
-  command('stop', 'the host freezes: it keeps its connections and answers nothing', (_, hosts) =>
+  command('stop', 'freeze a host: its connections stay open, but it does not answer', (_, hosts) =>
     hosts.forEach(stopHost),
   );
-  command('continue', 'a frozen host goes on', (_, hosts) => hosts.forEach(continueHost));
+  command('continue', 'resume a frozen host', (_, hosts) => hosts.forEach(continueHost));
 }
 
 function addCommandsForLinks(lab: Command): void {
   withChoice(
     lab
       .command('cut <host> <peer>')
-      .description('no packet gets from one to the other any more; open connections do not end')
-      .option('--one-way', 'only packets from the first to the second are lost'),
+      .description('drop all packets between two hosts, without closing connections')
+      .option('--one-way', 'drop only packets from the first host to the second'),
   ).action(async (one: string, other: string, options: LabChoice & OneWay) => {
     const chosen = chosenLab(options);
     await changeLinks(chosen, linkBetween(chosen, one, other, options.oneWay), cut);
@@ -96,16 +96,16 @@ function addCommandsForLinks(lab: Command): void {
   withChoice(
     lab
       .command('slow <host> <peer>')
-      .description('packets between two hosts take longer; given anew, it replaces what was')
-      .option('--delay <time>', 'for each packet, such as 50ms', duration)
-      .option('--jitter <time>', 'up to so much more or less', duration)
-      .option('--rate <rate>', 'such as 20mbit', valueOf(parseRate, 'a rate such as 20mbit.'))
+      .description('slow down the link between two hosts; replaces earlier settings')
+      .option('--delay <time>', 'delay of each packet, such as 50ms', duration)
+      .option('--jitter <time>', 'random variation of the delay', duration)
+      .option('--rate <rate>', 'bandwidth, such as 20mbit', valueOf(parseRate, 'a rate such as 20mbit.'))
       .option(
         '--loss <share>',
-        'of packets, which TCP sends again, such as 1%',
+        'share of packets that are lost and retransmitted, such as 1%',
         valueOf(parseShare, 'such as 1%.'),
       )
-      .option('--one-way', 'only from the first to the second'),
+      .option('--one-way', 'affect only packets from the first host to the second'),
   ).action(async (one: string, other: string, options: LabChoice & Slowness) => {
     const { oneWay, delay, jitter, rate, loss } = options;
     const failure = {
@@ -122,7 +122,7 @@ function addCommandsForLinks(lab: Command): void {
   withChoice(
     lab
       .command('heal [host] [peer]')
-      .description('links are whole again: all, those of a host, or the one between two'),
+      .description('restore all links, the links of one host, or the link between two hosts'),
   ).action(async (one: string | undefined, other: string | undefined, choice: LabChoice) => {
     const chosen = chosenLab(choice);
     const some = one === undefined ? chosen.hosts : [hostOf(chosen, one)];
@@ -140,10 +140,8 @@ export function addCommandsForFailures(lab: Command): void {
   withChoice(
     lab
       .command('disk <host> <failure> [volume]')
-      .description(
-        `a disk fails: ${diskChanges.join(', ')}; all of the host, or that of one volume, such as r0/0`,
-      )
-      .option('--delay <time>', 'of each operation of a slow disk', duration, 100),
+      .description(`make the disks of a host, or of one volume such as r0/0, fail: ${diskChanges.join(', ')}`)
+      .option('--delay <time>', 'delay of each operation on a slow disk', duration, 100),
   ).action(
     async (
       name: string,

@@ -27,14 +27,24 @@ const diskSize = valueOf((text) => {
 
 const withWishes = (command: Command): Command =>
   command
-    .option('--hosts <number>', 'how many have disks', count(1), 2)
-    .option('--clients <number>', 'how many more have none', count(0), 0)
-    .option('--resources <number>', 'r0, r1 and so on', count(1, MOST_RESOURCES), 1)
-    .option('--volumes <number>', 'of each resource', count(1), 1)
-    .option('--size <size>', 'of each disk', diskSize, 64 * 1024 * 1024)
-    .option('--option <name=value>', 'of drbd.conf, such as quorum=majority; may be repeated', collect, [])
-    .option('--slow-sync <rate>', 'resyncs take their time: bytes a second, such as 1M')
-    .option('--block-devices', 'each host has /dev/drbdN in a folder of its own (root)')
+    .option('--hosts <number>', 'number of hosts with disks', count(1), 2)
+    .option('--clients <number>', 'number of additional diskless hosts', count(0), 0)
+    .option(
+      '--resources <number>',
+      'number of resources, named r0, r1 and so on',
+      count(1, MOST_RESOURCES),
+      1,
+    )
+    .option('--volumes <number>', 'number of volumes per resource', count(1), 1)
+    .option('--size <size>', 'size of each disk', diskSize, 64 * 1024 * 1024)
+    .option(
+      '--option <name=value>',
+      'an option of drbd.conf, such as quorum=majority; may be repeated',
+      collect,
+      [],
+    )
+    .option('--slow-sync <rate>', 'limit resyncs to this many bytes a second, such as 1M')
+    .option('--block-devices', 'give each host its own directory of block devices (needs root)')
     .option('--config <file>', 'your own drbd.conf: only disks and addresses are replaced');
 
 async function up(name: string | undefined, options: LabChoice & Wishes): Promise<void> {
@@ -55,11 +65,11 @@ const withoutDashes = (words: readonly string[]): readonly string[] =>
 export function addCommandsForHosts(lab: Command): void {
   withChoice(
     withWishes(lab.command('up [name]')).description(
-      'make hosts with empty disks, connect them, leave them running',
+      'create hosts with empty disks, connect them and leave them running',
     ),
   ).action(up);
   withChoice(
-    lab.command('down [name]').description('end the daemons and remove the hosts; no lab is no error'),
+    lab.command('down [name]').description('stop the daemons and remove the lab, if it exists'),
   ).action(async (name: string | undefined, options: LabChoice) => {
     const there = loadLab(chosenDirectory({ lab: name, ...options }, process.env));
     if (there !== undefined) await destroyLab(there);
@@ -76,9 +86,9 @@ export function addCommandsForHosts(lab: Command): void {
     });
   withWishes(lab.command('run <command...>'))
     .description(
-      'a lab for one command, gone afterwards whatever happens; ends with the exit code of the command',
+      'create a lab, run a command, always remove the lab, and exit with the status of the command',
     )
-    .option('--artifacts <directory>', 'keep logs, status, events and configuration there')
+    .option('--artifacts <directory>', 'save logs, status, events and configuration in this directory')
     .passThroughOptions()
     .action(async (words: readonly string[], options: RunWishes) => {
       process.exitCode = await runInLab(withoutDashes(words), options);
@@ -86,12 +96,12 @@ export function addCommandsForHosts(lab: Command): void {
   withChoice(
     lab
       .command('add <host>')
-      .description('one more host; its disks are synced')
-      .option('--client', 'without disks'),
+      .description('add a host and sync its disks')
+      .option('--client', 'make the host diskless'),
   ).action((name: string, options: LabChoice & { readonly client?: boolean }) =>
     addHost(chosenLab(options), name, options.client === true),
   );
-  withChoice(lab.command('remove <host>').description('the host leaves the lab for good')).action(
+  withChoice(lab.command('remove <host>').description('remove a host permanently')).action(
     (name: string, options: LabChoice) => {
       const there = chosenLab(options);
       return removeHost(there, hostOf(there, name));

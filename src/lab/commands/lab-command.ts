@@ -6,7 +6,7 @@ import { addCommandsForStatus } from './status-commands';
 
 export function labCommand(): Command {
   const lab = new Command('lab')
-    .description('several DRBD hosts on this machine, without root, and what can go wrong with them')
+    .description('run a DRBD cluster on this machine, without root, and inject failures')
     .enablePositionalOptions();
   addCommandsForHosts(lab);
   addCommandsForStatus(lab);

@@ -88,21 +88,26 @@ function listLabs(): void {
 }
 
 export function addCommandsForStatus(lab: Command): void {
-  lab.command('list').description('the labs of this user').action(listLabs);
+  lab.command('list').description('list your labs').action(listLabs);
   withChoice(
     lab
       .command('status [name]')
-      .description('hosts, what DRBD says there, links, disks, and failures that are in force')
-      .option('--json', 'for programs')
-      .option('--check', 'say only what is wrong; ends with 0 if nothing is'),
+      .description('show hosts, their DRBD status, links, disks and active failures')
+      .option('--json', 'print JSON')
+      .option('--check', 'list only problems; exit with 0 if there are none'),
   ).action(showStatus);
   withChoice(
     lab
       .command('wait')
       .description(
-        'until a field of status --json has a value everywhere: --for disk=UpToDate, --for beta.role=Primary',
+        'wait until a field of status --json has a value everywhere: --for disk=UpToDate, --for beta.role=Primary',
       )
       .requiredOption('--for <condition>', '[HOST.]FIELD=VALUE or !=; may be repeated', collect)
-      .option('--timeout <time>', 'such as 30s', valueOf(parseDuration, 'a time such as 30s.'), 60_000),
+      .option(
+        '--timeout <time>',
+        'how long to wait, such as 30s',
+        valueOf(parseDuration, 'a time such as 30s.'),
+        60_000,
+      ),
   ).action(waitFor);
 }

@@ -21,7 +21,7 @@ function fixture(...names: readonly string[]): string {
 async function bringUp(stage: Stage): Promise<void> {
   const { narrator } = stage;
   const [node1, node2] = [stage.host('node1'), stage.host('node2')];
-  narrator.title('Meta-data on both disks, then both hosts start');
+  narrator.title('Meta-data is created on both disks, then both hosts start');
   for (const node of [node1, node2]) await stage.run(node, 'drbdadm', 'create-md', 'r0');
   for (const node of [node1, node2]) await stage.run(node, 'drbdadm', 'up', 'r0');
   await stage.waitFor(node1, 'the hosts find each other', ({ connection }) => connection === 'Connected');
