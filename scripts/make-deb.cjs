@@ -68,11 +68,21 @@ function addSystemFiles() {
     );
 }
 
+/** The pages of docs/ lie directly in the package's folder, beside the README. */
+const docPath = (name) => `usr/share/doc/udrbd/${name.replace(/^docs\//, '')}`;
+const withMovedLinks = (name) =>
+  text(name).replace(/\]\((?![a-z]+:)([^)#\s]+)/g, (_, link) => {
+    const linked = docPath(path.join(path.dirname(name), link));
+    return `](${path.relative(path.dirname(docPath(name)), linked)}`;
+  });
+
 function addDocumentation() {
   for (const name of names('man').filter((file) => /\.\d$/.test(file)))
     write(`usr/share/man/man${name.at(-1)}/${name}.gz`, zlib.gzipSync(text(`man/${name}`), { level: 9 }));
-  for (const name of names('docs').filter((file) => file.endsWith('.md')))
-    write(`usr/share/doc/udrbd/${name}`, text(`docs/${name}`));
+  const pages = fs.readdirSync(source('docs'), { recursive: true }).filter((file) => file.endsWith('.md'));
+  for (const name of ['README.md', 'packaging/README.md', ...pages.map((page) => `docs/${page}`)])
+    write(docPath(name), withMovedLinks(name));
+  for (const name of ['packaging/drbd-alerts.yml', 'grammar/options.json']) write(docPath(name), text(name));
   write('usr/share/doc/udrbd/copyright', `${text('LICENSE')}\n${text('dist/licenses.txt')}`);
 }
 

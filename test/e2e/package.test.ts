@@ -25,6 +25,10 @@ test('the package plays the demo from another place, without development depende
   expect(fs.readdirSync(path.join(unpacked, 'man'))).toEqual(
     expect.arrayContaining(['drbdadm.8', 'drbdd.8']),
   );
+  const readme = fs.readFileSync(path.join(unpacked, 'README.md'), 'utf8');
+  const linked = [...readme.matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, file = '']) => file);
+  expect(linked).toContain('docs/how-to.md');
+  expect(linked.filter((file) => !fs.existsSync(path.join(unpacked, file)))).toEqual([]);
   const { stdout } = await execute(path.join(unpacked, 'bin/udrbd'), ['demo'], {
     cwd: folder,
     env: { PATH: `${path.dirname(process.execPath)}:/usr/bin:/bin`, TMPDIR: folder, HOME: folder },
