@@ -15,6 +15,7 @@ import { type DaemonLog } from './logs/daemon-log';
 import { DeviceExports } from './exports/device-exports';
 import { enginePorts } from './engine-ports';
 import { FaultParameters, FaultyDisks } from './disk/fault-injection';
+import { rememberMovedMetaData } from './disk/moved-meta-data';
 import { InputQueue } from './network/input-queue';
 import { LabFailures } from './lab-failures/lab-failures';
 import { LongTurns } from './process/long-turns';
@@ -103,6 +104,7 @@ export class Daemon {
       {
         nodeName,
         exportListener: exports,
+        onMetaDataMoved: rememberMovedMetaData(directory, log),
         ...(blockDevices && {
           lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),
         }),

@@ -5,7 +5,8 @@
 import { type ControlClient } from '../control/channel/client';
 import { type Handover } from './handover';
 import { mayBeServed } from '../control/channel/host-lock';
-import { lockPlaces, MACHINE_RUN_DIRECTORY, type LockPlaces } from '../control/channel/minor-lock';
+import { stateFolderOf } from '../control/channel/last-known-disk';
+import { lockPlaces, type LockPlaces } from '../control/channel/minor-lock';
 import { controlSocketExists, runDirectoryPath } from '../control/channel/run-directory';
 
 /** A disk that the daemon has attached. */
@@ -41,10 +42,10 @@ type Connect = () => Promise<Connection | undefined>;
  */
 export function realHost(env: NodeJS.ProcessEnv, connect: Connect = () => ownConnection(env)): Host {
   const directory = runDirectoryPath(env);
-  const machine = directory === MACHINE_RUN_DIRECTORY;
+
   return {
     ...lockPlaces(directory),
-    stateFolder: machine ? '/var/lib/drbd' : `${directory}/lib`,
+    stateFolder: stateFolderOf(directory),
     diskState: (minor) => diskStateInDaemon(minor, connect),
     disks: () => disksInDaemon(connect),
   };

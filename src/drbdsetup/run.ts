@@ -43,6 +43,12 @@ const special: ReadonlyMap<string, Loader> = new Map<string, Loader>([
 const DEFAULT_COLUMNS = 80;
 const helpWords = ['help', 'xml-help', '--help', '-h'];
 
+/** drbdadm, the real one too, names the resource before the minor. The real drbdsetup refuses that, so a running disk is never outdated. */
+const withoutResourceOfOutdate = (command: string, operands: readonly string[]): readonly string[] =>
+  command === 'outdate' && operands.length === 2 && /^\d+$/.test(operands[1] ?? '')
+    ? operands.slice(1)
+    : operands;
+
 /** Words in the order in which the rest of the program expects them. */
 function inOrder(argv: readonly string[]): readonly string[] {
   const [first = '', second = '', ...others] = argv;
@@ -88,7 +94,10 @@ function execute(definition: CommandDefinition, words: readonly string[], io: Dr
   const byAddress = isAddressForm(definition.name, operands[1]);
   // With addresses only the resource is context.
   const leading = byAddress ? { ...definition, context: definition.context.slice(0, 1) } : definition;
-  const { context, rest } = takeContext(leading, operands, { usage, help: () => help(definition) });
+  const { context, rest } = takeContext(leading, withoutResourceOfOutdate(definition.name, operands), {
+    usage,
+    help: () => help(definition),
+  });
   const invocation: Invocation = {
     definition,
     context,

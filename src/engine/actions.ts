@@ -91,6 +91,8 @@ export interface WriteActions {
   resendRequests(connection: Connection): void;
   /** *In commit.* Requests kept while suspended are given up for this peer (10.6). */
   cancelRequests(connection: Connection): void;
+  /** The peer is about to be deleted: writes that were retained for it start afresh. */
+  releaseRetainedWrites(connection: Connection): void;
   /** *In commit.* No longer suspended: postponed requests start again, withheld completions are released. */
   restartSuspendedRequests(resource: Resource): void;
   /** *In commit.* Withheld completions are released although still suspended (2.6 step 12). */

@@ -2,21 +2,21 @@
  * One DRBD host: the registry of its resources and minors, and the door for requests (architecture.md section 4).
  */
 import { type DeviceOpener } from '../control/contract/openers';
+import { type ResourceFacts } from '../control/contract/refusals';
 import { type ControlRequest, type ControlReply } from '../control/contract/requests';
 import { type ResourceSnapshot } from '../control/contract/snapshot';
-import { type ExportedDevice, type ExportListener } from './application-io';
 import { type DataActions, type PeerActions } from './actions';
+import { type ExportedDevice, type ExportListener } from './application-io';
 import { Endpoints } from './endpoints';
-import { Connection, type Device, PeerDevice, type Resource } from './objects';
-import { type PeerFault } from './peer-fault';
-import { type EnginePorts, type TimerHandle } from './ports';
+import { resourceFacts } from './notify/facts';
 import { Notifier, type EventSubscriber } from './notify/notifier';
 import { resourceSnapshot } from './notify/snapshot';
+import { Connection, type Device, PeerDevice, type Resource } from './objects';
+import { type PeerFault } from './peer-fault';
+import { type Disk, type EnginePorts, type TimerHandle } from './ports';
+import { noteRefusal } from './refusals';
 import { deviceOpeners } from './roles/opener-texts';
 import { logLine } from './state/object-log';
-import { resourceFacts } from './notify/facts';
-import { type ResourceFacts } from '../control/contract/refusals';
-import { noteRefusal } from './refusals';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
@@ -24,6 +24,8 @@ export interface HostSettings {
   readonly exportListener?: ExportListener;
   /** Where a close is not told, as with a loop device: closes what nobody has open any more. `done` is an input of its own. */
   readonly lookAtOpeners?: (done: () => void) => void;
+  /** Internal meta-data have followed the end of their disk. */
+  readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
   /** Told of every packet that breaks the protocol: between hosts of this engine, a defect of one of the two. */
   readonly onPeerFault?: (fault: PeerFault) => void;
 }

@@ -29,6 +29,10 @@ export interface ResourceState {
   suspQuorum: boolean;
   suspUuid: boolean;
   failIo: boolean;
+  /** Primaries that go on without this Primary, which has no quorum meanwhile (state/far-primaries.ts). */
+  yieldsTo: NodeMask;
+  /** Primaries with access to data that only other nodes reach, as of the last two-phase commit. */
+  farPrimaries: NodeMask;
 }
 export interface LinkState {
   cstate: ConnectionState;
@@ -104,6 +108,8 @@ export class Resource {
       suspQuorum: false,
       suspUuid: false,
       failIo: false,
+      yieldsTo: NO_NODES,
+      farPrimaries: NO_NODES,
     };
     this.now = state;
     this.next = { ...state };
@@ -154,6 +160,8 @@ export class Connection {
   lostBeforeBy: NodeMask = NO_NODES;
   /** It was lost as a Primary, and others were told, since it was last connected. */
   lostAsPrimary = false;
+  /** Its role when the last connection ended. */
+  lastPeerRole: Role = Role.Unknown;
   congested = false;
   /** True on exactly one side: the one that accepted the control socket. */
   resolveConflicts = false;
@@ -193,6 +201,8 @@ export class Device {
   size = 0;
   exposedUuid = 0n;
   exposedUuidPredecessor = 0n;
+  /** Without a disk: the last UUID under which a write completed, and those created since. Owned by uuid/unused-uuids.ts. */
+  unusedUuids: readonly bigint[] = [];
   /** Of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
   /**

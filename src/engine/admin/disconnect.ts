@@ -3,13 +3,13 @@ import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type Connection } from '../objects';
-import { forgetWish } from './connect-wishes';
 import { QUORUM_OFF } from '../options';
+import { noteFarPrimaries } from '../state/far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
 import { whenStateChanges } from '../state/waiters';
-import { changeClusterWide, type ChangeDone } from '../twopc/coordinator';
 import { changeWord } from '../twopc/change-words';
-import { outdateWithoutFarPrimary } from '../twopc/remote-edit';
+import { changeClusterWide, type ChangeDone } from '../twopc/coordinator';
+import { forgetWish } from './connect-wishes';
 
 export interface DisconnectOptions {
   readonly force: boolean;
@@ -71,7 +71,7 @@ function tryDisconnect(
         connection.next.cstate = ConnectionState.Disconnecting;
         if (connection.now.cstate !== ConnectionState.Connected) return;
         // Who leaves a Primary behind will have old data.
-        if (outcome !== undefined) outdateWithoutFarPrimary(resource, outcome, false);
+        if (outcome !== undefined) noteFarPrimaries(resource, outcome.primaryNodes, false);
         for (const peerDevice of connection.peerDevices) {
           if (who === 'peer') peerDevice.next.pdsk = atMostOutdated(peerDevice.next.pdsk);
           if (who === 'own') peerDevice.device.next.disk = atMostOutdated(peerDevice.device.next.disk);

@@ -1,8 +1,9 @@
 /** The door for control requests: one function per command. */
-import { connectWhenAlone } from './connect-when-alone';
 import { type ControlRequest } from '../../control/contract/requests';
 import { type Host } from '../host';
+import { refreshDerivedState } from '../state/transaction';
 import { type Answer } from './answer';
+import { connectWhenAlone } from './connect-when-alone';
 import {
   attachMinor,
   changeDiskOptions,
@@ -13,9 +14,7 @@ import {
   outdate,
   resumeIo,
 } from './minor-requests';
-import { suspendIo } from './suspend-io';
 import { newCurrentUuidRequest } from './new-current-uuid-request';
-import { changeNetOptions, changePath, forgetPeer, newPeer, removePeer } from './peer-requests';
 import {
   changePeerDeviceOptions,
   getTimeoutType,
@@ -23,6 +22,8 @@ import {
   pauseOrResumeSync,
   verify,
 } from './peer-device-requests';
+import { changeNetOptions, changePath, forgetPeer, newPeer, removePeer } from './peer-requests';
+import { resize } from './resize-request';
 import {
   changeResourceOptions,
   deleteResource,
@@ -30,11 +31,30 @@ import {
   newResource,
   renameResource,
 } from './resource-requests';
-import { resize } from './resize-request';
 import { setRoleRequest } from './role-requests';
+import { suspendIo } from './suspend-io';
 
 /** `answer` is called exactly once, possibly much later. */
 export function handleRequest(host: Host, request: ControlRequest, answer: Answer): void {
+  dispatch(host, request, (reply) => {
+    const resource =
+      CHANGES_INPUTS.has(request.command) && 'resource' in request
+        ? host.resources.get(request.resource)
+        : undefined;
+    if (resource !== undefined) refreshDerivedState(resource, request.command);
+    answer(reply);
+  });
+}
+
+/** Not new-peer: whether that node has a vote is told by the peer-device-options that follow. */
+const CHANGES_INPUTS: ReadonlySet<ControlRequest['command']> = new Set([
+  'del-peer',
+  'forget-peer',
+  'net-options',
+  'peer-device-options',
+]);
+
+function dispatch(host: Host, request: ControlRequest, answer: Answer): void {
   switch (request.command) {
     case 'new-resource':
       return newResource(host, request, answer);

@@ -68,6 +68,7 @@ export function createConnection(
 }
 export function destroyConnection(connection: Connection): void {
   const { resource } = connection;
+  resource.host.dataActions.releaseRetainedWrites(connection);
   for (const path of [...connection.paths]) destroyPath(connection, path);
   resource.host.notices.connectionDestroyed(connection);
   connection.unregistered = true;

@@ -9,13 +9,14 @@ import { logicalBlockSize } from '../admin/device-limits';
 import { peerDeviceOptions } from '../apply-options';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
-import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../state/derived';
-import { committedDevice, committedState } from '../state/state-change';
 import { isInDoubt } from '../state/data-trust';
+import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../state/derived';
 import { hasMoreThanIdentifiersSay } from '../state/marks-within-generation';
-import { resolvedCurrent } from '../uuid/own-uuids';
+import { committedDevice, committedState } from '../state/state-change';
 import { lacksOurWrites } from '../state/unshared-writes';
 import { sameUuid } from '../uuid/lineage';
+import { resolvedCurrent } from '../uuid/own-uuids';
+import { predecessorOfUnused } from '../uuid/unused-uuids';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -78,6 +79,7 @@ function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigi
   if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;
   if (device.mayLackWrites) flags |= UUID_FLAG.MAY_LACK_WRITES;
   if (peerDevice.inHandshake) flags |= UUID_FLAG.KEEPS_MARKS;
+  if (peerDevice.inHandshake && predecessorOfUnused(device) !== undefined) flags |= UUID_FLAG.UNUSED_CURRENT;
   const inDoubt = device.now.disk <= DiskState.Negotiating && isInDoubt(committedDevice(device), 'old');
   if ((metaFlags & DeviceFlag.CONSISTENT) === 0 || inDoubt) flags |= UUID_FLAG.INCONSISTENT;
   // Two that reconnect with one generation are taken for in sync; what only we have must be brought over.
@@ -122,6 +124,7 @@ function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
   if (superblock === undefined) return uuids;
   superblock.peers.forEach((slot, node) => {
     if ((slot.flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) return;
+    if (node === device.resource.nodeId) return void uuids.set(node, 0n);
     const peer = device.peerDeviceOf(node);
     const pulling =
       peer !== undefined &&

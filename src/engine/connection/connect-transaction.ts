@@ -3,11 +3,12 @@ import { stateCodeText, isSuccess, StateCode } from '../../control/contract/code
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type Connection } from '../objects';
+import { noteFarPrimaries } from '../state/far-primaries';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
-import { changeClusterWide, ownTurn } from '../twopc/coordinator';
 import { changeWord } from '../twopc/change-words';
-import { editConnect, outdateWithoutFarPrimary } from '../twopc/remote-edit';
+import { changeClusterWide, ownTurn } from '../twopc/coordinator';
+import { editConnect } from '../twopc/remote-edit';
 import { type Receiver } from './receiver';
 import { noteRefusal } from '../refusals';
 
@@ -47,7 +48,7 @@ function attemptConnect(receiver: Receiver, connection: Connection): void {
       edit: (phase, outcome) => {
         if (!stillConnecting()) return;
         editConnect(connection, Role.Unknown, phase, outcome);
-        if (outcome !== undefined) outdateWithoutFarPrimary(resource, outcome, false);
+        if (outcome !== undefined) noteFarPrimaries(resource, outcome.primaryNodes, false);
       },
       word: () => changeWord({ role: resource.now.role, conn: ConnectionState.Connected }),
     },
@@ -82,7 +83,8 @@ function afterFailure(receiver: Receiver, connection: Connection, code: number):
   else if (refused || code === StateCode.HandshakeDisconnect)
     noteRefusal(connection, { kind: 'refused-by-peer' });
   if (code === StateCode.HandshakeRetry || (refused && retry)) {
-    connectFailed(connection, forceSecondary);
+    // A handshake is repeated for many reasons. One that found newer data has demoted us already (handshake/force-secondary.ts).
+    connectFailed(connection, forceSecondary && refused);
     return attemptAfter(receiver, connection, RETRY_PAUSE);
   }
   if (code === StateCode.HandshakeDisconnect || refused) {

@@ -2,17 +2,18 @@
 import { ConnectionState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PeerActions } from '../actions';
-import { type NodeMask, hasNode } from '../node-mask';
-import { type Host } from '../host';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
-import { QUORUM_OFF } from '../options';
 import { tryToGetResync } from '../handshake/get-resync';
 import { seekSource } from '../handshake/seek-source';
-import { changeState } from '../state/transaction';
+import { type Host } from '../host';
+import { type NodeMask, hasNode } from '../node-mask';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
+import { QUORUM_OFF } from '../options';
+import { noteFarPrimaries } from '../state/far-primaries';
+import { changeState, refreshDerivedState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
-import { changeClusterWide } from '../twopc/coordinator';
 import { EMPTY_CHANGE } from '../twopc/change-words';
-import { becomeUpToDate, outdateWithoutFarPrimary } from '../twopc/remote-edit';
+import { changeClusterWide } from '../twopc/coordinator';
+import { becomeUpToDate } from '../twopc/remote-edit';
 import { arePrimariesIncapable } from '../twopc/twopc-state';
 import {
   sendCurrentUuid,
@@ -24,12 +25,12 @@ import {
   sendUuids,
 } from './announce';
 import { beginConnecting } from './connect-transaction';
+import { evaluateFencing, fenceAll } from './fencing';
 import { requestPing } from './keep-alive';
 import { type HandlerTable } from './packet-handler';
 import { Receiver } from './receiver';
 import { afterLoss, primaryCameBack } from './reconcile';
 import { runHelper } from './run-helper';
-import { evaluateFencing, fenceAll } from './fencing';
 
 export class EnginePeerActions implements PeerActions {
   private receiver: Receiver | undefined;
@@ -178,16 +179,18 @@ export class EnginePeerActions implements PeerActions {
         edit: (phase, outcome) => {
           if (phase !== 'prepare') becomeUpToDate(resource);
           if (outcome !== undefined)
-            outdateWithoutFarPrimary(resource, outcome, arePrimariesIncapable(outcome));
+            noteFarPrimaries(resource, outcome.primaryNodes, arePrimariesIncapable(outcome));
         },
         word: () => EMPTY_CHANGE,
       },
       () => {
         resource.tryBecomeUpToDatePending = false;
         if (kind === 'primary-resume') this.resumed(resource);
+        refreshDerivedState(resource, kind);
         wakeStateWaiters(resource);
       },
     );
+    refreshDerivedState(resource, kind);
   }
   private resumed(resource: Resource): void {
     resource.resumeHeldForOutdate = false;

@@ -12,14 +12,15 @@ import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { disklessHandshake, staysOlder } from '../handshake/diskless';
+import { yieldToNewerData } from '../handshake/force-secondary';
 import { type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
 import { type Connection, type PeerDevice, type StagedPeerState } from '../objects';
-import { hasLetGo, isOtherThanExposed } from '../state/data-trust';
+import { hasGoneOnFrom, hasLetGo, isOtherThanExposed } from '../state/data-trust';
 import { isStartingSync, isSync, isSyncTarget } from '../state/derived';
 import { logLine } from '../state/object-log';
-import { changeState } from '../state/transaction';
-import { asDiskState, asRole } from '../twopc/state-values';
+import { changeState, refreshDerivedState } from '../state/transaction';
 import { answerIfReady } from '../twopc/participant';
+import { asDiskState, asRole } from '../twopc/state-values';
 import { answerNewVolume } from './added-volume';
 import { type HandlerResult } from './packet-handler';
 import { noteRefusal, noteVolumeRefusal } from '../refusals';
@@ -84,8 +85,8 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
-  if (finishedByPeer(peerDevice, state)) return 'ok';
   peerDevice.peerQuorate = announced.quorum;
+  if (finishedByPeer(peerDevice, state)) return 'ok';
   const staged = decide(peerDevice, announced, state, connecting);
   if (isStartingSync(peerDevice.lastReplState) && !isStartingSync(announced.conn))
     peerDevice.startUnanswered = false;
@@ -178,6 +179,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
   if (connecting && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer has not the data that we work on, connecting again later.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
+    if (hasGoneOnFrom(peerDevice, device.exposedUuid)) yieldToNewerData(peerDevice);
     return 'retry';
   }
   if (bothHaveDisks && wantsHandshake(peerDevice, announced, connecting)) {
@@ -265,15 +267,20 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   const attaching = announced.disk === DiskState.Negotiating;
   const forceRecalc = peerDevice.peerAttaching !== attaching;
   peerDevice.peerAttaching = attaching;
-  const code = changeState(resource, { tag: 'peer-state', verbose: true, hard: false, forceRecalc }, () => {
+  const edit = (): void => {
     peerDevice.next.repl = staged.repl;
     peerDevice.next.pdsk = staged.pdsk;
     peerDevice.next.resyncSuspPeer = staged.resyncSuspPeer;
     if (!isSyncTarget(staged.repl) || announced.role !== Role.Unknown) {
       connection.next.peerRole = announced.role;
     }
-  });
+  };
+  // That the peer has lost its disk or its quorum is a fact, also if it costs us quorum or the last access to data.
+  const verdict = changeState(resource, { prepare: true, forceRecalc }, edit);
+  const hard = verdict === StateCode.NoQuorum || verdict === StateCode.NoUpToDateDisk;
+  const code = changeState(resource, { tag: 'peer-state', verbose: true, hard, forceRecalc }, edit);
   if (isSuccess(code) || code === StateCode.NothingToDo) {
+    refreshDerivedState(resource, 'peer-state');
     tellPeerOfResync(peerDevice, announced);
     return 'ok';
   }

@@ -1,9 +1,10 @@
 /** P_UUIDS110 and P_CURRENT_UUID from the wire to uuid/ (wire-protocol.md 7.6). */
 import { type PacketOf } from '../../wire/packets';
+import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
 import { MAX_NODES } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { peerFault } from '../peer-fault';
-import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
+import { refreshDerivedState } from '../state/transaction';
 import { uuidsOfPacket } from '../uuid/peer-uuids';
 import { receiveCurrentUuid } from '../uuid/receive-new-current';
 import { receiveUuids } from '../uuid/receive-uuids';
@@ -24,11 +25,13 @@ export function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>):
   if (sized !== 'ok') return sized;
   const next = receiveUuids(peerDevice, uuidsOfPacket(packet));
   if (next !== 'nothing') resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
+  refreshDerivedState(peerDevice.resource, 'receive-uuids');
   return 'ok';
 }
 
 export function onCurrentUuid(peerDevice: PeerDevice, packet: PacketOf<'P_CURRENT_UUID'>): HandlerResult {
   receiveCurrentUuid(peerDevice, packet.uuid, packet.weakNodes);
+  refreshDerivedState(peerDevice.resource, 'receive-current-uuid');
   peerDevice.resource.host.notices.peerDeviceChanged(peerDevice);
   return 'ok';
 }

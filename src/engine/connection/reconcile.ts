@@ -77,7 +77,10 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
       resource.host.peerActions.resumeReading(connection);
     }
   };
-  const isGone = (): boolean => lost.now.cstate < ConnectionState.Connected && lost.link.phase !== 'cleanup';
+  // On a Primary the cleanup may wait for a two-phase commit, whose packets are behind this one.
+  const isGone = (): boolean =>
+    lost.now.cstate < ConnectionState.Connected &&
+    (lost.link.phase !== 'cleanup' || resource.now.role === Role.Primary);
   const isOver = (): boolean => link.attempt !== attempt || !link.up;
   const look = (): boolean => {
     if (!isGone() && !isOver()) return false;

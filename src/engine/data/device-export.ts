@@ -22,8 +22,9 @@ import { flushPeerAck, startNewEpoch } from './writes/transfer-log';
 const RETRY_MILLISECONDS = 100;
 const MAX_OPENERS_REMEMBERED = 100;
 
+/** One that excludes other users of the device. */
 const hasPrimaryPeer = ({ connections }: Resource): boolean =>
-  connections.some(({ now }) => now.peerRole === Role.Primary);
+  connections.some(({ now, options }) => now.peerRole === Role.Primary && !options.allowTwoPrimaries);
 const hasUpToDateDisk = (device: Device): boolean =>
   device.now.disk === DiskState.UpToDate ||
   device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);

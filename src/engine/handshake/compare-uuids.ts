@@ -1,6 +1,7 @@
 /** The comparison of two nodes' generation identifiers (engine.md 5.7). Pure; the first matching rule decides. */
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { readBitmapUuid } from '../uuid/peer-uuids';
 import { type Decision, NO_SYNC, type Rule, type Strategy } from './strategy';
 
 /** One side as the comparison sees it. */
@@ -106,14 +107,21 @@ function compareDifferent(comparison: Comparison): Decision {
     return decide('bitmap-self-other', { kind: 'source', how: 'copy-other-bitmap', node: ownSlot });
   const knownToPeer = inHistory(own, peer.history);
   const knownToMe = inHistory(theirs, self.history);
-  if (knownToPeer && !knownToMe) return decide('history-peer', target('set-bitmap'));
-  if (knownToMe && !knownToPeer) return decide('history-self', source('set-bitmap'));
+  if (knownToPeer && !knownToMe) return decide('history-peer', target(resyncOfAncestor(peersForMe, self)));
+  if (knownToMe && !knownToPeer) return decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
   if (mineForPeer !== 0n && same(mineForPeer, peersForMe)) {
     return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
   }
   const common = upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history)));
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
 }
+/** If the source's bitmap counts from a data generation that the target has been through, it covers all that has changed since. */
+function resyncOfAncestor(bitmapUuid: bigint, older: ComparedNode): SyncHow {
+  const isCommon =
+    readBitmapUuid(bitmapUuid) === 'behind' && inHistory(bitmapUuid, [...older.history, ...older.bitmap]);
+  return isCommon ? 'use-bitmap' : 'set-bitmap';
+}
+
 function upToZero(history: readonly bigint[]): readonly bigint[] {
   const end = history.indexOf(0n);
   return end < 0 ? history : history.slice(0, end);

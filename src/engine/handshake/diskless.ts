@@ -1,11 +1,13 @@
 /** The handshake of a node without a disk: is the peer's data the generation we have shown? (engine.md 5.12) */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { nodeBit } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { hasLetGo } from '../state/data-trust';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
 import { remembers, sameUuid } from '../uuid/lineage';
+import { equivalentUuids, exposeEquivalent, skippedUuids } from '../uuid/unused-uuids';
 import { yieldToNewerData } from './force-secondary';
 import { noteVolumeRefusal } from '../refusals';
 
@@ -25,13 +27,18 @@ export function disklessHandshake(
     noteVolumeRefusal(peerDevice, 'peer-lacks-writes');
     return 'disconnect';
   }
+  if (uuids !== undefined && peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
+    if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
+    // The peer has compared with what we exposed before.
+    return 'retry';
+  }
   if (peerDisk !== DiskState.UpToDate || uuids === undefined) return peerDisk;
   if (exposed === 0n) {
     setExposedUuid(device, peer, true);
     return peerDisk;
   }
   if (sameUuid(exposed, peer)) return peerDisk;
-  if (remembers(uuids, exposed)) {
+  if (equivalentUuids(device).some((uuid) => remembers(uuids, uuid))) {
     if (resource.now.role === Role.Primary) {
       logLine(peerDevice, 'warning', 'Remote node has more recent data');
       noteVolumeRefusal(peerDevice, 'primary-is-older');
@@ -46,9 +53,21 @@ export function disklessHandshake(
     logLine(peerDevice, 'warning', "Downgrading joining peer's disk as its data is older");
     return peerDisk > DiskState.Outdated ? DiskState.Outdated : peerDisk;
   }
+  // It takes that back when it meets a peer with a disk.
+  if ((uuids.flags & UUID_FLAG.UNUSED_CURRENT) !== 0n) return 'retry';
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
   noteVolumeRefusal(peerDevice, 'not-exposed-data');
   return 'disconnect';
+}
+
+const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
+  !sameUuid(peer, device.exposedUuid) && equivalentUuids(device).some((uuid) => sameUuid(uuid, peer));
+
+/** It has every completed write, unless it was restarted with some in its cache. Beside a disk that is here we only go forward. */
+function servesForExposed({ device, io, uuids }: PeerDevice, peer: bigint): boolean {
+  const wasRestarted = ((uuids?.flags ?? 0n) & UUID_FLAG.RECONNECT) === 0n;
+  if (wasRestarted && io.undurableOf !== 0n) return false;
+  return !device.cachedDataAccessible || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
 }
 
 /** Who is still at `former` need not see the peer that has gone on from there: it hears of that from us, and turns Outdated. */

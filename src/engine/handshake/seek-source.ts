@@ -8,6 +8,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { agreeOnResync } from '../admin/minor-requests';
 import { type Device, type PeerDevice } from '../objects';
 import { currentUuidOf, hasGoneOnFrom, hasReconcileHold, mayReturnToUpToDate } from '../state/data-trust';
+import { missesOnePrimary } from '../state/far-primaries';
 import { hasStableSource } from '../state/stable-source';
 import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../state/state-change';
 import { sameUuid } from '../uuid/lineage';
@@ -72,4 +73,5 @@ const isSource = ({ new: { repl, pdsk } }: PeerDeviceChange): boolean =>
   repl === ReplicationState.Established && pdsk === DiskState.UpToDate;
 const isStableSource = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
   isSource(peer) &&
+  !missesOnePrimary(node.device.resource) &&
   (((peer.peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.STABLE) !== 0n || hasStableSource(node, peer, 'new'));

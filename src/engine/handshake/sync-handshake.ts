@@ -3,19 +3,20 @@
  * the bitmap accordingly.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type PeerDevice } from '../objects';
-import { announcementOutdated, logComparison, makeView, type View } from './handshake-view';
-import { setBitmapUuidWithHistory, superblockOf } from '../uuid/generation';
-import { type Decision, isSource, type Strategy, strategyName } from './strategy';
-import { logLine } from '../state/object-log';
-import { applyPolicies } from './sync-policies';
-import { prepareBitmap } from './bitmap-effects';
-import { overrideByDisks } from './override-by-disks';
-import { compareUuids } from './compare-uuids';
-import { afterUnheardEnd } from './unheard-end';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { type PeerDevice } from '../objects';
+import { logLine } from '../state/object-log';
 import { afterDeferred, changeState } from '../state/transaction';
 import { noteRefusal } from '../refusals';
+import { setBitmapUuidWithHistory, superblockOf } from '../uuid/generation';
+import { takeBackOnDisk } from '../uuid/unused-uuids';
+import { prepareBitmap } from './bitmap-effects';
+import { compareUuids } from './compare-uuids';
+import { announcementOutdated, logComparison, makeView, type View } from './handshake-view';
+import { overrideByDisks } from './override-by-disks';
+import { type Decision, isSource, isSplitBrain, type Strategy, strategyName } from './strategy';
+import { applyPolicies } from './sync-policies';
+import { afterUnheardEnd } from './unheard-end';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
 export type HandshakeResult =
@@ -40,6 +41,10 @@ export function syncHandshake(
   const compared = compare(view);
   const text = `uuid_compare()=${strategyName(compared.strategy)} by rule=${compared.rule}`;
   logLine(peerDevice, 'info', text);
+  if (!attach && divergesByUnusedUuid(view, compared)) {
+    takeBackOnDisk(peerDevice.device);
+    return { kind: 'retry' };
+  }
   const decision = attach ? compared : withoutFullSync(view, compared);
   const strategy = applyPolicies(view, decision);
   if (strategy.kind === 'no-sync' && !attach && wouldLoseMarks(view, decision)) {
@@ -103,6 +108,11 @@ function compare(view: View): Decision {
     peerMissedEnd: peerDevice.rsPeerMissedEnd,
   });
 }
+
+/** Neither descends from the other, and one side can take its current UUID back (uuid/unused-uuids.ts). */
+const divergesByUnusedUuid = ({ self, peer }: View, { strategy }: Decision): boolean =>
+  (isSplitBrain(strategy) || strategy.kind === 'unrelated-data') &&
+  ((self.flags | peer.flags) & UUID_FLAG.UNUSED_CURRENT) !== 0n;
 
 /** Should the connection break once more, the target is still at the generation that it has now. */
 function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): Decision {

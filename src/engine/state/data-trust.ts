@@ -2,12 +2,13 @@
  * May a disk be called UpToDate, or must it stay below (engine.md 2.3, the last three paragraphs)? Who raises it is listed in
  * sanitize-disk.ts.
  */
-import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { MAX_NODES } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../objects';
-import { type DeviceChange, type PeerDeviceChange, type Side } from './state-change';
 import { lineageOf, relationTo, sameUuid } from '../uuid/lineage';
+import { missesOnePrimary } from './far-primaries';
+import { type DeviceChange, type PeerDeviceChange, type Side } from './state-change';
 
 /** Its own data are out of reach, or will be as soon as the last request has left the disk. */
 export const hasLetGo = (disk: DiskState): boolean =>
@@ -23,7 +24,7 @@ export const currentUuidOf = (device: Device): bigint => device.backing?.superbl
  * written elsewhere what this disk lacks.
  */
 export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
-  if (holdsOlderData(node, side)) return false;
+  if (holdsOlderData(node, side) || missesOnePrimary(node.device.resource)) return false;
   return !node.peers.some((peer) => {
     const { pdsk } = peer[side];
     const { uuids, primaryWorksOn } = peer.peerDevice;

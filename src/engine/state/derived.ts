@@ -2,8 +2,9 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type DeviceState, type LinkState, type PeerDeviceState, type ResourceState } from '../objects';
-import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from './state-change';
 import { sameUuid } from '../uuid/lineage';
+import { awaitsPrecedence } from './far-primaries';
+import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from './state-change';
 
 /** I/O of the resource is suspended for any reason. */
 export function isSuspended(change: StateChange, side: Side): boolean {
@@ -58,6 +59,7 @@ export function failsRequests(change: StateChange, node: DeviceChange, side: Sid
 export function isUnstableForIo(node: DeviceChange, side: Side): boolean {
   const { disk } = node[side];
   if (disk === DiskState.Attaching || disk === DiskState.Negotiating || awaitsData(node, side)) return true;
+  if (awaitsPrecedence(node.device.resource)) return true;
   return node.peers.some((peer) => {
     const { repl, pdsk } = peer[side];
     const attaching = pdsk === DiskState.Negotiating || peer.peerDevice.peerAttaching;

@@ -1,6 +1,8 @@
 /** Finish actions: part of the commit itself, `now` still shows the old state (engine.md 2.6). */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { type PeerDeviceState } from '../objects';
+import { forgetUnusedOnDisk, takeBackOnDemotion } from '../uuid/unused-uuids';
 import { armNewCurrentUuid } from './arm-new-uuid';
 import { hasReconcileHold, mayReturnToUpToDate } from './data-trust';
 import { failsRequests, isSuspended, isSyncTarget } from './derived';
@@ -106,7 +108,9 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   if (change.old.role === Role.Primary && change.new.role === Role.Secondary) {
     device.newCurrentUuidOwed = false;
     device.newCurrentUuidArmed = false;
+    takeBackOnDemotion(device);
   }
+  if (sharesCurrentUuid(change, node)) forgetUnusedOnDisk(device);
   if (
     node.old.disk === DiskState.UpToDate &&
     node.new.disk === DiskState.Consistent &&
@@ -115,6 +119,17 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
     resource.tryBecomeUpToDatePending = true;
   }
 }
+
+/** From now on writes may complete under it here, or on a peer that learns it. */
+const sharesCurrentUuid = (change: StateChange, { peers }: DeviceChange): boolean =>
+  (change.old.role !== Role.Primary && change.new.role === Role.Primary) ||
+  peers.some(
+    ({ old, new: now, link }) =>
+      (link.old.peerRole !== Role.Primary && link.new.peerRole === Role.Primary) ||
+      (!hasDisk(old) && hasDisk(now)),
+  );
+const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
+  repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent;
 
 /** Step 11. */
 function markUnstableResyncs(change: StateChange): void {

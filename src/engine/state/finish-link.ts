@@ -29,6 +29,7 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     }
     if (connectionLost) {
       connection.reconnect = true;
+      connection.lastPeerRole = link.old.peerRole;
       connection.leftInOrder = !byAccident;
       peerActions.connectionDown(connection);
     }
@@ -65,8 +66,8 @@ function finishKeptRequests(change: StateChange, link: LinkChange): void {
   if (!isSuspended(change, 'old')) return;
   const { connection } = link;
   const { dataActions } = connection.resource.host;
-  const demoted = change.old.role === Role.Primary && change.new.role !== Role.Primary;
-  const goesOn = !isSuspended(change, 'new') || change.new.failIo || (demoted && staysBehind(change, link));
+
+  const goesOn = !isSuspended(change, 'new') || change.new.failIo;
   if (link.new.cstate < ConnectionState.Connected) {
     if (goesOn) dataActions.cancelRequests(connection);
   } else if (link.old.cstate < ConnectionState.Connected) {
@@ -79,10 +80,3 @@ function finishKeptRequests(change: StateChange, link: LinkChange): void {
 /** What it lacks is marked. A source never had it, and we may have lost it with our disk since: it is sent again. */
 const getsByResync = (repl: ReplicationState): boolean =>
   repl > ReplicationState.Established && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);
-
-/** It does not know our generation: what it lacks is synced by marks, and nobody sends it again (roles/owed-generation.ts). */
-const staysBehind = (change: StateChange, link: LinkChange): boolean =>
-  peersOf(change, link).every(({ peerDevice: { device, peerNodeId } }) => {
-    const slot = device.backing?.superblock.peers[peerNodeId];
-    return slot !== undefined && slot.bitmapUuid !== 0n;
-  });

@@ -1,6 +1,7 @@
 /** The soft rules of a peer device (engine.md 2.5, V17-V29). */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { NO_NODES } from '../node-mask';
 import { wantsBitmap } from '../objects';
 import { isSyncSource, isSyncTarget, isVerify } from './derived';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from './state-change';
@@ -69,6 +70,11 @@ function mayBeOutdated(change: StateChange, node: DeviceChange): boolean {
   }
   const primary = node.peers.find((peer) => peer.link.new.peerRole === Role.Primary && peer.new.repl > Off);
   if (primary === undefined) return true;
+  // One of two Primaries does not reach us.
+  const leaves = change.links.some(
+    (link) => link.old.peerRole === Role.Primary && link.new.peerRole === Role.Unknown,
+  );
+  if (leaves || change.new.farPrimaries !== NO_NODES) return true;
   if (
     primary.new.pdsk === DiskState.Diskless &&
     primary.old.repl === Off &&

@@ -1,6 +1,6 @@
 /** Gathers what the quorum decision needs from the objects (engine.md 3.1). */
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { DiskState, ReplicationState } from '../../control/contract/states';
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
 import { wantsBitmap } from '../objects';
 import { hasGoneOnFrom } from './data-trust';
@@ -39,6 +39,9 @@ function unconfiguredPeer(slotFlags: number, node: number, lost: NodeMask): Quor
   };
 }
 
+const isBeingConfigured = ({ peerDevice, link }: PeerDeviceChange, side: Side): boolean =>
+  wantsBitmap(peerDevice) && link[side].cstate === ConnectionState.StandAlone;
+
 function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): QuorumPeer[] {
   const { device } = node;
   const slots = device.backing?.superblock.peers ?? [];
@@ -47,8 +50,8 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
     const flags = slots[id]?.flags ?? 0;
     if (id === device.resource.nodeId) continue;
     const peer = node.peers.find((candidate) => candidate.peerDevice.peerNodeId === id);
-    // A node without a disk has no slot, and is a tiebreaker all the same.
-    if (peer === undefined && (flags & KNOWN_NODE) === 0) continue;
+    // A diskless node has no slot, and is a tiebreaker all the same. A peer that is only being configured has none yet, and no vote.
+    if ((flags & KNOWN_NODE) === 0 && (peer === undefined || isBeingConfigured(peer, side))) continue;
     peers.push(peer ? configuredPeer(peer, side, flags, lost) : unconfiguredPeer(flags, id, lost));
   }
   return peers;
@@ -64,11 +67,19 @@ function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: Pe
   return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
 }
 
+const YIELDED: QuorumDecision = {
+  have: false,
+  byTiebreaker: false,
+  byOwnCount: false,
+  text: 'another Primary goes on without this one',
+};
+
 /** Computes the quorum of a device on one side of a change. */
 export function computeQuorum(node: DeviceChange, side: Side): QuorumDecision {
   const { device } = node;
   const { resource } = device;
   const { disk } = node[side];
+  if (resource.next.yieldsTo !== NO_NODES) return YIELDED;
   const lost = device.now.haveQuorum ? complement(resource.members) : NO_NODES;
   return decideQuorum({
     quorum: resource.options.quorum,

@@ -32,6 +32,8 @@ export interface QuorumInput {
 export interface QuorumDecision {
   readonly have: boolean;
   readonly byTiebreaker: boolean;
+  /** We see enough disks ourselves, and rely neither on a tiebreaker nor on a peer's report. */
+  readonly byOwnCount: boolean;
   /** Why not: the info text of a refused promotion (V15). */
   readonly text: string;
 }
@@ -143,7 +145,8 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   const voters = unknown > 0 ? counts.outdated + quorumless + unknown + visible : visible;
   const quorumAt = votesNeeded(input.quorum, voters);
   const minimumAt = votesNeeded(input.minimumRedundancy, voters);
-  const have = counts.quoratePeers > 0 || (visible >= quorumAt && counts.upToDate >= minimumAt);
+  const byOwnCount = visible >= quorumAt && counts.upToDate >= minimumAt;
+  const have = counts.quoratePeers > 0 || byOwnCount;
   const byTiebreaker =
     !have &&
     voters !== 0 &&
@@ -153,6 +156,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     input.quorumNow;
   return {
     have: have || byTiebreaker,
+    byOwnCount,
     byTiebreaker,
     text: refusalText(input, counts.upToDate, visible, voters, quorumAt, minimumAt),
   };

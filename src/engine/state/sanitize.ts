@@ -1,10 +1,12 @@
 /** Sanitize: the implications of an edit, in the order of engine.md 2.3. Later rules see the effect of earlier ones. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { QUORUM_ALL, QUORUM_OFF } from '../options';
 import { complement, nodeBit } from '../node-mask';
+import { QUORUM_ALL, QUORUM_OFF } from '../options';
+import { sameUuid } from '../uuid/lineage';
 import { type ChangeOptions } from './change-options';
-import { mayHaveBecomeUpToDate } from './lost-target';
 import { hasAccessibleData, isDisconnectReason, isSuspended } from './derived';
+import { settleFarPrimaries } from './far-primaries';
+import { mayHaveBecomeUpToDate } from './lost-target';
 import { computeQuorum } from './quorum-view';
 import { clampByReplication } from './repl-clamp';
 import { settleAttachNegotiation } from './sanitize-attach';
@@ -27,7 +29,6 @@ import {
   type StateChange,
 } from './state-change';
 import { TransactionNotes } from './transaction-notes';
-import { sameUuid } from '../uuid/lineage';
 
 export function sanitize(change: OpenChange, options: ChangeOptions): TransactionNotes {
   const notes = new TransactionNotes();
@@ -40,6 +41,7 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
     }
     if (isMaybeCrashedPrimary(link, options)) maybeCrashedPrimary = true;
   }
+  settleFarPrimaries(change);
   for (const node of change.devices) {
     sanitizeDevice(change, node, options, notes);
     if (maybeCrashedPrimary) doubtAfterLostPrimary(change, node);

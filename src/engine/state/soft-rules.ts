@@ -1,6 +1,7 @@
 /** What a requester may not ask for (engine.md 2.5): the first rule that objects decides. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { NO_NODES } from '../node-mask';
 import { type ChangeOptions } from './change-options';
 import { hasAccessibleData, isSyncTarget } from './derived';
 import { checkPeerDeviceRules } from './peer-device-rules';
@@ -112,6 +113,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   if (
     (change.old.role === Role.Secondary || node.old.haveQuorum) &&
     change.new.role === Role.Primary &&
+    change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
   ) {
     const { text } = computeQuorum(node, 'new');

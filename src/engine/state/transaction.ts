@@ -3,10 +3,10 @@ import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice, type Resource } from '../objects';
+import { staleDerivedValue, updateCaches } from './caches';
 import { type ChangeOptions } from './change-options';
 import { runDeferred } from './deferred';
 import { queueDeferred } from './deferred-queue';
-import { failsRequests, hasAccessibleData, isSuspended, isUnstableForIo } from './derived';
 import { updateExposedUuids } from './exposed-uuid';
 import { finishChange } from './finish-actions';
 import { checkHardRules } from './hard-rules';
@@ -39,6 +39,15 @@ export function changeState(
     discardEdits(resource);
     transaction.open = false;
   }
+}
+
+/**
+ * Quorum and the gates for I/O also depend on inputs that are no state: options, the set of peers, what peers report. Whoever may have
+ * changed one calls this; it commits a change only if a derived value is out of date.
+ */
+export function refreshDerivedState(resource: Resource, tag: string): void {
+  if (!resource.unregistered && staleDerivedValue(resource) !== undefined)
+    changeState(resource, { tag, hard: true, forceRecalc: true }, () => undefined);
 }
 
 function endChange(change: OpenChange, options: ChangeOptions): StateCode {
@@ -121,17 +130,6 @@ function afterCommit(change: StateChange): void {
   resource.host.dataActions.stateCommitted(change);
   queueDeferred(resource, () => runDeferred(change, changeState));
   wakeStateWaiters(resource);
-}
-
-function updateCaches(change: StateChange): void {
-  const { resource } = change;
-  resource.cachedSuspended = isSuspended(change, 'new');
-  resource.cachedAllDevicesHaveQuorum = change.devices.every((node) => node.new.haveQuorum);
-  for (const node of change.devices) {
-    node.device.cachedErrIo = failsRequests(change, node, 'new');
-    node.device.cachedUnstable = isUnstableForIo(node, 'new');
-    node.device.cachedDataAccessible = hasAccessibleData(node, 'new');
-  }
 }
 
 function releaseUuidLocks(resource: Resource): void {

@@ -12,10 +12,16 @@ import { openersInShort } from '../roles/opener-texts';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
 import { changedField, type ChangeWord, describeChange, inReceiversView } from './change-words';
-import { type ClusterOutcome } from './twopc-state';
 import { editRemoteChange, isOfferOfOtherData, type RemoteEdit, takesCopiesFromPrimary } from './remote-edit';
-import { hasAccessibleDataWithout, isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
-import { anyVote, emptyOutcome, MAX_SEEN_ABORTS, type Vote, type Votes } from './twopc-state';
+import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
+import {
+  type ClusterOutcome,
+  anyVote,
+  emptyOutcome,
+  MAX_SEEN_ABORTS,
+  type Vote,
+  type Votes,
+} from './twopc-state';
 
 export type Prepare = PacketOf<'P_TWOPC_PREPARE'>;
 type PrepareResize = PacketOf<'P_TWOPC_PREP_RSZ'>;
@@ -119,6 +125,7 @@ export function onPrepare(from: Connection, packet: Prepare, resize?: PrepareRes
   }
   if (twopc.seenAborts.delete(keyOf(packet))) return;
   if (comparesGenerations(packet) && isBetweenGenerations(resource)) return askToRetry(from, packet);
+  if (resize === undefined) noticeLossOfInitiator(from, packet);
   accept(from, packet, resize);
 }
 
@@ -237,7 +244,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   remote.outcome.reachable = reachable;
   if (resource.now.role === Role.Primary) {
     remote.outcome.primaryNodes |= ownNode(resource);
-    if (canWriteOn(from, packet)) remote.outcome.weakNodes |= complement(reachable);
+    if (resourceHasAccessibleData(resource)) remote.outcome.weakNodes |= complement(reachable);
   }
   if (resize !== undefined) {
     lookAtDisks(remote, () => {
@@ -258,15 +265,20 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   judge(remote, from);
 }
 /**
- * Who asks for Primaries by way of a third host has lost us, though we may not have noticed yet. If all our data are there, it must not
- * outdate them for our sake.
+ * A node asks about a lost peer by way of a third one: it has no connection with us any more, though we may not have noticed. Our vote must
+ * not count on its disk, nor on its getting our writes.
  */
-function canWriteOn({ resource, peerNodeId }: Connection, { mask, initiatorNodeId }: Prepare): boolean {
-  const hasLostUs = mask === 0 && initiatorNodeId !== peerNodeId;
-  return hasLostUs
-    ? hasAccessibleDataWithout(resource, initiatorNodeId)
-    : resourceHasAccessibleData(resource);
+function noticeLossOfInitiator(
+  { resource, peerNodeId }: Connection,
+  { mask, initiatorNodeId }: Prepare,
+): void {
+  const direct = resource.connectionTo(initiatorNodeId);
+  if (mask !== 0 || initiatorNodeId === peerNodeId || direct?.now.cstate !== ConnectionState.Connected)
+    return;
+  logLine(direct, 'warning', 'The peer reaches us only by way of another node.');
+  resource.host.peerActions.failConnection(direct, ConnectionState.NetworkFailure);
 }
+
 function judge(remote: RemoteTransaction, from: Connection): void {
   remote.own = validate(remote);
   if (remote.own === 'retry') return answerIfReady(remote);

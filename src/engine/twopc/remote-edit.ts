@@ -2,16 +2,17 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
-import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { hasNode, NO_NODES } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../objects';
 import { hasLetGo, mayReturnToUpToDate } from '../state/data-trust';
+import { noteFarPrimaries } from '../state/far-primaries';
 import { votesNeeded } from '../state/quorum';
 import { committedDevice } from '../state/state-change';
+import { sameUuid } from '../uuid/lineage';
 import { changedField, type ChangeWord } from './change-words';
 import { type ChangePhase } from './cluster-change';
 import { asDiskState, asReplicationState, asRole } from './state-values';
 import { type ClusterOutcome } from './twopc-state';
-import { sameUuid } from '../uuid/lineage';
 
 export interface RemoteEdit {
   readonly resource: Resource;
@@ -29,11 +30,12 @@ export function editRemoteChange(
   outcome: ClusterOutcome | undefined,
 ): void {
   const { resource, affected } = edit;
-  if (edit.packet.mask === 0) editEmpty(edit, phase);
+  if (edit.packet.mask === 0) editEmpty(edit, phase, outcome);
   else if (affected === undefined) editFarAway(edit, phase, outcome);
   else if (edit.isConnect) editConnect(affected, asRole(changedField(edit.word, 'peer')), phase, outcome);
   else editNeighbour(edit, affected);
-  if (outcome !== undefined) outdateWithoutFarPrimary(resource, outcome, edit.primariesIncapable === true);
+  if (outcome !== undefined)
+    noteFarPrimaries(resource, outcome.primaryNodes, edit.primariesIncapable === true);
 }
 
 /** The connect itself, on either side: staged values of all volumes (engine.md 5.4). */
@@ -74,8 +76,13 @@ function applyStaged(peerDevice: PeerDevice): void {
 }
 
 /** We are no direct part of it; a Primary with data takes the far initiator of an empty change for outdated (6.4). */
-function editEmpty({ resource, packet, primariesIncapable }: RemoteEdit, phase: ChangePhase): void {
-  if (resource.now.role === Role.Primary && primariesIncapable !== true) {
+function editEmpty(
+  { resource, packet, primariesIncapable }: RemoteEdit,
+  phase: ChangePhase,
+  outcome: ClusterOutcome | undefined,
+): void {
+  const isRival = hasNode(outcome?.primaryNodes ?? NO_NODES, packet.initiatorNodeId);
+  if (resource.now.role === Role.Primary && primariesIncapable !== true && !isRival) {
     const connection = resource.connectionTo(packet.initiatorNodeId);
     if (connection !== undefined && connection.now.cstate < ConnectionState.Connected) {
       for (const peerDevice of connection.peerDevices) {
@@ -131,30 +138,6 @@ function editFarAway(edit: RemoteEdit, phase: ChangePhase, outcome: ClusterOutco
   if (connection?.now.cstate !== ConnectionState.Connected) return;
   const role = changedField(edit.word, 'peer');
   if (role !== undefined) connection.next.peerRole = asRole(role);
-}
-
-/**
- * A Primary that we cannot reach directly writes without us: our data will be old. A Primary without data cannot
- * write (engine.md 6.4).
- */
-export function outdateWithoutFarPrimary(
-  resource: Resource,
-  outcome: ClusterOutcome,
-  primariesIncapable: boolean,
-): void {
-  if (primariesIncapable) return;
-  const far: NodeMask = outcome.primaryNodes & complement(reachableAfter(resource));
-  if (far === NO_NODES) return;
-  for (const device of resource.devices) {
-    if (device.next.disk > DiskState.Outdated) device.next.disk = DiskState.Outdated;
-  }
-}
-function reachableAfter(resource: Resource): NodeMask {
-  let mask = nodeBit(resource.nodeId);
-  for (const connection of resource.connections) {
-    if (connection.next.cstate === ConnectionState.Connected) mask |= nodeBit(connection.peerNodeId);
-  }
-  return mask;
 }
 
 /** Who leaves says Outdated for all volumes: that means nothing to those that are worse or have no disk. */

@@ -1,19 +1,14 @@
 /** Questions about the committed state of a whole resource that two-phase commits ask. */
 import { DiskState } from '../../control/contract/states';
+import { NO_NODES } from '../node-mask';
 import { type Device, type Resource } from '../objects';
 import { hasAccessibleData } from '../state/derived';
 import { committedState } from '../state/state-change';
 
 /** Some volume can be read and written from here. */
 export const resourceHasAccessibleData = (resource: Resource): boolean =>
+  resource.now.yieldsTo === NO_NODES &&
   committedState(resource).devices.some((node) => hasAccessibleData(node, 'old'));
-
-/** The same, should we lose node `nodeId`. */
-export const hasAccessibleDataWithout = (resource: Resource, nodeId: number): boolean =>
-  committedState(resource).devices.some((node) => {
-    const peers = node.peers.filter(({ peerDevice }) => peerDevice.peerNodeId !== nodeId);
-    return hasAccessibleData({ ...node, peers }, 'old');
-  });
 
 /** Nobody may compare with a generation that is about to end, or that the disk has not got yet. */
 export const isBetweenGenerations = (resource: Resource): boolean =>

@@ -50,6 +50,10 @@ export class ResourceTwopc {
   get remoteActive(): boolean {
     return this.remote !== undefined;
   }
+  /** We have lost a peer and not yet heard from the cluster what became of it (engine.md 6.4). */
+  get asksAboutLostPeer(): boolean {
+    return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === 'empty');
+  }
   remoteEnded(): void {
     this.remote = undefined;
     for (const waiter of this.remoteEndWaiters.splice(0)) waiter();

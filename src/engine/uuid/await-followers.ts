@@ -3,15 +3,21 @@
  * answered: a peer that loses its power before that would share the former generation with whoever was left behind, and the write with
  * nobody.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { nodeBit } from '../node-mask';
-import { type Device, type PeerDevice } from '../objects';
+import { type Connection, type Device, type PeerDevice } from '../objects';
+import { currentUuidOf } from '../state/data-trust';
+import { logLine } from '../state/object-log';
 import { whenStateChanges } from '../state/waiters';
 import { setBitmapUuid } from './generation';
 import { sameUuid } from './lineage';
 
-/** For a peer that follows and never says so. */
-const PATIENCE_MILLISECONDS = 2000;
+/** A follower that has been silent for so long is pinged: it may be dead. */
+const PING_AFTER_MILLISECONDS = 2000;
+
+/** As for a write that it does not acknowledge (engine.md 6.3). No timeout lets a write complete. */
+const isOverdue = ({ options: { koCount, timeout } }: Connection, milliseconds: number): boolean =>
+  koCount > 0 && milliseconds >= koCount * timeout * 100;
 
 const isFollower = ({ now }: PeerDevice): boolean =>
   now.repl === ReplicationState.Established && now.pdsk === DiskState.UpToDate;
@@ -35,22 +41,36 @@ export function whenFollowed(device: Device, former: bigint, done: () => void): 
   if (current === undefined || sameUuid(current, former)) return done();
   let awaited = device.peerDevices.filter((peer) => isFollower(peer) && !isAt(peer, current));
   const isSettled = (): boolean => {
+    // Another Primary has created the next one, or our disk is gone: nobody will confirm this one.
+    if (!sameUuid(currentUuidOf(device), current)) return true;
     const silent = awaited.filter((peer) => !isAt(peer, current));
     awaited = silent.filter(isFollower);
     for (const peer of silent) if (!awaited.includes(peer)) rememberFormer(peer, former);
     return awaited.length === 0;
   };
   if (isSettled()) return done();
-  const waiter = whenStateChanges(resource, () => {
+  const { ports, peerActions } = resource.host;
+  let waited = 0;
+  const remind = {
+    onTimer: (): void => {
+      timer = ports.scheduler.after(PING_AFTER_MILLISECONDS, remind);
+      waited += PING_AFTER_MILLISECONDS;
+      for (const { connection } of awaited) {
+        if (isOverdue(connection, waited)) giveUp(connection);
+        else peerActions.pingPeer(connection, () => undefined);
+      }
+    },
+  };
+  let timer = ports.scheduler.after(PING_AFTER_MILLISECONDS, remind);
+  whenStateChanges(resource, () => {
     if (!isSettled()) return false;
     timer.cancel();
     done();
     return true;
   });
-  const timer = resource.host.ports.scheduler.after(PATIENCE_MILLISECONDS, {
-    onTimer: () => {
-      waiter.remove();
-      done();
-    },
-  });
+}
+
+function giveUp(connection: Connection): void {
+  logLine(connection, 'error', 'The peer has not confirmed the new current UUID, connecting again.');
+  connection.resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
 }

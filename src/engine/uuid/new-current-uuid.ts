@@ -6,14 +6,16 @@ import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../objects';
 import { isUnwritten } from '../state/data-trust';
 import { weakNodes } from '../state/derived';
+import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
 import { committedDevice } from '../state/state-change';
 import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
-import { setExposedUuid } from '../state/exposed-uuid';
+import { whenClusterHasAnswered, whenClusterKnows } from './await-cluster';
 import { whenFollowed } from './await-followers';
 import { isDay0, markDirty, rememberCurrent, setCurrentUuid, superblockOf } from './generation';
-import { rotateIntoBitmapSlots } from './rotate';
 import { sameUuid } from './lineage';
+import { rotateIntoBitmapSlots } from './rotate';
+import { beginToUse, noteUnusedOnDisk, noteUnusedWithoutDisk, skippedUuids } from './unused-uuids';
 
 type Done = () => void;
 const nothing: Done = () => undefined;
@@ -135,6 +137,7 @@ function beginOnDisk(
   device.mayBeOnCurrent = NO_NODES;
   device.mayLackWrites = false;
   setCurrentUuid(device, ports.random.u64());
+  noteUnusedOnDisk(device, before.currentUuid);
   device.storingCurrentUuid = true;
   dataActions.syncMetadata(device, (error) => {
     device.storingCurrentUuid = false;
@@ -221,7 +224,12 @@ function newCurrentWithoutDisk(device: Device): boolean {
   const { dataActions, ports } = resource.host;
   // A peer that got the unconfirmed one and went would pass for having what is written without it.
   const lost = lostPeerMayShareGeneration(device);
-  if (device.exposedGenerationUnconfirmed && resource.options.onNoQuorum === 'suspend-io' && !lost)
+  if (
+    device.exposedGenerationUnconfirmed &&
+    resource.options.onNoQuorum === 'suspend-io' &&
+    !lost &&
+    skippedUuids(device).length === 0
+  )
     return true;
   const followers = device.peerDevices.filter(
     ({ now, connection }) =>
@@ -230,11 +238,14 @@ function newCurrentWithoutDisk(device: Device): boolean {
       connection.agreedProtocol >= 110,
   );
   if (followers.length === 0) return false;
-  if (!lost && !followers.some((peer) => needsBump(device, peer))) return true;
+  if (!lost && skippedUuids(device).length === 0 && !followers.some((peer) => needsBump(device, peer)))
+    return true;
   dataActions.startNewEpoch(resource);
   nameUnwritten(device);
+  for (const uuid of skippedUuids(device)) tellOfCurrent(device, uuid);
   device.exposedUuidPredecessor = device.exposedUuid;
   setExposedUuid(device, ports.random.u64());
+  noteUnusedWithoutDisk(device, device.exposedUuidPredecessor);
   logLine(device, 'info', `sending new current UUID: ${hex16(device.exposedUuid)}`);
   dataActions.generationBegan(device);
   tellOfCurrent(device, device.exposedUuid);
@@ -328,11 +339,16 @@ export function settleOwedCurrentUuid(device: Device, done: Done = nothing): voi
 }
 
 function makeOwed(device: Device, done: Done): void {
+  whenClusterHasAnswered(device, () => makeOwedNow(device, done));
+}
+
+function makeOwedNow(device: Device, done: Done): void {
   // Without a disk and peers to tell, or with a disk that fails, it stays owed: the next write asks again.
   const reasons = device.newCurrentUuidReasons;
   const ended = (settled: boolean): void => {
     // Another peer was lost meanwhile, and shares this generation, maybe.
     if (settled && device.newCurrentUuidReasons !== reasons) return makeOwed(device, done);
+    if (device.now.haveQuorum && beginToUse(device, () => ended(settled))) return;
     if (settled) device.newCurrentUuidOwed = false;
     device.writingNewCurrentUuid = false;
     device.resource.host.dataActions.newCurrentUuidSettled(device);
@@ -348,7 +364,9 @@ function makeOwed(device: Device, done: Done): void {
   const former = device.backing?.superblock.currentUuid ?? 0n;
   if (decided && device.now.haveQuorum && device.cachedDataAccessible)
     newCurrentUuid(device, false, (settled) =>
-      settled ? whenFollowed(device, former, () => ended(true)) : ended(false),
+      settled
+        ? whenFollowed(device, former, () => whenClusterKnows(device, () => ended(device.now.haveQuorum)))
+        : ended(false),
     );
   else ended(false);
 }

@@ -54,3 +54,12 @@ export function uuidsOfCurrent(current: bigint, nodeMask: NodeMask): PeerUuids {
     knownNodes: NO_NODES,
   };
 }
+
+/**
+ * What a bitmap UUID says of its node. 0: it has the sender's current UUID and data. All ones: nothing shows that it has another current
+ * UUID, but blocks may differ. Else it is behind, and the bitmap counts from that UUID.
+ */
+export function readBitmapUuid(uuid: bigint | undefined): 'in-sync' | 'differs' | 'behind' {
+  if (uuid === undefined || uuid === 0n) return 'in-sync';
+  return uuid === UUID_NOT_IN_SYNC ? 'differs' : 'behind';
+}

@@ -1,8 +1,9 @@
 /** A Primary has made a new generation (engine.md 4.6). */
-import { PeerFlag } from '../../metadata/superblock-flags';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { PeerFlag } from '../../metadata/superblock-flags';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type BegunGeneration, type Device, type PeerDevice } from '../objects';
+import { currentUuidOf } from '../state/data-trust';
 import { isSyncSource, isSyncTarget } from '../state/derived';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
@@ -15,9 +16,9 @@ import {
   slotOf,
   superblockOf,
 } from './generation';
+import { lineageOf, relationTo, sameUuid } from './lineage';
 import { type PeerUuids, uuidsOfCurrent } from './peer-uuids';
 import { rotateIntoBitmapSlots } from './rotate';
-import { lineageOf, relationTo, sameUuid } from './lineage';
 
 /** What it has we are to get: we bear the name when that resync ends. */
 const isSource = ({ now: { repl } }: PeerDevice): boolean =>
@@ -122,6 +123,9 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   if (before !== undefined && diskful) before.currentUuid = uuid;
   else peerDevice.uuids = uuidsOfCurrent(uuid, weakNodes);
   peerDevice.uuidsReceived = true;
+  // What it said in an attempt to connect that was aborted may have come late.
+  if (connection.now.peerRole === Role.Unknown && sameUuid(uuid, currentUuidOf(device)))
+    device.outdateOnTwopcCommit = false;
   if (!movedOn) return;
   const { twopc } = device.resource;
   if (connection.now.peerRole === Role.Unknown) device.outdateOnTwopcCommit = true;

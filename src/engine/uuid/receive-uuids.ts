@@ -1,22 +1,23 @@
 /** A peer's set of identifiers arrives (engine.md 4.6, 4.8, 5.11, 9.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { UUID_FLAG } from '../../wire/uuids110';
 import { PeerFlag } from '../../metadata/superblock-flags';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { hasNode, nodesIn, type NodeMask } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
 import { isStable, isSyncTarget } from '../state/derived';
-import { peerMayLackWrites, whoLacksWrites } from '../state/marks-within-generation';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { peerMayLackWrites, whoLacksWrites } from '../state/marks-within-generation';
 import { logLine } from '../state/object-log';
 import { committedDevice, committedState } from '../state/state-change';
 import { changeState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
 import { markDirty, setBitmapUuid, setCurrentUuid, superblockOf, UUID_JUST_CREATED } from './generation';
+import { sameUuid } from './lineage';
 import { type PeerUuids } from './peer-uuids';
 import { isLeftBehind, receiveNewCurrent } from './receive-new-current';
+import { noteUsed, skippedUuids } from './unused-uuids';
 import { logOwnUuids } from './uuid-log';
-import { sameUuid } from './lineage';
 
 /** What the caller does next: compare generations again (engine.md 5.11), or nothing. */
 export type AfterUuids = 'nothing' | 'resync-after-unstable' | 'resync-diskless-primary';
@@ -24,7 +25,10 @@ export type AfterUuids = 'nothing' | 'resync-after-unstable' | 'resync-diskless-
 export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): AfterUuids {
   const { device } = peerDevice;
   const { host } = device.resource;
-  if (sameUuid(received.currentUuid, device.exposedUuid)) host.dataActions.generationStored(peerDevice);
+  if (sameUuid(received.currentUuid, device.exposedUuid)) {
+    if (skippedUuids(device).length === 0) noteUsed(device);
+    host.dataActions.generationStored(peerDevice);
+  }
   if (crossedOurGeneration(peerDevice, received)) received.currentUuid = device.exposedUuid;
   const lackedWrites = peerMayLackWrites(peerDevice);
   peerDevice.uuids = received;

@@ -4,9 +4,11 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type PeerDevice } from '../objects';
+import { hasGoneOnFrom } from '../state/data-trust';
 import { peerMayLackWrites } from '../state/marks-within-generation';
 import {
   markDirty,
+  pushHistory,
   pushHistoryOf,
   setBitmapUuid,
   setBitmapUuidWithHistory,
@@ -15,10 +17,10 @@ import {
   superblockOf,
   UUID_JUST_CREATED,
 } from './generation';
-import { rotateIntoBitmapSlots } from './rotate';
-import { type PeerUuids } from './peer-uuids';
-import { logOwnUuids } from './uuid-log';
 import { lineageOf, relationTo, remembers, sameUuid } from './lineage';
+import { type PeerUuids } from './peer-uuids';
+import { rotateIntoBitmapSlots } from './rotate';
+import { logOwnUuids } from './uuid-log';
 
 const known = (uuid: bigint): boolean => uuid !== 0n && uuid !== UUID_NOT_IN_SYNC;
 
@@ -81,7 +83,9 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   // What we wrote last as Primary, before a crash, belongs to a generation that we have left.
   if (!sameUuid(superblock.currentUuid, uuids.currentUuid) && !peerDevice.syncSourceCrashedPrimary)
     device.crashedPrimary = false;
+  const former = superblock.currentUuid;
   setCurrentUuid(device, uuids.currentUuid);
+  if (isForgottenAncestor(peerDevice, former)) pushHistory(device, former);
   // A resync that goes on from somebody else begins here: nodes that it leaves behind stay at this generation.
   for (const other of device.peerDevices)
     if (other !== peerDevice) other.rsStartUuid = superblock.currentUuid;
@@ -114,4 +118,13 @@ function isOnCurrent(peerDevice: PeerDevice, node: number): boolean {
     peerDevice.uuids !== undefined &&
     sameUuid(other.uuids.currentUuid, peerDevice.uuids.currentUuid)
   );
+}
+
+/** The source descends from it and none of our bitmap UUIDs names it: a third node that still has it would look like a split brain. */
+function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
+  const { device } = source;
+  const mayHaveIt = ({ peerNodeId }: PeerDevice): boolean =>
+    slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n;
+  if (!device.peerDevices.some(mayHaveIt) || remembers(lineageOf(superblockOf(device)), uuid)) return false;
+  return hasGoneOnFrom(source, uuid) || sameUuid(uuid, device.exposedUuidPredecessor);
 }

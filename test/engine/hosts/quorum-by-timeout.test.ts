@@ -30,6 +30,9 @@ type Cluster = ReturnType<typeof threeOfFour>;
 function suspend({ world, primary, slow }: Cluster): number[] {
   const results: number[] = [];
   const opener = primary.open(true);
+  // The new current UUID is stored first. The writes below are in another extent, and hang in the activity log.
+  expect(primary.write(opener, 8 << 20, new Uint8Array(4096))).toBe(0);
+  world.run(1000);
   const onIoDone = (error: number): void => {
     if (results.push(error) === WRITES) opener.close();
   };

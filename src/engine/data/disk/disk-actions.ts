@@ -24,9 +24,14 @@ function syncMetadata(device: Device, done?: (error: ErrnoCode) => void): void {
 export const diskActions: DiskActions = {
   openBacking: openBackingFor,
   followDisks: (device, request, done) => {
-    const { scheduler } = device.resource.host.ports;
-    if (device.backing) followDisks(device.backing, request, done);
-    else scheduler.soon({ run: () => done({ kind: 'unchanged' }) });
+    const { ports, settings } = device.resource.host;
+    const { backing } = device;
+    if (backing === undefined) return ports.scheduler.soon({ run: () => done({ kind: 'unchanged' }) });
+    followDisks(backing, request, (followed) => {
+      if (followed.kind === 'moved' && backing.metaDisk === backing.dataDisk)
+        settings.onMetaDataMoved?.(device.minor, backing.dataDisk);
+      done(followed);
+    });
   },
   persistSize,
   writeOrderingChanged: recomputeWriteOrdering,

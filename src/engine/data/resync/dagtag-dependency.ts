@@ -11,25 +11,42 @@ export interface DagtagDependency {
 }
 const NONE: DagtagDependency = { nodeId: 0, dagtag: 0 };
 
-/** The Primary whose writes a resync request depends on: node id and position in its stream. */
-export function dagtagDependency(peerDevice: PeerDevice): DagtagDependency | 'several-primaries' {
-  const { connection } = peerDevice;
-  // The Primary itself has all that it ever wrote: it names no position before the stream of this connection began.
-  if (isConnectedPrimary(connection) && !connection.receivedDagtag) return NONE;
-  return positionSeen(peerDevice);
-}
-/** Where the one who verifies, or answers, stands in the stream of the Primary. */
-export function verifiedPosition(peerDevice: PeerDevice): DagtagDependency {
-  const found = positionSeen(peerDevice);
-  return found === 'several-primaries' ? NONE : found;
-}
-function positionSeen({ resource, connection }: PeerDevice): DagtagDependency | 'several-primaries' {
+/**
+ * The Primary whose writes a resync request depends on: node id and position in its stream. A request can name only one; a source has its
+ * own writes, and for the rest see `overlapsUnnamedPrimary`.
+ */
+function dagtagDependency(source: PeerDevice): DagtagDependency {
+  const { connection, resource } = source;
   if ((connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) === 0) return NONE;
   if (resource.now.role === Role.Primary) return { nodeId: resource.nodeId, dagtag: resource.dagtag };
-  const primaries = resource.connections.filter(isConnectedPrimary);
-  if (primaries.length > 1) return 'several-primaries';
-  const [primary] = primaries;
-  return primary ? { nodeId: primary.peerNodeId, dagtag: primary.lastDagtag } : NONE;
+  const [third] = thirdPrimaries(source);
+  if (third !== undefined) return positionIn(third);
+  // The Primary itself has all that it ever wrote: it names no position before the stream of this connection began.
+  return isConnectedPrimary(connection) && connection.receivedDagtag ? positionIn(connection) : NONE;
+}
+const thirdPrimaries = ({ resource, connection }: PeerDevice): Connection[] =>
+  resource.connections.filter((other) => other !== connection && isConnectedPrimary(other));
+const positionIn = ({ peerNodeId, lastDagtag }: Connection): DagtagDependency => ({
+  nodeId: peerNodeId,
+  dagtag: lastDagtag,
+});
+
+/** A Primary that the request cannot name has written there, and no peer ack says yet that the source has that: the range has to wait. */
+export function overlapsUnnamedPrimary(source: PeerDevice, sector: number, sectors: number): boolean {
+  const unnamed = thirdPrimaries(source).slice(source.resource.now.role === Role.Primary ? 0 : 1);
+  return unnamed.some(({ io }) =>
+    io.unacked
+      .all()
+      .some((write) => write.sector < sector + sectors && sector < write.sector + write.sectors),
+  );
+}
+
+/** Where the one who verifies, or answers, stands in the stream of the Primary, if there is only one. */
+export function verifiedPosition({ resource, connection }: PeerDevice): DagtagDependency {
+  if ((connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) === 0) return NONE;
+  if (resource.now.role === Role.Primary) return { nodeId: resource.nodeId, dagtag: resource.dagtag };
+  const [primary, second] = resource.connections.filter(isConnectedPrimary);
+  return primary !== undefined && second === undefined ? positionIn(primary) : NONE;
 }
 
 const sentWith = new WeakMap<ResyncRequest, DagtagDependency>();
@@ -37,7 +54,7 @@ const sentWith = new WeakMap<ResyncRequest, DagtagDependency>();
 /** The request is sent now: what its source is to wait for. */
 export function noteDependency(request: ResyncRequest): DagtagDependency {
   const found = dagtagDependency(request.source);
-  if (found === 'several-primaries') return NONE;
+
   sentWith.set(request, found);
   return found;
 }

@@ -5,18 +5,19 @@ import { hasNode, NO_NODES } from '../../node-mask';
 import { type PeerDevice } from '../../objects';
 import { hasGoneOnFrom } from '../../state/data-trust';
 import { isSync, isSyncTarget } from '../../state/derived';
+import { missesOnePrimary } from '../../state/far-primaries';
 import { peerMayLackWrites } from '../../state/marks-within-generation';
 import { logLine } from '../../state/object-log';
 import { hasStableSource } from '../../state/stable-source';
 import { committedDevice } from '../../state/state-change';
 import { afterDeferred, changeState } from '../../state/transaction';
+import { lineageOf, remembers, sameUuid } from '../../uuid/lineage';
+import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
+import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { handleFlushError } from '../disk/disk-errors';
 import { flushBefore, WhenDone } from '../disk/meta-data-target';
 import { announceInSync, announceUnmarked } from '../marks/peers-in-sync';
 import { type ResyncRun } from './resync-run';
-import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
-import { finishResyncAsTarget } from '../../uuid/resync-uuids';
-import { lineageOf, remembers, sameUuid } from '../../uuid/lineage';
 
 /**
  * Nothing is left to ask for: make what was written durable, be sure that the source is there, then finish; or go on with `again`, if
@@ -98,7 +99,8 @@ function finishAsTarget(run: ResyncRun, again: () => void): void {
     return again();
   }
   noteUnstableSource(peerDevice);
-  const stable = !peerDevice.unstableResync || hasItFromStableSource(peerDevice);
+  const stable =
+    (!peerDevice.unstableResync || hasItFromStableSource(peerDevice)) && !missesOnePrimary(device.resource);
   const newDisk = peerDevice.now.pdsk;
   const clean = run.failed === 0;
   if (stable && clean) device.stableResync = true;

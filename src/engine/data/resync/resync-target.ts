@@ -1,22 +1,20 @@
 /** The target of a resync asks for what it lacks, block by block (engine.md 12.3). */
-import { APP_WRITES, IntervalKind } from '../interval-set';
-import { type TimerWaiter } from '../../ports';
-import { rateSettings, ResyncRequest, type ResyncRun } from './resync-run';
-import { ConnectionState, ReplicationState } from '../../../control/contract/states';
-import { isConnected } from '../packet-sender';
-import { judgeSource, passEnded } from './resync-end';
-import { decideRate, leastRequest, paceOf } from './rate-controller';
-import { type BackingDevice } from '../disk/backing-device';
+import { ReplicationState } from '../../../control/contract/states';
 import { FEATURE } from '../../../wire/features';
-import { dagtagDependency, noteDependency } from './dagtag-dependency';
-import { logLine } from '../../state/object-log';
-import { changeState } from '../../state/transaction';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
-import { usesDagtags } from '../reads/peer-read';
 import { type PeerDevice } from '../../objects';
-import { awaitsFlush } from '../writes/flush-requests';
-import { markAllForOthers } from '../marks/peer-marks';
+import { type TimerWaiter } from '../../ports';
+import { type BackingDevice } from '../disk/backing-device';
 import { WhenDone } from '../disk/meta-data-target';
+import { APP_WRITES, IntervalKind } from '../interval-set';
+import { markAllForOthers } from '../marks/peer-marks';
+import { isConnected } from '../packet-sender';
+import { usesDagtags } from '../reads/peer-read';
+import { awaitsFlush } from '../writes/flush-requests';
+import { noteDependency, overlapsUnnamedPrimary } from './dagtag-dependency';
+import { decideRate, leastRequest, paceOf } from './rate-controller';
+import { judgeSource, passEnded } from './resync-end';
+import { rateSettings, ResyncRequest, type ResyncRun } from './resync-run';
 
 const TICK = 100;
 /** Blocks of 4 KiB in the largest request. */
@@ -133,11 +131,14 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
     const sectors = Math.min(blocks * 8, bitmap.sectors - sector);
     run.nextBit = end = bit + blocks;
     // Blocks that are being written now, or were asked for and then marked again, are looked at in the next pass.
-    if (peerDevice.device.io.intervals.find(sector, sectors, UNDER_WAY)) {
+    if (
+      peerDevice.device.io.intervals.find(sector, sectors, UNDER_WAY) ||
+      overlapsUnnamedPrimary(peerDevice, sector, sectors)
+    ) {
       blocks = 0;
       continue;
     }
-    if (!sendRequest(run, sector, sectors, sectors === thin * 8)) return;
+    sendRequest(run, sector, sectors, sectors === thin * 8);
   }
 }
 /**
@@ -162,17 +163,8 @@ function nearestPowerOfTwo(value: number): number {
   return value - below < 2 * below - value ? below : 2 * below;
 }
 
-function sendRequest(run: ResyncRun, sector: number, sectors: number, thin: boolean): boolean {
+function sendRequest(run: ResyncRun, sector: number, sectors: number, thin: boolean): void {
   const { peerDevice } = run;
-  const dependency = dagtagDependency(peerDevice);
-  if (dependency === 'several-primaries') {
-    const { connection, resource } = peerDevice;
-    logLine(peerDevice, 'error', 'Refusing to resync due to multiple remote primaries');
-    changeState(resource, { hard: true }, () => {
-      connection.next.cstate = ConnectionState.Disconnecting;
-    });
-    return false;
-  }
   const request = new ResyncRequest(peerDevice, sector, sectors, peerDevice.device.io.lostWrites, thin);
   run.requests.add(request);
   run.bySector.set(sector, request);
@@ -181,7 +173,6 @@ function sendRequest(run: ResyncRun, sector: number, sectors: number, thin: bool
   peerDevice.io.pending++;
   if (run.useChecksums) readForChecksum(run, request);
   else transmit(run, request, undefined);
-  return true;
 }
 function transmit(run: ResyncRun, request: ResyncRequest, digest: Uint8Array | undefined): void {
   const { peerDevice } = run;

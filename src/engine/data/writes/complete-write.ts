@@ -48,8 +48,11 @@ export function settle(request: WriteRequest): void {
   const { resource } = device;
   if (!request.inLog || request.localPending) return;
   if (!request.completed) {
-    if (isAwaited(request) || isWithheld(request) || isStoringGeneration(device)) return;
-    if (awaitsRoom(request)) return startNewEpoch(resource);
+    if (isAwaited(request)) return;
+    if (!request.restarts) {
+      if (isWithheld(request) || isStoringGeneration(device)) return;
+      if (awaitsRoom(request)) return startNewEpoch(resource);
+    }
     complete(request);
   }
   if (request.barrierMask !== 0) return;
@@ -116,7 +119,7 @@ function isOnDisk(request: WriteRequest): boolean {
 function complete(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
-  const ok = isOnDisk(request);
+  const ok = isOnDisk(request) && !request.restarts;
   const isOnLostDisk = !ok && (request.localOk || okAtPeers(request) !== 0);
   request.completed = true;
   if (request.dagtag > device.io.answeredUpTo) device.io.answeredUpTo = request.dagtag;
@@ -129,7 +132,7 @@ function complete(request: WriteRequest): void {
     return;
   }
   if (ok) keepData(request);
-  if (!ok && (resource.cachedSuspended || isOnLostDisk)) {
+  if (!ok && (resource.cachedSuspended || isOnLostDisk || request.restarts)) {
     // The kernel restarts such requests when the suspension ends (engine.md 10.2).
     request.postponed = true;
     return;
@@ -147,7 +150,7 @@ const awaitsQuorum = ({ resource, cachedErrIo }: Device): boolean => resource.no
 function answerWithQuorum(request: WriteRequest): void {
   const { device } = request;
   whenStateChanges(device.resource, () => {
-    if (awaitsQuorum(device)) return false;
+    if (awaitsQuorum(device) || device.resource.now.suspUuid) return false;
     answer(request, device.cachedErrIo ? Errno.EIO : 0);
     return true;
   });
@@ -177,7 +180,7 @@ function finishWrite(request: WriteRequest): void {
 function renewed(request: WriteRequest): WriteRequest {
   request.stage = WriteStage.Waiting;
   request.completed = false;
-  request.postponed = false;
+  request.postponed = request.restarts = false;
   request.sentMask = request.pendingMask = request.barrierMask = request.okMask = request.inSyncMask = 0;
   request.partialMask = request.leftMask = 0;
   request.backing = undefined;

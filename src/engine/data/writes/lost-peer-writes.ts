@@ -31,7 +31,11 @@ export function losePart(connection: Connection, request: WriteRequest, bit: num
   request.barrierMask &= ~bit;
   request.okMask &= ~bit;
   request.inSyncMask &= ~bit;
+  // No disk has refused it: one that has returned meanwhile may take it.
+  if (!request.completed && isOnNoDisk(request)) request.restarts = true;
 }
+const isOnNoDisk = ({ localOk, localPending, okMask, pendingMask, partialMask }: WriteRequest): boolean =>
+  !localOk && !localPending && ((okMask | pendingMask) & ~partialMask) === 0;
 
 /** Step 7 of engine.md 6.1: while I/O is suspended, writes that were to be acknowledged are kept for a resend. */
 export function connectionLost(connection: Connection): void {

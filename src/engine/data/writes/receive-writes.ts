@@ -1,14 +1,19 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
 import { ConnectionState, Role } from '../../../control/contract/states';
+import { maxDiscardSize, NO_VOLUME } from '../../../wire/features';
 import { type HandlerResult } from '../../connection/packet-handler';
 import { type Connection, type PeerDevice } from '../../objects';
-import { logLine } from '../../state/object-log';
 import { peerFault, type PeerFault } from '../../peer-fault';
-import { maxDiscardSize, NO_VOLUME } from '../../../wire/features';
+import { logLine } from '../../state/object-log';
 import { wakeConflicts } from '../conflicts';
 import { APP_WRITES } from '../interval-set';
+import { noteRecentMark } from '../marks/recent-marks';
 import { sendBlockAck } from '../packet-sender';
 import { dagtagReached, forgetReadsFor } from '../reads/peer-read';
+import { loseReads } from '../reads/read-request';
+import { dropRequests } from '../resync/resync-answers';
+import { connectionLost } from './lost-peer-writes';
+import { writableBacking } from './may-write';
 import {
   abandonPeerWrite,
   markUnackedWrites,
@@ -17,12 +22,8 @@ import {
   type ReceiveEpoch,
   type ReceivedWrite,
 } from './peer-write';
-import { loseReads } from '../reads/read-request';
-import { noteRecentMark } from '../marks/recent-marks';
 import { finishEpochs } from './receive-epochs';
-import { dropRequests } from '../resync/resync-answers';
-import { connectionLost } from './lost-peer-writes';
-import { writableBacking } from './may-write';
+import { reviewRetainedWrites } from './retained-writes';
 
 function openEpoch(connection: Connection): ReceiveEpoch {
   const { epochs } = connection.io;
@@ -154,6 +155,7 @@ export function drainConnection(connection: Connection, done: () => void): void 
 function windUp(connection: Connection): void {
   const { io } = connection;
   connectionLost(connection);
+  reviewRetainedWrites(connection.resource);
   loseReads(connection);
   const unacked = io.unacked.all();
   io.unacked.clear();

@@ -1,20 +1,21 @@
 /** What the rest of the engine asks of the writes on their way. */
 import { ReplicationState } from '../../../control/contract/states';
-import { type StateChange } from '../../state/state-change';
-import { hasUnansweredWrites, hasWritesInLog, loseRequests, markUnackedOutOfSync } from './lost-peer-writes';
-import { mayLackAcknowledged, resendRequests } from './resend-writes';
-import { answerConfirmed, answerWithheld, giveUpConfirmation } from './complete-write';
-import { type Device } from '../../objects';
-import { repeatUnsafe } from './admit-write';
-import { retryWaiting } from '../waiting-requests';
-import { lookAtFlushes } from './waiting-flushes';
 import { type WriteActions } from '../../actions';
-import { flushPeerAck, startNewEpoch } from './transfer-log';
-import { announceDagtag, drainConnection, markUnackedForTarget } from './receive-writes';
-import { hasUnsent } from './undurable-writes';
+import { type Device } from '../../objects';
+import { type StateChange } from '../../state/state-change';
+import { retryWaiting } from '../waiting-requests';
+import { repeatUnsafe } from './admit-write';
+import { answerConfirmed, answerWithheld, giveUpConfirmation } from './complete-write';
 import { beginUnconfirmedGeneration } from './confirm-generation';
-import { followFlushes } from './flush-requests';
 import { drainWrites } from './drain-writes';
+import { followFlushes } from './flush-requests';
+import { hasUnansweredWrites, hasWritesInLog, loseRequests, markUnackedOutOfSync } from './lost-peer-writes';
+import { announceDagtag, drainConnection, markUnackedForTarget } from './receive-writes';
+import { mayLackAcknowledged, resendRequests } from './resend-writes';
+import { releaseRetainedWrites, reviewRetainedWrites } from './retained-writes';
+import { flushPeerAck, startNewEpoch } from './transfer-log';
+import { hasUnsent } from './undurable-writes';
+import { lookAtFlushes } from './waiting-flushes';
 
 const waitsForBitmap = (repl: ReplicationState): boolean =>
   repl === ReplicationState.WFBitMapS || repl === ReplicationState.WFBitMapT;
@@ -28,6 +29,7 @@ function stateCommitted(change: StateChange): void {
     else if (io.resendDue) resendRequests(connection);
     io.cancelDue = io.resendDue = false;
   }
+  reviewRetainedWrites(change.resource);
   for (const { device, peers } of change.devices) {
     for (const { peerDevice, old: before, new: after } of peers) {
       // A connect takes its time to commit: there it is what was compared.
@@ -69,6 +71,7 @@ export const writeActions: WriteActions = {
   markUnackedForTarget,
   resendRequests: (connection) => void (connection.io.resendDue = true),
   cancelRequests: (connection) => void (connection.io.cancelDue = true),
+  releaseRetainedWrites,
   // What waits is looked at after every commit.
   restartSuspendedRequests: () => undefined,
   releaseSuspendedCompletions: (resource) =>

@@ -79,6 +79,8 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   completed = false;
   /** Given up to be started afresh when the suspension ends. */
   postponed = false;
+  /** To be postponed whatever its outcome: a peer that was to get it never will (retained-writes.ts). */
+  restarts = false;
   error: ErrnoCode = 0;
   /** `data` is kept for a peer that may come back without it (unsafe-writes.ts). */
   keeps = false;

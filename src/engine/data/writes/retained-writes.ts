@@ -1,0 +1,52 @@
+/**
+ * While I/O is suspended, a Primary retains the writes that a lost peer has not made durable, to send them again when it returns (engine.md
+ * 10.6). They end early, and start afresh when I/O resumes, if they must not be sent any more or are in the way.
+ */
+import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { type Connection, type Resource } from '../../objects';
+import { QUORUM_OFF } from '../../options';
+import { isSync } from '../../state/derived';
+import { isConnected } from '../packet-sender';
+import { answerWithheld } from './complete-write';
+import { loseRequests } from './lost-peer-writes';
+import { keepForReturn } from './unsafe-writes';
+import { bitOf } from './write-request';
+
+/** After every change of state, and after the cleanup of a connection. */
+export function reviewRetainedWrites(resource: Resource): void {
+  if (!resource.cachedSuspended || resource.io.logHead === undefined) return;
+  if (resource.now.role === Role.Primary && !holdUpResync(resource)) return;
+  restartWrites(
+    resource,
+    resource.connections.filter((connection) => !isConnected(connection)),
+  );
+}
+
+/** Quorum returns when a resync ends, and that waits for every write in the transfer log. */
+const holdUpResync = ({ now, options, devices }: Resource): boolean =>
+  now.suspQuorum &&
+  options.quorumMinimumRedundancy !== QUORUM_OFF &&
+  devices.some(
+    ({ cachedDataAccessible, peerDevices }) =>
+      cachedDataAccessible &&
+      peerDevices.some(
+        ({ now: { repl, pdsk } }) =>
+          isSync(repl) || (repl === ReplicationState.Established && pdsk === DiskState.Inconsistent),
+      ),
+  );
+
+/** The peer is about to be deleted. */
+export function releaseRetainedWrites(connection: Connection): void {
+  if (connection.io.sentWrites.length > 0) restartWrites(connection.resource, [connection]);
+}
+
+/** Nothing completes that these peers lack: it is written again, after the new current UUID. On a Secondary it fails. */
+function restartWrites(resource: Resource, lost: readonly Connection[]): void {
+  const owed = lost.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
+  for (let request = resource.io.logHead; request; request = request.next) {
+    if (!request.completed) request.restarts = true;
+    else if ((request.barrierMask & owed) !== 0) keepForReturn(request);
+  }
+  for (const connection of lost) loseRequests(connection);
+  for (const device of resource.devices) answerWithheld(device);
+}

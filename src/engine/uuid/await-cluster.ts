@@ -1,0 +1,38 @@
+/**
+ * A majority of disks that stores a new current UUID keeps any other majority from going on without it. A Primary whose quorum rests on a
+ * tiebreaker or on a peer's report has no such majority, and the lost peer may still be running: it asks the cluster before writes go on.
+ */
+import { type Device } from '../objects';
+import { QUORUM_OFF } from '../options';
+import { awaitsPrecedence } from '../state/far-primaries';
+import { computeQuorum } from '../state/quorum-view';
+import { committedDevice } from '../state/state-change';
+import { whenStateChanges } from '../state/waiters';
+
+const lacksMajority = (device: Device): boolean =>
+  device.resource.options.quorum !== QUORUM_OFF &&
+  device.now.haveQuorum &&
+  !computeQuorum(committedDevice(device), 'new').byOwnCount;
+
+/**
+ * Before the UUID is created, possibly at once: the two-phase commit after the loss brings the peers' reports up to date, outdates the lost
+ * peer if others reach it, and tells which of two Primaries goes on.
+ */
+export function whenClusterHasAnswered(device: Device, done: () => void): void {
+  const { resource } = device;
+  const hasAnswered = (): boolean =>
+    !resource.twopc.asksAboutLostPeer || !(lacksMajority(device) || awaitsPrecedence(resource));
+  if (hasAnswered()) return done();
+  whenStateChanges(resource, () => {
+    if (!hasAnswered()) return false;
+    done();
+    return true;
+  });
+}
+
+/** After it was sent. Nobody acknowledges a commit or tells that it has no disk to store a UUID on; a vote in the next one proves both arrived. */
+export function whenClusterKnows(device: Device, done: () => void): void {
+  const { resource } = device;
+  if (lacksMajority(device)) resource.host.peerActions.scheduleEmptyTransaction(resource, 'lost-peer');
+  whenClusterHasAnswered(device, done);
+}
