@@ -34,7 +34,7 @@ const programs = {
   drbdmeta: 'src/drbdmeta/main.ts',
   drbdd: 'src/daemon/main.ts',
   'proc-view': 'src/daemon/proc-view/main.ts',
-  udrbd: 'src/lab/main.ts',
+  udrbd: 'src/udrbd/main.ts',
   'drbd-module': 'src/lab/kernel-module/main.ts',
   simulate: 'src/simulation/main.ts',
   explore: 'src/simulation/explorer/main.ts',

@@ -3,21 +3,26 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { Command } from 'commander';
-import { labCommand } from './commands/lab-command';
-import { runDemo } from './demo/demo';
-import { LabError } from './lab';
-import { isEnding } from './run-on-host';
-import { say } from './say';
+import { labCommand } from '../lab/commands/lab-command';
+import { runDemo } from '../lab/demo/demo';
+import { LabError } from '../lab/lab';
+import { isEnding } from '../lab/run-on-host';
+import { say } from '../lab/say';
+import { initCommand } from './init/init-command';
+import { joinCommand } from './join/join-command';
+import { SetupError } from './setup-error';
 
 declare const __UDRBD_VERSION__: string | undefined;
 
 function describe(): Command {
   const program = new Command('udrbd')
     .description(
-      'DRBD in user space: hosts for trying and testing. (The tools are drbdadm, drbdsetup and drbdmeta.)',
+      'DRBD in user space: set up a cluster, or hosts for trying and testing. (The tools are drbdadm, drbdsetup and drbdmeta.)',
     )
     .version(typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown')
     .enablePositionalOptions();
+  program.addCommand(initCommand());
+  program.addCommand(joinCommand());
   program
     .command('demo')
     .description('two hosts replicate, fail over and agree to the byte, before your eyes')
@@ -46,7 +51,7 @@ describe()
   .catch((error: unknown) => {
     say(
       2,
-      error instanceof LabError
+      error instanceof LabError || error instanceof SetupError
         ? `udrbd: ${error.message}`
         : `udrbd: ${error instanceof Error ? error.stack : String(error)}`,
     );

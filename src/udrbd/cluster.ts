@@ -1,0 +1,61 @@
+/** What `init` decides and `join` carries out: one resource with one volume, and who mounts it. */
+import net from 'node:net';
+import path from 'node:path';
+
+export interface ClusterNode {
+  readonly name: string;
+  readonly id: number;
+  readonly address: string;
+  readonly port: number;
+  /** Undefined for a diskless node, such as a tiebreaker. */
+  readonly disk: string | undefined;
+  readonly minor: number;
+}
+
+/** Peers with a disk that the meta-data of `join` has room for: each takes 32 MiB a TiB. */
+export const MAX_PEERS = 7;
+
+export const MANAGERS = ['pacemaker', 'reactor'] as const;
+export type Manager = (typeof MANAGERS)[number];
+
+/** What drbd.conf has no words for. It is kept in comments of the resource file (join-notes.ts). */
+export interface JoinNotes {
+  /** Counts the changes made with `init --from`. */
+  readonly revision: number;
+  /** Of disk files that `join` makes, in bytes. */
+  readonly size: number | undefined;
+  readonly mount: string | undefined;
+  readonly services: readonly string[];
+  readonly manager: Manager | undefined;
+  readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
+}
+
+export interface TlsFiles {
+  readonly authority: string;
+  readonly certificate: string;
+  readonly key: string;
+}
+
+export interface Cluster extends JoinNotes {
+  readonly name: string;
+  readonly nodes: readonly ClusterNode[];
+  readonly secret: string | undefined;
+  /** Where each node has them. */
+  readonly tls: TlsFiles | undefined;
+}
+
+export const diskfulNodes = ({ nodes }: Cluster): readonly ClusterNode[] =>
+  nodes.filter(({ disk }) => disk !== undefined);
+
+export const endpoint = ({ address, port }: ClusterNode): string =>
+  net.isIPv6(address) ? `[${address}]:${port}` : `${address}:${port}`;
+
+/** `a`, `a and b`, `a, b and c`. */
+export const listed = (names: readonly string[]): string =>
+  names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+
+/** The file that `init` writes next to a resource file: `r0.crm` for `r0.res`. */
+export const besides = (file: string, suffix: string): string => file.replace(/(\.res)?$/, () => suffix);
+
+/** Where resource files are installed on a node whose main configuration file is `configFile`. */
+export const resourceFolder = (configFile: string): string => path.join(path.dirname(configFile), 'drbd.d');

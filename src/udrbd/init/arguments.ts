@@ -1,0 +1,94 @@
+/** The arguments of `init`, each checked by itself. What passes here can stand in any of the files without escapes. */
+import net from 'node:net';
+import path from 'node:path';
+import { canonicalHost } from '../../control/contract/host-address';
+import { parseSize } from '../../lab/size-text';
+import { type Manager } from '../cluster';
+import { SetupError } from '../setup-error';
+
+export interface InitArguments {
+  readonly name?: string | undefined;
+  readonly node: readonly string[];
+  readonly tiebreaker: readonly string[];
+  readonly disk: readonly string[];
+  readonly service: readonly string[];
+  readonly remove: readonly string[];
+  readonly size?: string | undefined;
+  readonly mount?: string | undefined;
+  readonly manager?: Manager;
+  readonly minor?: string;
+  readonly port?: string;
+  readonly tls?: boolean;
+  readonly from?: string;
+  readonly output?: string;
+}
+
+const MIN_SIZE = 4 * 1024 ** 2;
+const MAX_SIZE = 2 ** 50;
+
+export function resourceName(text: string): string {
+  if (/^\w[\w.-]{0,47}$/.test(text) && text !== 'all') return text;
+  throw new SetupError(
+    `'${text}' cannot name a resource: use up to 48 letters, digits, '_', '.' and '-', such as r0 ('all' is reserved)`,
+  );
+}
+
+export function hostAndAddress(text: string): { name: string; address: string } {
+  const [, name, written] = /^(\w[\w.-]{0,63})=(.+)$/.exec(text) ?? [];
+  if (name === undefined || written === undefined)
+    throw new SetupError(
+      `'${text}' is not HOST=ADDRESS, such as n1=10.0.0.1; HOST is what 'uname -n' prints there`,
+    );
+  const address = written.replace(/^\[(.*)\]$/, '$1');
+  if (net.isIP(address) === 0 || address.includes('%'))
+    throw new SetupError(
+      `${name}: '${written}' is not an IP address (no name, no zone; for the port there is --port)`,
+    );
+  if (/^(0\.|2(2[4-9]|[3-5]\d)\.|::$|ff..:|fe80:)/.test(canonicalHost(address)))
+    throw new SetupError(
+      `${name}: other nodes cannot connect to ${address}; give an address of its network interface`,
+    );
+  return { name, address: canonicalHost(address) };
+}
+
+/** `PATH` for all nodes, or `HOST=PATH`. */
+export function hostAndDisk(text: string): { host: string | undefined; disk: string } {
+  const [, host, disk = ''] = /^(?:([\w.-]+)=)?(.*)$/s.exec(text) ?? [];
+  if (!disk.startsWith('/') || disk.endsWith('/'))
+    throw new SetupError(`the disk '${disk}' is not a full path, such as /dev/sdb or /var/lib/r0.img`);
+  if (/[\p{Cc}"\\]/u.test(disk) || Buffer.byteLength(disk) > 127)
+    throw new SetupError(
+      `the path of a disk has at most 127 bytes, and no quote, backslash or control character`,
+    );
+  if (/^\/dev\/drbd/.test(disk))
+    throw new SetupError(`${disk} is a replicated device; --disk is the storage below it, such as /dev/sdb`);
+  return { host, disk };
+}
+
+export function diskSize(text: string): number {
+  const bytes = parseSize(text);
+  if (bytes === undefined || bytes < MIN_SIZE || bytes > MAX_SIZE)
+    throw new SetupError(
+      `'${text}' is not a size from 4M to 1024T: write a whole number with M, G or T, such as 10G`,
+    );
+  return Math.ceil(bytes / 4096) * 4096;
+}
+
+export function mountPoint(text: string): string {
+  const folder = path.normalize(text).replace(/\/$/, '');
+  if (/^\/[\p{L}\p{M}\p{N}_./+@-]+$/u.test(folder)) return folder;
+  throw new SetupError(
+    `cannot mount on '${text}': give a full path other than /, of letters, digits and _ . + @ -, such as /srv`,
+  );
+}
+
+export function serviceUnit(text: string): string {
+  if (!/^\w[\w.@-]*$/.test(text) || /\.(target|socket|timer|mount|path)$/.test(text))
+    throw new SetupError(`'${text}' is not the name of a systemd service, such as postgresql@17-main`);
+  return text.endsWith('.service') ? text : `${text}.service`;
+}
+
+export function wholeNumber(option: string, text: string, least: number, most: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+  throw new SetupError(`${option} takes a number from ${least} to ${most}, not '${text}'`);
+}

@@ -1,0 +1,86 @@
+/** An authority for one resource and a certificate for each of its nodes, made by openssl(1); by the suffix of each file. */
+import { spawnSync } from 'node:child_process';
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { errorText } from '../../control/program/system-error';
+import { besides, type Cluster } from '../cluster';
+import { SetupError } from '../setup-error';
+
+/** Not matched by `NAME.*`: no node needs the key of the authority. */
+export const AUTHORITY_KEY = '-ca.key';
+const AUTHORITY = '.ca.pem';
+const DAYS = '7300';
+
+const extensions = (host: string): string => `[req]
+distinguished_name = name
+[name]
+[authority]
+basicConstraints = critical, CA:true
+keyUsage = critical, keyCertSign
+subjectKeyIdentifier = hash
+[node]
+basicConstraints = critical, CA:false
+keyUsage = critical, digitalSignature
+extendedKeyUsage = serverAuth, clientAuth
+subjectAltName = DNS:${host}
+`;
+
+const newKey = (): string =>
+  generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    .privateKey.export({ type: 'pkcs8', format: 'pem' })
+    .toString();
+
+/** Runs in `folder`, with these files written there first. */
+function openssl(folder: string, files: Record<string, string>, command: string): string {
+  for (const [name, text] of Object.entries(files)) fs.writeFileSync(path.join(folder, name), text);
+  const words = command.split(' ');
+  const { status, stdout, stderr, error } = spawnSync('openssl', words, { cwd: folder, encoding: 'utf8' });
+  if (error !== undefined) throw new SetupError(`--tls needs the program openssl: ${errorText(error)}`);
+  if (status !== 0) throw new SetupError(`'openssl ${command}' failed:\n${stderr.trim()}`);
+  return stdout;
+}
+
+function authorityBesides(file: string, suffix: string): string {
+  const name = besides(file, suffix);
+  try {
+    return fs.readFileSync(name, 'utf8');
+  } catch (error) {
+    throw new SetupError(
+      `cannot read ${name}: ${errorText(error)}. Certificates need the authority that 'udrbd init' wrote next to the first file.`,
+    );
+  }
+}
+
+/** `former`: the resource file next to which the authority lies, if there is one already. */
+export function certificates(cluster: Cluster, former: string | undefined): Record<string, string> {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-tls-'));
+  try {
+    const authorityKey = former === undefined ? newKey() : authorityBesides(former, AUTHORITY_KEY);
+    const authority =
+      former === undefined
+        ? openssl(
+            folder,
+            { key: authorityKey, config: extensions('none') },
+            `req -x509 -new -config config -extensions authority -key key -days ${DAYS} -subj /O=udrbd/CN=${cluster.name}`,
+          )
+        : authorityBesides(former, AUTHORITY);
+    const files: Record<string, string> = { [AUTHORITY]: authority, [AUTHORITY_KEY]: authorityKey };
+    for (const { name } of cluster.nodes) {
+      const key = newKey();
+      const config = extensions(name);
+      const subject = `/CN=${name.slice(0, 64)}`;
+      const request = openssl(folder, { key, config }, `req -new -config config -key key -subj ${subject}`);
+      files[`.node-${name}.key`] = key;
+      files[`.node-${name}.pem`] = openssl(
+        folder,
+        { request, authority, authorityKey },
+        `x509 -req -in request -CA authority -CAkey authorityKey -set_serial 0x${randomBytes(16).toString('hex')} -days ${DAYS} -extfile config -extensions node`,
+      );
+    }
+    return files;
+  } finally {
+    fs.rmSync(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,118 @@
+/** `udrbd init`: writes a resource file and what belongs to it. It touches no node. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { Command, Option } from 'commander';
+import { errorText } from '../../control/program/system-error';
+import { say } from '../../lab/say';
+import { besides, type Cluster, listed, MANAGERS, resourceFolder } from '../cluster';
+import { isEdited, isFromInit } from '../join-notes';
+import { mainConfigFile, readCluster } from '../read-cluster';
+import { SetupError } from '../setup-error';
+import { shellWord } from '../shell-word';
+import { type InitArguments } from './arguments';
+import { askMissing } from './ask-missing';
+import { AUTHORITY_KEY, certificates } from './certificates';
+import { freeNumbers } from './free-numbers';
+import { managerFiles } from './manager-files';
+import { changedCluster, newCluster } from './plan-cluster';
+import { resourceFile, TWO_NODES } from './resource-file';
+
+function formerCluster(file: string): Cluster {
+  const { cluster, text } = readCluster(file);
+  if (isFromInit(text) && !isEdited(text)) return cluster;
+  throw new SetupError(
+    `${file} is not as 'udrbd init' wrote it, and --from would lose the edits. Change it by hand, and join with it on each node.`,
+  );
+}
+
+/** All or none, for the owner alone. */
+function writeNew(files: ReadonlyMap<string, string>): void {
+  const made: string[] = [];
+  for (const [file, text] of files) {
+    try {
+      fs.mkdirSync(path.dirname(file), { recursive: true });
+      if (fs.lstatSync(file, { throwIfNoEntry: false }) !== undefined)
+        throw new SetupError(
+          'it exists, and init overwrites nothing. Choose another place with --output FILE',
+        );
+      const fd = fs.openSync(file, 'wx', 0o600);
+      made.push(file);
+      fs.writeFileSync(fd, text);
+      fs.closeSync(fd);
+    } catch (error) {
+      for (const each of made) fs.rmSync(each);
+      throw new SetupError(
+        `cannot write ${file}: ${error instanceof SetupError ? error.message : errorText(error)}`,
+      );
+    }
+  }
+}
+
+function tellNextSteps(cluster: Cluster, output: string, files: readonly string[]): void {
+  const [first] = cluster.nodes;
+  say(1, `Wrote ${listed(files)}: /dev/drbd${first?.minor}, TCP port ${first?.port}.`);
+  if (cluster.nodes.length < 3) say(1, `\n${TWO_NODES.join('\n')}\nAdd it with --tiebreaker HOST=ADDRESS.`);
+  if (cluster.manager === 'pacemaker') say(1, 'Corosync uses UDP port 5405.');
+  if (cluster.tls !== undefined)
+    say(1, `Keep ${besides(output, AUTHORITY_KEY)} here: only adding a node needs it.`);
+  const stem = shellWord(besides(output, '.'));
+  const copied =
+    files.length === 1
+      ? shellWord(output)
+      : `${output.endsWith('.res') ? '' : `${shellWord(output)} `}${stem}*`;
+  say(1, `\nCopy ${copied} to ${listed(cluster.nodes.map(({ name }) => name))}, and run on each, as root:`);
+  say(1, `    udrbd join ${shellWord(path.basename(output))}`);
+}
+
+async function init(typed: InitArguments): Promise<void> {
+  const given = await askMissing(typed);
+  const folder = path.resolve(path.dirname(given.output ?? '.'));
+  const cluster =
+    given.from === undefined
+      ? newCluster(given, await freeNumbers(folder), resourceFolder(mainConfigFile()))
+      : changedCluster(given, formerCluster(given.from));
+  const output = given.output ?? `${cluster.name}.res`;
+  const others = { ...managerFiles(cluster), ...(cluster.tls && certificates(cluster, given.from)) };
+  if (output === '-') {
+    if (Object.keys(others).length > 0)
+      throw new SetupError('--tls and --manager write several files: give --output FILE');
+    return say(1, resourceFile(cluster).trimEnd());
+  }
+  const files = new Map([[output, resourceFile(cluster)]]);
+  for (const [suffix, text] of Object.entries(others)) files.set(besides(output, suffix), text);
+  writeNew(files);
+  tellNextSteps(cluster, output, [...files.keys()]);
+}
+
+const repeated = (flags: string, description: string): Option =>
+  new Option(flags, description).argParser((value, values: readonly string[] = []) => [...values, value]);
+
+export function initCommand(): Command {
+  return new Command('init')
+    .description("write the configuration of a replicated disk, for 'udrbd join' on each node")
+    .argument('[name]', 'of the resource, such as r0')
+    .addOption(
+      repeated('--node <host=address>', "a node with a disk, by its 'uname -n' and IP address; two or more"),
+    )
+    .addOption(repeated('--tiebreaker <host=address>', 'a node that only votes'))
+    .addOption(
+      repeated('--disk <[host=]path>', 'block device or file that holds the data, on every node or on one'),
+    )
+    .option('--size <size>', 'join makes the disk as a sparse file of this size, such as 10G')
+    .option('--mount <folder>', 'join makes an ext4 file system and mounts it there')
+    .addOption(new Option('--manager <name>', 'who moves it when a node fails').choices(MANAGERS))
+    .addOption(repeated('--service <unit>', 'a systemd service that moves with it'))
+    .option('--tls', 'encrypt replication; makes an authority and certificates')
+    .option('--minor <number>', 'N of /dev/drbdN (default: the first free one)')
+    .option('--port <number>', 'TCP port (default: the first free one from 7789)')
+    .option('--from <file>', 'change this file of an earlier init: add or remove nodes, or raise the size')
+    .addOption(repeated('--remove <host>', 'with --from: a node that is gone for good'))
+    .option('--output <file>', 'where to write, or - (default: NAME.res)')
+    .addHelpText(
+      'after',
+      '\nExample:\n  udrbd init r0 --node n1=10.0.0.1 --node n2=10.0.0.2 --tiebreaker n3=10.0.0.3 \\\n    --disk /var/lib/r0.img --size 10G --mount /srv',
+    )
+    .action((name: string | undefined, options: Partial<InitArguments>) =>
+      init({ node: [], tiebreaker: [], disk: [], service: [], remove: [], ...options, name }),
+    );
+}

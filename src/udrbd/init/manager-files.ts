@@ -1,0 +1,101 @@
+/** What drbd-reactor or Pacemaker needs to move the file system and its services; by the suffix of each file. */
+import net from 'node:net';
+import { type Cluster, diskfulNodes } from '../cluster';
+import { mountUnit } from '../systemd-names';
+
+const lines = (...text: readonly string[]): string => `${text.join('\n')}\n`;
+const device = ({ nodes }: Cluster): string => `/dev/drbd${nodes[0]?.minor}`;
+
+function promoter(cluster: Cluster, mount: string): string {
+  const units = [mountUnit(mount), ...cluster.services];
+  return lines(
+    `# drbd-reactor starts these units, in this order, on the node that can promote ${cluster.name}.`,
+    '[[promoter]]',
+    `[promoter.resources."${cluster.name}"]`,
+    `start = [${units.map((unit) => `'${unit}'`).join(', ')}]`,
+    '# drbd@.target brings the resource up. drbd-reactor would wait for ever for a disk that is a plain file.',
+    'adjust-resource-on-start = false',
+  );
+}
+
+function mountFile(cluster: Cluster, mount: string): string {
+  return lines(
+    `# Installed as ${mountUnit(mount)}. drbd-reactor starts it: do not enable it.`,
+    '[Unit]',
+    `Description=File system of DRBD resource ${cluster.name}`,
+    '',
+    '[Mount]',
+    `What=${device(cluster)}`,
+    `Where=${mount}`,
+    'Type=auto',
+    'Options=_netdev',
+  );
+}
+
+function pacemakerResources(cluster: Cluster, mount: string): string {
+  const { name, nodes, services } = cluster;
+  const id = (what: string): string => `${what}-${name}`;
+  const units = services.map((unit) => ({
+    id: id(unit.replace(/\.service$/, '').replace(/[^\w.-]|^(?=\d)/g, '_')),
+    agent: `systemd:${unit.replace(/\.service$/, '')}`,
+  }));
+  const noneOf = (these: Cluster['nodes']): string =>
+    these.map((node) => `#uname ne ${node.name}`).join(' and ');
+  const timeouts = 'op start timeout=240s op stop timeout=100s';
+  return lines(
+    `# For 'crm configure load update'. DRBD runs on all nodes of ${name}, and is promoted on one.`,
+    `primitive ${id('drbd')} ocf:linbit:drbd params drbd_resource=${name} \\`,
+    `    ${timeouts} op promote timeout=90s op demote timeout=90s op notify timeout=90s \\`,
+    '    op monitor interval=10s timeout=60s role=Promoted op monitor interval=11s timeout=60s role=Unpromoted',
+    `clone ${id('clone')} ${id('drbd')} meta promotable=true promoted-max=1 notify=true interleave=true`,
+    `location ${id('nodes')} ${id('clone')} rule -inf: ${noneOf(nodes)}`,
+    '# The file system and the services follow the Primary. They stay where they are when a node returns.',
+    `primitive ${id('fs')} ocf:heartbeat:Filesystem params device=${device(cluster)} directory="${mount}" \\`,
+    `    fstype=ext4 options=_netdev ${timeouts} op monitor interval=20s timeout=60s`,
+    ...units.map(
+      (unit) => `primitive ${unit.id} ${unit.agent} ${timeouts} op monitor interval=20s timeout=100s`,
+    ),
+    `group ${id('services')} ${[id('fs'), ...units.map((unit) => unit.id)].join(' ')} \\`,
+    '    meta resource-stickiness=100 failure-timeout=60s',
+    `location ${id('disks')} ${id('services')} rule -inf: ${noneOf(diskfulNodes(cluster))}`,
+    `colocation ${id('with')} inf: ${id('services')} ${id('clone')}:Promoted`,
+    `order ${id('after')} Mandatory: ${id('clone')}:promote ${id('services')}:start`,
+  );
+}
+
+function corosync({ name, nodes }: Cluster): string {
+  return lines(
+    "# 'udrbd join' installs this unless the node is in a cluster already. The key is derived from the shared-secret.",
+    'totem {',
+    '    version: 2',
+    `    cluster_name: udrbd-${name}`,
+    '    transport: knet',
+    `    ip_version: ${net.isIPv6(nodes[0]?.address ?? '') ? 'ipv6' : 'ipv4'}`,
+    '    crypto_cipher: aes256',
+    '    crypto_hash: sha256',
+    '}',
+    'quorum {',
+    '    provider: corosync_votequorum',
+    '}',
+    'logging {',
+    '    to_syslog: yes',
+    '}',
+    'nodelist {',
+    ...nodes.flatMap((node) => [
+      '    node {',
+      `        name: ${node.name}`,
+      `        nodeid: ${node.id + 1}`,
+      `        ring0_addr: ${node.address}`,
+      '    }',
+    ]),
+    '}',
+  );
+}
+
+export function managerFiles(cluster: Cluster): Readonly<Record<string, string>> {
+  const { manager, mount } = cluster;
+  if (manager === undefined || mount === undefined) return {};
+  return manager === 'reactor'
+    ? { '.toml': promoter(cluster, mount), '.mount': mountFile(cluster, mount) }
+    : { '.crm': pacemakerResources(cluster, mount), '.corosync.conf': corosync(cluster) };
+}

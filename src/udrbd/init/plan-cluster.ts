@@ -1,0 +1,167 @@
+/** The cluster that the arguments of `init` describe: a new one, or a change to a former one. */
+import { randomBytes } from 'node:crypto';
+import net from 'node:net';
+import path from 'node:path';
+import { sameHost } from '../../config/host-names';
+import { type Cluster, type ClusterNode, diskfulNodes, MAX_PEERS, type TlsFiles } from '../cluster';
+import { SetupError } from '../setup-error';
+import {
+  diskSize,
+  hostAndAddress,
+  hostAndDisk,
+  type InitArguments,
+  mountPoint,
+  resourceName,
+  serviceUnit,
+  wholeNumber,
+} from './arguments';
+
+const MAX_NODE_ID = 31;
+
+function refuse(message: string): never {
+  throw new SetupError(message);
+}
+
+/** `former`: the nodes of the file that is changed. */
+function diskOf(name: string, given: InitArguments, former: readonly ClusterNode[]): string {
+  const disks = given.disk.map(hostAndDisk);
+  const usual = new Set(former.flatMap(({ disk }) => disk ?? []));
+  return (
+    disks.find(({ host }) => host === name)?.disk ??
+    disks.find(({ host }) => host === undefined)?.disk ??
+    (usual.size === 1 ? [...usual][0] : undefined) ??
+    refuse(`${name} has no disk: add --disk PATH, a block device or a file`)
+  );
+}
+
+function addedNodes(
+  given: InitArguments,
+  before: Cluster,
+  numbers: Pick<ClusterNode, 'minor' | 'port'>,
+): ClusterNode[] {
+  const withDisks = given.node.map(hostAndAddress);
+  const hosts = given.disk.map((text) => hostAndDisk(text).host);
+  if (new Set(hosts).size < hosts.length)
+    refuse('each node has one disk: give --disk PATH once, or --disk HOST=PATH for each');
+  for (const host of hosts)
+    if (host !== undefined && !withDisks.some(({ name }) => name === host))
+      refuse(`--disk names ${host}, which no --node names`);
+  if (hosts.length > 0 && withDisks.length === 0) refuse('--disk is for the nodes that --node names');
+  // The meta-data of a node that missed a removal would take a new node with that id for the old one.
+  const firstId = Math.max(-1, ...[...before.nodes, ...before.removed].map(({ id }) => id)) + 1;
+  return [
+    ...withDisks.map((node) => ({ ...node, disk: diskOf(node.name, given, before.nodes) })),
+    ...given.tiebreaker.map((text) => ({ ...hostAndAddress(text), disk: undefined })),
+  ].map((node, index) => ({ ...node, id: firstId + index, minor: numbers.minor, port: numbers.port }));
+}
+
+function checkNodes({ nodes }: Cluster): void {
+  nodes.forEach((node, index) => {
+    if (node.id > MAX_NODE_ID) refuse(`no node-id is left for ${node.name}: DRBD has 0 to ${MAX_NODE_ID}`);
+    for (const other of nodes.slice(0, index)) {
+      if (sameHost(node.name, other.name)) refuse(`${node.name} is named twice`);
+      if (node.address === other.address) refuse(`${other.name} and ${node.name} both have ${node.address}`);
+      if (net.isIP(node.address) !== net.isIP(other.address))
+        refuse(`${other.name} and ${node.name} must both have IPv4 addresses, or both IPv6`);
+      if (node.address.startsWith('127.') !== other.address.startsWith('127.'))
+        refuse(`${other.name} and ${node.name} cannot reach each other: only one has a loopback address`);
+    }
+  });
+}
+
+function checkLayout(cluster: Cluster): void {
+  const { nodes, manager, mount, services, size } = cluster;
+  const diskful = diskfulNodes(cluster);
+  if (diskful.length < 2)
+    refuse('replication takes at least two nodes with a disk: --node HOST=ADDRESS for each');
+  if (diskful.length > MAX_PEERS + 1) refuse(`at most ${MAX_PEERS + 1} nodes can have a disk`);
+  if (size !== undefined && diskful.every(({ disk = '' }) => disk.startsWith('/dev/')))
+    refuse('--size is for disks that are files; a block device has its size');
+  if (services.length > 0 && manager === undefined)
+    refuse('--service needs --manager pacemaker or --manager reactor');
+  if (manager !== undefined && mount === undefined) refuse('--manager needs --mount FOLDER');
+  if (manager !== undefined && nodes.length < 3)
+    refuse(
+      'automatic fail-over needs a third node: two cannot tell a dead peer from a cut link, and both would write. ' +
+        'Add --tiebreaker HOST=ADDRESS; that machine needs no disk.',
+    );
+  const inside = diskful.find(({ disk = '' }) => mount !== undefined && `${disk}/`.startsWith(`${mount}/`));
+  if (inside !== undefined) refuse(`the disk ${inside.disk} would be hidden by the mount on ${mount}`);
+}
+
+const tlsFiles = (folder: string, name: string): TlsFiles => ({
+  authority: path.join(folder, `${name}.ca.pem`),
+  certificate: path.join(folder, `${name}.node.pem`),
+  key: path.join(folder, `${name}.node.key`),
+});
+
+/** `before` with the nodes and notes that the arguments change. */
+function changed(
+  given: InitArguments,
+  before: Cluster,
+  numbers: Pick<ClusterNode, 'minor' | 'port'>,
+): Cluster {
+  const gone = given.remove.map(
+    (host) =>
+      before.nodes.find(({ name }) => sameHost(name, host)) ?? refuse(`${before.name} has no node ${host}`),
+  );
+  const cluster = {
+    ...before,
+    revision: before.revision + 1,
+    nodes: [...before.nodes.filter((node) => !gone.includes(node)), ...addedNodes(given, before, numbers)],
+    removed: [...before.removed, ...[...new Set(gone)].map(({ id, name }) => ({ id, name }))],
+    size: given.size === undefined ? before.size : diskSize(given.size),
+    mount: given.mount === undefined ? before.mount : mountPoint(given.mount),
+    services: [...new Set([...before.services, ...given.service.map(serviceUnit)])],
+    manager: given.manager ?? before.manager,
+  };
+  checkNodes(cluster);
+  checkLayout(cluster);
+  return cluster;
+}
+
+/** `folder`: where the nodes keep resource files. */
+export function newCluster(
+  given: InitArguments,
+  free: Pick<ClusterNode, 'minor' | 'port'>,
+  folder: string,
+): Cluster {
+  if (given.remove.length > 0) refuse('--remove needs --from FILE');
+  const name = resourceName(given.name ?? refuse('the resource needs a name: udrbd init r0 --node ...'));
+  const empty: Cluster = {
+    name,
+    // 60 characters; DRBD takes 63.
+    secret: randomBytes(30).toString('hex'),
+    tls: given.tls === true ? tlsFiles(folder, name) : undefined,
+    ...{
+      nodes: [],
+      revision: 0,
+      size: undefined,
+      mount: undefined,
+      services: [],
+      manager: undefined,
+      removed: [],
+    },
+  };
+  return changed(given, empty, {
+    minor: given.minor === undefined ? free.minor : wholeNumber('--minor', given.minor, 0, 1048575),
+    port: given.port === undefined ? free.port : wholeNumber('--port', given.port, 1, 65535),
+  });
+}
+
+export function changedCluster(given: InitArguments, before: Cluster): Cluster {
+  if (given.name !== undefined && given.name !== before.name)
+    refuse(`${given.from} is about ${before.name}, not ${given.name}`);
+  for (const option of ['minor', 'port', 'tls', 'mount', 'manager', 'service'] as const)
+    if (String(given[option] ?? '') !== '')
+      refuse(`--from changes nodes and the size; --${option} cannot be changed while ${before.name} runs`);
+  const cluster = changed(given, before, before.nodes[0] ?? refuse(`${given.from} has no nodes`));
+  if ((cluster.size ?? 0) < (before.size ?? 0)) refuse('--size cannot make the disks smaller');
+  const [had, kept] = [
+    diskfulNodes(before),
+    diskfulNodes(before).filter((node) => cluster.nodes.includes(node)),
+  ];
+  if (kept.length < had.length && given.node.length > 0)
+    refuse('add the new node first, and remove the old one in a second step when the new disk is UpToDate');
+  return cluster;
+}

@@ -1,0 +1,104 @@
+/** The text of the resource file. The options are those under which the manual promises safety for the layout. */
+import net from 'node:net';
+import { type Cluster, type ClusterNode, diskfulNodes, endpoint } from '../cluster';
+import { checksumOf, noteLines } from '../join-notes';
+
+export const TWO_NODES = [
+  'With two nodes and no tiebreaker, neither can tell a dead peer from a cut link, so there is no quorum.',
+  'Fail-over is by hand, after you have made sure that the other node is down. If both are written to while',
+  "apart (split brain), one side's writes have to be discarded. A third machine needs no disk to prevent that.",
+];
+
+const indented = (lines: readonly string[]): string[] => lines.map((line) => (line ? `    ${line}` : ''));
+const section = (head: string, lines: readonly string[]): string[] =>
+  lines.length === 0 ? [] : ['', `${head} {`, ...indented(lines), '}'];
+
+function resourceOptions(cluster: Cluster): string[] {
+  if (cluster.nodes.length < 3) return [];
+  const isManaged = cluster.manager !== undefined;
+  const reaction = isManaged ? 'io-error' : 'suspend-io';
+  return [
+    '# Only the side with most of the nodes may write: no split brain.',
+    'quorum majority;',
+    ...(diskfulNodes(cluster).length < 3
+      ? []
+      : [
+          '# A node whose disk has failed still votes. A write must reach most of the disks, too.',
+          'quorum-minimum-redundancy majority;',
+        ]),
+    isManaged
+      ? '# A node that is cut off gets errors, so that its services can be stopped.'
+      : '# On a node that is cut off, I/O waits until the others are back.',
+    `on-no-quorum ${reaction};`,
+    `on-no-data-accessible ${reaction};`,
+    '# If another node has taken over meanwhile, this one steps down.',
+    'on-suspended-primary-outdated force-secondary;',
+    ...(isManaged ? ['# The cluster manager decides who is Primary.', 'auto-promote no;'] : []),
+  ];
+}
+
+function netOptions({ nodes, secret = '', tls }: Cluster): string[] {
+  return [
+    '# A write is complete when every connected disk has it.',
+    'protocol C;',
+    '# Peers prove that they know this secret. Keep the file private.',
+    'cram-hmac-alg sha256;',
+    `shared-secret "${secret}";`,
+    "# For 'drbdadm verify', which compares the disks.",
+    'verify-alg sha256;',
+    ...(nodes.length < 3
+      ? []
+      : [
+          '# A former Primary keeps trying to connect until it has stepped down.',
+          'rr-conflict retry-connect;',
+        ]),
+    ...(tls === undefined
+      ? []
+      : [
+          "# Each node has a certificate of its own there; 'udrbd join' installs it.",
+          'tls yes;',
+          `tls-keyring "${tls.authority}";`,
+          `tls-certificate "${tls.certificate}";`,
+          `tls-privkey "${tls.key}";`,
+        ]),
+  ];
+}
+
+function hostSection(node: ClusterNode): string[] {
+  return section(`on "${node.name}"`, [
+    `node-id ${node.id};`,
+    `address ${net.isIPv6(node.address) ? 'ipv6 ' : ''}${endpoint(node)};`,
+    ...(node.disk === undefined
+      ? ['# A tiebreaker: it votes, and stores no data.', 'disk none;']
+      : [`disk "${node.disk}";`]),
+  ]);
+}
+
+export function resourceFile(cluster: Cluster): string {
+  const { name, nodes } = cluster;
+  const body = [
+    '# What you mount, on one node at a time: the Primary.',
+    `device /dev/drbd${nodes[0]?.minor} minor ${nodes[0]?.minor};`,
+    "# DRBD's own records lie at the end of each disk.",
+    'meta-disk internal;',
+    ...section('options', resourceOptions(cluster)),
+    ...section('net', netOptions(cluster)),
+    ...nodes.flatMap(hostSection),
+    ...section('connection-mesh', [`hosts ${nodes.map((node) => `"${node.name}"`).join(' ')};`]),
+  ];
+  const text = (checksum: string): string =>
+    [
+      `# Resource ${name}, written by 'udrbd init'. It is the same on every node; see drbd.conf(5).`,
+      ...(nodes.length < 3 ? ['#', ...TWO_NODES.map((line) => `# ${line}`)] : []),
+      '#',
+      "# For 'udrbd join':",
+      ...noteLines(cluster),
+      `# udrbd: checksum ${checksum}`,
+      '',
+      `resource "${name}" {`,
+      ...indented(body),
+      '}',
+      '',
+    ].join('\n');
+  return text(checksumOf(text('')));
+}

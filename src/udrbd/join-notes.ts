@@ -1,0 +1,65 @@
+/** The `# udrbd:` comments of a resource file, which other tools skip, and the checksum that shows later edits. */
+import { createHash } from 'node:crypto';
+import { parseSize } from '../lab/size-text';
+import { type JoinNotes, MANAGERS } from './cluster';
+import { SetupError } from './setup-error';
+
+const NOTE = /^[ \t]*#[ \t]*udrbd:[ \t]*(\S+)[ \t]*(.*)$/gm;
+
+const notesIn = (text: string): readonly (readonly [key: string, value: string])[] =>
+  [...text.matchAll(NOTE)].map(([, key = '', value = '']) => [key, value.trim()]);
+
+export function sizeText(bytes: number): string {
+  const power = [4, 3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0;
+  return `${bytes / 1024 ** power}${['', 'K', 'M', 'G', 'T'][power]}`;
+}
+
+export function noteLines({ revision, size, mount, services, manager, removed }: JoinNotes): string[] {
+  return [
+    `revision ${revision}`,
+    ...(size === undefined ? [] : [`size ${sizeText(size)}`]),
+    ...(mount === undefined ? [] : [`mount ${mount}`]),
+    ...services.map((service) => `service ${service}`),
+    ...(manager === undefined ? [] : [`manager ${manager}`]),
+    ...removed.map(({ id, name }) => `removed ${id} ${name}`),
+  ].map((note) => `# udrbd: ${note}`);
+}
+
+/** Of what a file means: other comments, blanks and line ends do not count. */
+export function checksumOf(text: string): string {
+  const tokens = text.match(/"(?:\\.|[^"\\])*"|#.*|[;{}]|[^\s"#;{}]+/g) ?? [];
+  const meaning = [
+    tokens.filter((token) => !token.startsWith('#')),
+    notesIn(text).filter(([key]) => key !== 'checksum'),
+  ];
+  return createHash('sha256').update(JSON.stringify(meaning)).digest('hex').slice(0, 12);
+}
+
+/** False also for a file that `init` did not write. */
+export const isEdited = (text: string): boolean =>
+  notesIn(text).some(([key, value]) => key === 'checksum' && value !== checksumOf(text));
+
+export const isFromInit = (text: string): boolean => notesIn(text).some(([key]) => key === 'checksum');
+
+const KEYS = ['revision', 'size', 'mount', 'service', 'manager', 'removed', 'checksum'];
+
+export function readNotes(text: string, file: string): JoinNotes {
+  const notes = notesIn(text);
+  const refuse = (key: string, value: string): never => {
+    throw new SetupError(`${file}: cannot use '# udrbd: ${key} ${value}'; udrbd(8) lists these comments`);
+  };
+  const all = <T>(wanted: string, parse: (value: string) => T | undefined): T[] =>
+    notes.filter(([key]) => key === wanted).map(([key, value]) => parse(value) ?? refuse(key, value));
+  for (const [key, value] of notes) if (!KEYS.includes(key)) refuse(key, value);
+  return {
+    revision: all('revision', (value) => (/^\d+$/.test(value) ? Number(value) : undefined))[0] ?? 1,
+    size: all('size', parseSize)[0],
+    mount: all('mount', (value) => (value.startsWith('/') ? value : undefined))[0],
+    services: all('service', (value) => (/^\w/.test(value) ? value : undefined)),
+    manager: all('manager', (value) => MANAGERS.find((name) => name === value))[0],
+    removed: all('removed', (value) => {
+      const [, id, name] = /^(\d+)\s+(\w\S*)$/.exec(value) ?? [];
+      return name === undefined ? undefined : { id: Number(id), name };
+    }),
+  };
+}

@@ -1,0 +1,120 @@
+/** Puts the resource file and its certificates where drbdadm finds them, if they fit what this node has. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { loadConfig } from '../../config/load-config';
+import { type Config } from '../../config/model';
+import { fromBytes, toBytes } from '../../language/characters';
+import { machineFiles } from '../../language/read-files';
+import { besides, resourceFolder } from '../cluster';
+import { errorsOf, loadFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
+import { SetupError } from '../setup-error';
+import { type Joining } from './joining';
+import { putFile, readIfThere } from './put-file';
+
+export interface Installation {
+  readonly target: string;
+  /** Contents by the place where they belong. */
+  readonly files: ReadonlyMap<string, string | Buffer>;
+}
+
+/** A file that `init` wrote next to the resource file. It need not be brought along once it is `installed`. */
+export function companion({ file }: Joining, suffix: string, installed: string): Buffer {
+  const content = (file === '-' ? undefined : readIfThere(besides(file, suffix))) ?? readIfThere(installed);
+  if (content !== undefined) return content;
+  throw new SetupError(
+    file === '-'
+      ? `this resource has more files than one: copy all that 'udrbd init' wrote here, and name the .res file`
+      : `${besides(file, suffix)} is missing: copy it here from where 'udrbd init' wrote it`,
+  );
+}
+
+function refuseOtherResource({ cluster }: Joining, target: string): void {
+  const { name, secret, revision } = readCluster(target).cluster;
+  if (name !== cluster.name || secret !== cluster.secret)
+    throw new SetupError(
+      `${target} differs from this file: it has another ${name === cluster.name ? 'shared-secret' : 'resource'}. ` +
+        "Every node needs a copy of the same file, from one run of 'udrbd init'.\n" +
+        `If the installed one is wrong: drbdadm down ${name}, remove it, and join again.`,
+    );
+  if (revision > cluster.revision)
+    throw new SetupError(
+      `${target} is newer (revision ${revision}) than this file (revision ${cluster.revision})`,
+    );
+}
+
+/** The configuration of this node as it will be. */
+function withNewFile({ cluster, text }: Joining, target: string): Config {
+  const main = toBytes(mainConfigFile());
+  const name = toBytes(target);
+  const hasMain = fs.existsSync(mainConfigFile()) && main !== name;
+  const loaded = loadConfig({
+    configFile: hasMain ? main : name,
+    ...(hasMain && { filesToExclude: fs.existsSync(target) ? [name] : [], filesToTest: [name] }),
+    nodeName: thisNodeName(),
+    inherit: true,
+    reader: {
+      ...machineFiles,
+      read: (file) => (file === name ? { kind: 'text', text: toBytes(text) } : machineFiles.read(file)),
+    },
+  });
+  const errors = errorsOf(loaded);
+  if (errors === undefined) return loaded.config;
+  throw new SetupError(
+    `${cluster.name} does not fit the configuration of this node:\n${errors}\n` +
+      "'udrbd init' takes another name, --minor and --port.",
+  );
+}
+
+function refuseSharedDisk({ cluster, me }: Joining, config: Config): void {
+  if (me.disk === undefined) return;
+  const real = (disk: string): string => machineFiles.realPath(disk) ?? disk;
+  const mine = real(toBytes(me.disk));
+  const user = config.resources.find(
+    (resource) =>
+      resource.name !== cluster.name &&
+      resource.me?.volumes.some(({ disk, metaDisk }) =>
+        [disk, metaDisk].some((one) => one && real(one) === mine),
+      ),
+  );
+  if (user !== undefined) throw new SetupError(`${me.disk} is the disk of resource ${user.name}`);
+}
+
+/** Where the configuration has this resource, else where a new one goes. */
+export function installedFile(name: string): string {
+  const main = mainConfigFile();
+  const known = loadFile(main).config.resources.find((resource) => resource.name === name);
+  return known === undefined ? path.join(resourceFolder(main), `${name}.res`) : fromBytes(known.origin.file);
+}
+
+/** Changes nothing. */
+export function planInstallation(joining: Joining): Installation {
+  const { cluster, me, text } = joining;
+  const target = installedFile(cluster.name);
+  if (fs.existsSync(target)) refuseOtherResource(joining, target);
+  refuseSharedDisk(joining, withNewFile(joining, target));
+  const { tls } = cluster;
+  const certificates: readonly (readonly [suffix: string, place: string])[] =
+    tls === undefined
+      ? []
+      : [
+          ['.ca.pem', tls.authority],
+          [`.node-${me.name}.pem`, tls.certificate],
+          [`.node-${me.name}.key`, tls.key],
+        ];
+  const files = new Map<string, string | Buffer>(
+    certificates.map(([suffix, place]) => [place, companion(joining, suffix, place)]),
+  );
+  return { target, files: files.set(target, text) };
+}
+
+export function install({ target, files }: Installation): void {
+  for (const [place, content] of files) putFile(place, content);
+  const main = mainConfigFile();
+  if (loadFile(main).config.files.includes(machineFiles.canonicalName(toBytes(target)))) return;
+  const before = readIfThere(main);
+  if (before === undefined) putFile(main, 'include "drbd.d/*.res";\n', 0o644);
+  else {
+    const line = `\ninclude "${path.relative(path.dirname(main), target)}";\n`;
+    putFile(main, Buffer.concat([before, Buffer.from(line)]), fs.statSync(main).mode & 0o777);
+  }
+}

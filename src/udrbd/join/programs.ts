@@ -1,0 +1,50 @@
+/** The ordinary commands that `join` runs. Those that change something are printed first. */
+import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { errorText } from '../../control/program/system-error';
+import { programDirectory } from '../../lab/lab-host';
+import { say } from '../../lab/say';
+import { SetupError } from '../setup-error';
+import { shellWord } from '../shell-word';
+
+type CommandLine = readonly [program: string, ...words: string[]];
+
+/** Ours first: drbd-utils may have its own. */
+const searchPath = (): string[] => [
+  programDirectory(),
+  path.dirname(process.execPath),
+  ...(process.env.PATH ?? '').split(':').filter((folder) => folder !== ''),
+  ...['/usr/sbin', '/usr/bin', '/sbin', '/bin'],
+];
+
+export const isInstalled = (program: string): boolean =>
+  searchPath().some((folder) => fs.existsSync(path.resolve(folder, program)));
+
+function spawn([program, ...words]: CommandLine): SpawnSyncReturns<string> {
+  const env = { ...process.env, PATH: searchPath().join(':') };
+  return spawnSync(program, words, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+}
+
+/** What a command that changes nothing prints; undefined if it fails. */
+export function ask(...command: CommandLine): string | undefined {
+  const { status, stdout } = spawn(command);
+  return status === 0 ? stdout.trim() : undefined;
+}
+
+export function run(...command: CommandLine): void {
+  const line = command.map(shellWord).join(' ');
+  say(1, `+ ${line}`);
+  const { status, signal, stdout, stderr, error } = spawn(command);
+  if (error !== undefined) throw new SetupError(`cannot run ${command[0]}: ${errorText(error)}`);
+  if (status !== 0)
+    throw new SetupError(`'${line}' failed (${signal ?? status}):\n${stdout}${stderr}`.trim());
+}
+
+/** `systemctl enable` takes seconds, also when there is nothing to do. */
+export function enableAndStart(...units: readonly string[]): void {
+  const isOff = (unit: string): boolean => ask('systemctl', 'is-enabled', unit) !== 'enabled';
+  const isStopped = (unit: string): boolean => ask('systemctl', 'is-active', unit) === undefined;
+  if (units.some(isOff)) run('systemctl', 'enable', '--now', ...units);
+  else if (units.some(isStopped)) run('systemctl', 'start', ...units);
+}

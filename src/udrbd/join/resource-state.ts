@@ -1,0 +1,82 @@
+/** What the daemon of this node says of the resource, as far as `join` cares. */
+import { type ConnectionSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { sharedConnections } from '../../drbdsetup/connections';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+
+export interface PeerState {
+  readonly id: number;
+  readonly isDiskful: boolean;
+  readonly isConnected: boolean;
+  readonly isStandAlone: boolean;
+  readonly isPrimary: boolean;
+  readonly disk: DiskState;
+  /** KiB written here on its behalf. */
+  readonly received: number;
+}
+
+export interface ResourceState {
+  readonly isPrimary: boolean;
+  readonly isAttached: boolean;
+  /** The disk has never had a current UUID. */
+  readonly isJustCreated: boolean;
+  readonly disk: DiskState;
+  /** Some disk within reach is UpToDate. */
+  readonly hasGoodData: boolean;
+  /** No node out of reach can be Primary. */
+  readonly mayWrite: boolean;
+  readonly bytes: number;
+  readonly peers: readonly PeerState[];
+}
+
+function peerState({ peerNodeId, info, peerDevices: [device] }: ConnectionSnapshot): PeerState {
+  return {
+    id: peerNodeId,
+    isDiskful: device?.options.bitmap !== false,
+    isConnected: device !== undefined && device.info.replication > ReplicationState.Off,
+    isStandAlone: info.connection === ConnectionState.StandAlone,
+    isPrimary: info.role === Role.Primary,
+    disk: device?.info.disk ?? DiskState.DUnknown,
+    received: device?.statistics?.received ?? 0,
+  };
+}
+
+function stateOf({ info, options, devices: [device], connections }: ResourceSnapshot): ResourceState {
+  const peers = connections.map(peerState);
+  const disk = device?.info.disk ?? DiskState.Diskless;
+  const usesQuorum = options.quorum !== 0;
+  return {
+    isPrimary: info.role === Role.Primary,
+    isAttached: disk !== DiskState.Diskless,
+    isJustCreated: BigInt(`0x${device?.statistics?.currentUuid ?? 0}`) === UUID_JUST_CREATED,
+    disk,
+    hasGoodData: [disk, ...peers.map((peer) => peer.disk)].includes(DiskState.UpToDate),
+    mayWrite: usesQuorum ? device?.info.hasQuorum === true : peers.every(({ isConnected }) => isConnected),
+    bytes: (device?.statistics?.size ?? 0) * 512,
+    peers,
+  };
+}
+
+/** Undefined if it is not up. */
+export async function resourceState(name: string): Promise<ResourceState | undefined> {
+  const daemon = await sharedConnections(process.env).connect(false);
+  const resource = (await daemon?.dump(name))?.find((each) => each.name === name);
+  return resource === undefined ? undefined : stateOf(resource);
+}
+
+export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** The state when `holds`, when `ms` have passed, or undefined when the resource is down. */
+export async function stateWhen(
+  name: string,
+  holds: (state: ResourceState) => boolean,
+  ms: number,
+): Promise<ResourceState | undefined> {
+  const deadline = Date.now() + ms;
+  for (let wait = 10; ; wait = Math.min(2 * wait, 200)) {
+    const isLate = Date.now() > deadline;
+    const state = await resourceState(name);
+    if (state === undefined || holds(state) || isLate) return state;
+    await pause(wait);
+  }
+}

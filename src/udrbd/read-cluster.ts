@@ -1,0 +1,96 @@
+/** A resource file as `init` writes it, or as somebody has edited it since, read by the parser of drbd.conf. */
+import os from 'node:os';
+import path from 'node:path';
+import { defaultConfigFile, loadConfig } from '../config/load-config';
+import { type LoadResult } from '../config/load-types';
+import { type Host, type Resource } from '../config/model';
+import { hostName } from '../control/channel/run-directory';
+import { fromBytes, toBytes } from '../language/characters';
+import { shownText } from '../language/diagnostic';
+import { machineFiles } from '../language/read-files';
+import { type Cluster, type ClusterNode, type TlsFiles } from './cluster';
+import { readNotes } from './join-notes';
+import { SetupError } from './setup-error';
+
+export interface ClusterFile {
+  readonly cluster: Cluster;
+  readonly text: string;
+}
+
+export const thisNodeName = (): string => hostName(process.env, os.hostname);
+export const mainConfigFile = (): string => path.resolve(process.env.UDRBD_CONFIG || defaultConfigFile());
+
+export const loadFile = (file: string): LoadResult =>
+  loadConfig({ configFile: toBytes(file), nodeName: thisNodeName(), inherit: true });
+
+/** The errors in the words of drbdadm; undefined if there is none. */
+export function errorsOf({ config, diagnostics, exitCode }: LoadResult): string | undefined {
+  if (config.valid && exitCode === undefined) return undefined;
+  const errors = diagnostics.filter(({ severity }) => severity === 'error');
+  return errors.map((error) => fromBytes(shownText(error))).join('\n');
+}
+
+function nodeOf(host: Host, refuse: (why: string) => never): ClusterNode {
+  const [name = ''] = host.names;
+  const [volume, ...more] = host.volumes;
+  const { address } = host;
+  if (host.kind !== 'on' || host.names.length !== 1) refuse("has a host section that is not 'on NAME'");
+  if (volume?.minor === undefined || more.length > 0) refuse(`does not have exactly one volume on ${name}`);
+  if (volume.disk !== undefined && volume.metaDisk !== 'internal')
+    refuse(`has external meta-data on ${name}`);
+  if (address === undefined) refuse(`has no address in the section of ${name}`);
+  return {
+    name,
+    id: Number(host.nodeId),
+    address: address.address.replace(/[[\]]/g, ''),
+    port: Number(address.port),
+    disk: volume.disk === undefined ? undefined : fromBytes(volume.disk),
+    minor: volume.minor,
+  };
+}
+
+function netOption({ options }: Resource, name: string): string | undefined {
+  const value = options.net.find((option) => option.name === name)?.value;
+  return value === undefined ? undefined : fromBytes(value);
+}
+
+function tlsOf(resource: Resource): TlsFiles | undefined {
+  const [authority, certificate, key] = ['tls-keyring', 'tls-certificate', 'tls-privkey'].map((name) =>
+    netOption(resource, name),
+  );
+  const isOn = netOption(resource, 'tls') === 'yes';
+  return isOn && authority && certificate && key ? { authority, certificate, key } : undefined;
+}
+
+/** `-` is standard input. */
+export function readCluster(file: string): ClusterFile {
+  const read = machineFiles.read(toBytes(file));
+  const shown = file === '-' ? 'standard input' : file;
+  if (read.kind !== 'text')
+    throw new SetupError(`cannot read ${shown}: ${read.kind === 'directory' ? 'a directory' : read.reason}`);
+  const loaded = loadConfig({
+    configFile: toBytes(file),
+    nodeName: thisNodeName(),
+    inherit: true,
+    reader: { ...machineFiles, read: (name) => (name === toBytes(file) ? read : machineFiles.read(name)) },
+  });
+  const errors = errorsOf(loaded);
+  if (errors !== undefined) throw new SetupError(`${shown} cannot be used:\n${errors}`);
+  const refuse = (why: string): never => {
+    throw new SetupError(`${shown} ${why}, unlike a file of 'udrbd init'. Use drbdadm for it.`);
+  };
+  const { resources, files } = loaded.config;
+  const [resource] = resources;
+  if (resource === undefined || resources.length > 1) return refuse(`has ${resources.length} resources`);
+  if (files.length > 1) refuse('includes other files');
+  if (!/^\w[\w.-]*$/.test(resource.name)) refuse('has a resource name with special characters');
+  const text = fromBytes([...loaded.sources.values()][0] ?? read.text);
+  const cluster = {
+    name: resource.name,
+    nodes: resource.hosts.map((host) => nodeOf(host, refuse)),
+    secret: netOption(resource, 'shared-secret'),
+    tls: tlsOf(resource),
+    ...readNotes(text, shown),
+  };
+  return { cluster, text };
+}

@@ -1,0 +1,9 @@
+/** Names of systemd units, as systemd-escape(1) makes them. */
+function escaped(text: string): string {
+  const escape = (character: string): string =>
+    [...Buffer.from(character)].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');
+  return text.replace(/^\.|[^\w:./]/gu, escape).replaceAll('/', '-');
+}
+
+export const resourceTarget = (resource: string): string => `drbd@${escaped(resource)}.target`;
+export const mountUnit = (folder: string): string => `${escaped(folder.slice(1))}.mount`;
