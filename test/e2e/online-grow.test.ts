@@ -59,3 +59,11 @@ test('after a restart of both daemons the tools find the meta-data at the new en
   await expectFill(1, 14 * MiB, 2);
   await expectFill(1, 30 * MiB, 3);
 });
+
+test('up moves the meta-data of a disk that grew while its resource was down, and says so', async () => {
+  await cluster.run(0, 'drbdadm', 'down', 'r0');
+  fs.truncateSync(cluster.host(0).disk, 48 * MiB);
+  expect(await cluster.run(0, 'drbdadm', 'up', 'r0')).toContain('Internal drbd meta data successfully moved');
+  await cluster.untilDisks(0, 'UpToDate/UpToDate');
+  await expectFill(1, 14 * MiB, 2);
+});

@@ -54,20 +54,20 @@ export async function runAdvised(
 ): Promise<CallResult> {
   if (settings.errors !== 'shown') return runInProcess(tool, call, settings, world);
   let complaint = '';
-  const heard = <T extends TextOutput>(output: T): T => ({
-    ...output,
-    stderr: (text: string): void => {
+  const output = settings.output ?? world;
+  const heard: TextOutput = {
+    stdout: (text) => output.stdout(text),
+    stderr: (text) => {
       complaint += text;
       output.stderr(text);
     },
-  });
-  const { output } = settings;
+  };
   const result =
-    output === undefined
-      ? await runInProcess(tool, call, settings, heard(world))
-      : await runInProcess(tool, call, { ...settings, output: heard(output) }, world);
+    settings.output === undefined
+      ? await runInProcess(tool, call, settings, { ...world, ...heard })
+      : await runInProcess(tool, call, { ...settings, output: heard }, world);
   const code = result.code === 0 && isVainWait(call, complaint) ? NOT_UP : result.code;
   const advice = code === 0 || !advises ? undefined : failureAdvice(call, complaint, code);
-  if (advice !== undefined) (output ?? world).stderr(`  ${advice}\n`);
+  if (advice !== undefined) output.stderr(`  ${advice}\n`);
   return { ...result, code };
 }

@@ -4,13 +4,9 @@ import { type TextOutput } from '../text-output';
 export class HeldOutput implements TextOutput {
   private readonly pieces: { readonly stream: 'stdout' | 'stderr'; readonly text: string }[] = [];
 
-  stdout(text: string): void {
-    this.pieces.push({ stream: 'stdout', text });
-  }
-
-  stderr(text: string): void {
-    this.pieces.push({ stream: 'stderr', text });
-  }
+  // Properties, not methods: outputs are copied with the spread operator, which leaves out the prototype.
+  readonly stdout = (text: string): void => void this.pieces.push({ stream: 'stdout', text });
+  readonly stderr = (text: string): void => void this.pieces.push({ stream: 'stderr', text });
 
   /** Says everything, in the order in which it came. */
   release(output: TextOutput): void {
