@@ -216,8 +216,9 @@ function callRunner(line: CommandLine, io: DrbdadmIo, ownTool: FindTool): CallRu
   return (call, settings) => {
     const name = toolName(line, call.tool);
     const own = name === call.tool ? ownTool(call.tool) : undefined;
+    // -v says what is run before it runs: a call may take long, or end by a signal.
+    if (own === undefined || line.verbosity > 0) io.flush?.();
     if (own !== undefined) return runAdvised(own, call, settings, world, io.excerpts === true);
-    io.flush?.();
     return runProgram(Buffer.from(name, 'latin1').toString('utf8'), call, settings, world);
   };
 }

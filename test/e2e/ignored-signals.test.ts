@@ -10,6 +10,8 @@ let cluster: Cluster;
 beforeAll(async () => {
   cluster = await Cluster.create(1);
   await cluster.run(0, 'drbdsetup', 'new-resource', 'r0', '0');
+  // Without a volume there is no peer device to wait for: wait-connect would end at once, in a race with the signals.
+  await cluster.run(0, 'drbdsetup', 'new-minor', 'r0', '0', '0');
   await cluster.run(0, 'drbdsetup', 'new-peer', 'r0', '1', '--_name=beta');
   // Nobody waits for a peer that nobody looks for.
   const { address, port } = cluster.host(0);
@@ -32,6 +34,11 @@ async function endedBy(script: string, ...signals: readonly NodeJS.Signals[]): P
   const [code, signal] = await ended;
   return signal ?? `exit code ${code}: ${complaint}`;
 }
+
+test('wait-connect waits in this setup, so only a signal can end it', async () => {
+  const { exitCode } = await cluster.ask(0, 'drbdsetup', 'wait-connect-resource', 'r0', '--wfc-timeout=1');
+  expect(exitCode).toBe(5);
+});
 
 test.each(['drbdsetup events2', 'drbdadm -v wait-connect r0'])('%s', async (command) => {
   expect(await endedBy(`exec ${command}`, 'SIGHUP')).toBe('SIGHUP');
