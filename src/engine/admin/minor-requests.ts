@@ -102,6 +102,7 @@ export function changeDiskOptions(host: Host, request: ChangeDiskOptions, answer
     return answer(refuse(ErrorCode.InvalidRequest, 'Online freeing of the bitmap not supported'));
   const getsBitmap = options.bitmap && goesWithoutBitmap(device);
   device.diskOptions = options;
+  device.backing.activityLog.resize(options.alExtents);
   host.dataActions.writeOrderingChanged(device.resource);
   host.dataActions.reconsiderActivityLog(device);
   host.dataActions.reconsiderResyncAfter(device);

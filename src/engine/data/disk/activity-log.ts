@@ -5,6 +5,9 @@
  *
  * Before a transaction that evicts extents, dirty bitmap pages of the evicted ones are written and both disks are
  * flushed: from then on only the bitmap remembers what is owed for them.
+ *
+ * `al-extents` may change at any time. Extents never change their slots, so the ring is valid at every moment: a larger
+ * log gets further slots, and a smaller one keeps its slots and frees the surplus by ordinary transactions.
  */
 import {
   AL_BLOCK_BYTES,
@@ -12,6 +15,7 @@ import {
   AL_UPDATES_PER_TRANSACTION,
   alBlockOfTransaction,
   alBlocks,
+  alMaxExtents,
   type AlUpdate,
   encodeAlTransaction,
   initializedActivityLog,
@@ -40,7 +44,7 @@ class Slot {
   pending = false;
   newer: Slot | undefined;
   older: Slot | undefined;
-  constructor(readonly index: number) {}
+  constructor(public index: number) {}
 }
 interface Waiting {
   readonly first: number;
@@ -49,6 +53,7 @@ interface Waiting {
 }
 
 export interface ActivityLogSettings {
+  /** The option al-extents; the ring may hold fewer. */
   readonly slots: number;
   readonly geometry: ActivityLogGeometry;
   /** Absolute byte of the ring on the meta-data disk. */
@@ -70,11 +75,16 @@ export class ActivityLog implements Task {
   /** Called when the last write of an extent has let go of it. */
   onExtentIdle: (extent: number) => void = () => undefined;
 
-  /**
-   * Those that were ever taken: new extents take slots from the highest index down (metadata.md 6.2). Most disks never
-   * use most of theirs.
-   */
-  private readonly taken: Slot[] = [];
+  /** The option al-extents. */
+  private wanted: number;
+  /** Extents that may be in the log: `wanted`, as far as the ring allows. */
+  private limit: number;
+  /** Slots that transactions describe; never less than `limit`. */
+  private capacity: number;
+  /** Slots below this index were never used. New extents take them from the highest down (metadata.md 6.2). */
+  private untouched: number;
+  /** Further free slots, left by a change of al-extents. */
+  private spare: number[] = [];
   private readonly byExtent = new Map<number, Slot>();
   private oldest: Slot | undefined;
   private newest: Slot | undefined;
@@ -93,10 +103,12 @@ export class ActivityLog implements Task {
   constructor(
     private readonly target: MetaDataTarget,
     private readonly bitmap: () => { readonly bitmap: DeviceBitmap; readonly writer: BitmapWriter },
-    private readonly settings: ActivityLogSettings,
+    settings: ActivityLogSettings,
   ) {
     this.nextTransaction = settings.firstTransaction;
     this.place = settings;
+    this.wanted = settings.slots;
+    this.limit = this.capacity = this.untouched = Math.min(settings.slots, alMaxExtents(settings.geometry));
   }
 
   get transactionNumber(): number {
@@ -116,7 +128,22 @@ export class ActivityLog implements Task {
     return this.byExtent.size - this.unreferenced;
   }
   get idle(): boolean {
-    return !this.writing && this.queue.length === 0;
+    return !this.writing && !this.hasWork;
+  }
+  private get hasWork(): boolean {
+    return this.queue.length > 0 || this.hasSurplus;
+  }
+  /** More extents than allowed, and some of them can be evicted now. */
+  private get hasSurplus(): boolean {
+    return this.byExtent.size > this.limit && this.unreferenced > 0 && this.broken === 0;
+  }
+  /** The option al-extents has changed. */
+  resize(slots: number): void {
+    this.wanted = slots;
+    if (this.held) return;
+    this.limit = Math.min(slots, alMaxExtents(this.place.geometry));
+    while (this.capacity < this.limit) this.spare.push(this.capacity++);
+    if (this.hasWork) this.schedule();
   }
   /** Some extent of the range is referenced by a write. */
   inUse(sector: number, sectors: number): boolean {
@@ -161,10 +188,12 @@ export class ActivityLog implements Task {
       this.pushNewest(slot);
       this.onExtentIdle(extent);
     }
-    if (this.queue.length > 0) this.schedule();
+    if (this.hasWork) this.schedule();
   }
   /** Calls every waiting request back with an error (forced detach). */
   abort(error: ErrnoCode): void {
+    // The disk is being detached: it need not be written to for the sake of a smaller log.
+    this.limit = this.capacity;
     const waiting = this.queue;
     this.queue = [];
     for (const { waiter } of waiting) waiter.onExtentsActive(error);
@@ -196,7 +225,7 @@ export class ActivityLog implements Task {
     if (this.holder !== undefined) this.checkHeld();
     if (this.writing || this.held) return;
     if (this.broken !== 0) return this.abort(this.broken);
-    if (this.target.isMarkedInUse()) {
+    if (this.target.isMarkedInUse() || this.queue.length === 0) {
       this.startTransaction();
       return;
     }
@@ -216,8 +245,9 @@ export class ActivityLog implements Task {
 
   // --- moving (move-meta-data.ts)
 
+  /** Slots that another ring would need. */
   get slotCount(): number {
-    return this.settings.slots;
+    return Math.max(this.limit, this.byExtent.size);
   }
   /** No transaction begins until `letGo`; `ready` runs when none is under way. */
   hold(ready: Task): void {
@@ -235,12 +265,13 @@ export class ActivityLog implements Task {
   letGo(place: ActivityLogPlace): void {
     this.place = place;
     this.held = false;
-    if (this.queue.length > 0) this.schedule();
+    this.resize(this.wanted);
   }
   /** A new ring that says what the log says now; transactions go on behind it. To be called while held. */
   copyRing(geometry: ActivityLogGeometry): Uint8Array {
     const ring = initializedActivityLog(geometry);
     const blocks = alBlocks(geometry);
+    if (this.capacity > this.slotCount) this.renumber();
     const extents = this.extents();
     // From the beginning of the ring: only there a torn first transaction is recognised (metadata.md 6.4).
     this.nextTransaction = (Math.ceil(this.nextTransaction / blocks) * blocks) >>> 0;
@@ -259,10 +290,17 @@ export class ActivityLog implements Task {
     return ring;
   }
 
+  /** Gives up the slots that a smaller al-extents has left unused. Only for a ring that is written anew. */
+  private renumber(): void {
+    this.capacity = this.untouched = this.slotCount;
+    this.spare = [];
+    for (const slot of this.byExtent.values()) slot.index = --this.untouched;
+  }
+
   /** What is in each slot. */
   private extents(): Uint32Array {
-    const extents = new Uint32Array(this.settings.slots).fill(AL_FREE);
-    for (const slot of this.taken) extents[slot.index] = slot.extent;
+    const extents = new Uint32Array(this.capacity).fill(AL_FREE);
+    for (const slot of this.byExtent.values()) extents[slot.index] = slot.extent;
     return extents;
   }
 
@@ -277,9 +315,15 @@ export class ActivityLog implements Task {
       granted.push(request);
     }
     this.queue.splice(0, granted.length);
-    if (granted.length === 0) {
+    while (this.hasSurplus && updates.length < AL_UPDATES_PER_TRANSACTION) {
+      const { index } = this.evictOldest(evicted);
+      this.spare.push(index);
+      updates.push({ slot: index, extent: AL_FREE });
+    }
+    if (granted.length === 0 && updates.length === 0) {
       this.starving = this.queue.length > 0;
       if (this.starving) this.onStarving();
+      else this.target.writerPaused();
       return;
     }
     this.starving = false;
@@ -297,7 +341,7 @@ export class ActivityLog implements Task {
       else if (slot.references === 0) idle++;
     }
     if (updates.length + missing > AL_UPDATES_PER_TRANSACTION) return false;
-    const free = this.settings.slots - this.taken.length;
+    const free = Math.max(this.limit - this.byExtent.size, 0);
     if (missing > free + this.unreferenced - idle) return false;
     this.reference(request.first, request.last);
     for (let extent = request.first; extent <= request.last; extent++) {
@@ -312,12 +356,10 @@ export class ActivityLog implements Task {
     return true;
   }
   private takeSlot(evicted: number[]): Slot {
-    const untouched = this.settings.slots - this.taken.length - 1;
-    if (untouched >= 0) {
-      const fresh = new Slot(untouched);
-      this.taken.push(fresh);
-      return fresh;
-    }
+    if (this.byExtent.size >= this.limit) return this.evictOldest(evicted);
+    return new Slot(this.spare.pop() ?? --this.untouched);
+  }
+  private evictOldest(evicted: number[]): Slot {
     const slot = this.oldest;
     if (slot === undefined) throw new RangeError('no slot of the activity log is free');
     this.unlink(slot);
@@ -355,7 +397,7 @@ export class ActivityLog implements Task {
     else loaded.writer.writePages(pages, new WhenDone(done));
   }
   private writeBlock(before: Uint32Array, updates: readonly AlUpdate[], waiter: DiskWaiter): void {
-    const { slots } = this.settings;
+    const slots = before.length;
     const { geometry, alByte } = this.place;
     const number = this.nextTransaction;
     encodeAlTransaction(
@@ -371,8 +413,8 @@ export class ActivityLog implements Task {
 
   private finish(granted: readonly Waiting[], updates: readonly AlUpdate[], error: ErrnoCode): void {
     this.writing = false;
-    for (const { slot } of updates) {
-      const taken = this.taken[this.settings.slots - 1 - slot];
+    for (const { extent } of updates) {
+      const taken = this.byExtent.get(extent);
       if (taken) taken.pending = false;
     }
     if (error !== 0) {
@@ -382,7 +424,7 @@ export class ActivityLog implements Task {
     }
     for (const { waiter } of granted) waiter.onExtentsActive(error);
     this.checkHeld();
-    if (this.queue.length > 0) this.schedule();
+    if (this.hasWork) this.schedule();
     else if (!this.writing) this.target.writerPaused();
   }
   private dropReferences({ first, last }: Waiting): void {

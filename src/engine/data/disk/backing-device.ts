@@ -2,7 +2,6 @@
  * An attached disk with its meta-data: superblock, bitmap, activity log. Exists from Attaching until Diskless.
  * The record `superblock` is changed by uuid/ and state/ too, each change followed by `markDirty()`.
  */
-import { alMaxExtents } from '../../../metadata/activity-log';
 import { attachCapacitySectors, INDEX_INTERNAL, type Layout } from '../../../metadata/layout';
 import { type Superblock09 } from '../../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../../metadata/superblock-flags';
@@ -83,7 +82,7 @@ export class BackingDevice implements MetaDataTarget {
     );
     const written = { bitmap: () => this.bitmap, writer: this.bitmapWriter };
     this.activityLog = new ActivityLog(this, () => ({ bitmap: written.bitmap(), writer: written.writer }), {
-      slots: Math.min(owner.diskOptions().alExtents, alMaxExtents(opened.superblock)),
+      slots: owner.diskOptions().alExtents,
       geometry: opened.superblock,
       alByte: opened.layout.alByte,
       firstTransaction: opened.firstTransaction,

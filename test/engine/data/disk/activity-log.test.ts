@@ -92,6 +92,7 @@ test('after a crash at any moment every write on the disk is in the log or in th
     let outstanding = 0;
     const finished: number[] = [];
     for (let i = 0; i < 40 + clock.below(120); i++) {
+      if (seed % 2 === 0 && i % 10 === 9) log.resize(2 + clock.below(7));
       const extent = clock.below(9);
       const sector = extent * AL_EXTENT_SECTORS + 8 * clock.below(100);
       const write = () => {
@@ -122,4 +123,73 @@ test('after a crash at any moment every write on the disk is in the log or in th
     }
     expect(outstanding).toBeGreaterThanOrEqual(0);
   }
+});
+
+describe('al-extents changes on an attached disk', () => {
+  /** Begins a write in each extent and lets it settle; `end` lets go of them. */
+  function touch({ clock, backing }: ReturnType<typeof machine>, from: number, to: number, end = true): void {
+    const log = backing.activityLog;
+    for (let extent = from; extent < to; extent++) {
+      log.begin(extent * AL_EXTENT_SECTORS, 8, { onExtentsActive: () => undefined });
+      clock.settle();
+      if (end) log.end(extent * AL_EXTENT_SECTORS, 8);
+    }
+  }
+
+  test('a larger log keeps more extents', () => {
+    const host = machine(1, 4, 10);
+    const log = host.backing.activityLog;
+    touch(host, 0, 8);
+    log.resize(8);
+    touch(host, 0, 8);
+    const { writes } = log;
+    touch(host, 0, 8);
+    expect(log.writes).toBe(writes);
+    expect(hotAfterCrash(host.disk.stable, host.backing).size).toBe(8);
+  });
+
+  test('a smaller one evicts at once what is idle, and the rest when its writes end', () => {
+    const host = machine(1, 8, 10);
+    const log = host.backing.activityLog;
+    const hot = (): number[] => [...hotAfterCrash(host.disk.stable, host.backing)];
+    touch(host, 0, 4, false);
+    touch(host, 4, 8);
+    log.resize(2);
+    expect(log.idle).toBe(false);
+    host.clock.settle();
+    expect(hot()).toEqual([0, 1, 2, 3]);
+    for (let extent = 0; extent < 4; extent++) log.end(extent * AL_EXTENT_SECTORS, 8);
+    host.clock.settle();
+    expect([hot(), log.idle]).toEqual([[2, 3], true]);
+  });
+
+  test('the ring tells every active extent, whatever the sizes and however often it wraps', () => {
+    const host = machine(7, 900, 10);
+    const log = host.backing.activityLog;
+    let next = 0;
+    for (const slots of [900, 6433, 1000, 67, 2000, 65534]) {
+      log.resize(slots);
+      for (let round = 0; round < 40; round++) {
+        const first = next;
+        for (const last = next + 1 + host.clock.below(64); next < last; next++)
+          log.begin(next * AL_EXTENT_SECTORS, 8, { onExtentsActive: () => undefined });
+        host.clock.settle();
+        log.end(first * AL_EXTENT_SECTORS, (next - first) * AL_EXTENT_SECTORS);
+        const hot = hotAfterCrash(host.disk.stable, host.backing);
+        expect([hot.size, Math.min(...hot)]).toEqual([log.usedExtents, next - log.usedExtents]);
+        expect(log.usedExtents).toBeLessThanOrEqual(slots);
+      }
+    }
+  });
+
+  test('a smaller log fits a smaller ring', () => {
+    const host = machine(1, 6433, 10);
+    const log = host.backing.activityLog;
+    touch(host, 0, 8);
+    log.resize(5);
+    host.clock.settle();
+    const geometry = { alStripes: 1, alStripeSize4k: 2 };
+    expect(log.slotCount).toBe(5);
+    expect([...replayActivityLog(log.copyRing(geometry), geometry).hotExtents]).toEqual([3, 4, 5, 6, 7]);
+  });
 });
