@@ -4,6 +4,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const vm = require('node:vm');
 const esbuild = require('esbuild');
+const { koffiBundle, prepareKoffi } = require('./build-koffi.cjs');
 const { collectLicenses } = require('./collect-licenses.cjs');
 const root = path.dirname(__dirname);
 const dist = path.join(root, 'dist');
@@ -17,8 +18,6 @@ const common = {
   // All licence texts stand in one file, dist/licenses.txt.
   legalComments: 'none',
   metafile: true,
-  // A native package, loaded from node_modules.
-  external: ['koffi'],
   // For chevrotain; see there.
   alias: { 'lodash-es': require.resolve('./small-lodash.mjs') },
   define: { __UDRBD_VERSION__: JSON.stringify(require('../package.json').version) },
@@ -153,7 +152,8 @@ async function build() {
   fs.mkdirSync(path.join(dist, 'vendor'), { recursive: true });
   // Programs of former sources would be packed with the others.
   for (const file of fs.readdirSync(dist))
-    if (file.endsWith('.cjs') && !(path.basename(file, '.cjs') in programs)) fs.rmSync(path.join(dist, file));
+    if (file.endsWith('.cjs') && !(path.basename(file, '.cjs') in { ...programs, koffi: true }))
+      fs.rmSync(path.join(dist, file));
   require('./generate-control-validators.cjs').generate();
   const present = Object.entries(programs).filter(([, entry]) => fs.existsSync(path.join(root, entry)));
   const define = { ...common.define, __UDRBD_GRAMMAR__: JSON.stringify(await preparedGrammar()) };
@@ -168,11 +168,13 @@ async function build() {
       sourcemap: false,
       plugins: [
         separate,
+        koffiBundle,
         slimmer,
         ...(['drbdd', 'simulate', 'explore'].includes(name) ? [] : [builtins, lazyBuiltins]),
       ],
     }),
   );
+  jobs.push(esbuild.build({ ...common, ...prepareKoffi(), minifyWhitespace: true }));
   for (const name of vendored) {
     jobs.push(
       esbuild.build({

@@ -8,6 +8,10 @@ const zlib = require('node:zlib');
 const root = path.dirname(__dirname);
 const { version, description } = require('../package.json');
 
+/** The package has koffi's library for the processor on which it is made. Debian's names, where they are not Node's. */
+const DEBIAN_NAMES = { x64: 'amd64', ia32: 'i386', arm: 'armhf', ppc64: 'ppc64el' };
+const architecture = DEBIAN_NAMES[process.arch] ?? process.arch;
+
 const tree = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-deb-'));
 const source = (name) => path.join(root, name);
 const target = (name) => {
@@ -31,7 +35,7 @@ function addPrograms() {
     encoding: 'utf8',
   });
   if (packed.status !== 0) throw new Error(`npm pack: ${packed.stderr}`);
-  const unwanted = /^(packaging|docs|man\/.*\.\d$|README|LICENSE)/;
+  const unwanted = /^(packaging|docs|man\/.*\.\d$|README|LICENSE|dist\/native\/.*\/musl_)/;
   const [{ files }] = Object.values(JSON.parse(packed.stdout));
   for (const { path: name } of files)
     if (!unwanted.test(name)) fs.copyFileSync(source(name), target(`usr/lib/udrbd/${name}`));
@@ -93,11 +97,11 @@ function addControl() {
   const fields = {
     Package: 'udrbd',
     Version: version,
-    Architecture: 'all',
+    Architecture: architecture,
     Section: 'admin',
     Priority: 'optional',
     Maintainer: 'udrbd <root@localhost>',
-    Depends: 'nodejs (>= 20.19), util-linux, mount',
+    Depends: 'nodejs (>= 20.19), libc6, libstdc++6, util-linux, mount',
     Recommends: 'drbd-utils, kmod',
     Description: `${description}\n Its tools stand in place of those of drbd-utils, whose other programs and scripts run on them.`,
   };
@@ -118,7 +122,7 @@ try {
   fs.chmodSync(tree, 0o755);
   const made = spawnSync('dpkg-deb', ['--root-owner-group', '--build', tree, folder], { encoding: 'utf8' });
   if (made.status !== 0) throw new Error(`dpkg-deb: ${made.error ?? made.stderr}`);
-  process.stdout.write(`${path.join(folder, `udrbd_${version}_all.deb`)}\n`);
+  process.stdout.write(`${path.join(folder, `udrbd_${version}_${architecture}.deb`)}\n`);
 } finally {
   fs.rmSync(tree, { recursive: true, force: true });
 }

@@ -19,9 +19,22 @@ const MOST_WAITING_CALLS = 4096;
 
 let loaded: { readonly koffi: typeof Koffi; readonly library: Koffi.LibraryHandle } | undefined;
 
+function requireKoffi(): typeof Koffi {
+  try {
+    return require('koffi') as typeof Koffi;
+  } catch (cause) {
+    const platform = `${process.platform}-${process.arch}`;
+    const advice = `If udrbd was packed on another processor, pack it on this one, or install @koromix/koffi-${platform} beside it, in the version that dist/licenses.txt names.`;
+    throw new Error(
+      `Cannot load koffi's library for ${platform}, which udrbd needs for system calls. ${advice}`,
+      { cause },
+    );
+  }
+}
+
 function load(): NonNullable<typeof loaded> {
   if (loaded !== undefined) return loaded;
-  const koffi = require('koffi') as typeof Koffi;
+  const koffi = requireKoffi();
   if (koffi.config().max_async_calls !== MOST_WAITING_CALLS)
     koffi.config({ max_async_calls: MOST_WAITING_CALLS });
   // The symbols of the process itself: glibc and musl name their files differently.

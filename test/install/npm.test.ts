@@ -45,11 +45,21 @@ async function makeRepository(): Promise<string> {
   return repository;
 }
 
-test('npm pack and npm install --global: programs, manual pages and licences are there', async () => {
+test('npm pack and npm install --global, offline: programs, manual pages and licences are there', async () => {
   await npm(root, 'pack', '--silent', '--pack-destination', folder);
   const [archive = ''] = fs.readdirSync(folder);
   const prefix = path.join(folder, 'prefix');
-  await npm(folder, 'install', '--global', '--prefix', prefix, `./${archive}`);
+  await npm(
+    folder,
+    'install',
+    '--offline',
+    '--cache',
+    path.join(folder, 'empty-cache'),
+    '--global',
+    '--prefix',
+    prefix,
+    `./${archive}`,
+  );
   const installed = path.join(prefix, 'lib/node_modules/udrbd');
   expect(fs.readFileSync(path.join(prefix, 'share/man/man8/udrbd.8'), 'utf8')).toMatch(/^\.TH UDRBD 8/);
   expect(fs.readFileSync(path.join(installed, 'dist/licenses.txt'), 'utf8')).toMatch(
@@ -57,6 +67,17 @@ test('npm pack and npm install --global: programs, manual pages and licences are
   );
   expect(fs.existsSync(path.join(installed, 'docs/how-to.md'))).toBe(true);
   expect(fs.existsSync(path.join(installed, 'src'))).toBe(false);
+  expect(fs.readFileSync(path.join(installed, 'dist/licenses.txt'), 'utf8')).toMatch(/^koffi .*\(MIT\)$/m);
+  await playsDemo(path.join(prefix, 'bin/udrbd'));
+
+  // As if it had been packed on another processor.
+  const [native, scope] = [path.join(installed, 'dist/native'), path.join(installed, '../@koromix')];
+  fs.renameSync(native, path.join(folder, 'native'));
+  const env = { ...environment, UDRBD_RUN_DIR: path.join(folder, 'run') };
+  await expect(execute(path.join(prefix, 'bin/drbdd'), [], { env })).rejects.toMatchObject({
+    stderr: expect.stringContaining(`install @koromix/koffi-linux-${process.arch} beside it`),
+  });
+  fs.renameSync(path.join(folder, 'native'), scope);
   await playsDemo(path.join(prefix, 'bin/udrbd'));
 });
 
