@@ -20,6 +20,8 @@ Object.assign(process.env, {
 const bundle = path.join(folder, 'run.cjs');
 esbuild.buildSync({
   absWorkingDir: root,
+  alias: { koffi: require.resolve('koffi') },
+  external: [require.resolve('koffi')],
   entryPoints: ['src/drbdsetup/run.ts'],
   outfile: bundle,
   bundle: true,

@@ -24,7 +24,6 @@ import { type NetworkSettings } from './nbd/network-settings';
 import { type ResidentTools } from './process/resident-tools';
 import { serveResyncLimit } from './module-files/resync-limit';
 import { afterLastUsers, type Parting } from './exports/last-users';
-import { descriptorOf } from './network/socket-handle';
 import { StackedDisks } from './disk/stacked-disks';
 import { type OwnHelper } from './handlers/usermode-helpers';
 
@@ -97,7 +96,7 @@ export class Daemon {
     const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
       handle(host, queue, blockDevices, request, respond);
     const namespaces = new PathNamespaces(() => host, ask);
-    const ports = enginePorts(queue, log, settings.helper, wrapDisks, namespaces.makerOf);
+    const ports = enginePorts(queue, log, settings.helper, wrapDisks, namespaces.namespaceOf);
     const network = lab?.wrapNetwork(ports.network) ?? ports.network;
     const host: Host = createHost(
       { ...ports, network },
@@ -118,9 +117,7 @@ export class Daemon {
       { directory, nodeName, release },
       {
         onRequest: (request, respond, from) =>
-          request.command === 'new-path'
-            ? namespaces.newPath(request, descriptorOf(from), respond)
-            : ask(request, respond),
+          request.command === 'new-path' ? namespaces.newPath(request, from, respond) : ask(request, respond),
         snapshots: (scope) => {
           blockDevices?.putBackNodes();
           return longTurns.during('told the state of resources', () => host.snapshots(scope));
@@ -132,6 +129,7 @@ export class Daemon {
           stopPublishing?.();
           stopPublishing = followed ? host.subscribe((event) => control?.publish(event)) : undefined;
         },
+        beforeSending: () => log.written(),
         onLeft: () => settings.residentTools?.onCommandEnded(),
       },
     );

@@ -4,7 +4,7 @@ import { FileDisks } from './disk/file-disks';
 import { type InputQueue } from './network/input-queue';
 import { NodeDigests } from './digests/node-digests';
 import { SecureRandom } from './digests/secure-random';
-import { type MakerOf, TcpNetwork } from './network/tcp-network';
+import { type NamespaceOf, TcpNetwork } from './network/tcp-network';
 import { type OwnHelper, UsermodeHelpers } from './handlers/usermode-helpers';
 
 /**
@@ -16,13 +16,13 @@ export function enginePorts(
   log: Log,
   helper: string | OwnHelper,
   wrapDisks: (disks: Disks) => Disks,
-  makerOf?: MakerOf,
+  namespaceOf?: NamespaceOf,
 ): EnginePorts & { readonly helpers: UsermodeHelpers } {
   return {
     scheduler: queue,
     random: new SecureRandom(),
     disks: wrapDisks(new FileDisks(queue, new DiskErrorLog(log))),
-    network: new TcpNetwork(queue, makerOf),
+    network: new TcpNetwork(queue, namespaceOf),
     digests: new NodeDigests(),
     helpers: new UsermodeHelpers(queue, helper),
     log,

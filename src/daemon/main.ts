@@ -37,6 +37,9 @@ interface Options {
   readonly verbose?: boolean;
 }
 
+/** Milliseconds that the end waits for a write of the log, so that the last lines stay in order. */
+const LOG_PATIENCE = 5000;
+
 const describe = (error: unknown): string =>
   error instanceof Error ? (error.stack ?? error.message) : String(error);
 
@@ -67,6 +70,7 @@ async function serve(options: Options): Promise<void> {
     verbose: options.verbose === true,
     kernelLog: process.env.UDRBD_KERNEL_LOG,
   });
+  process.on('exit', () => log.writeRest());
   const onFault = (error: unknown): never => dieOf(log, error);
   process.on('uncaughtException', onFault);
   process.on('unhandledRejection', onFault);
@@ -119,9 +123,10 @@ async function serve(options: Options): Promise<void> {
     stopping = true;
     log.write('info', `drbdd ends: ${signal}`);
     const onWaiting = (text: string): void => serviceManager?.stopping(text);
-    void daemon.stop({ wait, hurry: hurry.signal, log, onWaiting }).then((stubborn) => {
+    void daemon.stop({ wait, hurry: hurry.signal, log, onWaiting }).then(async (stubborn) => {
       if (stubborn.length > 0) log.write('error', `drbdd could not take down: ${stubborn.join(', ')}`);
       log.write('info', 'drbdd ended');
+      await log.written(LOG_PATIENCE);
       process.exit(stubborn.length > 0 ? 1 : 0);
     });
   };

@@ -6,6 +6,7 @@ import fs from 'node:fs';
 import { alignedBuffer, isPageAligned } from './aligned-buffer';
 import { lockDiskNow } from '../control/channel/file-lock';
 import { errorCode } from '../control/program/system-error';
+import { dropCleanPagesNow, punchHoleNow, zeroBlocksNow } from '../system/file-calls-now';
 
 export interface BlockStore {
   readonly size: number;
@@ -169,6 +170,8 @@ class FileStore implements BlockStore {
       if (!this.direct || errorCode(error) !== 'EINVAL') throw error;
       const buffered = fs.openSync(this.path, fs.constants.O_RDWR);
       try {
+        // Pages may be older than the disk, if it was written by another name or from another machine.
+        dropCleanPagesNow(buffered);
         const count = run(buffered);
         if (write) fs.fdatasyncSync(buffered);
         return count;
@@ -179,15 +182,13 @@ class FileStore implements BlockStore {
   }
 
   zeroOut(offset: number, length: number): boolean {
-    if (!this.isBlockDevice || process.platform !== 'linux') return false;
-    // Node has no ioctl; blkdiscard -z is BLKZEROOUT. -f: the device is open already, here.
-    return runQuietly('blkdiscard', ['-f', '-z', '-o', String(offset), '-l', String(length), this.path]);
+    return this.isBlockDevice && zeroBlocksNow(this.fd, offset, length);
   }
 
   punchHole(offset: number, length: number): boolean {
     if (this.isBlockDevice || offset + length > this.size) return false;
     this.beforeChange();
-    return runQuietly('fallocate', ['-p', '-o', String(offset), '-l', String(length), this.path]);
+    return punchHoleNow(this.fd, offset, length);
   }
 
   flush(): void {
@@ -197,12 +198,6 @@ class FileStore implements BlockStore {
   close(): void {
     if (openStores.delete(this)) fs.closeSync(this.fd);
   }
-}
-
-function runQuietly(command: string, args: readonly string[]): boolean {
-  // Loaded only where it is needed: it costs milliseconds.
-  const { spawnSync }: typeof import('node:child_process') = require('node:child_process');
-  return spawnSync(command, args, { stdio: 'ignore' }).status === 0;
 }
 
 /** Linux device numbers: 12 + 8 bits, and the high bits of both. */

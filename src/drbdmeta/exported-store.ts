@@ -1,12 +1,13 @@
 /**
  * The device of another resource as a disk (stacked resources) where the daemon makes no block devices: reached through its
- * NBD socket. Commands read and write at once, as they do with files; only the connection is made beforehand.
+ * NBD socket. The socket blocks, so commands read and write as they do with files.
  */
 import fs from 'node:fs';
-import net from 'node:net';
 import { MACHINE_RUN_DIRECTORY } from '../control/channel/minor-lock';
 import { runDirectoryPath } from '../control/channel/run-directory';
 import { errorCode } from '../control/program/system-error';
+import { unixAddress } from '../system/socket-address';
+import { connect, openSocket, prepared } from '../system/sockets';
 import { type BlockStore } from './block-store';
 import { refuse } from './tool';
 
@@ -32,30 +33,6 @@ function exportOf(deviceName: string, env: NodeJS.ProcessEnv): string | undefine
   return fs.existsSync(socket) ? socket : undefined;
 }
 
-function received(socket: net.Socket, length: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const take = (): void => {
-      const bytes: unknown = socket.read(length);
-      if (!Buffer.isBuffer(bytes)) return;
-      socket.off('readable', take);
-      resolve(bytes);
-    };
-    socket.on('readable', take);
-    socket.once('error', reject);
-    socket.once('end', () => reject(new Error('the daemon does not serve the device')));
-    take();
-  });
-}
-
-/** Node has no other way to the descriptor of a socket. */
-function descriptorOf(socket: net.Socket): number {
-  const handle: unknown = Reflect.get(socket, '_handle');
-  const fd: unknown = typeof handle === 'object' && handle !== null ? Reflect.get(handle, 'fd') : undefined;
-  if (typeof fd !== 'number' || fd < 0) throw new Error('this Node does not tell the descriptor of a socket');
-  return fd;
-}
-
-/** Does all of a transfer with a socket that does not block. */
 function transfer(length: number, part: (done: number) => number): void {
   for (let done = 0; done < length;) {
     try {
@@ -63,25 +40,25 @@ function transfer(length: number, part: (done: number) => number): void {
       if (count === 0) throw new Error('the daemon has closed the connection');
       done += count;
     } catch (error) {
-      if (errorCode(error) !== 'EAGAIN') throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+      if (errorCode(error) !== 'EINTR') throw error;
     }
   }
 }
+const send = (fd: number, bytes: Uint8Array): void =>
+  transfer(bytes.length, (done) => fs.writeSync(fd, bytes, done));
+const receive = (fd: number, target: Uint8Array): void =>
+  transfer(target.length, (done) => fs.readSync(fd, target, done, target.length - done, null));
 
 class ExportedStore implements BlockStore {
   readonly isBlockDevice = true;
   readonly isPlainFile = false;
   readonly sectorSize = SECTOR;
-  private readonly fd: number;
   private open = true;
 
   constructor(
-    private readonly socket: net.Socket,
+    private readonly fd: number,
     readonly size: number,
-  ) {
-    this.fd = descriptorOf(socket);
-  }
+  ) {}
 
   private send(command: number, offset: number, length: number, data?: Uint8Array): void {
     const header = Buffer.alloc(28);
@@ -89,18 +66,13 @@ class ExportedStore implements BlockStore {
     header.writeUInt16BE(command, 6);
     header.writeBigUInt64BE(BigInt(offset), 16);
     header.writeUInt32BE(length, 24);
-    const bytes = data === undefined ? header : Buffer.concat([header, data]);
-    transfer(bytes.length, (done) => fs.writeSync(this.fd, bytes, done));
-  }
-
-  private receive(target: Uint8Array): void {
-    transfer(target.length, (done) => fs.readSync(this.fd, target, done, target.length - done, null));
+    send(this.fd, data === undefined ? header : Buffer.concat([header, data]));
   }
 
   private request(command: number, offset: number, length: number, data?: Uint8Array): void {
     this.send(command, offset, length, data);
     const reply = Buffer.alloc(16);
-    this.receive(reply);
+    receive(this.fd, reply);
     const error = reply.readUInt32BE(4);
     if (reply.readUInt32BE(0) !== REPLY_MAGIC) throw new Error('the daemon answers something else');
     if (error === 0) return;
@@ -112,7 +84,7 @@ class ExportedStore implements BlockStore {
     for (let at = 0; at < length; at += PIECE) {
       const part = target.subarray(at, Math.min(length, at + PIECE));
       this.request(Command.READ, offset + at, part.length);
-      this.receive(part);
+      receive(this.fd, part);
     }
     return length;
   }
@@ -141,39 +113,44 @@ class ExportedStore implements BlockStore {
     if (!this.open) return;
     this.open = false;
     this.send(Command.DISCONNECT, 0, 0);
-    this.socket.destroy();
+    fs.closeSync(this.fd);
   }
 }
 
-async function chooseExport(socket: net.Socket): Promise<BlockStore> {
+function chooseExport(fd: number): BlockStore {
   const answer = Buffer.alloc(20);
   answer.writeUInt32BE(CLIENT_FLAGS, 0);
   answer.writeBigUInt64BE(OPTION_MAGIC, 4);
   answer.writeUInt32BE(EXPORT_NAME, 12);
-  socket.write(answer);
-  const about = await received(socket, EXPORT_BYTES);
-  socket.pause();
-  return new ExportedStore(socket, Number(about.readBigUInt64BE(0)));
+  send(fd, answer);
+  const about = Buffer.alloc(EXPORT_BYTES);
+  receive(fd, about);
+  return new ExportedStore(fd, Number(about.readBigUInt64BE(0)));
+}
+
+/** Undefined: nobody listens any more. */
+function greeted(file: string): number | undefined {
+  const socket = openSocket('unix', 'blocking');
+  try {
+    return prepared(socket, (fd) => {
+      connect(fd, unixAddress(file));
+      receive(fd, Buffer.alloc(GREETING_BYTES));
+    });
+  } catch {
+    return undefined;
+  }
 }
 
 /** Connects to the device; undefined: it is to be opened as a file. */
-export async function exportedStore(
-  deviceName: string,
-  env: NodeJS.ProcessEnv,
-): Promise<BlockStore | undefined> {
+export function exportedStore(deviceName: string, env: NodeJS.ProcessEnv): BlockStore | undefined {
   const file = exportOf(deviceName, env);
-  if (file === undefined) return undefined;
-  const socket = net.connect(file);
+  const fd = file === undefined ? undefined : greeted(file);
+  if (fd === undefined) return undefined;
   try {
-    await received(socket, GREETING_BYTES);
+    return chooseExport(fd);
   } catch {
-    // Nobody listens any more.
-    socket.destroy();
-    return undefined;
-  }
-  return chooseExport(socket).catch(() => {
-    socket.destroy();
+    fs.closeSync(fd);
     const why = 'its resource has no data here, or is Primary on another host';
     return refuse(20, `open(${deviceName}) failed: ${why}\n`);
-  });
+  }
 }

@@ -63,7 +63,7 @@ async function dispatch(line: CommandLine, io: DrbdmetaIo): Promise<number> {
     await refuseDiskOfDaemon(tool);
     const used = usedArguments(tool, rule);
     if (target.args.length > used) io.stderr('Ignoring additional arguments\n');
-    tool.reached = io.openStore === undefined ? await exportedStore(tool.deviceName, io.env) : undefined;
+    tool.reached = io.openStore === undefined ? exportedStore(tool.deviceName, io.env) : undefined;
     const status = await rule.run(tool);
     if (attached) io.stderr(`# Output might be stale, since minor ${minor} is attached\n`);
     if (tool.suppressed > 0)

@@ -142,6 +142,13 @@ export interface StreamReceiver {
   /** `queuedBytes` went down to or below the low mark after it had been above it. */
   onDrained(): void;
 }
+/** The net options that act on a socket. Sizes in bytes; 0 leaves them to the system. */
+export interface SocketOptions {
+  readonly sndbufSize: number;
+  readonly rcvbufSize: number;
+  /** False: what an input writes leaves before the next input is handled. */
+  readonly tcpCork: boolean;
+}
 /** One TCP connection. Writes of one turn leave together. */
 export interface ByteStream {
   readonly local: Endpoint;
@@ -164,6 +171,8 @@ export interface ByteStream {
   destroy(): void;
   /** As `destroy`, and the network does not deliver later what it has not yet. Not every kind of stream can do that. */
   reset?(): void;
+  /** Applies the options from now on. Returns a warning for each one that it cannot apply. */
+  tune?(options: SocketOptions): readonly string[];
 }
 export interface IncomingWaiter {
   onIncoming(stream: ByteStream): void;
@@ -203,7 +212,7 @@ export interface EncryptionWaiter {
 }
 export interface Network {
   /** One listener per local endpoint is kept open and shared by all paths with that local endpoint. */
-  listen(local: Endpoint, waiter: IncomingWaiter): Listener;
+  listen(local: Endpoint, waiter: IncomingWaiter, options?: SocketOptions): Listener;
   /** `bytes`, a view of what a stream gave, stay as they are until `release`. Undefined: they have to be copied. */
   retain?(bytes: Uint8Array): Retained | undefined;
   /** Why encryption with these files is not possible. */
@@ -215,8 +224,14 @@ export interface Network {
     encryption: Encryption,
     waiter: EncryptionWaiter,
   ): void;
-  /** Connects from `local`'s host (port 0) to `remote`. `timeout` in milliseconds. */
-  connect(local: Endpoint, remote: Endpoint, timeout: number, waiter: ConnectWaiter): ConnectAttempt;
+  /** Connects from `local`'s host (port 0) to `remote`. `timeout` in milliseconds. TCP agrees on its window scale by `options`. */
+  connect(
+    local: Endpoint,
+    remote: Endpoint,
+    timeout: number,
+    waiter: ConnectWaiter,
+    options?: SocketOptions,
+  ): ConnectAttempt;
 }
 
 // --- the rest

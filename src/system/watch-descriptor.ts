@@ -11,13 +11,17 @@ export interface DescriptorWatch {
 /** koffi stops polling, without a word, when its handle is garbage-collected. */
 const handles = new Set<unknown>();
 
-/** Calls `onReadable` in every event-loop iteration in which `fd` can be read or has failed. Makes `fd` non-blocking. */
-export function watchDescriptor(fd: number, onReadable: () => void): DescriptorWatch {
+/** Calls `onReady` in every event-loop iteration in which `fd` is ready or has failed. Makes `fd` non-blocking. */
+export function watchDescriptor(
+  fd: number,
+  onReady: () => void,
+  event: 'readable' | 'writable' = 'readable',
+): DescriptorWatch {
   const tell = (): void => {
-    if (handles.has(handle)) onReadable();
+    if (handles.has(handle)) onReady();
   };
   // After koffi's own callback Node would neither run promises nor report an exception.
-  const handle = ffi().node.poll(fd, { readable: true }, () => void setImmediate(tell));
+  const handle = ffi().node.poll(fd, { [event]: true }, () => void setImmediate(tell));
   handles.add(handle);
   return {
     keepAlive: (keep) => (keep ? handle.ref() : handle.unref()),

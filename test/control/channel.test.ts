@@ -12,6 +12,7 @@ import { type ControlEvent } from '../../src/control/contract/events';
 import { type ControlRequest } from '../../src/control/contract/requests';
 import { pause, stall, until as untilSaid } from '../until';
 import { sampleSnapshot } from './sample-snapshot';
+import { withKoffi } from '../with-koffi';
 
 let directory: string;
 const cleanups: (() => unknown)[] = [];
@@ -503,6 +504,7 @@ describe('the run directory', () => {
 const root = path.join(__dirname, '../..');
 function bundleFile(entry: string, outfile: string): void {
   buildSync({
+    ...withKoffi,
     absWorkingDir: root,
     entryPoints: [entry],
     outfile,

@@ -8,6 +8,7 @@ import { connectToDaemon } from '../../src/control/channel/client';
 import { lockNow, lockSoon } from '../../src/control/channel/file-lock';
 import { isServed } from '../../src/control/channel/host-lock';
 import { until } from '../until';
+import { withKoffi } from '../with-koffi';
 
 const root = path.join(__dirname, '../..');
 const canUnshare = spawnSync('unshare', ['-n', 'true']).status === 0;
@@ -23,6 +24,7 @@ beforeAll(() => {
   programs = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-fake-'));
   program = path.join(programs, 'drbdd.cjs');
   buildSync({
+    ...withKoffi,
     absWorkingDir: root,
     entryPoints: ['test/control/fake-daemon.ts'],
     outfile: program,

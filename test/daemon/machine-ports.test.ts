@@ -129,15 +129,16 @@ describe('helper programs', () => {
 });
 
 describe('the log', () => {
-  test('goes to its file, keeps debug lines in the ring only', () => {
+  test('goes to its file, keeps debug lines in the ring only', async () => {
     const file = path.join(folder, 'log');
     const log = new DaemonLog({ file, toStandardError: false, verbose: false, clock: () => 0 });
     log.write('info', 'drbd r0: one');
     log.write('debug', 'drbd r0: two');
+    await log.written(60_000);
     expect(fs.readFileSync(file, 'utf8')).toBe('1970-01-01T00:00:00.000Z info: drbd r0: one\n');
     expect(log.recent()).toHaveLength(2);
   });
-  test('does not drown in lines, but errors always pass', () => {
+  test('does not drown in lines, but errors always pass', async () => {
     const file = path.join(folder, 'log');
     let now = 0;
     const log = new DaemonLog({ file, toStandardError: false, verbose: false, clock: () => now });
@@ -145,6 +146,7 @@ describe('the log', () => {
     log.write('error', 'the disk is gone');
     now = 10_000;
     log.write('info', 'later');
+    await log.written(60_000);
     const lines = fs.readFileSync(file, 'utf8').trim().split('\n');
     expect(lines.length).toBeLessThan(2100);
     expect(lines.slice(-3).join('\n')).toMatch(/8000 lines suppressed\n.* the disk is gone\n.* later$/);

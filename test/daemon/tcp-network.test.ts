@@ -1,12 +1,14 @@
 import { InputQueue } from '../../src/daemon/network/input-queue';
-import { ipv6Bytes, isGreaterAddress } from '../../src/daemon/network/raw-address';
+import { ipAddress, ipv6Bytes, readIpAddress } from '../../src/system/socket-address';
+import { isGreaterAddress } from '../../src/daemon/network/raw-address';
 import { type Slab, slabPool } from '../../src/daemon/network/receive-memory';
 import { TcpNetwork } from '../../src/daemon/network/tcp-network';
 import { Errno, type ByteStream, type Endpoint } from '../../src/engine/ports';
 import { pause, until } from '../until';
 import { freePort, throwing } from './port-waiters';
 
-const network = new TcpNetwork(new InputQueue(throwing));
+const queue = new InputQueue(throwing);
+const network = new TcpNetwork(queue);
 const at = (host: string, port: number): Endpoint => ({ family: 'ipv4', host, port });
 
 const connect = (local: Endpoint, remote: Endpoint, timeout = 2000): Promise<ByteStream | number> =>
@@ -152,6 +154,29 @@ describe('a stream', () => {
     expect(one.queuedBytes).toBe(0);
     close();
   });
+  test('tells that it drained also when the network took everything at once', async () => {
+    const { one, two, close } = await pair();
+    receive(two);
+    const sender = receive(one);
+    one.write(Buffer.alloc(65 * 1024));
+    expect(one.queuedBytes).toBe(65 * 1024);
+    await sender.wait(() => sender.drained === 1);
+    close();
+  });
+  test.each([
+    [true, 3],
+    [false, 0],
+  ])('with tcp-cork %s, %d bytes of one input still wait when the next begins', async (tcpCork, waiting) => {
+    const { one, two, close } = await pair();
+    const received = receive(two);
+    expect(one.tune?.({ sndbufSize: 0, rcvbufSize: 0, tcpCork })).toEqual([]);
+    let seen: number | undefined;
+    queue.later(() => one.write(Buffer.from('ack')));
+    queue.later(() => (seen = one.queuedBytes));
+    await received.wait(() => received.bytes.length === 3);
+    expect(seen).toBe(waiting);
+    close();
+  });
   describe('shared bytes that the network did not take', () => {
     const MIB = 1 << 20;
     /** Slabs of one user each, with a megabyte of their number in them. */
@@ -229,6 +254,12 @@ describe('a stream', () => {
 });
 
 describe('connecting and listening', () => {
+  test('IPv6 addresses are told in their short form, IPv4 clients of an IPv6 socket as IPv4', () => {
+    const back = (host: string): unknown => readIpAddress(ipAddress(host, 7788));
+    expect(back('2001:0db8:0:0:0:0:0:1')).toEqual({ host: '2001:db8::1', port: 7788 });
+    expect(back('::ffff:10.1.2.3')).toEqual({ host: '10.1.2.3', port: 7788 });
+    expect(new Uint32Array(ipAddress('fe80::1%lo', 1).slice(24).buffer)[0]).toBe(1);
+  });
   test('a port where nobody listens refuses', async () => {
     const port = await freePort('127.0.0.1');
     expect(await connect(at('127.0.0.1', 0), at('127.0.0.1', port))).toBe(Errno.ECONNREFUSED);

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { buildSync } from 'esbuild';
 import { runningPid } from '../../src/control/channel/run-directory';
 import { until } from '../until';
+import { withKoffi } from '../with-koffi';
 
 const root = path.join(__dirname, '../..');
 let folder: string;
@@ -16,6 +17,7 @@ beforeAll(() => {
   folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-program-'));
   directory = path.join(folder, 'run');
   buildSync({
+    ...withKoffi,
     absWorkingDir: root,
     entryPoints: { drbdd: 'test/control/fake-daemon.ts', drbdsetup: 'src/drbdsetup/main.ts' },
     outdir: folder,

@@ -10,6 +10,7 @@ import { runningPid } from '../../src/control/channel/run-directory';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer, type Host } from './two-hosts';
 import { withPrograms } from '../programs';
+import { withKoffi } from '../with-koffi';
 
 const completion = '/usr/share/bash-completion/completions/drbdadm';
 const functions = '/usr/share/bash-completion/bash_completion';
@@ -21,6 +22,7 @@ describe('scripts of drbd-utils', () => {
     pair = new TwoHosts(37_000 + (process.pid % 10_000));
     const bundle = path.join(pair.folder, 'dist/drbdadm.cjs');
     buildSync({
+      ...withKoffi,
       absWorkingDir: path.join(__dirname, '../..'),
       entryPoints: ['src/drbdadm/main.ts'],
       outfile: bundle,

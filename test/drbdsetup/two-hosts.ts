@@ -8,6 +8,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
 import { runningPid } from '../../src/control/channel/run-directory';
+import { withKoffi } from '../with-koffi';
 
 const root = path.join(__dirname, '../..');
 const drbdadm = '/usr/sbin/drbdadm';
@@ -111,6 +112,7 @@ export class TwoHosts {
 
   private buildPrograms(): void {
     buildSync({
+      ...withKoffi,
       absWorkingDir: root,
       entryPoints: {
         drbdd: 'src/daemon/main.ts',

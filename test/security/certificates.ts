@@ -15,14 +15,30 @@ export interface Wanted {
 
 export const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 
-/** Makes a folder with `ca-cert.pem` and certificates that this authority has signed. */
-export function makeCertificates(folder: string, wanted: readonly Wanted[]): void {
-  fs.mkdirSync(folder);
-  const openssl = (...words: string[]): void => {
+const opensslIn =
+  (folder: string) =>
+  (...words: string[]): void => {
     const { status, stderr } = spawnSync('openssl', words, { cwd: folder, encoding: 'utf8' });
     if (status !== 0) throw new Error(stderr);
   };
-  const own = ['-keyout', 'ca-key.pem', '-out', 'ca-cert.pem', '-subj', '/CN=ca', '-days', '2'];
+
+/** A revocation list of the folder's authority that names these certificates, as PEM text. */
+export function revocationList(folder: string, ...names: readonly string[]): string {
+  const settings = 'database=index\ndefault_md=sha256\ndefault_crl_days=2';
+  fs.writeFileSync(path.join(folder, 'ca.cnf'), `[ca]\ndefault_ca=own\n[own]\n${settings}\n`);
+  fs.writeFileSync(path.join(folder, 'index'), '');
+  const ca = ['ca', '-config', 'ca.cnf', '-cert', 'ca-cert.pem', '-keyfile', 'ca-key.pem'];
+  for (const name of names) opensslIn(folder)(...ca, '-revoke', `${name}-cert.pem`);
+  opensslIn(folder)(...ca, '-gencrl', '-out', 'list');
+  return fs.readFileSync(path.join(folder, 'list'), 'latin1');
+}
+
+/** Makes a folder with `ca-cert.pem` and certificates that this authority has signed. */
+export function makeCertificates(folder: string, wanted: readonly Wanted[]): void {
+  fs.mkdirSync(folder);
+  const openssl = opensslIn(folder);
+  const subject = `/CN=authority ${path.basename(folder)}`;
+  const own = ['-keyout', 'ca-key.pem', '-out', 'ca-cert.pem', '-subj', subject, '-days', '2'];
   openssl('req', '-x509', ...KEY, ...own);
   for (const { name, names, usage } of wanted) {
     openssl('req', ...KEY, '-keyout', `${name}-key.pem`, '-out', 'request', '-subj', `/CN=${name}`);

@@ -22,6 +22,7 @@ class Wire implements ByteStream {
   readonly queuedBytes = 0;
   readonly sent: Buffer[] = [];
   other: Wire | undefined;
+  onWrite: (() => unknown) | undefined;
   private receiver: StreamReceiver | undefined;
 
   setReceiver(receiver: StreamReceiver): void {
@@ -30,6 +31,7 @@ class Wire implements ByteStream {
   write(bytes: Uint8Array): void {
     const copy = Buffer.from(bytes);
     this.sent.push(copy);
+    this.onWrite?.();
     queue.later(() => this.other?.receiver?.onBytes(copy));
   }
   writeShared(bytes: Uint8Array): void {
@@ -41,51 +43,62 @@ class Wire implements ByteStream {
   destroy(): void {}
 }
 
-(hasOpenssl ? test : test.skip)('nothing of what is said can be read on the way', async () => {
-  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-wire-'));
-  const names = ['DNS:alpha', 'DNS:beta'];
-  makeCertificates(path.join(folder, 'keys'), [{ name: 'host', names, usage: ['serverAuth', 'clientAuth'] }]);
-  const file = (name: string): string => path.join(folder, 'keys', name);
-  const keys = {
-    authorities: file('ca-cert.pem'),
-    certificate: file('host-cert.pem'),
-    privateKey: file('host-key.pem'),
-    timeout: 10_000,
-  };
-  const [client, server] = [new Wire(), new Wire()];
-  [client.other, server.other] = [server, client];
-  const encrypted: Partial<Record<'client' | 'server', ByteStream>> = {};
-  const failures: string[] = [];
-  for (const [role, wire, peerName] of [
-    ['server', server, 'alpha'],
-    ['client', client, 'beta'],
-  ] as const)
-    encryptStream(
-      queue,
-      wire,
-      [],
-      { ...keys, isServer: role === 'server', peerName },
-      {
-        onEncrypted: (stream) => (encrypted[role] = stream),
-        onNotEncrypted: (reason) => failures.push(reason),
-      },
-    );
-  await until('both agree', () => encrypted.client !== undefined && encrypted.server !== undefined);
-  const text = 'a block that nobody else shall read '.repeat(1000);
-  let heard = '';
-  encrypted.server?.setReceiver({
-    onBytes: (bytes) => (heard += Buffer.from(bytes).toString()),
-    onClosed: () => undefined,
-    onDrained: () => undefined,
-  });
-  encrypted.client?.write(Buffer.from(text));
-  await until('it has arrived', () => heard === text);
-  const seen = Buffer.concat([...client.sent, ...server.sent]).toString('latin1');
-  expect(seen.length).toBeGreaterThan(text.length);
-  expect(seen).not.toContain('nobody else');
-  // Not even whose certificates they are: TLS 1.3 encrypts them, too.
-  expect(seen).not.toContain('alpha');
-  expect(failures).toEqual([]);
-  for (const stream of Object.values(encrypted)) stream.destroy();
-  fs.rmSync(folder, { recursive: true, force: true });
-});
+(hasOpenssl ? test : test.skip)(
+  'nothing of what is said can be read on the way, and the server sends no session ticket',
+  async () => {
+    const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-wire-'));
+    const names = ['DNS:alpha', 'DNS:beta'];
+    makeCertificates(path.join(folder, 'keys'), [
+      { name: 'host', names, usage: ['serverAuth', 'clientAuth'] },
+    ]);
+    const file = (name: string): string => path.join(folder, 'keys', name);
+    const keys = {
+      authorities: file('ca-cert.pem'),
+      certificate: file('host-cert.pem'),
+      privateKey: file('host-key.pem'),
+      timeout: 10_000,
+    };
+    const [client, server] = [new Wire(), new Wire()];
+    [client.other, server.other] = [server, client];
+    const encrypted: Partial<Record<'client' | 'server', ByteStream>> = {};
+    const failures: string[] = [];
+    for (const [role, wire, peerName] of [
+      ['server', server, 'alpha'],
+      ['client', client, 'beta'],
+    ] as const)
+      encryptStream(
+        queue,
+        wire,
+        [],
+        { ...keys, isServer: role === 'server', peerName },
+        {
+          onEncrypted: (stream) => (encrypted[role] = stream),
+          onNotEncrypted: (reason) => failures.push(reason),
+        },
+      );
+    const sentBeforeFinished = await new Promise<number>((resolve) => {
+      // The client's second flight ends its handshake; the server has not read it yet.
+      client.onWrite = () => server.sent.length > 0 && resolve(server.sent.length);
+    });
+    await until('both agree', () => encrypted.client !== undefined && encrypted.server !== undefined);
+    const text = 'a block that nobody else shall read '.repeat(1000);
+    let heard = '';
+    encrypted.server?.setReceiver({
+      onBytes: (bytes) => (heard += Buffer.from(bytes).toString()),
+      onClosed: () => undefined,
+      onDrained: () => undefined,
+    });
+    encrypted.client?.write(Buffer.from(text));
+    await until('it has arrived', () => heard === text);
+    // A kernel peer ends the connection at a session ticket, which a server would send after the client's last word.
+    expect(server.sent).toHaveLength(sentBeforeFinished);
+    const seen = Buffer.concat([...client.sent, ...server.sent]).toString('latin1');
+    expect(seen.length).toBeGreaterThan(text.length);
+    expect(seen).not.toContain('nobody else');
+    // Not even whose certificates they are: TLS 1.3 encrypts them, too.
+    expect(seen).not.toContain('alpha');
+    expect(failures).toEqual([]);
+    for (const stream of Object.values(encrypted)) stream.destroy();
+    fs.rmSync(folder, { recursive: true, force: true });
+  },
+);

@@ -1,13 +1,16 @@
 /** `tls yes` between two daemons: encrypted where both show a certificate that names them, not connected where not. */
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { labConfiguration } from '../../src/lab/lab-configuration';
+import { deviceSocket } from '../../src/lab/lab-host';
+import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { Cluster } from '../e2e/cluster';
 import { until } from '../until';
-import { hasOpenssl, makeCertificates, type Wanted } from './certificates';
 import { reportMissing } from '../programs';
+import { hasOpenssl, makeCertificates, revocationList, type Wanted } from './certificates';
 
 if (!hasOpenssl) reportMissing('openssl');
 const withOpenssl = hasOpenssl ? test : test.skip;
@@ -68,8 +71,75 @@ withOpenssl('hosts replicate, and status says so', async () => {
   expect(refused.stderr).toContain('disconnect first');
 });
 
+describe('the data path', () => {
+  const MiB = 1024 * 1024;
+  const SIZE = 12 * MiB;
+  const diskOf = (index: number): Buffer => fs.readFileSync(cluster.host(index).disk).subarray(0, SIZE);
+
+  /** Fills the device with random bytes from alpha, by `clients` writers at once. */
+  async function fill(piece: number, clients: number): Promise<Buffer> {
+    const data = randomBytes(SIZE);
+    const writer = async (first: number): Promise<void> => {
+      const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+      for (let at = first * piece; at < SIZE; at += clients * piece)
+        await client.write(at, data.subarray(at, at + piece));
+      await client.flush();
+      await client.close();
+    };
+    await Promise.all(Array.from({ length: clients }, (_, index) => writer(index)));
+    return data;
+  }
+  beforeAll(() => hasOpenssl && cluster.run(0, 'drbdadm', 'primary', 'r0'));
+  afterAll(() => hasOpenssl && cluster.run(0, 'drbdadm', 'secondary', 'r0'));
+
+  withOpenssl.each([
+    [1024, 1],
+    [1024, 12],
+    [128, 16],
+    [12, 8],
+  ])('writes of %d KiB, %d at a time, reach the peer', async (kib, clients) => {
+    const data = await fill(kib * 1024, clients);
+    expect(diskOf(1).equals(data)).toBe(true);
+    expect(await isConnected()).toBe(true);
+  });
+
+  withOpenssl('a resync carries what the peer missed', async () => {
+    await cluster.run(1, 'drbdadm', 'disconnect', 'r0');
+    const data = await fill(MiB, 1);
+    await cluster.run(1, 'drbdadm', 'peer-device-options', '--c-plan-ahead=0', '--resync-rate=1G', 'r0');
+    await cluster.run(1, 'drbdadm', 'connect', 'r0');
+    await cluster.untilDisks(1, 'UpToDate/UpToDate');
+    expect(diskOf(1).equals(data)).toBe(true);
+  });
+
+  withOpenssl('a diskless Primary writes to its peer and reads from it', async () => {
+    await cluster.run(0, 'drbdadm', 'detach', 'r0');
+    const data = await fill(MiB, 4);
+    const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+    for (let at = 0; at < SIZE; at += MiB)
+      expect((await client.read(at, MiB)).equals(data.subarray(at, at + MiB))).toBe(true);
+    await client.close();
+    await cluster.run(0, 'drbdadm', 'attach', 'r0');
+    await cluster.untilDisks(0, 'UpToDate/UpToDate');
+    expect(diskOf(0).equals(data)).toBe(true);
+  });
+});
+
+/** Beta's keyring, with a list that revokes the certificate which alpha shows. */
+function revokingAlpha(): readonly string[] {
+  const [ours, keyring] = [path.join(folder, 'ours'), path.join(folder, 'revoking.pem')];
+  const authority = fs.readFileSync(path.join(ours, 'ca-cert.pem'), 'latin1');
+  fs.writeFileSync(keyring, authority + revocationList(ours, 'both'));
+  return [`--tls-keyring=${keyring}`];
+}
+
 withOpenssl.each([
-  ['a certificate of another authority', () => flags('theirs', 'both'), /TLS handshake failed/],
+  ['a revoked certificate', revokingAlpha, /certificate is refused: CERT_REVOKED/],
+  [
+    'a certificate of another authority',
+    () => flags('theirs', 'both'),
+    /certificate is refused: (SELF_SIGNED|UNABLE_TO)/,
+  ],
   ['a certificate for another host', () => flags('ours', 'other'), /does not match certificate's altnames/],
   ['no TLS', () => ['--tls=no'], /TLS handshake failed|sock was/],
 ])('a peer with %s does not get in', async (_, options, said) => {

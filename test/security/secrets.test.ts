@@ -56,11 +56,10 @@ test('names that a peer sends are neither longer nor more than text', () => {
   expect(plainName('\u001b]0;x\u0007\n\u009bm\u00e9')).toBe('?]0;x???m?');
 });
 
-test('no line of the log is a command for a terminal', () => {
+test('no line of the log is a command for a terminal', async () => {
   const file = path.join(folder, 'log');
-  new DaemonLog({ file, toStandardError: false, verbose: false, clock: () => 0 }).write(
-    'info',
-    'a\u001b[2J\tb\u009b',
-  );
+  const log = new DaemonLog({ file, toStandardError: false, verbose: false, clock: () => 0 });
+  log.write('info', 'a\u001b[2J\tb\u009b');
+  await log.written(60_000);
   expect(fs.readFileSync(file, 'utf8')).toBe('1970-01-01T00:00:00.000Z info: a\\x1b[2J\tb\\x9b\n');
 });

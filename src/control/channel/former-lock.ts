@@ -6,9 +6,10 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import { errorCode } from '../program/system-error';
+import { UNIX_PATH_BYTES, unixAddress } from '../../system/socket-address';
+import { connect, openSocket, prepared } from '../../system/sockets';
 
 export interface FormerLock {
-  readonly server: net.Server;
   release(): Promise<void>;
 }
 
@@ -25,7 +26,7 @@ export function takeFormerLock(name: string): Promise<FormerLock | 'held' | unde
     });
     server.listen(`\0${name}`, () => {
       server.unref();
-      resolve({ server, release: () => new Promise((done) => server.close(() => done())) });
+      resolve({ release: () => new Promise((done) => server.close(() => done())) });
     });
   });
 }
@@ -38,11 +39,16 @@ function readText(file: string): string {
   }
 }
 
+/** The column Flags of a socket that listens. */
+const LISTENS = '00010000';
+
 /** The inode of a listening abstract socket, from the text of /proc/PID/net/unix. */
 function inodeOf(name: string, sockets: string): string | undefined {
   // Hardly ever there, and a daemon with many devices has a long list.
   if (!sockets.includes(` @${name}`)) return undefined;
-  const line = sockets.split('\n').find((candidate) => name === candidate.split(' @')[1]?.replace(/@+$/, ''));
+  // Connections to it have the same name.
+  const listening = sockets.split('\n').filter((candidate) => candidate.split(' ')[3] === LISTENS);
+  const line = listening.find((candidate) => name === candidate.split(' @')[1]?.replace(/@+$/, ''));
   return line?.trim().split(/\s+/)[6];
 }
 
@@ -61,6 +67,17 @@ function hasOpen(pid: string, socket: string): boolean {
   }
 }
 
+/** Quicker than the list of all sockets. Node's releases differ in whether they pad an abstract name with zeros. */
+const isFree = (name: string): boolean =>
+  [`\0${name}`, `\0${name}`.padEnd(UNIX_PATH_BYTES, '\0')].every((spelling) => {
+    try {
+      fs.closeSync(prepared(openSocket('unix'), (fd) => connect(fd, unixAddress(spelling))));
+      return false;
+    } catch (error) {
+      return errorCode(error) === 'ECONNREFUSED';
+    }
+  });
+
 /** Root's and our own processes are believed. */
 function isTrusted(pid: string): boolean {
   const uid = fs.statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.uid;
@@ -72,6 +89,7 @@ function isTrusted(pid: string): boolean {
  * network namespace.
  */
 export function isHeldByDaemon(name: string, pid?: number): boolean {
+  if (pid === undefined && isFree(name)) return false;
   const inode = inodeOf(name, readText(`/proc/${pid ?? 'self'}/net/unix`));
   if (inode === undefined) return false;
   const candidates = pid === undefined ? fs.readdirSync('/proc') : [String(pid)];

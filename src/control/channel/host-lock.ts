@@ -40,7 +40,7 @@ export async function takeHostLock(directory: string): Promise<HostLock | undefi
   if (former === 'held') {
     fs.closeSync(fd);
     if (outcome !== 'failed') return undefined;
-    throw new ControlError('run-directory', `Cannot lock the run directory ${directory}: flock(1) failed`);
+    throw new ControlError('run-directory', `Cannot lock the run directory ${directory}: flock(2) failed`);
   }
   fs.rmSync(endedFile(directory), { force: true });
   return {

@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import net from 'node:net';
+import { type ListeningSocket, listenPrivately } from '../../system/listening-socket';
 import { errorMessage } from '../program/system-error';
 import { ControlError } from './control-error';
 import { noteEnd, takeHostLock, type HostLock } from './host-lock';
@@ -17,7 +18,8 @@ const LOOK = 3000;
 const inodeOf = (file: string): number | undefined => fs.lstatSync(file, { throwIfNoEntry: false })?.ino;
 
 export class HostPlace {
-  private server: net.Server | undefined;
+  private server: ListeningSocket | undefined;
+  private readonly connections = new Set<net.Socket>();
   private folderInode: number | undefined;
   private socketInode: number | undefined;
   private isMissing = false;
@@ -27,7 +29,7 @@ export class HostPlace {
   private constructor(
     private readonly directory: string,
     private readonly release: string,
-    private readonly onConnection: (socket: net.Socket) => void,
+    private readonly onConnection: (socket: net.Socket, fd: number) => void,
     private lock: HostLock,
   ) {}
 
@@ -35,7 +37,7 @@ export class HostPlace {
   static async take(
     directory: string,
     release: string,
-    onConnection: (socket: net.Socket) => void,
+    onConnection: (socket: net.Socket, fd: number) => void,
   ): Promise<HostPlace | undefined> {
     ensureRunDirectory(directory);
     const socket = controlSocketPath(directory);
@@ -43,7 +45,7 @@ export class HostPlace {
     if (lock === undefined) return undefined;
     const place = new HostPlace(directory, release, onConnection, lock);
     try {
-      await place.appear();
+      place.appear();
     } catch (error) {
       await lock.release();
       throw new ControlError('run-directory', `Cannot listen on ${socket}: ${errorMessage(error)}`);
@@ -53,18 +55,23 @@ export class HostPlace {
   }
 
   /** Only who has the lock does so: it removes what a killed daemon has left. */
-  private async appear(): Promise<void> {
+  private appear(): void {
     const { directory, release } = this;
     const socket = controlSocketPath(directory);
     fs.rmSync(socket, { force: true });
-    this.server = net.createServer(this.onConnection);
-    // Whoever could not be accepted tries again.
-    this.server.on('error', () => undefined);
-    await listenPrivately(this.server, socket);
+    this.server = listenPrivately(socket, ({ fd }) => this.accept(fd));
+    fs.chmodSync(socket, 0o600);
     this.folderInode = inodeOf(directory);
     this.socketInode = inodeOf(socket);
     writeProcFile(directory, release);
     writeWhole(pidFilePath(directory), `${process.pid}\n`);
+  }
+
+  private accept(fd: number): void {
+    const socket = new net.Socket({ fd, readable: true, writable: true });
+    this.connections.add(socket);
+    socket.on('close', () => this.connections.delete(socket));
+    this.onConnection(socket, fd);
   }
 
   private lookLater(): void {
@@ -92,7 +99,7 @@ export class HostPlace {
       if (this.closing !== undefined) return false;
       // Closing removes what has its name.
       this.server?.close();
-      await this.appear();
+      this.appear();
     } catch {
       // Next time: the folder above may not be there yet.
       this.socketInode = undefined;
@@ -107,8 +114,11 @@ export class HostPlace {
   private async leave(): Promise<void> {
     clearTimeout(this.timer);
     this.timer = undefined;
-    const { directory, server } = this;
-    const closed = new Promise<void>((resolve) => (server ? server.close(() => resolve()) : resolve()));
+    const { directory } = this;
+    this.server?.close();
+    const closed = Promise.all(
+      [...this.connections].map((socket) => new Promise((resolve) => socket.once('close', resolve))),
+    );
     if (inodeOf(directory) === this.folderInode) {
       for (const file of [controlSocketPath(directory), pidFilePath(directory), procFilePath(directory)])
         fs.rmSync(file, { force: true });
@@ -117,21 +127,4 @@ export class HostPlace {
     if (inodeOf(directory) === this.folderInode) noteEnd(directory);
     await this.lock.release();
   }
-}
-
-/** Binds with a umask under which nobody else could connect even for a moment. */
-function listenPrivately(server: net.Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    const umask = process.umask(0o177);
-    try {
-      server.listen(path, () => {
-        server.off('error', reject);
-        fs.chmodSync(path, 0o600);
-        resolve();
-      });
-    } finally {
-      process.umask(umask);
-    }
-  });
 }

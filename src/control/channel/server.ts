@@ -27,14 +27,16 @@ import { RequestChain } from './request-chain';
 import { type ResourceFacts } from '../contract/refusals';
 
 export interface ControlServerCallbacks {
-  /** Answers exactly once, now or later, by calling `respond`. */
-  onRequest(request: ControlRequest, respond: (reply: ControlReply) => void, from: net.Socket): void;
+  /** Answers exactly once, now or later, by calling `respond`. `from`: descriptor of the connection, -1 if it has ended. */
+  onRequest(request: ControlRequest, respond: (reply: ControlReply) => void, from: number): void;
   /** State of one resource (none if unknown), or of all in the order of their creation. */
   snapshots(scope?: DumpScope): Iterable<ResourceSnapshot>;
   facts?(resource?: string): readonly ResourceFacts[];
   openers?(): readonly DeviceOpener[];
   /** Somebody wants events from now on, or nobody any more: then none need be published. */
   onFollowed?(followed: boolean): void;
+  /** What is about to be sent waits for this: who has an answer finds its lines in the log. */
+  beforeSending?(): Promise<unknown> | undefined;
   /** A client has left. */
   onLeft?(): void;
 }
@@ -73,6 +75,9 @@ class Client {
   private chain: RequestChain | undefined;
   /** What is said in this turn and not sent yet. */
   private unsent = '';
+  /** Resolves when the last text that waits for `beforeSending` has gone to the socket. */
+  private delayed: Promise<void> | undefined;
+  private delayedLength = 0;
   /** Messages that arrived while the client's answers, unread by it, filled its share of memory. */
   private readonly waiting: string[] = [];
   /** Outstanding bytes up to which events are queued: a dump does not count against its reader. */
@@ -80,6 +85,7 @@ class Client {
 
   constructor(
     private readonly socket: net.Socket,
+    private readonly fd: number,
     private readonly callbacks: ControlServerCallbacks,
     private readonly backlog: number,
     private readonly journal: Journal,
@@ -122,12 +128,21 @@ class Client {
   private sendAll(): void {
     const text = this.unsent;
     this.unsent = '';
-    if (text !== '' && !this.socket.destroyed) this.socket.write(text);
+    if (text === '' || this.socket.destroyed) return;
+    const ready = this.callbacks.beforeSending?.();
+    if (ready === undefined && this.delayed === undefined) return void this.socket.write(text);
+    this.delayedLength += text.length;
+    const delayed = Promise.all([ready, this.delayed]).then(() => {
+      if (this.delayed === delayed) this.delayed = undefined;
+      this.delayedLength -= text.length;
+      if (!this.socket.destroyed && this.socket.write(text) && this.delayedLength === 0) this.onDrained();
+    });
+    this.delayed = delayed;
   }
 
   /** What is on its way to the client, bytes or as good as that. */
   private get outstanding(): number {
-    return this.socket.writableLength + this.unsent.length;
+    return this.socket.writableLength + this.unsent.length + this.delayedLength;
   }
 
   /** `line` is the encoded event message, the same for every reader. */
@@ -142,7 +157,8 @@ class Client {
     this.send({ type: 'closing', reason });
     this.ended = true;
     this.sendAll();
-    this.socket.end();
+    if (this.delayed === undefined) this.socket.end();
+    else void this.delayed.then(() => this.socket.end());
     // A peer that does not read would keep the socket for ever.
     setTimeout(() => this.socket.destroy(), 1000).unref();
   }
@@ -297,7 +313,7 @@ class Client {
       done(isSuccess(reply.code));
       if (this.waiting.length > 0) setImmediate(() => this.takeUp());
     };
-    this.callbacks.onRequest(request, respond, this.socket);
+    this.callbacks.onRequest(request, respond, this.socket.destroyed ? -1 : this.fd);
   }
 }
 
@@ -322,7 +338,7 @@ export class ControlServer {
   ): Promise<ControlServer | undefined> {
     const metricsPlace = readMetricsPlace(process.env);
     // Nobody is accepted in this turn of the event loop.
-    const onConnection = (socket: net.Socket): void => control?.accept(socket, callbacks);
+    const onConnection = (socket: net.Socket, fd: number): void => control?.accept(socket, fd, callbacks);
     const place = await HostPlace.take(options.directory, options.release, onConnection);
     const control = place && new ControlServer(place, options);
     if (metricsPlace !== undefined) await control?.serveMetrics(metricsPlace, callbacks);
@@ -352,10 +368,10 @@ export class ControlServer {
     await closed;
   }
 
-  private accept(socket: net.Socket, callbacks: ControlServerCallbacks): void {
+  private accept(socket: net.Socket, fd: number, callbacks: ControlServerCallbacks): void {
     const { eventBacklog = 4 * 1024 * 1024, maxClients = 512, nodeName, release, directory } = this.options;
     const review = (): void => this.review(callbacks);
-    const client = new Client(socket, callbacks, eventBacklog, journalOf(directory), review);
+    const client = new Client(socket, fd, callbacks, eventBacklog, journalOf(directory), review);
     if (this.clients.size >= maxClients && !this.makeRoom()) {
       client.end('too many clients');
       return;

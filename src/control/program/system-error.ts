@@ -17,6 +17,8 @@ const TEXT: Readonly<Record<string, string>> = {
   ELOOP: 'Too many levels of symbolic links',
   ENAMETOOLONG: 'File name too long',
   ETXTBSY: 'Text file busy',
+  EADDRINUSE: 'Address already in use',
+  EADDRNOTAVAIL: 'Cannot assign requested address',
   ENOMEDIUM: 'No medium found',
 };
 

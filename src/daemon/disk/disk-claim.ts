@@ -3,10 +3,8 @@
  * devices are claimed by O_EXCL.) The lock belongs to what was opened: a program that inherits the descriptor keeps it.
  */
 import fs from 'node:fs';
-import { endLocking, lockSoon } from '../../control/channel/file-lock';
+import { lockSoon } from '../../control/channel/file-lock';
 import { formerDiskName, takeFormerLock } from '../../control/channel/former-lock';
-import { hasReserve } from '../process/descriptor-limit';
-import { descriptorOf } from '../network/socket-handle';
 
 export interface DiskClaim {
   /** What has to be inherited besides the file to keep the claim alive: undefined if nothing, -1 if it is not known. */
@@ -17,13 +15,11 @@ export interface DiskClaim {
 /** Undefined if another process holds the claim. Where a file system has no such locks only the former one is there. */
 export async function claimFile(fd: number): Promise<DiskClaim | undefined> {
   const outcome = await lockSoon(fd);
-  // The pipes to the program that locks would take the place of two clients.
-  if (!hasReserve()) endLocking();
   if (outcome === 'held' || outcome === 'failed') return undefined;
   const former = await takeFormerLock(formerDiskName(fs.fstatSync(fd))).catch(() => undefined);
   if (former === 'held') return undefined;
   return {
-    descriptor: outcome === 'locked' ? undefined : former === undefined ? -1 : descriptorOf(former.server),
+    descriptor: outcome === 'locked' ? undefined : -1,
     release: () => void former?.release(),
   };
 }

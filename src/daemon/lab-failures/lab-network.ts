@@ -12,6 +12,7 @@ import {
   type Network,
   type Retained,
   type Scheduler,
+  type SocketOptions,
   type TimerHandle,
 } from '../../engine/ports';
 import { type Failures } from './failure-files';
@@ -85,20 +86,36 @@ export class LabNetwork implements Network {
     return new LabStream(stream, this.linkTo(stream.remote.host), this.scheduler);
   }
 
-  listen(local: Endpoint, waiter: IncomingWaiter): Listener {
-    return this.inner.listen(local, {
-      onIncoming: (stream) => waiter.onIncoming(this.over(stream)),
-      onListenFailed: (error) => waiter.onListenFailed(error),
-    });
+  listen(local: Endpoint, waiter: IncomingWaiter, options?: SocketOptions): Listener {
+    return this.inner.listen(
+      local,
+      {
+        onIncoming: (stream) => waiter.onIncoming(this.over(stream)),
+        onListenFailed: (error) => waiter.onListenFailed(error),
+      },
+      options,
+    );
   }
-  connect(local: Endpoint, remote: Endpoint, timeout: number, waiter: ConnectWaiter): ConnectAttempt {
-    if (!isOfThisMachine(remote)) return this.inner.connect(local, remote, timeout, waiter);
+  connect(
+    local: Endpoint,
+    remote: Endpoint,
+    timeout: number,
+    waiter: ConnectWaiter,
+    options?: SocketOptions,
+  ): ConnectAttempt {
+    if (!isOfThisMachine(remote)) return this.inner.connect(local, remote, timeout, waiter, options);
     const link = this.linkTo(remote.host);
     const connect = (): ConnectAttempt =>
-      this.inner.connect(local, remote, timeout, {
-        onConnected: (stream) => waiter.onConnected(this.over(stream)),
-        onConnectFailed: (error) => waiter.onConnectFailed(error),
-      });
+      this.inner.connect(
+        local,
+        remote,
+        timeout,
+        {
+          onConnected: (stream) => waiter.onConnected(this.over(stream)),
+          onConnectFailed: (error) => waiter.onConnectFailed(error),
+        },
+        options,
+      );
     if (link.sends && link.receives && link.roundTrip === 0) return connect();
     return new LabAttempt(link, this.scheduler, connect, timeout, waiter);
   }

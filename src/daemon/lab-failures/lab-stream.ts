@@ -8,6 +8,7 @@ import {
   type Endpoint,
   type ErrnoCode,
   type Scheduler,
+  type SocketOptions,
   type StreamReceiver,
   type TimerHandle,
 } from '../../engine/ports';
@@ -62,6 +63,9 @@ export class LabStream implements ByteStream, LinkUser {
   get queuedBytes(): number {
     return this.isLeft ? 0 : this.inner.queuedBytes + Math.max(0, this.waitingBytes - IN_FLIGHT);
   }
+  tune(options: SocketOptions): readonly string[] {
+    return this.inner.tune?.(options) ?? [];
+  }
 
   setReceiver(receiver: StreamReceiver): void {
     this.receiver = receiver;
@@ -89,10 +93,15 @@ export class LabStream implements ByteStream, LinkUser {
   write(bytes: Uint8Array): void {
     if (this.isDirect) this.inner.write(bytes);
     else this.hold(bytes);
+    this.noteLevel();
   }
   writeShared(bytes: Uint8Array): void {
     if (this.isDirect) this.inner.writeShared(bytes);
     else this.hold(bytes);
+    this.noteLevel();
+  }
+  private noteLevel(): void {
+    if (this.queuedBytes > LOW_MARK) this.aboveLowMark = true;
   }
   private get isDirect(): boolean {
     return this.waiting.length === 0 && this.link.sends && !this.link.isSlow;
@@ -100,7 +109,7 @@ export class LabStream implements ByteStream, LinkUser {
   private hold(bytes: Uint8Array): void {
     if (this.isLeft || this.isEnding) return;
     for (let at = 0; at < bytes.length; at += PIECE) this.push(bytes.slice(at, at + PIECE));
-    if (this.queuedBytes > LOW_MARK) this.aboveLowMark = true;
+    this.noteLevel();
     this.deliver();
   }
   private push(bytes: Uint8Array | undefined): void {

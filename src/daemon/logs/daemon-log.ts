@@ -2,18 +2,16 @@
  * The daemon's log: a file in the run directory, standard error when that is somewhere else, and a ring of the last lines
  * of every level that is written out when the daemon ends by an error of its own.
  */
-import fs from 'node:fs';
 import path from 'node:path';
 import { journalOf, type Journal } from '../../control/channel/journal';
 import { type Log, type LogLevel } from '../../engine/ports';
 import { KernelLog } from './kernel-log';
+import { LogFile, type LogTarget, standardError } from './log-targets';
 
 const RING_LINES = 400;
 /** Lines that may come at once, and how many a second in the long run; errors always pass. */
 const BURST = 2000;
 const PER_SECOND = 200;
-/** Bytes at which the file is set aside as `drbdd.log.1`. */
-const LARGEST_FILE = 8 * 1024 * 1024;
 
 /** Nothing in a log is a command for the terminal that shows it. */
 const CONTROL = /(?![\t\n])\p{Cc}/gu;
@@ -32,13 +30,11 @@ export interface LogSettings {
 
 export class DaemonLog implements Log {
   private readonly ring: string[] = [];
-  private fd: number | undefined;
-  private size = 0;
+  private readonly targets: readonly LogTarget[];
   private allowance = BURST;
   private refilled: number;
   private suppressed = 0;
   private readonly clock: () => number;
-  private readonly echo: boolean;
   private readonly kernelLog: KernelLog | undefined;
   private readonly journal: Journal;
 
@@ -47,8 +43,8 @@ export class DaemonLog implements Log {
     this.refilled = this.clock();
     this.kernelLog = settings.kernelLog === undefined ? undefined : new KernelLog(settings.kernelLog);
     this.journal = journalOf(path.dirname(settings.file));
-    this.open();
-    this.echo = settings.toStandardError && !this.isStandardError();
+    const file = new LogFile(settings.file);
+    this.targets = settings.toStandardError && !file.isStandardError ? [file, standardError()] : [file];
   }
 
   write(level: LogLevel, said: string): void {
@@ -72,14 +68,14 @@ export class DaemonLog implements Log {
   recent(): readonly string[] {
     return this.ring;
   }
-  close(): void {
-    this.kernelLog?.close();
-    this.closeFile();
+  /** Resolves when the lines so far are written, or a write has taken `patience` milliseconds. Undefined: that is so already. */
+  written(patience?: number): Promise<unknown> | undefined {
+    const pending = this.targets.flatMap((target) => target.written(patience) ?? []);
+    return pending.length === 0 ? undefined : Promise.all(pending);
   }
-
-  private closeFile(): void {
-    if (this.fd !== undefined) fs.closeSync(this.fd);
-    this.fd = undefined;
+  /** For a process that ends now. */
+  writeRest(): void {
+    for (const target of this.targets) target.writeRest();
   }
 
   private mayWrite(): boolean {
@@ -90,48 +86,7 @@ export class DaemonLog implements Log {
     this.allowance--;
     return true;
   }
-  private open(): void {
-    try {
-      this.fd = fs.openSync(this.settings.file, 'a', 0o600);
-      this.size = fs.fstatSync(this.fd).size;
-    } catch {
-      // A full disk or a missing directory must not stop the daemon.
-      this.fd = undefined;
-    }
-  }
-  private isStandardError(): boolean {
-    if (this.fd === undefined) return false;
-    try {
-      const [own, error] = [fs.fstatSync(this.fd), fs.fstatSync(2)];
-      return own.dev === error.dev && own.ino === error.ino;
-    } catch {
-      return false;
-    }
-  }
   private put(text: string): void {
-    const bytes = Buffer.from(text);
-    if (this.fd !== undefined) {
-      tryWrite(this.fd, bytes);
-      this.size += bytes.length;
-      if (this.size > LARGEST_FILE) this.setAside();
-    }
-    if (this.echo) tryWrite(2, bytes);
-  }
-  private setAside(): void {
-    this.closeFile();
-    try {
-      fs.renameSync(this.settings.file, `${this.settings.file}.1`);
-    } catch {
-      // Nothing to set aside.
-    }
-    this.open();
-  }
-}
-
-function tryWrite(fd: number, bytes: Uint8Array): void {
-  try {
-    fs.writeSync(fd, bytes);
-  } catch {
-    // Nobody reads, or no space: a lost line is better than a daemon that waits.
+    for (const target of this.targets) target.add(text);
   }
 }

@@ -2,7 +2,7 @@
  * What tests of DRBD itself read below /sys/kernel/debug/drbd: which change a resource is agreeing on, and the protocol of each connection.
  * Plain files that follow what happens.
  */
-import fs from 'node:fs';
+import fs from 'node:fs/promises';
 import path from 'node:path';
 import { type Host } from '../../engine/host';
 import { type Log } from '../../engine/ports';
@@ -32,35 +32,33 @@ function textsOf({ name, twopc, connections }: Resource): [string, string][] {
 
 export class DebugFiles {
   private written = new Map<string, string>();
-  private readonly timer: NodeJS.Timeout;
 
   constructor(
     private readonly folder: string,
     private readonly host: Pick<Host, 'resources'>,
     private readonly log: Log,
   ) {
-    this.timer = setInterval(() => this.tryToFollow(), PERIOD).unref();
+    this.followLater();
   }
-  /** Nobody's data depend on these files: without them the daemon goes on. */
-  private tryToFollow(): void {
-    try {
-      this.follow();
-    } catch (error) {
-      clearInterval(this.timer);
+  /** Nobody's data depend on these files: the daemon goes on when their disk hangs or fails. */
+  private followLater(): void {
+    const giveUp = (error: unknown): void =>
       this.log.write('warning', `${this.folder} is no longer updated: ${errorMessage(error)}`);
-    }
+    setTimeout(() => void this.follow().then(() => this.followLater(), giveUp), PERIOD).unref();
   }
-  private follow(): void {
+  private async follow(): Promise<void> {
     const resources = [...this.host.resources.values()].filter(({ name }) => isPlainName(name));
     const texts = new Map(resources.flatMap(textsOf));
     for (const file of this.written.keys())
       if (!texts.has(file))
-        fs.rmSync(path.join(this.folder, path.dirname(file)), { recursive: true, force: true });
+        await fs.rm(path.join(this.folder, path.dirname(file)), { recursive: true, force: true });
     for (const [file, text] of texts) {
       if (this.written.get(file) === text) continue;
       const full = path.join(this.folder, file);
-      fs.mkdirSync(path.dirname(full), { recursive: true });
-      fs.writeFileSync(full, text);
+      await fs.mkdir(path.dirname(full), { recursive: true });
+      // Readers never see an empty file.
+      await fs.writeFile(`${full}.new`, text);
+      await fs.rename(`${full}.new`, full);
     }
     this.written = texts;
   }

@@ -1,10 +1,9 @@
 /** Network namespaces that root has given a name, as `ip netns` and container networks do. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { runProgram } from '../block-device/run-program';
+import { namespaceOfSocket, OWN_NETWORK_NAMESPACE } from '../../system/network-namespaces';
 
 const NAMES = '/run/netns';
-const UNIX_SOCKETS = '/proc/self/net/unix';
 
 export interface NamedNamespace {
   readonly file: string;
@@ -32,25 +31,13 @@ export function namedNamespaces(): readonly NamedNamespace[] {
   });
 }
 
-/**
- * Where the client of an accepted unix socket is; undefined: with us, or in none of `candidates`. The kernel lists our end in the
- * client's namespace. Rejects if that cannot be found out.
- */
-export async function namespaceOfClient(
+/** Where the client of an accepted unix socket is; undefined: with us, or in none of `candidates`. */
+export function namespaceOfClient(
   descriptor: number,
   candidates: readonly NamedNamespace[],
-): Promise<NamedNamespace | undefined> {
-  const row = new RegExp(`^(?:\\S+ +){6}${fs.fstatSync(descriptor).ino} `, 'm');
-  if (row.test(fs.readFileSync(UNIX_SOCKETS, 'latin1'))) return undefined;
-  const found: NamedNamespace[] = [];
-  for (const candidate of candidates) {
-    const sockets = await runProgram('nsenter', [`--net=${candidate.file}`, 'cat', UNIX_SOCKETS]).catch(
-      () => '',
-    );
-    if (row.test(sockets)) found.push(candidate);
-  }
-  // Names of sockets may have line breaks, and pass for rows.
-  if (new Set(found.map(({ inode }) => inode)).size > 1)
-    throw new Error('cannot tell which network namespace the caller is in');
-  return found[0];
+): NamedNamespace | undefined {
+  const found = namespaceOfSocket(descriptor);
+  return found === inodeOf(OWN_NETWORK_NAMESPACE)
+    ? undefined
+    : candidates.find(({ inode }) => inode === found);
 }

@@ -3,14 +3,12 @@ import os from 'node:os';
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { plainHost } from '../../control/contract/host-address';
 import { type ChangePath, type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { errorMessage } from '../../control/program/system-error';
 import { refuse } from '../../engine/admin/answer';
 import { type Host } from '../../engine/host';
 import { type Connection } from '../../engine/objects';
 import { type Endpoint } from '../../engine/ports';
 import { logLine } from '../../engine/state/object-log';
 import { type NamedNamespace, namedNamespaces, namespaceOfClient, stillExists } from './named-namespace';
-import { SocketMaker } from './socket-maker';
 
 /** Milliseconds between two looks whether the namespaces that are used still exist. */
 const LOOK = 500;
@@ -23,7 +21,7 @@ const isOurs = (host: string): boolean =>
 
 export class PathNamespaces {
   /** By local endpoint. */
-  private readonly makers = new Map<string, SocketMaker>();
+  private readonly namespaces = new Map<string, NamedNamespace>();
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -32,30 +30,20 @@ export class PathNamespaces {
   ) {}
 
   /** Undefined: it is in the daemon's namespace. */
-  readonly makerOf = (local: Endpoint): SocketMaker | undefined => this.makers.get(keyOf(local));
+  readonly namespaceOf = (local: Endpoint): NamedNamespace | undefined => this.namespaces.get(keyOf(local));
 
   /** `client`: descriptor of the connection by which it was asked for. */
   newPath(request: ChangePath, client: number, respond: Respond): void {
     const named = namedNamespaces();
-    if (named.length === 0) return this.add(request, undefined, respond);
-    const find = async (): Promise<NamedNamespace | undefined> =>
-      isOurs(plainHost(request.local.host)) ? undefined : namespaceOfClient(client, named);
-    find().then(
-      (namespace) => this.add(request, namespace, respond),
-      (error: unknown) => respond(refuse(ErrorCode.InvalidRequest, errorMessage(error))),
-    );
-  }
-  private add(request: ChangePath, namespace: NamedNamespace | undefined, respond: Respond): void {
-    const isThere = (maker: SocketMaker | undefined): boolean => maker?.namespace.inode === namespace?.inode;
-    if (!this.tiedTo(request).map(this.makerOf).every(isThere))
+    const isForeign = named.length > 0 && !isOurs(plainHost(request.local.host));
+    if (isForeign && client < 0) return respond(refuse(ErrorCode.InvalidRequest, 'the caller has left'));
+    const namespace = isForeign ? namespaceOfClient(client, named) : undefined;
+    if (this.tiedTo(request).some((local) => this.namespaceOf(local)?.inode !== namespace?.inode))
       return respond(
         refuse(ErrorCode.InvalidRequest, 'connection already assigned to a different network namespace'),
       );
     this.ask(request, (reply) => {
-      if (isSuccess(reply.code)) {
-        const maker = namespace && ([...this.makers.values()].find(isThere) ?? new SocketMaker(namespace));
-        this.assign(keyOf(request.local), maker);
-      }
+      if (isSuccess(reply.code)) this.assign(keyOf(request.local), namespace);
       respond(reply);
     });
   }
@@ -67,12 +55,10 @@ export class PathNamespaces {
         .filter((other) => connection.peerNodeId === peerNodeId || keyOf(other) === keyOf(local)),
     );
   }
-  private assign(key: string, maker: SocketMaker | undefined): void {
-    const former = this.makers.get(key);
-    if (maker === undefined) this.makers.delete(key);
-    else this.makers.set(key, maker);
-    if (former !== undefined && ![...this.makers.values()].includes(former)) former.stop();
-    if (this.makers.size > 0) this.timer ??= setInterval(() => this.look(), LOOK).unref();
+  private assign(key: string, namespace: NamedNamespace | undefined): void {
+    if (namespace === undefined) this.namespaces.delete(key);
+    else this.namespaces.set(key, namespace);
+    if (this.namespaces.size > 0) this.timer ??= setInterval(() => this.look(), LOOK).unref();
     else {
       clearInterval(this.timer);
       this.timer = undefined;
@@ -81,16 +67,14 @@ export class PathNamespaces {
 
   /** Our sockets would keep a deleted namespace and its interfaces for ever. */
   private look(): void {
-    const gone = new Set(
-      [...new Set(this.makers.values())].filter(({ namespace }) => !stillExists(namespace)),
-    );
-    const unused = new Set(this.makers.keys());
-    for (const maker of gone) maker.stop();
+    const gone = new Set([...this.namespaces.values()].filter((namespace) => !stillExists(namespace)));
+    const unused = new Set(this.namespaces.keys());
     for (const { connections } of this.host().resources.values())
       for (const connection of connections) {
         const locals = connection.paths.map(({ local }) => local);
         for (const local of locals) unused.delete(keyOf(local));
-        if (locals.map(this.makerOf).some((maker) => maker && gone.has(maker))) this.leave(connection);
+        if (locals.map(this.namespaceOf).some((namespace) => namespace && gone.has(namespace)))
+          this.leave(connection);
       }
     for (const key of unused) this.assign(key, undefined);
   }

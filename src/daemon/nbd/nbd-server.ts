@@ -1,12 +1,16 @@
 /** An NBD server: the unix socket of one device in the run directory, or a TCP port for all devices. */
+import dns from 'node:dns';
 import fs from 'node:fs';
 import net from 'node:net';
+import { errorCode, errorText } from '../../control/program/system-error';
 import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
 import { type Endpoint, type Scheduler } from '../../engine/ports';
+import { boundTcpSocket, ListeningSocket, listenPrivately } from '../../system/listening-socket';
+import { readIpAddress } from '../../system/socket-address';
+import { type Accepted } from '../../system/sockets';
 import { roomAfter } from '../process/descriptor-limit';
 import { type InputQueue } from '../network/input-queue';
 import { slabPool } from '../network/receive-memory';
-import { descriptorOf } from '../network/socket-handle';
 import { TcpStream } from '../network/tcp-stream';
 import { TlsStream } from '../network/tls-stream';
 import { identityOf } from './client-identity';
@@ -30,8 +34,11 @@ export interface NetworkAccess extends Pick<NetworkSettings, 'allowed' | 'tls'> 
   onRefused(client: string, reason: string): void;
 }
 
+const cannotListen = (where: string, error: unknown): string =>
+  `listen ${errorCode(error)}: ${errorText(error)}: ${where}`;
+
 export class NbdServer {
-  private readonly server = net.createServer({ pauseOnConnect: true });
+  private server: ListeningSocket | undefined;
   private readonly connections = new Set<NbdConnection>();
   /** Not encrypted yet. */
   private readonly arriving = new Set<net.Socket>();
@@ -47,26 +54,21 @@ export class NbdServer {
     private readonly devices: DeviceDirectory,
     private readonly onError: (message: string) => void,
     private readonly budget = replyBudget,
-  ) {
-    this.server.on('connection', (socket) => this.accept(socket));
-    this.server.on('error', (error) => this.onError(error.message));
-  }
+  ) {}
 
   /** Listens on a unix socket that only its owner may use; a stale one is removed. */
   listenUnix(path: string): void {
     // rmSync alone takes longer to find nothing.
     if (fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined) fs.rmSync(path, { force: true });
-    const umask = process.umask(0o177);
     try {
-      this.server.listen(path);
-    } finally {
-      process.umask(umask);
+      this.server = listenPrivately(path, (client) => this.accept(client));
+    } catch (error) {
+      this.onError(cannotListen(path, error));
     }
   }
   /**
    * Listens on a TCP address: without `access` whoever reaches it may read and write. An address that this machine does not
-   * have, or that somebody else listens on, is waited for: it may move here together with the role of the Primary. Throws what
-   * is wrong with keys for TLS.
+   * have, or that somebody else listens on, is waited for: it may move here together with the role of the Primary.
    */
   listenTcp(host: string, port: number, access?: NetworkAccess): void {
     this.access = access;
@@ -76,37 +78,37 @@ export class NbdServer {
         (socket, flags) => this.serve(() => new TlsStream(this.queue, socket, nowhere, nowhere), flags),
         (client, reason) => access.onRefused(client, reason),
       );
-    const listen = (): void => void this.server.listen({ host, port, exclusive: true });
-    let told = false;
-    this.server.removeAllListeners('error');
-    this.server.on('error', (error: NodeJS.ErrnoException) => {
-      if (!told) this.onError(error.message);
-      told = true;
-      if (this.closed || !['EADDRINUSE', 'EADDRNOTAVAIL'].includes(error.code ?? '')) return;
-      this.retry = setTimeout(listen, RETRY);
-    });
-    this.server.on('listening', () => (told = false));
-    listen();
+    void this.keepTrying(host, port, false);
+  }
+  private async keepTrying(host: string, port: number, isTold: boolean): Promise<void> {
+    try {
+      const address = net.isIP(host) === 0 ? (await dns.promises.lookup(host)).address : host;
+      if (this.closed) return;
+      this.server = new ListeningSocket(boundTcpSocket(address, port, false), (client) =>
+        this.accept(client),
+      );
+    } catch (error) {
+      if (!isTold) this.onError(cannotListen(`${host}:${port}`, error));
+      if (this.closed || !['EADDRINUSE', 'EADDRNOTAVAIL'].includes(errorCode(error))) return;
+      this.retry = setTimeout(() => void this.keepTrying(host, port, true), RETRY);
+    }
   }
 
-  private accept(socket: net.Socket): void {
-    socket.on('error', () => undefined);
+  private accept(client: Accepted): void {
     const { access, entrance } = this;
-    const isWelcome = access === undefined || isAllowed(access, socket.remoteAddress);
-    if (!isWelcome) access.onRefused(socket.remoteAddress ?? 'a client', 'its address is not allowed');
-    if (!isWelcome || this.closed || this.connections.size + this.arriving.size >= MAX_CONNECTIONS) {
-      socket.destroy();
-      return;
-    }
-    if (!this.hasRoom(socket)) {
-      socket.destroy();
-      return;
-    }
+    const { fd } = client;
+    const address = readIpAddress(client.from)?.host;
+    const isWelcome = access === undefined || isAllowed(access, address);
+    if (!isWelcome) access.onRefused(address ?? 'a client', 'its address is not allowed');
+    if (!isWelcome || this.connections.size + this.arriving.size >= MAX_CONNECTIONS || !this.hasRoom(fd))
+      return fs.closeSync(fd);
     if (entrance === undefined) {
-      const identity = identityOf(socket);
-      this.serve(() => new TcpStream(this.queue, socket, nowhere, nowhere, slabPool), undefined, identity);
+      const identity = identityOf(client);
+      this.serve(() => new TcpStream(this.queue, fd, nowhere, nowhere, slabPool), undefined, identity);
       return;
     }
+    const socket = new net.Socket({ fd, readable: true, writable: true });
+    socket.on('error', () => undefined);
     this.arriving.add(socket);
     const patience = setTimeout(() => socket.destroy(), PATIENCE);
     entrance.accept(socket, () => {
@@ -115,8 +117,8 @@ export class NbdServer {
     });
   }
   /** Tools, disks and peers need descriptors, too. */
-  private hasRoom(socket: net.Socket): boolean {
-    const { limit, scarce, reserved } = roomAfter(descriptorOf(socket));
+  private hasRoom(fd: number): boolean {
+    const { limit, scarce, reserved } = roomAfter(fd);
     if (scarce && Date.now() > this.lastWarning + WARN_AGAIN) {
       this.lastWarning = Date.now();
       this.onError(
@@ -158,7 +160,7 @@ export class NbdServer {
     if (this.closed) return;
     this.closed = true;
     clearTimeout(this.retry);
-    this.server.close();
+    this.server?.close();
     for (const socket of this.arriving) socket.destroy();
     for (const connection of [...this.connections]) connection.end();
   }

@@ -1,8 +1,7 @@
 /** NBD for other machines: where, for whom, and how (UDRBD_NBD_...). */
 import net from 'node:net';
-import { type TlsOptions } from 'node:tls';
 import { ControlError } from '../../control/channel/control-error';
-import { type Environment, readTlsSettings } from './tls-settings';
+import { type Environment, readTlsSettings, type TlsKeys } from './tls-settings';
 
 export interface NetworkSettings {
   readonly host: string;
@@ -11,7 +10,7 @@ export interface NetworkSettings {
   readonly allowed: net.BlockList | undefined;
   readonly readOnly: boolean;
   /** Nobody is served without it. */
-  readonly tls: TlsOptions | undefined;
+  readonly tls: TlsKeys | undefined;
 }
 
 function refuse(text: string): never {

@@ -4,6 +4,7 @@
  */
 import { type Socket } from 'node:net';
 import tls from 'node:tls';
+import { errorMessage } from '../../control/program/system-error';
 import {
   HandshakeFlag,
   MAX_OPTION,
@@ -13,6 +14,7 @@ import {
   OPTION_REPLY_MAGIC,
   OptionReply,
 } from './protocol';
+import { type TlsKeys } from './tls-settings';
 
 const HEADER = 16;
 const FLAGS = 4;
@@ -34,49 +36,39 @@ function reply(option: number, type: number, reason = ''): Buffer {
   return Buffer.concat([head, Buffer.from(reason)]);
 }
 
-/** A client whose handshake is under way. */
-interface Guest {
-  readonly flags: number;
-  readonly onLeft: () => void;
-}
-
 /** Is given the encrypted stream and the flags that the client had sent. */
 export type OnSecure = (stream: tls.TLSSocket, clientFlags: number) => void;
 
-const nameOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
-
 export class TlsEntrance {
-  private readonly server: tls.Server;
-  /** By address and port. */
-  private readonly guests = new Map<string, Guest>();
-
-  /** Throws what is wrong with the keys. */
   constructor(
-    options: tls.TlsOptions,
-    onSecure: OnSecure,
-    onRefused: (address: string, reason: string) => void,
-  ) {
-    this.server = tls.createServer(options, (stream) => {
-      stream.on('error', () => undefined);
-      const guest = this.guests.get(nameOf(stream));
-      this.guests.delete(nameOf(stream));
-      guest?.onLeft();
-      if (guest === undefined) stream.destroy();
-      else onSecure(stream, guest.flags);
-    });
-    this.server.on('tlsClientError', (error, stream) => {
-      onRefused(stream.remoteAddress ?? 'that is gone', error.message);
+    private readonly keys: TlsKeys,
+    private readonly onSecure: OnSecure,
+    private readonly onRefused: (address: string, reason: string) => void,
+  ) {}
+
+  /** A server for each client: it has the keys of this moment, and no earlier session to resume. */
+  private shakeHands(socket: Socket, flags: number, onLeft: () => void): void {
+    const address = socket.remoteAddress ?? 'that is gone';
+    const refuse = (error: unknown, stream: Socket): void => {
+      this.onRefused(address, errorMessage(error));
       stream.destroy();
-    });
+    };
+    try {
+      const server = tls.createServer(this.keys(), (stream) => {
+        stream.on('error', () => undefined);
+        onLeft();
+        this.onSecure(stream, flags);
+      });
+      server.on('tlsClientError', (error, stream) => refuse(stream.authorizationError ?? error, stream));
+      server.emit('connection', socket);
+    } catch (error) {
+      refuse(error, socket);
+    }
   }
 
   /** A new connection, from which nothing was read. `onLeft`: it is encrypted, or gone. */
   accept(socket: Socket, onLeft: () => void): void {
-    const name = nameOf(socket);
-    socket.on('close', () => {
-      this.guests.delete(name);
-      onLeft();
-    });
+    socket.on('close', onLeft);
     let text = Buffer.alloc(0);
     let flags: number | undefined;
     const onData = (bytes: Buffer): void => {
@@ -94,8 +86,8 @@ export class TlsEntrance {
         if (option === Option.STARTTLS && length === 0 && text.length === 0) {
           socket.off('data', onData);
           socket.pause();
-          this.guests.set(name, { flags, onLeft });
-          socket.write(reply(option, OptionReply.ACK), () => this.server.emit('connection', socket));
+          const clientFlags = flags;
+          socket.write(reply(option, OptionReply.ACK), () => this.shakeHands(socket, clientFlags, onLeft));
           return;
         }
         answer(socket, option);

@@ -4,6 +4,7 @@ import path from 'node:path';
 import tls from 'node:tls';
 import { ControlError } from '../../control/channel/control-error';
 import { errorMessage, errorText } from '../../control/program/system-error';
+import { revocationLists } from '../network/revocation-lists';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -29,12 +30,24 @@ function readPrivateFile(file: string): Buffer {
   return text;
 }
 
-/** `server-cert.pem`, `server-key.pem` and `ca-cert.pem`, whose clients alone are let in unless `verify` is false. */
+/** The file is optional. One that is there and unusable is an error: ignoring it would let revoked clients in. */
+function readRevocations(file: string): string[] {
+  if (fs.lstatSync(file, { throwIfNoEntry: false }) === undefined) return [];
+  const lists = revocationLists(readKeyFile(file));
+  if (lists.length > 0) return lists;
+  throw new ControlError(
+    'run-directory',
+    `${file} has no revocation list in PEM format. Convert one in DER format with 'openssl crl -inform DER'.`,
+  );
+}
+
+/** Unless `verify` is false, only clients of `ca-cert.pem` that `ca-crl.pem` does not revoke are let in. */
 function certificates(folder: string, verify: boolean): tls.TlsOptions {
   return {
     cert: readKeyFile(path.join(folder, 'server-cert.pem')),
     key: readPrivateFile(path.join(folder, 'server-key.pem')),
     ca: readKeyFile(path.join(folder, 'ca-cert.pem')),
+    crl: readRevocations(path.join(folder, 'ca-crl.pem')),
     requestCert: verify,
     rejectUnauthorized: verify,
     minVersion: 'TLSv1.2',
@@ -76,11 +89,18 @@ function checked(options: tls.TlsOptions, folder: string): tls.TlsOptions {
   return options;
 }
 
-/** Undefined: no TLS. Throws ControlError. */
-export function readTlsSettings(env: Environment): tls.TlsOptions | undefined {
+/** Reads the files anew, so that a renewal or a revocation needs no restart. Throws ControlError. */
+export type TlsKeys = () => tls.TlsOptions;
+
+/** Undefined: no TLS. Throws ControlError, also for what is wrong with the files now. */
+export function readTlsSettings(env: Environment): TlsKeys | undefined {
   const { UDRBD_NBD_TLS_CERTIFICATES: folder, UDRBD_NBD_TLS_PSK: file, UDRBD_NBD_TLS_VERIFY: verify } = env;
   if (folder && file)
     throw new ControlError('run-directory', 'Set UDRBD_NBD_TLS_CERTIFICATES or UDRBD_NBD_TLS_PSK, not both.');
-  if (folder) return checked(certificates(folder, verify !== 'no'), folder);
-  return file ? preSharedKeys(file) : undefined;
+  let keys: TlsKeys;
+  if (folder) keys = () => checked(certificates(folder, verify !== 'no'), folder);
+  else if (file) keys = () => preSharedKeys(file);
+  else return undefined;
+  keys();
+  return keys;
 }

@@ -10,7 +10,9 @@ import {
   type ErrnoCode,
   type StreamReceiver,
 } from '../../engine/ports';
+import { withoutSessionTickets } from '../../system/tls-tickets';
 import { type InputQueue } from './input-queue';
+import { revocationLists } from './revocation-lists';
 import { TlsStream } from './tls-stream';
 
 export type KeyFiles = Pick<Encryption, 'authorities' | 'certificate' | 'privateKey'>;
@@ -29,8 +31,10 @@ function readPem(option: string, file: string): Buffer {
 
 /** Read for each connection: certificates are renewed. Throws an Error that says what is wrong. */
 function readKeys({ authorities, certificate, privateKey }: KeyFiles): tls.SecureContextOptions {
+  const keyring = readPem('tls-keyring', authorities);
   const keys: tls.SecureContextOptions = {
-    ca: readPem('tls-keyring', authorities),
+    ca: keyring,
+    crl: revocationLists(keyring),
     cert: readPem('tls-certificate', certificate),
     key: readPem('tls-privkey', privateKey),
     minVersion: 'TLSv1.3',
@@ -52,6 +56,8 @@ export function whyNotEncrypted(files: KeyFiles): string | undefined {
 
 /** A stream of the engine's kind as Node's TLS wants it. */
 class PlainSide extends Duplex implements StreamReceiver {
+  /** Every byte is copied at once, so the stream may use its memory again. */
+  readonly window = { kept: 0, missing: 0, moveTo: () => undefined };
   private waiting: (() => void) | undefined;
 
   constructor(
@@ -64,7 +70,6 @@ class PlainSide extends Duplex implements StreamReceiver {
   }
   // --- StreamReceiver
   onBytes(bytes: Uint8Array): void {
-    // Their memory is used again.
     if (!this.push(Buffer.from(bytes))) this.stream.pauseReading();
   }
   onClosed(_error: ErrnoCode): void {
@@ -126,20 +131,27 @@ export function encryptStream(
   plain.on('error', onError);
   plain.on('close', () => fail('the peer closed the connection', false));
   const onSecure = (socket: tls.TLSSocket): void => {
+    // Not left to Node (rejectUnauthorized), which hangs up before it tells why.
+    if (!socket.authorized)
+      return fail(`the peer's certificate is refused: ${errorMessage(socket.authorizationError)}`, true);
     const wrong =
       peerName === '' ? undefined : tls.checkServerIdentity(peerName, socket.getPeerCertificate());
     if (wrong !== undefined) onError(wrong);
-    else end(() => waiter.onEncrypted(new TlsStream(queue, socket, stream.local, stream.remote)));
+    else end(() => waiter.onEncrypted(new TlsStream(queue, socket, stream.local, stream.remote, stream)));
   };
   try {
     const keys = readKeys(encryption);
     if (isServer) {
-      const server = tls.createServer({ ...keys, requestCert: true, rejectUnauthorized: true }, onSecure);
+      // The kernel module ends a connection on which anything but data follows the handshake.
+      const server = withoutSessionTickets(() =>
+        tls.createServer({ ...keys, requestCert: true, rejectUnauthorized: false }, onSecure),
+      );
       server.on('tlsClientError', onError);
       server.emit('connection', plain);
     } else {
-      const socket = tls.connect({ ...keys, socket: plain, checkServerIdentity: () => undefined }, () =>
-        onSecure(socket),
+      const socket = tls.connect(
+        { ...keys, socket: plain, rejectUnauthorized: false, checkServerIdentity: () => undefined },
+        () => onSecure(socket),
       );
       socket.on('error', onError);
     }

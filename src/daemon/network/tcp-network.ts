@@ -1,5 +1,5 @@
 /** DRBD's TCP connections on a real machine. */
-import net from 'node:net';
+import fs from 'node:fs';
 import {
   Errno,
   type ByteStream,
@@ -13,147 +13,113 @@ import {
   type Listener,
   type Network,
   type Retained,
+  type SocketOptions,
   type TimerHandle,
 } from '../../engine/ports';
+import { systemError } from '../../system/libc';
+import { boundTcpSocket, ListeningSocket } from '../../system/listening-socket';
+import { inNetworkNamespace } from '../../system/network-namespaces';
+import { ipAddress, readIpAddress } from '../../system/socket-address';
+import { type Accepted, connect, optionOf, prepared } from '../../system/sockets';
+import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
 import { type InputQueue } from './input-queue';
-import { type BoundSocket, type SocketMaker } from '../namespaces/socket-maker';
+import { type NamedNamespace, stillExists } from '../namespaces/named-namespace';
 import { errnoOf } from '../os-error';
 import { encryptStream, type KeyFiles, whyNotEncrypted } from './peer-encryption';
 import { type Slab, slabPool } from './receive-memory';
+import { setBuffers } from './socket-buffers';
 import { TcpStream } from './tcp-stream';
 
-const BACKLOG = 64;
 const EAFNOSUPPORT = 97;
 
-/** Who makes the sockets of a local endpoint that is in another network namespace. */
-export type MakerOf = (local: Endpoint) => SocketMaker | undefined;
+/** The network namespace of a local endpoint; undefined: the daemon's own. */
+export type NamespaceOf = (local: Endpoint) => NamedNamespace | undefined;
 
 /** TCP over IP is what we have: neither SDP nor SuperSockets. */
 const isSupported = (endpoint: Endpoint): boolean => endpoint.family === 'ipv4' || endpoint.family === 'ipv6';
 
-const withoutMapping = (host: string): string => host.replace(/^::ffff:(?=\d+\.)/i, '');
-
 class TcpListener implements Listener {
-  private readonly server: net.Server;
+  private socket: ListeningSocket | undefined;
   private closed = false;
 
+  /** `open` makes the bound socket, or throws. */
   constructor(
     private readonly queue: InputQueue,
     private readonly local: Endpoint,
     private readonly waiter: IncomingWaiter,
-    maker: SocketMaker | undefined,
+    open: () => number,
   ) {
-    this.server = net.createServer({ pauseOnConnect: true, noDelay: true });
-    this.server.on('connection', (socket) => this.accept(socket));
-    this.server.on('error', (error) => this.failed(errnoOf(error)));
-    if (!isSupported(local)) {
-      this.failed(EAFNOSUPPORT);
-      return;
+    try {
+      this.socket = new ListeningSocket(open(), (connection) => this.accept(connection));
+    } catch (error) {
+      queue.later(() => {
+        if (!this.closed) waiter.onListenFailed(errnoOf(error));
+      });
     }
-    const { host, port, family } = local;
-    if (maker !== undefined) maker.bind(local, (bound) => this.listenOn(bound));
-    else this.server.listen({ host, port, backlog: BACKLOG, exclusive: true, ipv6Only: family === 'ipv6' });
   }
-  private listenOn(bound: BoundSocket | ErrnoCode): void {
-    if (typeof bound === 'number') return this.failed(bound);
-    if (this.closed) return bound.close();
-    this.server.listen(bound, BACKLOG);
-  }
-  private accept(socket: net.Socket): void {
-    // Whatever happens to it before somebody takes it must not end the daemon.
-    socket.on('error', () => undefined);
-    const { remoteAddress, remotePort } = socket;
-    if (this.closed || remoteAddress === undefined || remotePort === undefined) {
-      socket.destroy();
-      return;
-    }
-    const remote: Endpoint = {
-      family: this.local.family,
-      host: withoutMapping(remoteAddress),
-      port: remotePort,
-    };
-    const stream = new TcpStream(this.queue, socket, this.local, remote, slabPool);
+  private accept({ fd, from }: Accepted): void {
+    const remote: Endpoint = { ...this.local, ...readIpAddress(from) };
+    const stream = new TcpStream(this.queue, fd, this.local, remote, slabPool);
     this.queue.input(() => {
       if (this.closed) stream.destroy();
       else this.waiter.onIncoming(stream);
     });
   }
-  private failed(error: ErrnoCode): void {
-    this.queue.later(() => {
-      if (!this.closed) this.waiter.onListenFailed(error);
-    });
-  }
   close(): void {
-    if (this.closed) return;
     this.closed = true;
-    this.server.close();
+    this.socket?.close();
   }
 }
 
 class TcpAttempt implements ConnectAttempt {
   private over = false;
-  private socket: net.Socket | undefined;
+  private pending: { readonly fd: number; readonly watch: DescriptorWatch } | undefined;
   private timer: TimerHandle | undefined;
 
+  /** `open` makes the socket and begins to connect it, or throws. `onConnected` takes it over. */
   constructor(
     private readonly queue: InputQueue,
-    private readonly local: Endpoint,
-    private readonly remote: Endpoint,
     private readonly timeout: number,
-    private readonly waiter: ConnectWaiter,
-    maker: SocketMaker | undefined,
+    open: () => number,
+    private readonly onConnected: (fd: number) => void,
+    private readonly onFailed: (error: ErrnoCode) => void,
   ) {
-    if (!isSupported(local) || !isSupported(remote)) queue.later(() => this.failed(EAFNOSUPPORT));
-    else if (maker !== undefined) maker.bind({ ...local, port: 0 }, (bound) => this.openFrom(bound));
     // Who asked for many connections at once gets all answers before the first is tried.
-    else setImmediate(() => this.open());
+    setImmediate(() => this.begin(open));
   }
-  private openFrom(bound: BoundSocket | ErrnoCode): void {
-    if (typeof bound === 'number') this.queue.later(() => this.failed(bound));
-    else if (this.over) bound.close();
-    else this.open(bound);
-  }
-  private open(handle?: BoundSocket): void {
-    const { over, queue, local, remote, timeout } = this;
+  private begin(open: () => number): void {
+    const { over, queue, timeout } = this;
     if (over) return;
     try {
-      this.socket = net.connect({
-        host: remote.host,
-        port: remote.port,
-        ...(handle === undefined ? { localAddress: local.host } : { handle, manualStart: true }),
-        family: remote.family === 'ipv6' ? 6 : 4,
-        autoSelectFamily: false,
-        noDelay: true,
-      });
+      const fd = open();
+      this.pending = { fd, watch: watchDescriptor(fd, () => queue.input(() => this.ended(fd)), 'writable') };
     } catch (error) {
       queue.later(() => this.failed(errnoOf(error)));
       return;
     }
-    this.socket.on('connect', () => queue.input(() => this.connected()));
-    this.socket.on('error', (error) => queue.input(() => this.failed(errnoOf(error))));
     this.timer = queue.after(timeout, { onTimer: () => this.failed(Errno.ETIMEDOUT) });
   }
-  private connected(): void {
-    const { socket } = this;
-    if (this.over || socket === undefined) return;
+  private ended(fd: number): void {
+    if (this.over) return;
+    const error = optionOf(fd, 'SO_ERROR');
+    if (error !== 0) return this.failed(error);
     this.finish();
-    // Who opens which stream is decided by the configured addresses, not by the port the kernel chose.
-    this.waiter.onConnected(new TcpStream(this.queue, socket, this.local, this.remote, slabPool));
+    this.onConnected(fd);
   }
   private failed(error: ErrnoCode): void {
     if (this.over) return;
-    this.finish();
-    this.socket?.destroy();
-    this.waiter.onConnectFailed(error);
+    this.cancel();
+    this.onFailed(error);
   }
   private finish(): void {
     this.over = true;
     this.timer?.cancel();
+    this.pending?.watch.close();
   }
   cancel(): void {
     if (this.over) return;
     this.finish();
-    this.socket?.destroy();
+    if (this.pending !== undefined) fs.closeSync(this.pending.fd);
   }
 }
 
@@ -167,11 +133,29 @@ class RetainedView implements Retained {
 export class TcpNetwork implements Network {
   constructor(
     private readonly queue: InputQueue,
-    private readonly makerOf?: MakerOf,
+    private readonly namespaceOf?: NamespaceOf,
   ) {}
 
-  listen(local: Endpoint, waiter: IncomingWaiter): Listener {
-    return new TcpListener(this.queue, local, waiter, this.makerOf?.(local));
+  /** A socket that is bound to `local` and, with `remote`, has begun to connect. Throws the system's error. */
+  private open(local: Endpoint, options: SocketOptions | undefined, remote?: Endpoint): number {
+    if (!isSupported(local) || !isSupported(remote ?? local)) throw systemError(-EAFNOSUPPORT, 'socket');
+    const make = (): number =>
+      prepared(
+        boundTcpSocket(local.host, remote === undefined ? local.port : 0, remote === undefined),
+        (fd) => {
+          // What cannot be set is said when the connection is established.
+          if (options !== undefined) setBuffers(fd, options);
+          if (remote !== undefined) connect(fd, ipAddress(remote.host, remote.port));
+        },
+      );
+    const namespace = this.namespaceOf?.(local);
+    if (namespace === undefined) return make();
+    if (!stillExists(namespace)) throw systemError(-Errno.EADDRNOTAVAIL, 'setns', namespace.file);
+    return inNetworkNamespace(namespace.file, make);
+  }
+
+  listen(local: Endpoint, waiter: IncomingWaiter, options?: SocketOptions): Listener {
+    return new TcpListener(this.queue, local, waiter, () => this.open(local, options));
   }
   retain(bytes: Uint8Array): Retained | undefined {
     const slab = slabPool.hold(bytes);
@@ -188,7 +172,20 @@ export class TcpNetwork implements Network {
   ): void {
     encryptStream(this.queue, stream, early, encryption, waiter);
   }
-  connect(local: Endpoint, remote: Endpoint, timeout: number, waiter: ConnectWaiter): ConnectAttempt {
-    return new TcpAttempt(this.queue, local, remote, timeout, waiter, this.makerOf?.(local));
+  connect(
+    local: Endpoint,
+    remote: Endpoint,
+    timeout: number,
+    waiter: ConnectWaiter,
+    options?: SocketOptions,
+  ): ConnectAttempt {
+    return new TcpAttempt(
+      this.queue,
+      timeout,
+      () => this.open(local, options, remote),
+      // Who opens which stream is decided by the configured addresses, not by the port the kernel chose.
+      (fd) => waiter.onConnected(new TcpStream(this.queue, fd, local, remote, slabPool)),
+      (error) => waiter.onConnectFailed(error),
+    );
   }
 }

@@ -1,12 +1,13 @@
 /** One TCP connection. What is written in a round of inputs is collected and leaves in one call. */
-import { type Socket } from 'node:net';
+import net from 'node:net';
 import { giveBack as giveBackCopy, pooledCopy } from '../../engine/data/disk/buffer-pool';
-import { type ByteStream, type Endpoint, type StreamReceiver } from '../../engine/ports';
+import { type ByteStream, type Endpoint, type SocketOptions, type StreamReceiver } from '../../engine/ports';
 import { type InputQueue, type RoundEnd } from './input-queue';
 import { errnoOf } from '../os-error';
 import { isGreaterAddress } from './raw-address';
 import { ReceiveMemory, type Slab, type SlabPool } from './receive-memory';
-import { descriptorOf, readInto, writeNow, writePartNow } from './socket-handle';
+import { setBuffers } from './socket-buffers';
+import { writeNow, writePartNow } from './write-now';
 
 /** Small writes are joined in pieces of this many bytes, 16 writes of 4 KiB to a peer for one; larger ones get a piece of their own. */
 const PIECE = 80 * 1024;
@@ -69,30 +70,32 @@ export class TcpStream implements ByteStream, RoundEnd {
   private aboveLowMark = false;
   private asked = false;
   private urgent = false;
-  private readonly socket: Socket;
+  private readonly socket: net.Socket;
   private readonly memory: ReceiveMemory;
-  private readonly descriptor: number;
+  private corks = true;
   private arrived = 0;
   private reading = false;
 
-  /** `socket` must not have read yet. `slabs`: the receiver counts its views of what it is given there. */
+  /** Takes over `descriptor`, a connected socket. `slabs`: the receiver counts its views of what it is given there. */
   constructor(
     private readonly queue: InputQueue,
-    socket: Socket,
+    private readonly descriptor: number,
     readonly local: Endpoint,
     readonly remote: Endpoint,
     private readonly slabs?: SlabPool,
   ) {
     const memory = new ReceiveMemory(slabs);
     this.memory = memory;
-    this.socket = readInto(socket, {
-      space: () => memory.space(),
-      onRead: (length) => {
+    const onread: net.OnReadOpts = {
+      buffer: () => memory.space(),
+      callback: (length) => {
         this.arrived = length;
         queue.data(this.delivery, length < BULK);
+        return true;
       },
-    });
-    this.descriptor = descriptorOf(this.socket);
+    };
+    const options = { fd: descriptor, readable: true, writable: true, onread };
+    this.socket = new net.Socket(options);
     this.socket.setNoDelay(true);
     this.socket.setKeepAlive(true, 30_000);
     this.socket.on('end', () => this.tellClosed(0));
@@ -119,6 +122,10 @@ export class TcpStream implements ByteStream, RoundEnd {
   /** What was to be sent and did not fit into the socket. */
   get stuckBytes(): number {
     return this.written.length === 0 ? 0 : this.socket.writableLength;
+  }
+  tune(options: SocketOptions): readonly string[] {
+    this.corks = options.tcpCork;
+    return this.socket.destroyed ? [] : setBuffers(this.descriptor, options);
   }
   setReceiver(receiver: StreamReceiver): void {
     const first = this.receiver === undefined;
@@ -152,15 +159,19 @@ export class TcpStream implements ByteStream, RoundEnd {
   }
   private ask(length: number): void {
     this.held += length;
-    if (this.held >= URGENT) {
+    // Also if the socket then takes all of it at once: a writer that has seen `queuedBytes` may be waiting.
+    if (this.queuedBytes > LOW_MARK) this.aboveLowMark = true;
+    if (this.held >= URGENT || !this.corks) {
       if (this.urgent) return;
       this.urgent = this.asked = true;
-      this.queue.afterInputs(this);
+      if (this.corks) this.queue.afterInputs(this);
+      else this.queue.soon(this.uncorked);
     } else if (!this.asked) {
       this.asked = true;
       this.queue.afterTurn(this);
     }
   }
+  private readonly uncorked = { run: () => this.endRound() };
   private append(bytes: Uint8Array): void {
     if (this.tail !== undefined && this.tailUsed + bytes.length > this.tail.length) this.closeTail();
     if (this.tail === undefined) {
@@ -181,7 +192,10 @@ export class TcpStream implements ByteStream, RoundEnd {
     // What was first not urgent and then was has left already.
     if (!this.asked) return;
     this.asked = this.urgent = false;
-    if (this.pieces.length === 0 && this.writeTail()) return;
+    if (this.pieces.length > 0 || !this.writeTail()) this.writePieces();
+    this.tellIfDrained();
+  }
+  private writePieces(): void {
     this.closeTail();
     const { pieces } = this;
     this.pieces = [];
@@ -195,14 +209,13 @@ export class TcpStream implements ByteStream, RoundEnd {
       socket.write(piece.bytes, this.onWritten);
     }
     if (rest.length > 1) socket.uncork();
-    if (socket.writableLength > LOW_MARK) this.aboveLowMark = true;
     if (this.ending) socket.end();
   }
   /** The usual case: one piece, which the kernel takes whole, so that it can be filled again. */
   private writeTail(): boolean {
     const { tail, tailUsed, socket, descriptor } = this;
     if (tail === undefined || this.closed || this.ending) return false;
-    if (descriptor < 0 || socket.destroyed || socket.writableLength > 0) return false;
+    if (socket.destroyed || socket.writableLength > 0) return false;
     const taken = writePartNow(descriptor, tail, tailUsed);
     if (taken === tailUsed) {
       this.held = 0;
@@ -222,7 +235,7 @@ export class TcpStream implements ByteStream, RoundEnd {
   };
   /** Returns what the kernel did not take. */
   private writeDirectly(pieces: readonly Uint8Array[]): Waiting[] {
-    if (this.descriptor < 0 || this.socket.destroyed) return pieces.map(this.own);
+    if (this.socket.destroyed) return pieces.map(this.own);
     let first = 0;
     while (first < pieces.length) {
       const batch = pieces.length <= MOST_PIECES ? pieces : pieces.slice(first, first + MOST_PIECES);
@@ -245,12 +258,15 @@ export class TcpStream implements ByteStream, RoundEnd {
       else giveBack(piece.bytes);
       if (piece.slab !== undefined) this.slabs?.release(piece.slab);
     }
+    this.tellIfDrained();
+  };
+  private tellIfDrained(): void {
     if (!this.aboveLowMark || this.queuedBytes > LOW_MARK) return;
     this.aboveLowMark = false;
     this.queue.later(() => {
       if (!this.closed) this.receiver?.onDrained();
     });
-  };
+  }
 
   pauseReading(): void {
     this.read(false);

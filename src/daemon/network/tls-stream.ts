@@ -1,6 +1,6 @@
 /** An encrypted connection for those who know streams of bytes only. */
 import { type TLSSocket } from 'node:tls';
-import { type ByteStream, type Endpoint, type StreamReceiver } from '../../engine/ports';
+import { type ByteStream, type Endpoint, type SocketOptions, type StreamReceiver } from '../../engine/ports';
 import { type InputQueue } from './input-queue';
 import { errnoOf } from '../os-error';
 import { isGreaterAddress } from './raw-address';
@@ -14,12 +14,15 @@ export class TlsStream implements ByteStream {
   private told = false;
   private aboveLowMark = false;
   private corked = false;
+  private corks = true;
 
   constructor(
     private readonly queue: InputQueue,
     private readonly socket: TLSSocket,
     readonly local: Endpoint,
     readonly remote: Endpoint,
+    /** Carries the encrypted bytes. */
+    private readonly below?: ByteStream,
   ) {
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 30_000);
@@ -36,6 +39,10 @@ export class TlsStream implements ByteStream {
   }
   get stuckBytes(): number {
     return this.queuedBytes;
+  }
+  tune(options: SocketOptions): readonly string[] {
+    this.corks = options.tcpCork;
+    return this.below?.tune?.(options) ?? [];
   }
   setReceiver(receiver: StreamReceiver): void {
     const first = this.receiver === undefined;
@@ -58,15 +65,17 @@ export class TlsStream implements ByteStream {
     if (!this.corked) {
       this.corked = true;
       this.socket.cork();
-      setImmediate(() => {
-        this.corked = false;
-        this.socket.uncork();
-      });
+      if (this.corks) setImmediate(this.uncork);
+      else this.queue.soon({ run: this.uncork });
     }
     // They are the caller's again before they are encrypted.
     this.socket.write(new Uint8Array(bytes), this.onWritten);
     if (this.socket.writableLength > LOW_MARK) this.aboveLowMark = true;
   }
+  private readonly uncork = (): void => {
+    this.corked = false;
+    this.socket.uncork();
+  };
   private readonly onWritten = (): void => {
     if (!this.aboveLowMark || this.queuedBytes > LOW_MARK) return;
     this.aboveLowMark = false;

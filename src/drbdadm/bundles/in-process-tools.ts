@@ -1,6 +1,5 @@
 /** What drbdadm runs in this process. */
 import { RequestSkipped } from '../../control/channel/control-error';
-import { endLocking } from '../../control/channel/file-lock';
 import { closeStores, forgetMemory } from '../../drbdmeta/block-store';
 import { Handover } from '../../drbdmeta/handover';
 import { realHost } from '../../drbdmeta/host';
@@ -90,6 +89,5 @@ export function runDrbdmeta(words: readonly string[], io: DrbdmetaIo & Ordered):
 export function forgetEverything(): void {
   forgetConnections();
   closeStores();
-  endLocking();
   forgetMemory();
 }

@@ -13,6 +13,7 @@ import { plainHost } from '../../control/contract/host-address';
 import { type SocketAddress } from '../../control/contract/snapshot';
 import { type NetOptions as GivenNetOptions } from '../../options/option-values';
 import { netOptions } from '../apply-options';
+import { tuneStreams } from '../connection/tune-streams';
 import { sendProtocol } from '../connection/agree';
 import { type Host } from '../host';
 import { type Connection, type Resource } from '../objects';
@@ -133,6 +134,7 @@ export function changeNetOptions(host: Host, request: ChangeNetOptions, answer: 
   const wrong = checkNetOptions(host, options, connection) ?? checkRunning(connection, options);
   if (wrong !== undefined) return answer(refusal(wrong));
   connection.options = options;
+  tuneStreams(connection);
   if (connection.now.cstate >= ConnectionState.Connected) {
     sendProtocol(connection, true);
     for (const peerDevice of connection.peerDevices) host.peerActions.sendSyncParameters(peerDevice);

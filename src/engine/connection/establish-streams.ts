@@ -61,6 +61,7 @@ export class EstablishStreams implements ConnectWaiter {
     }
     this.interests = this.connection.paths.map((path) => ({
       path,
+      options: this.connection.options,
       onIncoming: (stream: ByteStream) => this.arriving.add(stream, path),
       onListenFailed: (error: ErrnoCode) => this.onListenFailed(error),
     }));
@@ -138,6 +139,7 @@ export class EstablishStreams implements ConnectWaiter {
       path.remote,
       timeout,
       this,
+      this.connection.options,
     );
   }
   /** With both streams in hand: wait a little, then see whether the peer kept them too; else accept. */

@@ -2,13 +2,21 @@
  * One listener per local endpoint, shared by all paths that have it; an accepted stream goes to the path whose remote
  * host it comes from (wire-protocol.md 4.1).
  */
-import { type ByteStream, type Endpoint, type ErrnoCode, type IncomingWaiter, type Listener } from '../ports';
+import {
+  type ByteStream,
+  type Endpoint,
+  type ErrnoCode,
+  type IncomingWaiter,
+  type Listener,
+  type SocketOptions,
+} from '../ports';
 import { isSameHost } from '../../control/contract/host-address';
 import { type Path } from '../objects';
 import { type Host } from '../host';
 
 export interface IncomingInterest {
   readonly path: Path;
+  readonly options: SocketOptions;
   onIncoming(stream: ByteStream): void;
   onListenFailed(error: ErrnoCode): void;
 }
@@ -51,7 +59,7 @@ export class IncomingStreams {
       entry = new SharedListener(this);
       this.shared.set(key, entry);
       entry.interests.add(interest);
-      entry.listener = this.host.ports.network.listen(interest.path.local, entry);
+      entry.listener = this.host.ports.network.listen(interest.path.local, entry, interest.options);
       return;
     }
     entry.interests.add(interest);

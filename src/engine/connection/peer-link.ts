@@ -8,6 +8,7 @@ import { type Packet } from '../../wire/packets';
 import { PacketReader } from '../../wire/reader';
 import {
   type ByteStream,
+  type SocketOptions,
   type ErrnoCode,
   type ReceiveWindow,
   type StreamReceiver,
@@ -143,6 +144,11 @@ export class PeerLink {
         if (live()) events.onDataDrained();
       },
     });
+  }
+
+  /** Returns warnings about options that the streams cannot take. */
+  tune(options: SocketOptions): ReadonlySet<string> {
+    return new Set([this.data, this.control].flatMap((stream) => stream?.tune?.(options) ?? []));
   }
 
   setContext(context: WireContext): void {

@@ -24,6 +24,7 @@ import {
   sendFeatures,
   sendProtocol,
 } from './agree';
+import { tuneStreams } from './tune-streams';
 import { encryptStreams } from './encrypt-streams';
 import { EstablishStreams, type EstablishedStreams } from './establish-streams';
 import { HandshakeTurns } from './handshake-turns';
@@ -280,7 +281,10 @@ export class Receiver {
       this.retry(connection);
     });
     link.adopt(streams.data, streams.control, {
-      onAdopted: () => sendFeatures(connection),
+      onAdopted: () => {
+        tuneStreams(connection);
+        sendFeatures(connection);
+      },
       onDataReadable: () => this.readData(connection),
       onControlReadable: () => this.readControl(connection),
       onDataClosed: (error) => this.onDataClosed(connection, error),

@@ -14,7 +14,7 @@ import {
   readNetworkSettings,
   warningOf,
 } from '../../../src/daemon/nbd/network-settings';
-import { makeCertificates } from '../../security/certificates';
+import { makeCertificates, revocationList } from '../../security/certificates';
 import { until } from '../../until';
 import { freePort, throwing } from '../port-waiters';
 import { MemoryDevice } from './memory-device';
@@ -56,7 +56,11 @@ async function serve(env: Record<string, string>): Promise<{ port: number; devic
   await until('it listens', async () => {
     const socket = net.connect({ host: '127.0.0.1', port });
     const listens = await new Promise<boolean>((resolve) =>
-      socket.on('connect', () => resolve(true)).on('error', () => resolve(false)),
+      // The server has dealt with it when it greets or hangs up.
+      socket
+        .on('data', () => resolve(true))
+        .on('end', () => resolve(true))
+        .on('error', () => resolve(false)),
     );
     socket.destroy();
     return listens;
@@ -206,6 +210,31 @@ describe('certificates', () => {
     // It trusts the server, which does not trust it.
     fs.copyFileSync(path.join(ours, 'ca-cert.pem'), path.join(theirs, 'ca-cert.pem'));
     expect(await fails('nbdinfo', uri(theirs))).toBe(true);
+  });
+
+  withClients('ca-crl.pem keeps out a revoked client from its next connection on', async () => {
+    const [ours, theirs] = [certificates('ours'), certificates('theirs')];
+    // The client has a folder without the list.
+    fs.cpSync(ours, at('client'), { recursive: true });
+    const list = path.join(ours, 'ca-crl.pem');
+    fs.writeFileSync(list, revocationList(ours));
+    const { port } = await serve({ UDRBD_NBD_TLS_CERTIFICATES: ours });
+    const isRefused = (): Promise<boolean> =>
+      fails('nbdinfo', '--size', `nbds://localhost:${port}/drbd7?tls-certificates=${at('client')}`);
+    expect(await isRefused()).toBe(false);
+
+    const twoLists = revocationList(theirs) + revocationList(ours, 'client');
+    fs.writeFileSync(list, twoLists.replaceAll('\n', '\r\n'));
+    expect(await isRefused()).toBe(true);
+    await until('the log says why', () => refused.includes('127.0.0.1: CERT_REVOKED'));
+
+    fs.writeFileSync(list, 'half a file');
+    expect(await isRefused()).toBe(true);
+    expect(refused.at(-1)).toContain('ca-crl.pem has no revocation list in PEM format');
+    expect(() => settingsOf({ UDRBD_NBD_TLS_CERTIFICATES: ours })).toThrow('no revocation list');
+
+    fs.rmSync(list);
+    expect(await isRefused()).toBe(false);
   });
 
   withClients('clients without a certificate, where only encryption is wanted', async () => {
