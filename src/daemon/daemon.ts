@@ -199,8 +199,8 @@ async function setUpResyncLimit(
 /** A disk whose data the engine does not use yet is being attached: only meta-data are looked at. */
 function isMetaData(host: Host, minor: number, disk: Disk, offset: number): boolean {
   const backing = host.minors.get(minor)?.backing;
-  if (backing?.dataDisk !== disk) return true;
-  if (backing.metaDisk !== disk) return false;
+  if (backing?.dataDisk.port !== disk) return true;
+  if (backing.metaDisk.port !== disk) return false;
   const { alByte, bitmapByte, superblockByte } = backing.layout;
   return offset >= Math.min(alByte, bitmapByte, superblockByte);
 }

@@ -1,5 +1,5 @@
 import { type Disks, type EnginePorts, type Log } from '../engine/ports';
-import { DiskErrorLog } from './disk/disk-error-log';
+import { readDiskIo } from './disk/disk-settings';
 import { FileDisks } from './disk/file-disks';
 import { type InputQueue } from './network/input-queue';
 import { NodeDigests } from './digests/node-digests';
@@ -21,7 +21,7 @@ export function enginePorts(
   return {
     scheduler: queue,
     random: new SecureRandom(),
-    disks: wrapDisks(new FileDisks(queue, new DiskErrorLog(log))),
+    disks: wrapDisks(new FileDisks(queue, log, readDiskIo(process.env))),
     network: new TcpNetwork(queue, namespaceOf),
     digests: new NodeDigests(),
     helpers: new UsermodeHelpers(queue, helper),

@@ -16,6 +16,7 @@ import {
 import { chooseBlockDevices, whatIsMissing } from './block-device/block-device-settings';
 import { requestTimeoutWarning } from './block-device/request-timeouts';
 import { Daemon } from './daemon';
+import { enlargeThreadPool } from './disk/thread-share';
 import { DaemonLog } from './logs/daemon-log';
 import { readStopWait } from './exports/last-users';
 import { readNetworkSettings } from './nbd/network-settings';
@@ -59,6 +60,7 @@ function dieOf(log: DaemonLog, error: unknown): never {
 }
 
 async function serve(options: Options): Promise<void> {
+  enlargeThreadPool();
   const directory = runDirectoryPath(process.env);
   const nodeName = hostName(process.env, os.hostname);
   ensureRunDirectory(directory);

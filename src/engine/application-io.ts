@@ -23,6 +23,11 @@ export interface OpenerIdentity {
 const UDEV = ['systemd-udevd', '(udev-worker)', 'udevd'];
 /** udev looks into every device that changes. */
 export const isUdev = (command: string): boolean => UDEV.includes(command);
+export interface Extent {
+  readonly length: number;
+  /** Takes no space, and reads as zeros. */
+  readonly isHole: boolean;
+}
 /** An open file on the device. Offsets and lengths are bytes, multiples of the device's block size. */
 export interface Opener {
   readonly writable: boolean;
@@ -33,6 +38,8 @@ export interface Opener {
   flush(waiter: IoWaiter): void;
   discard(offset: number, length: number, waiter: IoWaiter): void;
   zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: IoWaiter): void;
+  /** One to `most` extents that follow each other from `offset` on; they may end before the range does. */
+  findExtents(offset: number, length: number, most: number, done: (extents: readonly Extent[]) => void): void;
   /**
    * Turns a read-only opener into a writer (an NBD connection's first write): the promotion rules of an open for
    * writing apply. The waiter gets 0 or the errno of the refused open.

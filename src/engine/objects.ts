@@ -266,8 +266,6 @@ export class Device {
   cachedUnstable = false;
   cachedDataAccessible = false;
 
-  /** Scheduler time when the last attach ended. */
-  reattachTime = 0;
   /** An attach command is under way. */
   attaching = false;
   /** A Secondary let the disk go before anybody was compared with its last writes as Primary. */

@@ -70,6 +70,9 @@ export interface Random {
 export interface DiskWaiter {
   onDiskDone(error: ErrnoCode): void;
 }
+export interface SeekWaiter {
+  onFound(offset: number): void;
+}
 /**
  * An opened backing device or meta-data device. Offsets and lengths in bytes, multiples of 512.
  * Buffers stay with the disk until its completion. Operations may complete in any order; a flush covers every
@@ -101,7 +104,16 @@ export interface Disk {
   zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void;
   /** Looks at the size again (online growth); `onDiskDone` when `size` is up to date. */
   refreshSize(waiter: DiskWaiter): void;
-  /** Nothing may be in flight. */
+  /** Finds where the next data or the next hole begins, or the size. A hole reads as zeros; a disk that cannot tell has none. */
+  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void;
+  /** Later reads come from the medium. Only a disk behind the page cache has this to do. */
+  dropCache?(): void;
+  /**
+   * The disk hangs, and only `close` will follow. The waiter is called, without waiting for the disk, when the buffers of
+   * the operations in flight are not used any more. These may yet take effect, so the disk stays claimed until they end.
+   */
+  abandon(waiter: DiskWaiter): void;
+  /** Nothing may be in flight, unless the disk was abandoned. */
   close(waiter: DiskWaiter): void;
 }
 export type DiskOpenFailure =

@@ -17,6 +17,9 @@ export interface CFunction<Arguments extends readonly CArgument[]> {
 /** koffi throws when more calls than this wait for a thread; its default is 256. */
 const MOST_WAITING_CALLS = 4096;
 
+/** Arguments of calls on threads: the garbage collector must leave their memory alone. */
+const inUse = new Set<readonly CArgument[]>();
+
 let loaded: { readonly koffi: typeof Koffi; readonly library: Koffi.LibraryHandle } | undefined;
 
 function requireKoffi(): typeof Koffi {
@@ -54,9 +57,12 @@ export function cFunction<Arguments extends readonly CArgument[]>(prototype: str
   call.onThread = (...args: Arguments): Promise<number> =>
     new Promise((resolve, reject) => {
       // errno is the thread's only until this callback returns.
-      find().async(...args, (error: Error | null, value: unknown) =>
-        error === null ? resolve(resultOf(value)) : reject(error),
-      );
+      find().async(...args, (error: Error | null, value: unknown) => {
+        inUse.delete(args);
+        if (error === null) resolve(resultOf(value));
+        else reject(error);
+      });
+      inUse.add(args);
     });
   return call;
 }

@@ -24,10 +24,16 @@ export const UUID_FLAG = {
   VERIFIES_PIECES: 0x4_0000_0000n,
   /** As well: no write has completed under the current UUID, and the sender takes it back if the peer does not know it. */
   UNUSED_CURRENT: 0x8_0000_0000n,
+  /** As well: a resync may step over holes. */
+  KNOWS_HOLES: 0x100_0000_0000n,
 } as const;
 /** What a kernel module does not know of. */
 export const OWN_UUID_FLAGS =
-  UUID_FLAG.MAY_LACK_WRITES | UUID_FLAG.KEEPS_MARKS | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.UNUSED_CURRENT;
+  UUID_FLAG.MAY_LACK_WRITES |
+  UUID_FLAG.KEEPS_MARKS |
+  UUID_FLAG.VERIFIES_PIECES |
+  UUID_FLAG.UNUSED_CURRENT |
+  UUID_FLAG.KNOWS_HOLES;
 
 /** A bitmap UUID that says: not in sync with that peer, although its bitmap UUID is 0. */
 export const UUID_NOT_IN_SYNC = 0xffff_ffff_ffff_ffffn;

@@ -276,6 +276,7 @@ export class ToyMirror implements EngineDoor {
           if (this.bug === 'flush-does-nothing') this.soon(() => from.onIoDone(0));
           else this.device?.flush({ onDiskDone: done });
         },
+        findExtents: (_offset, length, _most, done) => done([{ length, isHole: false }]),
         becomeWriter: (from) => this.soon(() => from.onIoDone(0)),
         close: () => (this.opened = false),
       }),

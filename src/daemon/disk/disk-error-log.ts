@@ -2,7 +2,7 @@
 import os from 'node:os';
 import { getSystemErrorMap } from 'node:util';
 import { errorText } from '../../control/program/system-error';
-import { Errno, type ErrnoCode, type Log } from '../../engine/ports';
+import { Errno, type ErrnoCode, type Log, type LogLevel } from '../../engine/ports';
 
 /** Milliseconds for which the same error of one disk is not told again. */
 const QUIET = 10_000;
@@ -12,18 +12,32 @@ export class DiskErrorLog {
 
   constructor(private readonly log: Log) {}
 
-  failed(path: string, operation: string, offset: number, error: ErrnoCode): void {
+  /** `offset` is undefined for what concerns the whole disk. */
+  failed(path: string, operation: string, offset: number | undefined, error: ErrnoCode): void {
     // The disk cannot do that at all, which whoever asked for it knows how to take.
-    if (error === Errno.EOPNOTSUPP) return;
+    if (error !== Errno.EOPNOTSUPP) this.tell('error', path, operation, offset, error, '');
+  }
+  zeroedInstead(path: string, operation: string, offset: number, error: ErrnoCode): void {
+    this.tell('warning', path, operation, offset, error, '; the range is filled with zeros instead');
+  }
+
+  private tell(
+    level: LogLevel,
+    path: string,
+    operation: string,
+    offset: number | undefined,
+    error: ErrnoCode,
+    ending: string,
+  ): void {
     const name =
       Object.entries(os.constants.errno).find(([, value]) => value === error)?.[0] ?? `errno ${error}`;
     const words = getSystemErrorMap().get(-error)?.[1] ?? 'system error';
-    const what = `${path} ${operation} ${name}`;
+    const what = `${level} ${path} ${operation} ${name}`;
     const now = performance.now();
     if (now - (this.told.get(what) ?? -Infinity) < QUIET) return;
     this.told.set(what, now);
     const text = errorText(Object.assign(new Error(words), { code: name }));
-    const place = operation === 'flush' ? '' : ` at byte ${offset}`;
-    this.log.write('error', `disk ${path}: ${operation}${place} failed: ${text} (${name})`);
+    const place = offset === undefined ? '' : ` at byte ${offset}`;
+    this.log.write(level, `disk ${path}: ${operation}${place} failed: ${text} (${name})${ending}`);
   }
 }

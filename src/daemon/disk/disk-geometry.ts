@@ -1,16 +1,30 @@
-/** What kind of thing a backing path is, how large it is and in which blocks it is written. */
+/** What kind of thing an opened disk is, and what it can do. Nothing here waits on the event loop. */
 import fs from 'node:fs';
 import { BLOCK_SIZES } from '../../engine/admin/device-limits';
+import { directAlignmentOf, logicalBlockSizeOf, sizeOf } from '../../system/file-calls';
+import { checked } from '../../system/libc';
 
 export interface Geometry {
-  /** Bytes. */
+  /** `memory`: a file on tmpfs or ramfs. */
+  readonly kind: 'block-device' | 'file' | 'memory';
+  /** Bytes, as all figures here. */
   readonly size: number;
   /** 512 to 4096. */
   readonly blockSize: number;
-  readonly isBlockDevice: boolean;
-  /** Names the file or device whatever its path: for claims. */
-  readonly identity: string;
+  /** Of direct I/O; 0 if there is none. */
+  readonly alignment: number;
+  readonly canDiscard: boolean;
+  readonly discardGranularity: number;
+  /** A thin volume of LVM: whole chunks that were discarded read as zeros. */
+  readonly isThinVolume: boolean;
 }
+
+/** Magic numbers of statfs(2). */
+const [TMPFS, RAMFS] = [0x01021994, 0x858458f6];
+/** File systems that punch holes: ext4, xfs, btrfs, tmpfs, f2fs, bcachefs, zfs, overlayfs. */
+const PUNCHING = [0xef53, 0x58465342, 0x9123683e, TMPFS, 0xf2f52010, 0xca451a4e, 0x2fc12fc1, 0x794c7630];
+/** Where a file system does not say what direct I/O needs, this is enough. */
+const SAFE_ALIGNMENT = 4096;
 
 /** Major and minor number as Linux packs them into `st_rdev`. */
 export function deviceNumbers(rdev: number): { major: number; minor: number } {
@@ -20,58 +34,61 @@ export function deviceNumbers(rdev: number): { major: number; minor: number } {
   return { major: Number(major), minor: Number(minor) };
 }
 
-function readNumber(file: string): number | undefined {
-  try {
-    const value = Number(fs.readFileSync(file, 'latin1').trim());
-    return Number.isSafeInteger(value) && value >= 0 ? value : undefined;
-  } catch {
-    return undefined;
-  }
+/** In whole sectors. */
+export async function usableSizeOf(fd: number): Promise<number> {
+  const size = checked(await sizeOf(fd), 'lseek');
+  return size - (size % 512);
 }
 
-/** First offset at which nothing can be read: for machines without sysfs. */
-function probeSize(fd: number): number {
-  const byte = new Uint8Array(1);
-  const readable = (at: number): boolean => {
-    try {
-      return fs.readSync(fd, byte, 0, 1, at) === 1;
-    } catch {
-      return false;
-    }
-  };
-  if (!readable(0)) return 0;
-  let low = 0;
-  let high = 512;
-  while (readable(high)) {
-    low = high;
-    high *= 2;
-  }
-  while (high - low > 1) {
-    const middle = low + Math.floor((high - low) / 2);
-    if (readable(middle)) low = middle;
-    else high = middle;
-  }
-  return high;
-}
-
-/** Undefined for what is neither a regular file nor a block device. `sysfs` is `/sys` but in tests. */
-export function geometryOf(fd: number, sysfs = '/sys'): Geometry | undefined {
-  const stat = fs.fstatSync(fd);
-  if (stat.isFile()) {
-    const size = stat.size - (stat.size % 512);
-    return { size, blockSize: 512, isBlockDevice: false, identity: `file ${stat.dev}:${stat.ino}` };
-  }
-  if (!stat.isBlockDevice()) return undefined;
+/** `stat` is that of a regular file or a block device. `sysfs` is `/sys` but in tests. */
+export function geometryOf(fd: number, stat: fs.Stats, sysfs = '/sys'): Promise<Geometry> {
+  if (stat.isFile()) return fileGeometry(fd);
   const { major, minor } = deviceNumbers(stat.rdev);
-  const folder = `${sysfs}/dev/block/${major}:${minor}`;
-  const sectors = readNumber(`${folder}/size`);
-  // A partition has no queue of its own.
-  const logical =
-    readNumber(`${folder}/queue/logical_block_size`) ?? readNumber(`${folder}/../queue/logical_block_size`);
+  return deviceGeometry(fd, `${sysfs}/dev/block/${major}:${minor}`);
+}
+
+async function fileGeometry(fd: number): Promise<Geometry> {
+  const type = await fs.promises.statfs(`/proc/self/fd/${fd}`).then(
+    (found) => found.type >>> 0,
+    () => 0,
+  );
+  const inMemory = type === TMPFS || type === RAMFS;
   return {
-    size: sectors === undefined ? probeSize(fd) : sectors * 512,
-    blockSize: logical !== undefined && BLOCK_SIZES.includes(logical) ? logical : 512,
-    isBlockDevice: true,
-    identity: `block ${major}:${minor}`,
+    kind: inMemory ? 'memory' : 'file',
+    size: await usableSizeOf(fd),
+    blockSize: 512,
+    alignment: inMemory ? 0 : ((await directAlignmentOf(fd)) ?? SAFE_ALIGNMENT),
+    canDiscard: PUNCHING.includes(type),
+    discardGranularity: 512,
+    isThinVolume: false,
   };
 }
+
+async function deviceGeometry(fd: number, folder: string): Promise<Geometry> {
+  // A partition has no queue of its own.
+  const limit = async (name: string): Promise<number> =>
+    Number((await attribute(`${folder}/queue/${name}`)) || (await attribute(`${folder}/../queue/${name}`)));
+  const logical = checked(await logicalBlockSizeOf(fd), 'ioctl');
+  return {
+    kind: 'block-device',
+    size: await usableSizeOf(fd),
+    blockSize: BLOCK_SIZES.includes(logical) ? logical : 512,
+    alignment: logical,
+    canDiscard: (await limit('discard_max_bytes')) > 0,
+    discardGranularity: Math.max(logical, await limit('discard_granularity')),
+    isThinVolume: await isThinVolume(folder),
+  };
+}
+
+/** A volume with an external origin has a second device below, whose data a discard would bring back. */
+async function isThinVolume(folder: string): Promise<boolean> {
+  const below = await fs.promises.readdir(`${folder}/slaves`).catch(() => []);
+  return below.length === 1 && /^LVM-.*-tpool$/.test(await attribute(`${folder}/slaves/${below[0]}/dm/uuid`));
+}
+
+/** Empty if there is no such attribute, or no sysfs. */
+const attribute = (file: string): Promise<string> =>
+  fs.promises.readFile(file, 'latin1').then(
+    (text) => text.trim(),
+    () => '',
+  );

@@ -1,5 +1,5 @@
 /** A disk that passes everything on to another one: for those that stand in front of it and change a little. */
-import { type Disk, type DiskWaiter } from '../../engine/ports';
+import { type Disk, type DiskWaiter, type SeekWaiter } from '../../engine/ports';
 
 export class DiskInFront implements Disk {
   constructor(protected readonly disk: Disk) {}
@@ -38,6 +38,15 @@ export class DiskInFront implements Disk {
   }
   zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
     this.disk.zeroOut(offset, length, mayUnmap, waiter);
+  }
+  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void {
+    this.disk.seek(offset, what, waiter);
+  }
+  dropCache(): void {
+    this.disk.dropCache?.();
+  }
+  abandon(waiter: DiskWaiter): void {
+    this.disk.abandon(waiter);
   }
   refreshSize(waiter: DiskWaiter): void {
     this.disk.refreshSize(waiter);

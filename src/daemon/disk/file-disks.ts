@@ -1,120 +1,177 @@
-/** Opening and claiming backing disks. */
+/** Opening and claiming backing disks, and choosing how each is reached. Nothing here waits on the event loop. */
 import fs from 'node:fs';
-import { Errno, type Disk, type DiskOpenFailure, type DiskOpenWaiter, type Disks } from '../../engine/ports';
-import { claimFile, type DiskClaim } from './disk-claim';
-import { type DiskErrorLog } from './disk-error-log';
-import { geometryOf, type Geometry } from './disk-geometry';
-import { FileDisk, type OpenedFile } from './file-disk';
+import { promisify } from 'node:util';
+import { errorCode } from '../../control/program/system-error';
+import {
+  type Disk,
+  type DiskOpenFailure,
+  type DiskOpenWaiter,
+  type Disks,
+  Errno,
+  type Log,
+} from '../../engine/ports';
+import { dropCleanPages, setOpenFlag } from '../../system/file-calls';
 import { type InputQueue } from '../network/input-queue';
+import { DiskRing, RingCalls, ThreadCalls } from './disk-calls';
+import { claimFile } from './disk-claim';
+import { DiskErrorLog } from './disk-error-log';
+import { type Geometry, geometryOf } from './disk-geometry';
+import { type DiskIo } from './disk-settings';
+import { FileDisk } from './file-disk';
+import { MemoryDisk } from './memory-disk';
+import { type OpenedFile } from './opened-disk';
 import { errnoOf } from '../os-error';
+import { ThreadShare } from './thread-share';
 
+const [open, close, fstat] = [promisify(fs.open), promisify(fs.close), promisify(fs.fstat)];
+const { O_RDWR, O_EXCL, O_DIRECT, O_NOATIME } = fs.constants;
+const CLAIMED: DiskOpenFailure = { kind: 'claimed' };
+
+/** A descriptor that keeps other daemons away. The lock lasts as long as any operation on it, also after a kill. */
+interface Claimed {
+  readonly fd: number;
+  readonly stat: fs.Stats;
+  close(): Promise<void>;
+}
 interface Held {
   readonly claim: string;
-  readonly fd: number;
-  /** How many disks use the descriptor. */
+  readonly opening: Promise<Claimed | DiskOpenFailure>;
+  readonly threads: ThreadShare;
   users: number;
-  lock: DiskClaim | undefined;
-  /** Those who opened it while the lock was being taken. */
-  waiting: ((free: boolean) => void)[] | undefined;
+  /** Users that were abandoned while they hung. */
+  hanging: number;
 }
-type Opened = { readonly fd: number; readonly geometry: Geometry } | DiskOpenFailure;
+
+const identityOf = (stat: fs.Stats): string =>
+  stat.isBlockDevice() ? `block ${stat.rdev}` : `file ${stat.dev}:${stat.ino}`;
+
+function failureOf(error: unknown): DiskOpenFailure {
+  if (errorCode(error) === '') throw error;
+  const errno = errnoOf(error);
+  return errno === Errno.EBUSY ? CLAIMED : { kind: 'cannot-open', errno };
+}
+
+/** O_EXCL claims a block device against mounts and other daemons; a file is locked. */
+async function openClaimed(path: string, found: fs.Stats): Promise<Claimed | DiskOpenFailure> {
+  const fd = await open(path, found.isBlockDevice() ? O_RDWR | O_EXCL : O_RDWR);
+  // Errors of close repeat those of earlier writes, which the disk has reported.
+  const closeFile = (): Promise<void> => close(fd).catch(() => undefined);
+  try {
+    const stat = await fstat(fd);
+    const lock = stat.isFile() ? await claimFile(fd, stat) : { release: () => undefined };
+    if (lock !== undefined) return { fd, stat, close: () => closeFile().then(lock.release) };
+    await closeFile();
+    return CLAIMED;
+  } catch (error) {
+    await closeFile();
+    throw error;
+  }
+}
 
 export class FileDisks implements Disks {
   private readonly held = new Map<string, Held>();
+  private readonly closing = new Map<string, Promise<void>>();
+  private readonly errors: DiskErrorLog | undefined;
+  /** Opened for the first disk that needs it. */
+  private ring: { readonly opened: DiskRing | undefined } | undefined;
 
   constructor(
     private readonly queue: InputQueue,
-    private readonly errors?: DiskErrorLog,
-  ) {}
+    private readonly log?: Log,
+    private readonly diskIo: DiskIo = 'auto',
+  ) {
+    this.errors = log && new DiskErrorLog(log);
+  }
 
   open(path: string, claim: string, waiter: DiskOpenWaiter): void {
-    const fail = (failure: DiskOpenFailure): void => this.queue.later(() => waiter.onDiskOpenFailed(failure));
-    const opened = this.tryOpen(path);
-    if ('kind' in opened) {
-      fail(opened);
-      return;
-    }
-    const { fd, geometry } = opened;
-    this.take(geometry, claim, fd, (file) => {
-      if (file === undefined) {
-        fail({ kind: 'claimed' });
-        return;
-      }
-      const disk: Disk = new FileDisk(path, file, geometry, this.queue, this.errors);
-      this.queue.later(() => waiter.onDiskOpened(disk));
-    });
+    void this.openDisk(path, claim)
+      .catch(failureOf)
+      .then((result) =>
+        this.queue.later(() =>
+          'kind' in result ? waiter.onDiskOpenFailed(result) : waiter.onDiskOpened(result),
+        ),
+      );
   }
 
-  private tryOpen(path: string): Opened {
-    let fd: number | undefined;
-    try {
-      const stat = fs.statSync(path);
-      if (!stat.isFile() && !stat.isBlockDevice()) return { kind: 'not-a-disk' };
-      fd = this.openDescriptor(path, stat);
-      const geometry = geometryOf(fd);
-      if (geometry !== undefined) return { fd, geometry };
-      fs.closeSync(fd);
-      return { kind: 'not-a-disk' };
-    } catch (error) {
-      if (fd !== undefined) fs.closeSync(fd);
-      const errno = errnoOf(error);
-      return errno === Errno.EBUSY ? { kind: 'claimed' } : { kind: 'cannot-open', errno };
-    }
-  }
-  private openDescriptor(path: string, stat: fs.Stats): number {
-    const { O_RDWR, O_EXCL } = fs.constants;
-    if (!stat.isBlockDevice()) return fs.openSync(path, O_RDWR);
-    // O_EXCL claims a block device against mounts, other daemons and our own first descriptor.
-    const ours = [...this.held.values()].some(({ fd }) => fs.fstatSync(fd).rdev === stat.rdev);
-    return fs.openSync(path, ours ? O_RDWR : O_RDWR | O_EXCL);
-  }
-
-  private take(
-    geometry: Geometry,
-    claim: string,
-    fd: number,
-    done: (file: OpenedFile | undefined) => void,
-  ): void {
-    const { identity } = geometry;
-    const present = this.held.get(identity);
-    if (present !== undefined) {
-      fs.closeSync(fd);
-      if (present.claim !== claim) done(undefined);
-      else if (present.waiting === undefined) done(this.use(identity, present));
-      else present.waiting.push((free) => done(free ? this.use(identity, present) : undefined));
-      return;
-    }
-    const held: Held = { claim, fd, users: 0, lock: undefined, waiting: [] };
+  private async openDisk(path: string, claim: string): Promise<Disk | DiskOpenFailure> {
+    const stat = await fs.promises.stat(path);
+    if (!stat.isFile() && !stat.isBlockDevice()) return { kind: 'not-a-disk' };
+    const identity = identityOf(stat);
+    const held = this.held.get(identity) ?? {
+      claim,
+      opening: Promise.resolve(this.closing.get(identity))
+        .then(() => openClaimed(path, stat))
+        .catch(failureOf),
+      threads: new ThreadShare(),
+      users: 0,
+      hanging: 0,
+    };
+    if (held.hanging > 0)
+      this.log?.write(
+        'error',
+        `disk ${path}: requests from before the detach still hang; attach it when they have ended`,
+      );
+    if (held.claim !== claim || held.hanging > 0) return CLAIMED;
     this.held.set(identity, held);
-    if (geometry.isBlockDevice) {
-      held.waiting = undefined;
-      done(this.use(identity, held));
-      return;
-    }
-    held.waiting?.push((free) => done(free ? this.use(identity, held) : undefined));
-    void claimFile(held.fd).then((lock) => this.locked(identity, held, lock));
-  }
-  private locked(identity: string, held: Held, lock: DiskClaim | undefined): void {
-    const waiting = held.waiting ?? [];
-    held.waiting = undefined;
-    held.lock = lock;
-    if (lock === undefined) {
-      this.held.delete(identity);
-      fs.closeSync(held.fd);
-    }
-    for (const tell of waiting) tell(lock !== undefined);
-  }
-  private use(identity: string, held: Held): OpenedFile {
     held.users++;
-    return {
-      fd: held.fd,
-      claimFd: held.lock?.descriptor,
+    const claimed = await held.opening;
+    const release = async (): Promise<void> => {
+      if (--held.users > 0) return;
+      this.held.delete(identity);
+      if ('kind' in claimed) return;
+      const closed = claimed.close();
+      this.closing.set(identity, closed);
+      await closed;
+      this.closing.delete(identity);
+    };
+    const result =
+      'kind' in claimed ? claimed : await this.use(path, held, claimed, release).catch(failureOf);
+    if ('kind' in result) await release();
+    return result;
+  }
+
+  private async use(
+    path: string,
+    held: Held,
+    { fd, stat }: Claimed,
+    release: () => Promise<void>,
+  ): Promise<Disk> {
+    let hangs = 0;
+    const file: OpenedFile = {
+      path,
+      fd,
+      geometry: await geometryOf(fd, stat),
+      threads: new ThreadCalls(fd, held.threads, this.queue),
+      queue: this.queue,
+      errors: this.errors,
+      keepFromOthers: () => void (held.hanging += hangs = 1),
       release: () => {
-        if (--held.users > 0) return;
-        this.held.delete(identity);
-        held.lock?.release();
-        fs.closeSync(held.fd);
+        held.hanging -= hangs;
+        return release();
       },
     };
+    if (file.geometry.kind === 'memory') return new MemoryDisk(file);
+    await dropCleanPages(fd);
+    // Only the file's owner may ask for it; for others a read now and then writes the inode.
+    setOpenFlag(fd, O_NOATIME, true);
+    const isDirect = this.turnOnDirectIo(path, fd, file.geometry);
+    // Through the page cache the kernel's workers would make files wait for each other.
+    const ring = isDirect && this.diskIo === 'auto' ? this.openRing() : undefined;
+    const calls = ring === undefined ? file.threads : new RingCalls(fd, ring, file.geometry.kind === 'file');
+    return new FileDisk(file, calls, isDirect);
+  }
+  private turnOnDirectIo(path: string, fd: number, { alignment, size }: Geometry): boolean {
+    if (this.diskIo === 'cached') return false;
+    const endsInBlock = alignment > 0 && size % alignment !== 0;
+    if (alignment > 0 && !endsInBlock && setOpenFlag(fd, O_DIRECT, true) === 0) return true;
+    const reason = endsInBlock
+      ? `its size is no multiple of ${alignment} bytes`
+      : 'its file system has no direct I/O';
+    this.log?.write('info', `disk ${path}: using the page cache, because ${reason}`);
+    return false;
+  }
+  private openRing(): DiskRing | undefined {
+    this.ring ??= { opened: DiskRing.open(this.queue, this.log) };
+    return this.ring.opened;
   }
 }

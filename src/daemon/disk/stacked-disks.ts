@@ -16,7 +16,9 @@ import {
   type Disks,
   type DiskWaiter,
   type ErrnoCode,
+  type SeekWaiter,
 } from '../../engine/ports';
+import { giveBack, pooledCopy, pooledMemory } from '../../engine/data/disk/buffer-pool';
 import { majorOf } from '../block-device/device-node';
 import { type InputQueue } from '../network/input-queue';
 
@@ -31,33 +33,30 @@ export interface OwnDevices {
   readonly nodeDirectory: string;
 }
 interface Held {
-  readonly claim: string;
+  claim: string;
   users: number;
 }
 
-const deviceNumber = (file: string): number | undefined => {
-  try {
-    const stat = fs.statSync(file);
-    return stat.isBlockDevice() ? stat.rdev : undefined;
-  } catch {
-    return undefined;
-  }
-};
+const deviceNumber = (file: string): Promise<number | undefined> =>
+  fs.promises.stat(file).then(
+    (stat) => (stat.isBlockDevice() ? stat.rdev : undefined),
+    () => undefined,
+  );
 
 const BY_RESOURCE = '/dev/drbd/by-res/';
 
 /** The device of this host that `file` is, by its usual names or as the same node. */
-export function ownDeviceAt(file: string, own: OwnDevices): ExportedDevice | undefined {
-  const rdev = deviceNumber(file);
+async function ownDeviceAt(file: string, own: OwnDevices): Promise<ExportedDevice | undefined> {
+  const rdev = await deviceNumber(file);
   if (rdev !== undefined && majorOf(rdev) === KERNEL_MAJOR) return undefined;
   const minor = /^\/dev\/drbd(\d{1,7})$/.exec(file)?.[1];
   if (minor !== undefined) return own.device(Number(minor));
   const byName = file.startsWith(BY_RESOURCE);
   // Nothing else can be one of ours: no look at all of them for each disk that is opened.
   if (rdev === undefined && !byName) return undefined;
-  for (const device of own.devices()) {
+  for (const device of [...own.devices()]) {
     if (byName && file === `${BY_RESOURCE}${device.resourceName}/${device.volume}`) return device;
-    if (rdev !== undefined && deviceNumber(`${own.nodeDirectory}/drbd${device.minor}`) === rdev)
+    if (rdev !== undefined && (await deviceNumber(`${own.nodeDirectory}/drbd${device.minor}`)) === rdev)
       return device;
   }
   return undefined;
@@ -67,6 +66,9 @@ class StackedDisk implements Disk {
   readonly discardZeroes = false;
   readonly canDiscard = true;
   readonly discardGranularity = 512;
+  private isAbandoned = false;
+  private inFlight = 0;
+  private whenIdle: (() => void) | undefined;
 
   constructor(
     readonly path: string,
@@ -74,6 +76,7 @@ class StackedDisk implements Disk {
     private readonly opener: Opener,
     private readonly queue: InputQueue,
     private readonly release: () => void,
+    private readonly keepFromOthers: () => void,
   ) {}
 
   get blockSize(): number {
@@ -84,13 +87,32 @@ class StackedDisk implements Disk {
   }
   /** The upper device goes on in an input of its own, not within the lower one's. */
   private then(waiter: DiskWaiter): IoWaiter {
-    return { onIoDone: (error: ErrnoCode) => this.queue.later(() => waiter.onDiskDone(error)) };
+    this.inFlight++;
+    return {
+      onIoDone: (error: ErrnoCode) =>
+        this.queue.later(() => {
+          if (--this.inFlight === 0) this.whenIdle?.();
+          waiter.onDiskDone(error);
+        }),
+    };
   }
+  /** Data go through buffers of our own: the lower device may be suspended for longer than the upper one waits. */
   read(offset: number, into: Uint8Array, waiter: DiskWaiter): void {
-    this.opener.read(offset, into, this.then(waiter));
+    const own = pooledMemory(into.length);
+    const onDiskDone = (error: ErrnoCode): void => {
+      if (error === 0 && !this.isAbandoned) into.set(own);
+      giveBack(own);
+      waiter.onDiskDone(error);
+    };
+    this.opener.read(offset, own, this.then({ onDiskDone }));
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
-    this.opener.write(offset, from, fua, this.then(waiter));
+    const own = pooledCopy(from);
+    const onDiskDone = (error: ErrnoCode): void => {
+      giveBack(own);
+      waiter.onDiskDone(error);
+    };
+    this.opener.write(offset, own, fua, this.then({ onDiskDone }));
   }
   flush(waiter: DiskWaiter): void {
     this.opener.flush(this.then(waiter));
@@ -104,9 +126,20 @@ class StackedDisk implements Disk {
   refreshSize(waiter: DiskWaiter): void {
     this.queue.later(() => waiter.onDiskDone(0));
   }
+  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void {
+    this.queue.later(() => waiter.onFound(what === 'data' ? offset : this.size));
+  }
+  abandon(waiter: DiskWaiter): void {
+    this.isAbandoned = true;
+    this.keepFromOthers();
+    this.queue.later(() => waiter.onDiskDone(0));
+  }
   close(waiter: DiskWaiter): void {
-    this.opener.close();
-    this.release();
+    this.whenIdle = () => {
+      this.opener.close();
+      this.release();
+    };
+    if (this.inFlight === 0) this.whenIdle();
     this.queue.later(() => waiter.onDiskDone(0));
   }
 }
@@ -121,11 +154,14 @@ export class StackedDisks implements Disks {
   ) {}
 
   open(file: string, claim: string, waiter: DiskOpenWaiter): void {
-    const device = ownDeviceAt(file, this.own);
-    if (device === undefined) {
-      this.below.open(file, claim, waiter);
-      return;
-    }
+    void ownDeviceAt(file, this.own).then((device) =>
+      this.queue.input(() => {
+        if (device === undefined) this.below.open(file, claim, waiter);
+        else this.openOwn(device, file, claim, waiter);
+      }),
+    );
+  }
+  private openOwn(device: ExportedDevice, file: string, claim: string, waiter: DiskOpenWaiter): void {
     const held = this.held.get(device.minor) ?? { claim, users: 0 };
     if (held.claim !== claim) {
       this.queue.later(() => waiter.onDiskOpenFailed({ kind: 'claimed' }));
@@ -138,7 +174,14 @@ export class StackedDisks implements Disks {
     };
     const opened: OpenWaiter = {
       onOpened: (opener) => {
-        const disk = new StackedDisk(file, device, opener, this.queue, release);
+        const disk = new StackedDisk(
+          file,
+          device,
+          opener,
+          this.queue,
+          release,
+          () => (held.claim = 'abandoned'),
+        );
         this.queue.later(() => waiter.onDiskOpened(disk));
       },
       onOpenFailed: (errno) => {

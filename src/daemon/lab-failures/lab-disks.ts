@@ -19,27 +19,69 @@ const LARGE = 1024 * 1024;
 
 /** One file, which may be opened several times. */
 interface LabFile {
-  readonly fd: number;
   readonly unflushed: UnflushedWrites;
   failure: DiskFailure;
   users: number;
 }
 
+/** The power of all disks of the host. */
+class Power {
+  private inFlight = 0;
+  private whenStill: (() => void) | undefined;
+
+  get isOn(): boolean {
+    return this.whenStill === undefined;
+  }
+  /** Counts an operation as under way. It is reported only if the power is still on at its end. */
+  during(waiter: DiskWaiter): DiskWaiter {
+    this.inFlight++;
+    return {
+      onDiskDone: (error) => {
+        this.inFlight--;
+        if (this.isOn) waiter.onDiskDone(error);
+        else if (this.inFlight === 0) this.whenStill?.();
+      },
+    };
+  }
+  /** `whenStill` is called when nothing can change the disks any more. */
+  cut(whenStill: () => void): void {
+    this.whenStill = whenStill;
+    if (this.inFlight === 0) whenStill();
+  }
+}
+
 class LabDisk extends DiskInFront {
+  private isAbandoned = false;
+
   constructor(
     disk: Disk,
     private readonly file: LabFile,
     private readonly queue: InputQueue,
+    private readonly power: Power,
     private readonly release: () => void,
   ) {
     super(disk);
   }
   /** Fails, or does it now or when a slow disk would have done it. */
-  private attempt(error: ErrnoCode, waiter: DiskWaiter, work: () => void): void {
+  private attempt(error: ErrnoCode, waiter: DiskWaiter, work: (waiter: DiskWaiter) => void): void {
     const { delay = 0 } = this.file.failure;
-    const act = error === 0 ? work : (): void => this.queue.later(() => waiter.onDiskDone(error));
+    const act = (): void => {
+      if (!this.power.isOn || this.isAbandoned) return;
+      if (error === 0) work(this.power.during(waiter));
+      else this.queue.later(() => waiter.onDiskDone(error));
+    };
     if (delay > 0) this.queue.after(delay, { onTimer: act });
     else act();
+  }
+  /** Changes the range, after what it holds now has been remembered. */
+  private change(offset: number, length: number, waiter: DiskWaiter, work: () => void): void {
+    this.file.unflushed.remember(
+      this.disk,
+      offset,
+      length,
+      () => this.isAbandoned,
+      () => (this.isAbandoned ? waiter.onDiskDone(Errno.EIO) : work()),
+    );
   }
   private get writeError(): ErrnoCode {
     const { writes } = this.file.failure;
@@ -47,48 +89,52 @@ class LabDisk extends DiskInFront {
   }
   override read(offset: number, into: Uint8Array, waiter: DiskWaiter): void {
     const error = this.file.failure.reads === undefined ? 0 : Errno.EIO;
-    this.attempt(error, waiter, () => super.read(offset, into, waiter));
+    this.attempt(error, waiter, (done) => super.read(offset, into, done));
   }
   override write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
     const { unflushed, failure } = this.file;
-    this.attempt(this.writeError, waiter, () => {
-      unflushed.remember(offset, from.length);
+    this.attempt(this.writeError, waiter, (done) => {
       const onDiskDone = (error: ErrnoCode): void => {
         if (error === 0 && failure.flushes !== 'lie') unflushed.reached(offset, from);
-        waiter.onDiskDone(error);
+        done.onDiskDone(error);
       };
-      super.write(offset, from, false, fua ? { onDiskDone } : waiter);
+      this.change(offset, from.length, done, () =>
+        super.write(offset, from, false, fua ? { onDiskDone } : done),
+      );
     });
   }
   /** What this machine would lose with its own power does not matter to a lab. */
   override flush(waiter: DiskWaiter): void {
-    this.attempt(this.writeError, waiter, () => {
+    this.attempt(this.writeError, waiter, (done) => {
       if (this.file.failure.flushes !== 'lie') this.file.unflushed.flushed();
-      this.queue.later(() => waiter.onDiskDone(0));
+      this.queue.later(() => done.onDiskDone(0));
     });
   }
   override discard(offset: number, length: number, waiter: DiskWaiter): void {
-    this.attempt(this.writeError, waiter, () =>
-      super.discard(offset, length, this.emptied(offset, length, waiter)),
-    );
+    this.empty(offset, length, waiter, (done) => super.discard(offset, length, done));
   }
   override zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
-    this.attempt(this.writeError, waiter, () =>
-      super.zeroOut(offset, length, mayUnmap, this.emptied(offset, length, waiter)),
-    );
+    this.empty(offset, length, waiter, (done) => super.zeroOut(offset, length, mayUnmap, done));
   }
-  private emptied(offset: number, length: number, waiter: DiskWaiter): DiskWaiter {
-    const { unflushed } = this.file;
-    if (length <= LARGE) {
-      unflushed.remember(offset, length);
-      return waiter;
-    }
-    return {
-      onDiskDone: (error) => {
-        unflushed.forget(offset, length);
-        waiter.onDiskDone(error);
-      },
-    };
+  private empty(
+    offset: number,
+    length: number,
+    waiter: DiskWaiter,
+    work: (waiter: DiskWaiter) => void,
+  ): void {
+    this.attempt(this.writeError, waiter, (done) => {
+      if (length <= LARGE) return this.change(offset, length, done, () => work(done));
+      work({
+        onDiskDone: (error) => {
+          this.file.unflushed.forget(offset, length);
+          done.onDiskDone(error);
+        },
+      });
+    });
+  }
+  override abandon(waiter: DiskWaiter): void {
+    this.isAbandoned = true;
+    super.abandon(waiter);
   }
   override close(waiter: DiskWaiter): void {
     this.release();
@@ -99,6 +145,7 @@ class LabDisk extends DiskInFront {
 export class LabDisks implements Disks {
   private readonly files = new Map<string, LabFile>();
   private failures: Failures['disks'] = new Map();
+  private readonly power = new Power();
 
   /** Only what lies below `directory` is a disk of the lab. */
   constructor(
@@ -113,30 +160,32 @@ export class LabDisks implements Disks {
   }
   open(name: string, claim: string, waiter: DiskOpenWaiter): void {
     this.inner.open(name, claim, {
-      onDiskOpened: (disk) => waiter.onDiskOpened(this.inLab(disk)),
+      onDiskOpened: (disk) =>
+        void this.labFileOf(disk).then((file) =>
+          this.queue.later(() => waiter.onDiskOpened(file === undefined ? disk : this.inLab(disk, file))),
+        ),
       onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
     });
   }
-  private inLab(disk: Disk): Disk {
-    const file = fs.realpathSync(disk.path);
-    if (path.dirname(file) !== this.directory || !fs.statSync(file).isFile()) return disk;
-    const state = this.files.get(file) ?? this.begin(file);
+  private async labFileOf(disk: Disk): Promise<string | undefined> {
+    const file = await fs.promises.realpath(disk.path).catch(() => '');
+    if (path.dirname(file) !== this.directory) return undefined;
+    return (await fs.promises.stat(file).catch(() => undefined))?.isFile() ? file : undefined;
+  }
+  private inLab(disk: Disk, file: string): Disk {
+    const failure = this.failures.get(path.basename(file)) ?? {};
+    const state = this.files.get(file) ?? { unflushed: new UnflushedWrites(), failure, users: 0 };
+    this.files.set(file, state);
     state.users++;
-    return new LabDisk(disk, state, this.queue, () => {
-      if (--state.users > 0) return;
-      this.files.delete(file);
-      fs.closeSync(state.fd);
+    return new LabDisk(disk, state, this.queue, this.power, () => {
+      if (--state.users === 0) this.files.delete(file);
     });
   }
-  private begin(file: string): LabFile {
-    const fd = fs.openSync(file, 'r+');
-    const failure = this.failures.get(path.basename(file)) ?? {};
-    const state = { fd, unflushed: new UnflushedWrites(fd), failure, users: 0 };
-    this.files.set(file, state);
-    return state;
-  }
-  /** All disks lose what they were not told to flush. */
-  losePower(): void {
-    for (const { unflushed } of this.files.values()) unflushed.lose();
+  /** All disks lose what they were not told to flush; then `done` is called. */
+  losePower(done: () => void): void {
+    this.power.cut(() => {
+      for (const [file, { unflushed }] of this.files) if (fs.existsSync(file)) unflushed.lose(file);
+      done();
+    });
   }
 }

@@ -48,7 +48,7 @@ export class LabFailures {
       socket.on('error', () => undefined);
       socket.once('data', (word) =>
         this.queue.input(() => {
-          if (word.toString('latin1') === POWER_OFF) this.losePower();
+          if (word.toString('latin1') === POWER_OFF) return this.losePower();
           this.look();
           socket.end('done');
         }),
@@ -57,12 +57,16 @@ export class LabFailures {
     server.listen(file).unref();
     process.once('exit', () => fs.rmSync(file, { force: true }));
   }
-  private losePower(): never {
-    this.disks?.losePower();
-    process.kill(process.pid, 'SIGKILL');
-    // The signal comes before the next instruction in all likelihood, and before any further input for certain.
-    for (;;);
+  private losePower(): void {
+    if (this.disks === undefined) die();
+    this.disks.losePower(die);
   }
+}
+
+function die(): never {
+  process.kill(process.pid, 'SIGKILL');
+  // The signal comes before the next instruction in all likelihood, and before any further input for certain.
+  for (;;);
 }
 
 export const LOOK = 'look';

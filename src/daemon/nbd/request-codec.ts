@@ -1,4 +1,5 @@
 /** Headers of requests and replies in the three dialects: simple, structured, extended. */
+import { type Extent } from '../../engine/application-io';
 import {
   BASE_ALLOCATION_ID,
   ChunkFlag,
@@ -9,6 +10,9 @@ import {
   REQUEST_MAGIC,
   SIMPLE_REPLY_MAGIC,
 } from './protocol';
+
+/** NBD_STATE_HOLE and NBD_STATE_ZERO. */
+const STATE_HOLE_ZERO = 3;
 import { type Agreement } from './negotiation';
 
 /** Decoded in place: one object a connection, filled again for each request. */
@@ -111,19 +115,21 @@ export class ReplyEncoder {
     const at = this.chunk(ChunkType.OFFSET_DATA, cookieHigh, cookieLow, offset, length + 8);
     return this.made(this.number(offset, at));
   }
-  /** One extent that holds data: the whole of what was asked for. */
-  allAllocated(cookieHigh: number, cookieLow: number, offset: number, length: number): Uint8Array {
-    const { view } = this;
-    if (this.agreement.extended) {
-      const at = this.chunk(ChunkType.BLOCK_STATUS_EXT, cookieHigh, cookieLow, offset, 24);
-      view.setUint32(at, BASE_ALLOCATION_ID);
-      view.setUint32(at + 4, 1);
-      return this.made(this.number(0, this.number(length, at + 8)));
+  blockStatus(cookieHigh: number, cookieLow: number, offset: number, extents: readonly Extent[]): Uint8Array {
+    const { extended } = this.agreement;
+    const payload = Buffer.alloc((extents.length * 8 + 4) * (extended ? 2 : 1));
+    let at = payload.writeUInt32BE(BASE_ALLOCATION_ID);
+    if (extended) at = payload.writeUInt32BE(extents.length, at);
+    const put = (value: number): number =>
+      extended ? payload.writeBigUInt64BE(BigInt(value), at) : payload.writeUInt32BE(value, at);
+    for (const { length, isHole } of extents) {
+      at = put(length);
+      at = put(isHole ? STATE_HOLE_ZERO : 0);
     }
-    const at = this.chunk(ChunkType.BLOCK_STATUS, cookieHigh, cookieLow, offset, 12);
-    view.setUint32(at, BASE_ALLOCATION_ID);
-    view.setUint32(at + 4, length);
-    view.setUint32(at + 8, 0);
-    return this.made(at + 12);
+    const type = extended ? ChunkType.BLOCK_STATUS_EXT : ChunkType.BLOCK_STATUS;
+    return Buffer.concat([
+      this.made(this.chunk(type, cookieHigh, cookieLow, offset, payload.length)),
+      payload,
+    ]);
   }
 }

@@ -16,6 +16,8 @@ import { type UnflushedWrites } from './unflushed-writes';
 /** Bytes and requests in flight at which no further request is taken. */
 const MAX_BYTES = 16 * 1024 * 1024;
 const MAX_REQUESTS = 512;
+/** In one answer to a question for the block status; the client asks again for the rest. */
+const MOST_EXTENTS = 256;
 /** Of an answer without data. */
 const LITTLE = 64;
 
@@ -229,7 +231,7 @@ export class Transmission implements ReplyHolder {
         this.target.opener.flush(request);
         break;
       case Command.CACHE:
-        // A hint; the page cache keeps its own counsel.
+        // A hint, and there is no cache to fill.
         this.answered(request, 0);
         break;
       default:
@@ -298,8 +300,11 @@ export class Transmission implements ReplyHolder {
   private answerBlockStatus(request: Request): void {
     const { cookieHigh, cookieLow, offset } = request;
     const length = Math.min(request.length, this.agreement.extended ? Infinity : 0xffffffff);
-    this.events.send(this.encoder.allAllocated(cookieHigh, cookieLow, offset, length));
-    this.forget(request);
+    const most = (request.flags & CommandFlag.REQ_ONE) === 0 ? MOST_EXTENTS : 1;
+    this.target.opener.findExtents(offset, length, most, (extents) => {
+      this.events.send(this.encoder.blockStatus(cookieHigh, cookieLow, offset, extents));
+      this.forget(request);
+    });
   }
   answered(request: Request, error: number): void {
     const { encoder, events } = this;

@@ -5,6 +5,7 @@ import { type DeviceOptions } from '../options';
 import { type DeviceChange } from '../state/state-change';
 
 export const BLOCK_SIZES: readonly number[] = [512, 1024, 2048, 4096];
+const LARGEST_BLOCK = 4096;
 const NOT_CONFIGURED = 0xffffffff;
 
 /** 0: no discards. Undefined: as the disk below allows. */
@@ -16,6 +17,14 @@ export function logicalBlockSize({ options, backing, peerDevices }: Device): num
   if (backing !== undefined) return Math.max(options.blockSize, backing.dataDisk.blockSize);
   const connected = peerDevices.filter(({ now }) => now.repl > ReplicationState.Off);
   return Math.max(options.blockSize, ...connected.map(({ sizes }) => sizes.blockSize));
+}
+
+/** max-bio-size in whole blocks: larger reads and writes are split. */
+export function largestRequest(device: Device): number {
+  const { maxBioSize } = device.options;
+  if (maxBioSize % LARGEST_BLOCK === 0) return maxBioSize;
+  const block = logicalBlockSize(device);
+  return Math.max(block, maxBioSize - (maxBioSize % block));
 }
 
 /** Exports hear of it when a disk with large sectors comes or goes. */

@@ -47,8 +47,7 @@ function flushDisks(device: Device, waiter: DiskWaiter): void {
   });
   backing.syncSuperblock(
     new WhenDone(() => {
-      for (const disk of new Set([backing.dataDisk, backing.metaDisk]))
-        disk.flush(backing.inTime(batch.add()));
+      for (const disk of new Set([backing.dataDisk, backing.metaDisk])) disk.flush(batch.add());
       batch.started();
     }),
   );

@@ -2,10 +2,10 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
-import { FEATURE, LIMIT, NO_VOLUME } from '../../wire/features';
+import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { packState, stateToWire } from '../../wire/state-word';
 import { packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
-import { logicalBlockSize } from '../admin/device-limits';
+import { largestRequest, logicalBlockSize } from '../admin/device-limits';
 import { peerDeviceOptions } from '../apply-options';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
@@ -51,7 +51,7 @@ export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: numbe
     diskSize: room ?? disk?.maxSectors ?? 0,
     userSize: device.diskOptions?.size ?? 0,
     currentSize: device.size,
-    maxBioSize: LIMIT.MAX_BIO_SIZE,
+    maxBioSize: largestRequest(device),
     queueOrderType: 0,
     ddsFlags,
     limits: wsame
@@ -73,7 +73,7 @@ export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: numbe
 /** Flags that hold by themselves; `extra` says why this packet is sent (engine.md 4.10). */
 function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigint): bigint {
   const { device, connection } = peerDevice;
-  let flags = extra | UUID_FLAG.VERIFIES_PIECES;
+  let flags = extra | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES;
   const metaFlags = device.backing?.superblock.flags ?? 0;
   if (connection.discardMyData) flags |= UUID_FLAG.DISCARD_MY_DATA;
   if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;

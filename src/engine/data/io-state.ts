@@ -1,4 +1,5 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
+import { RequestDepth } from './request-depth';
 import { type IoWaiter } from '../application-io';
 import { type PeerDevice } from '../objects';
 import { type TimerHandle } from '../ports';
@@ -8,7 +9,7 @@ import { type BitmapReceiver } from '../../wire/bitmap-transfer';
 import { type OpenFile } from './open-file';
 import { type PeerRead } from './reads/peer-read';
 import { type PeerWrite, type ReceiveEpoch } from './writes/peer-write';
-import { type LocalRead, type ReadRequest } from './reads/read-request';
+import { type ReadRequest } from './reads/read-request';
 import { type WaitingFlush } from './writes/waiting-flushes';
 import { Fifo, RequestTable, type WriteRequest } from './writes/write-request';
 import { RecentMarks } from './marks/recent-marks';
@@ -113,6 +114,7 @@ export class DeviceIo {
   suspendCount = 0;
   /** Application requests in the engine: the statistics counter upper-pending. */
   upperPending = 0;
+  readonly depth = new RequestDepth();
   /** Position in the stream of writes of the last one that was answered, and of the last one that was sent again. */
   answeredUpTo = 0;
   repeatedUpTo = 0;
@@ -136,8 +138,6 @@ export class DeviceIo {
   /** Round robin over peers for reads. */
   lastReadPeer = -1;
   readLocallyNext = false;
-  /** Reads of a disk that has a disk-timeout. */
-  readonly localReads = new Set<LocalRead>();
   readonly openFiles: OpenFile[] = [];
   /** Its last user has gone, and is still counted until what he wrote is safe. */
   lastIsClosing = false;

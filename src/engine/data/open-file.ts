@@ -1,5 +1,7 @@
 /** An open device: the upper edge of the engine (engine.md 8.2, application-io.ts). */
-import { type IoWaiter, type Opener, type OpenerIdentity } from '../application-io';
+import { largestRequest } from '../admin/device-limits';
+import { findExtents } from './reads/find-extents';
+import { type Extent, type IoWaiter, type Opener, type OpenerIdentity } from '../application-io';
 import { type Device } from '../objects';
 import { Errno, type ErrnoCode, type Task } from '../ports';
 import { AppFlush } from './writes/app-flush';
@@ -8,7 +10,6 @@ import { startWrite, writeFlow } from './writes/admit-write';
 import { type WriteOperation, WriteRequest } from './writes/write-request';
 
 /** Bytes of one request: what fits into a packet. */
-const MAX_DATA = 1 << 20;
 const MAX_DISCARD = 128 << 20;
 
 /** What an opener asks of the device as a whole; device-export.ts. */
@@ -34,21 +35,23 @@ export class OpenFile implements Opener {
     const io = this.begin(offset, into.length, waiter, true);
     if (io === undefined) return;
     const { device } = this;
-    for (let at = 0; at < into.length; at += MAX_DATA) {
-      const part = into.length <= MAX_DATA ? into : into.subarray(at, at + MAX_DATA);
-      startRead(new ReadRequest(device, (offset + at) / 512, part.length / 512, part, io.add()));
+    const most = largestRequest(device);
+    for (let at = 0; at < into.length; at += most) {
+      const part = into.length <= most ? into : into.subarray(at, at + most);
+      inTurn(new ReadRequest(device, (offset + at) / 512, part.length / 512, part, io.add()), startRead);
     }
     io.started();
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: IoWaiter): void {
     const io = this.beginWrite(offset, from.length, waiter, true);
     if (io === undefined) return;
-    for (let at = 0; at < from.length; at += MAX_DATA) {
-      const data = from.length <= MAX_DATA ? from : from.subarray(at, at + MAX_DATA);
+    const most = largestRequest(this.device);
+    for (let at = 0; at < from.length; at += most) {
+      const data = from.length <= most ? from : from.subarray(at, at + most);
       const request = this.writeRequest('write', offset + at, data.length, io);
       request.data = data;
       request.fua = fua;
-      startWrite(request);
+      inTurn(request, startWrite);
     }
     io.started();
   }
@@ -73,7 +76,7 @@ export class OpenFile implements Opener {
     for (let at = first; at < end; at += MAX_DISCARD) {
       const request = this.writeRequest(operation, at, Math.min(MAX_DISCARD, end - at), io);
       request.mayUnmap = mayUnmap;
-      startWrite(request);
+      inTurn(request, startWrite);
     }
     io.started();
   }
@@ -83,6 +86,14 @@ export class OpenFile implements Opener {
 
   flush(waiter: IoWaiter): void {
     new AppFlush(this.device, waiter).start();
+  }
+  findExtents(
+    offset: number,
+    length: number,
+    most: number,
+    done: (extents: readonly Extent[]) => void,
+  ): void {
+    findExtents(this.device, offset, offset + length, most, done);
   }
   becomeWriter(waiter: IoWaiter): void {
     this.owner.becomeWriter(this, waiter);
@@ -111,6 +122,15 @@ export class OpenFile implements Opener {
   }
 }
 
+function inTurn<Request extends { readonly device: Device }>(
+  request: Request,
+  start: (request: Request) => void,
+): void {
+  const { device } = request;
+  if (device.io.depth.tryEnter(device)) start(request);
+  else device.io.depth.wait({ run: () => start(request) });
+}
+
 /** One operation of the application: answered when all of its requests are. */
 class AppIo implements IoWaiter, Task {
   private waitingFor = 1;
@@ -136,9 +156,13 @@ class AppIo implements IoWaiter, Task {
   }
   run(): void {
     this.waitingFor = 1;
-    this.onIoDone(this.error);
+    this.partDone(this.error);
   }
   onIoDone(error: ErrnoCode): void {
+    this.device.io.depth.leave(this.device);
+    this.partDone(error);
+  }
+  private partDone(error: ErrnoCode): void {
     if (this.error === 0) this.error = error;
     if (--this.waitingFor > 0) return;
     this.device.io.upperPending--;

@@ -33,7 +33,9 @@ import {
   resyncBlockEqual,
   resyncBlockFailed,
   resyncDataArrived,
+  resyncZerosArrived,
 } from './resync/resync-answers';
+import { knowsHoles, MOST_HOLE_BLOCKS } from './resync/source-holes';
 import { scheduleTick } from './resync/resync-target';
 import { type Verdict } from './verify/verify-run';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
@@ -149,7 +151,10 @@ function serve(
 ): HandlerResult {
   const { sector, size, idHigh, idLow } = packet;
   const { device, resource } = peerDevice;
-  const isValid = size > 0 && size % 512 === 0 && size <= 1 << 20;
+  const isValid =
+    size > 0 &&
+    size % 512 === 0 &&
+    size <= (thin && knowsHoles(peerDevice) ? MOST_HOLE_BLOCKS * 4096 : 1 << 20);
   const isBeyond = sector + size / 512 > device.size;
   // The peer has heard of the new size before us: it asks again.
   if (isValid && isBeyond && purpose === 'resync' && resource.twopc.remote !== undefined) {
@@ -210,10 +215,11 @@ function resyncDeallocated(
   size: number,
   idHigh: number,
   idLow: number,
+  holeBehind = 0,
 ): HandlerResult {
   const request = findRequest(peerDevice, sector, size, idHigh, idLow);
   if (request === undefined) return unexpected(peerDevice, sector, size);
-  resyncDataArrived(peerDevice, request, 'zeros');
+  resyncZerosArrived(peerDevice, request, holeBehind);
   return 'ok';
 }
 
@@ -325,8 +331,8 @@ const volumeRows: readonly VolumeRow[] = [
   onVolume('P_RS_DEALLOCATED', (peerDevice, { sector, size }) =>
     resyncDeallocated(peerDevice, sector, size, ID_SYNCER_HALF, ID_SYNCER_HALF),
   ),
-  onVolume('P_RS_DEALLOCATED_ID', (peerDevice, { sector, size, idHigh, idLow }) =>
-    resyncDeallocated(peerDevice, sector, size, idHigh, idLow),
+  onVolume('P_RS_DEALLOCATED_ID', (peerDevice, { sector, size, idHigh, idLow, sequence }) =>
+    resyncDeallocated(peerDevice, sector, size, idHigh, idLow, sequence),
   ),
   ...serveRows,
   ...ackRows,

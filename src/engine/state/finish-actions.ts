@@ -91,11 +91,6 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   if (node.old.disk < DiskState.Consistent && node.new.disk >= DiskState.Consistent && device.backing) {
     setExposedUuid(device, device.backing.superblock.currentUuid, true);
   }
-  const attaching = (disk: DiskState): boolean =>
-    disk === DiskState.Attaching || disk === DiskState.Negotiating;
-  if (attaching(node.old.disk) && !attaching(node.new.disk)) {
-    device.reattachTime = resource.host.ports.scheduler.now();
-  }
   if (device.primaryLostQuorum && node.new.haveQuorum && !hasUnsharedWrites(node))
     device.primaryLostQuorum = false;
   // What only this disk has is not forgotten because its node is demoted before it is let go.

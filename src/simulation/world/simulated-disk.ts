@@ -5,6 +5,7 @@ import {
   type DiskOpenWaiter,
   type Disks,
   type DiskWaiter,
+  type SeekWaiter,
 } from '../../engine/ports';
 import { AsideBuffer } from './aside-buffer';
 import { type DiskMedium } from './disk-medium';
@@ -33,7 +34,7 @@ export interface DiskSurroundings {
   now(): number;
 }
 
-type DiskAction = 'read' | 'write' | 'flush' | 'discard' | 'zero-out' | 'refresh-size' | 'close';
+type DiskAction = 'read' | 'write' | 'flush' | 'discard' | 'zero-out' | 'refresh-size' | 'answer' | 'close';
 
 class DiskOperation extends HostEvent {
   flushMark = 0;
@@ -43,7 +44,7 @@ class DiskOperation extends HostEvent {
     readonly action: DiskAction,
     readonly offset: number,
     readonly length: number,
-    readonly bytes: Uint8Array | undefined,
+    public bytes: Uint8Array | undefined,
     readonly fua: boolean,
     readonly waiter: DiskWaiter,
   ) {
@@ -63,6 +64,7 @@ export class SimulatedDisk implements Disk {
   private readonly inFlight = new Set<DiskOperation>();
 
   private closed = false;
+  abandoned = false;
 
   constructor(
     readonly medium: DiskMedium,
@@ -101,14 +103,30 @@ export class SimulatedDisk implements Disk {
   refreshSize(waiter: DiskWaiter): void {
     if (!this.life.alive) return;
     if (this.closed) throw new Error(`${this.path}: size asked for after it was closed`);
-    // The kernel knows it: the disk is not asked.
-    const look = new DiskOperation(this.life, this, 'refresh-size', 0, 0, undefined, false, waiter);
-    this.inFlight.add(look);
-    this.world.events.push(look, this.world.now());
+    this.withoutMedium('refresh-size', waiter);
+  }
+  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void {
+    if (!this.life.alive) return;
+    this.withoutMedium('answer', {
+      onDiskDone: () => waiter.onFound(Math.min(this.medium.visible.seek(offset, what), this.size)),
+    });
+  }
+  abandon(waiter: DiskWaiter): void {
+    if (!this.life.alive) return;
+    this.abandoned = true;
+    for (const operation of this.inFlight) operation.bytes = operation.bytes?.slice();
+    this.withoutMedium('answer', waiter);
+  }
+  /** The kernel knows it: the disk is not asked. */
+  private withoutMedium(action: DiskAction, waiter: DiskWaiter): void {
+    const operation = new DiskOperation(this.life, this, action, 0, 0, undefined, false, waiter);
+    this.inFlight.add(operation);
+    this.world.events.push(operation, this.world.now());
   }
   close(waiter: DiskWaiter): void {
-    if (this.inFlight.size > 0) throw new Error(`${this.path} closed with operations in flight`);
-    this.start('close', 0, 0, undefined, false, waiter);
+    if (this.abandoned) this.withoutMedium('answer', waiter);
+    else if (this.inFlight.size > 0) throw new Error(`${this.path} closed with operations in flight`);
+    else this.start('close', 0, 0, undefined, false, waiter);
     this.closed = true;
   }
 
@@ -149,6 +167,7 @@ export class SimulatedDisk implements Disk {
   complete(operation: DiskOperation): void {
     this.inFlight.delete(operation);
     const error = this.apply(operation);
+    if (this.abandoned && this.closed && this.inFlight.size === 0) this.whenClosed();
     const trace = this.world.trace;
     trace.number(operation.offset);
     trace.number(operation.length + error);
@@ -184,6 +203,8 @@ export class SimulatedDisk implements Disk {
         return 0;
       case 'refresh-size':
         this.size = medium.size;
+        return 0;
+      case 'answer':
         return 0;
       case 'close':
         this.whenClosed();
@@ -245,7 +266,8 @@ export class SimulatedDisks implements Disks {
     const slot = this.slots.get(path);
     if (slot === undefined) return { kind: 'cannot-open', errno: Errno.ENOENT };
     const held = this.claims.get(path) ?? { claim, opened: 0 };
-    if (held.claim !== claim) return { kind: 'claimed' };
+    const hangs = [...this.opened].some((disk) => disk.path === path && disk.abandoned);
+    if (held.claim !== claim || hangs) return { kind: 'claimed' };
     held.opened++;
     this.claims.set(path, held);
     const disk: SimulatedDisk = new SimulatedDisk(slot.medium, slot.faults, this.life, this.world, () => {

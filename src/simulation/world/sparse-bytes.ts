@@ -89,6 +89,15 @@ export class SparseBytes {
       done += part;
     }
   }
+  /** Where the next data or hole begins; Infinity if none does. Garbage is data. */
+  seek(offset: number, what: 'data' | 'hole'): number {
+    if (this.garbage !== 0) return what === 'data' ? offset : Infinity;
+    const first = Math.floor(offset / pageSize);
+    let found = what === 'data' ? Infinity : first;
+    if (what === 'hole') while (this.pages.has(found)) found++;
+    else for (const index of this.pages.keys()) if (index >= first && index < found) found = index;
+    return Math.max(offset, found * pageSize);
+  }
   /** Bytes at which pages begin that are not what they were at first. */
   writtenPages(): number[] {
     return [...this.pages.keys()].map((index) => index * pageSize);

@@ -46,6 +46,7 @@ class ScriptedDevice implements ExportedDevice {
       flush: (waiter) => done('flush', waiter),
       discard: (offset, length, waiter) => done(`discard ${offset}+${length}`, waiter),
       zeroOut: (offset, length, unmap, waiter) => done(`zero ${offset}+${length} ${unmap}`, waiter),
+      findExtents: (_offset, length, _most, done) => done([{ length, isHole: false }]),
       becomeWriter: (waiter) => {
         this.said.push('becomeWriter');
         // As the engine does: it counts as a writer before it is decided.

@@ -1,5 +1,10 @@
 /** A device in memory, in place of the engine's. Completions come later, in any order if asked for. */
-import { type ExportedDevice, type IoWaiter, type Opener } from '../../../src/engine/application-io';
+import {
+  type ExportedDevice,
+  type Extent,
+  type IoWaiter,
+  type Opener,
+} from '../../../src/engine/application-io';
 import { type InputQueue } from '../../../src/daemon/network/input-queue';
 
 export class MemoryDevice implements ExportedDevice {
@@ -78,6 +83,9 @@ class MemoryOpener implements Opener {
   }
   zeroOut(offset: number, length: number, _mayUnmap: boolean, waiter: IoWaiter): void {
     this.device.done(waiter, this.promoted ? 0 : 5, () => this.device.bytes.fill(0, offset, offset + length));
+  }
+  findExtents(_offset: number, length: number, _most: number, done: (extents: Extent[]) => void): void {
+    done([{ length, isHole: false }]);
   }
   becomeWriter(waiter: IoWaiter): void {
     this.device.promotions++;

@@ -74,7 +74,8 @@ export function open(
     diskOptions: () => ({ ...DISK_OPTIONS, ...options }),
     onMetaDataError: (where) => errors.push(where),
     onDirtyTimer: () => undefined,
-    onDiskTimeout: () => undefined,
+    patience: () => Infinity,
+    onDiskHangs: () => undefined,
   };
   let backing: BackingDevice | undefined;
   let failure: AttachFailure | undefined;

@@ -3,6 +3,7 @@ import {
   type Disk,
   type DiskWaiter,
   type ErrnoCode,
+  type SeekWaiter,
   type Scheduler,
   type Task,
   type TimerHandle,
@@ -159,6 +160,12 @@ export class FakeDisk implements Disk {
       this.put(offset, new Uint8Array(length), false);
       return 0;
     });
+  }
+  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void {
+    this.clock.inputs.push(() => waiter.onFound(what === 'data' ? offset : this.size));
+  }
+  abandon(waiter: DiskWaiter): void {
+    this.later(waiter, () => 0);
   }
   refreshSize(waiter: DiskWaiter): void {
     this.later(waiter, () => 0);

@@ -13,7 +13,7 @@ function thinResync({ chunk = 4 * KIB, rate = 100_000, primary = false, dataAt =
   a.machine.input(() => opener.close());
   world.run(1000);
   if (!primary) a.secondary();
-  const disk = b.engine.minors.get(0)?.backing?.dataDisk;
+  const disk = b.engine.minors.get(0)?.backing?.dataDisk.port;
   if (disk === undefined) throw new Error('no disk');
   b.machine.input(() =>
     disk.write(0, new Uint8Array(16 * MIB).fill(1), true, { onDiskDone: () => undefined }),

@@ -40,7 +40,8 @@ test.each([500, 4000, 20_000])('c-max-rate %i holds, however much may be under w
   expect(world.runUntil(() => isSyncing() && left() > 0, 60_000, 0.1)).toBe(true);
   const [began, before] = [world.now(), left()];
   expect(world.runUntil(() => left() < before / 4 || !isSyncing(), 600_000, 1)).toBe(true);
-  const measured = ((before - left()) * 4) / ((world.now() - began) / 1000);
+  // What a tick asks for arrives at its beginning.
+  const measured = ((before - left()) * 4) / ((world.now() - began + 100) / 1000);
   expect(measured / rate).toBeGreaterThan(0.8);
   expect(measured / rate).toBeLessThan(1.1);
 });

@@ -1,4 +1,5 @@
 /** Peers and disks that stop answering (engine.md 6.3, 10.12). */
+import { ErrorCode } from '../../../src/control/contract/codes';
 import { ConnectionState, DiskState } from '../../../src/control/contract/states';
 import { type TestHost, twoInSync } from './two-hosts';
 
@@ -76,13 +77,13 @@ test('a disk that does not answer within disk-timeout is given up; the applicati
   expect(world.runUntil(() => read() !== undefined && written() !== undefined, 2500)).toBe(true);
   expect([read(), written()]).toEqual([0, 0]);
   expect(into).toEqual(bytes);
-  expect(a.disk).toBe(DiskState.Failed);
+  expect(a.disk).toBe(DiskState.Diskless);
   expect(a.kernelLog()).toContain('Local backing device failed to meet the disk-timeout');
   expect(a.kernelLog()).toContain('Local IO failed in request_timer_fn. Detaching...');
   expect(a.read(file, 4096, 4096)).toEqual(bytes);
 });
 
-test('a flush of the meta-data that misses the disk-timeout fails the disk, which goes when it answers', () => {
+test('a flush of the meta-data that misses the disk-timeout detaches the disk', () => {
   const { world, a, b } = twoInSync();
   a.secondary();
   world.run(10_000);
@@ -91,9 +92,47 @@ test('a flush of the meta-data that misses the disk-timeout fails the disk, whic
   const asked = world.now();
   a.primary();
   expect(world.now() - asked).toBeLessThan(2000);
-  expect(a.disk).toBe(DiskState.Failed);
+  expect(a.disk).toBe(DiskState.Diskless);
   expect(a.write(a.open(true), 0, bytes)).toBe(0);
   expect(b.contents()[0]).toBe(7);
+});
+
+test('disk-timeout covers the writes of a peer, and the Primary goes on', () => {
+  const { world, a, b } = twoInSync();
+  b.must({ command: 'disk-options', minor: 0, setDefaults: false, options: { 'disk-timeout': 10 } });
+  const file = a.open(true);
+  a.write(file, 0, bytes);
+  world.run(10_000);
+  hangs(b, true);
+  expect(a.write(file, 4096, bytes)).toBe(0);
+  expect(b.disk).toBe(DiskState.Diskless);
+  expect(connectionOf(a)?.now.cstate).toBe(ConnectionState.Connected);
+});
+
+test('a forced detach ends while the disk hangs, and the disk stays claimed until its requests have ended', () => {
+  const { world, a, b } = twoInSync();
+  const file = a.open(true);
+  a.write(file, 0, bytes);
+  a.machine.faults(DISK).slowest = 1_000_000;
+  const written = began(a, (done) => file.write(4096, bytes, false, { onIoDone: done }));
+  world.run(500);
+  a.must({ command: 'detach', minor: 0, force: true, diskless: false });
+  expect(world.runUntil(() => a.disk === DiskState.Diskless && written() === 0, 3000)).toBe(true);
   hangs(a, false);
-  expect(world.runUntil(() => a.disk === DiskState.Diskless, 1_000_000, 1000)).toBe(true);
+  expect(() => a.attach()).toThrow(`attach: ${ErrorCode.BackingDeviceClaimed}`);
+  world.run(10_000_000);
+  a.reattach();
+  expect(world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000)).toBe(true);
+  expect(Buffer.from(a.contents()).equals(b.contents())).toBe(true);
+});
+
+test.each(['Primary', 'Secondary'])('down ends on a %s whose disk hangs', (role) => {
+  const { world, a, b } = twoInSync();
+  const host = role === 'Primary' ? a : b;
+  hangs(host, true);
+  const asked = world.now();
+  host.must({ command: 'down', resource: 'r0' });
+  expect(world.now() - asked).toBeLessThan(10_000);
+  expect(host.engine.resources.size).toBe(0);
+  expect(host.kernelLog()).toContain('Local backing device has not answered for 8 s');
 });

@@ -30,9 +30,10 @@ export class TestHost {
     slots = 3,
     /** The option --bitmap-block-size of create-md. */
     bitmapBlockSize = 4096,
+    sectors = DATA_SECTORS,
   ) {
     const machine = world.addHost(name, [address]);
-    machine.addDisk(DISK, diskSizeFor(DATA_SECTORS, slots));
+    machine.addDisk(DISK, diskSizeFor(sectors, slots));
     createMetadata({ medium: machine.medium(DISK), index: INDEX_INTERNAL }, slots, bitmapBlockSize);
   }
   get machine(): ReturnType<World['host']> {

@@ -4,7 +4,7 @@
  * transaction that puts it there is on stable storage.
  *
  * Before a transaction that evicts extents, dirty bitmap pages of the evicted ones are written and both disks are
- * flushed: from then on only the bitmap remembers what is owed for them.
+ * flushed, unless a flush has covered them already: from then on only the bitmap remembers what is owed for them.
  *
  * `al-extents` may change at any time. Extents never change their slots, so the ring is valid at every moment: a larger
  * log gets further slots, and a smaller one keeps its slots and frees the surplus by ordinary transactions.
@@ -42,6 +42,8 @@ class Slot {
   references = 0;
   /** In a transaction that is not on disk yet. */
   pending = false;
+  /** The data disk's flush mark when the last write to the extent had ended. */
+  idleSince = 0;
   newer: Slot | undefined;
   older: Slot | undefined;
   constructor(public index: number) {}
@@ -93,6 +95,8 @@ export class ActivityLog implements Task {
   private writing = false;
   /** A transaction could not be written: the disk is being given up, and no extent can be relied on. */
   private broken: ErrnoCode = 0;
+  /** The latest `idleSince` of the evicted extents. */
+  private evictedSince = 0;
   private contextStart = 0;
   private nextTransaction: number;
   private place: ActivityLogPlace;
@@ -161,7 +165,7 @@ export class ActivityLog implements Task {
   begin(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
     const first = extentOfSector(sector);
     const last = extentOfSector(sector + Math.max(sectors, 1) - 1);
-    if (this.queue.length === 0 && this.broken === 0 && this.target.isMarkedInUse()) {
+    if (this.mayOvertake && this.broken === 0 && this.target.isMarkedInUse()) {
       if (first === last) {
         const slot = this.byExtent.get(first);
         if (slot !== undefined && !slot.pending) {
@@ -177,6 +181,10 @@ export class ActivityLog implements Task {
     this.schedule();
     return false;
   }
+  /** A write to active extents need not wait for the transactions of others, as long as it leaves them enough slots. */
+  private get mayOvertake(): boolean {
+    return this.queue.length === 0 || (this.referenced + AL_UPDATES_PER_TRANSACTION) * 2 <= this.slotCount;
+  }
   /** Drops the references that `begin` took. */
   end(sector: number, sectors: number): void {
     const last = extentOfSector(sector + Math.max(sectors, 1) - 1);
@@ -185,6 +193,7 @@ export class ActivityLog implements Task {
       if (slot === undefined || slot.references === 0)
         throw new RangeError(`extent ${extent} is not referenced`);
       if (--slot.references > 0) continue;
+      slot.idleSince = this.target.dataDisk.flushMark;
       this.pushNewest(slot);
       this.onExtentIdle(extent);
     }
@@ -365,6 +374,7 @@ export class ActivityLog implements Task {
     this.unlink(slot);
     this.byExtent.delete(slot.extent);
     evicted.push(slot.extent);
+    this.evictedSince = Math.max(this.evictedSince, slot.idleSince);
     return slot;
   }
 
@@ -386,6 +396,8 @@ export class ActivityLog implements Task {
     }
     this.writeEvictedPages(evicted, (error) => {
       if (error !== 0) finish(error);
+      else if (this.target.dataDisk.isFlushedSince(this.evictedSince) && this.bitmap().writer.isFlushed)
+        writeBlock(0);
       else flushBefore(this.target, writeBlock);
     });
   }
@@ -408,7 +420,7 @@ export class ActivityLog implements Task {
     this.contextStart = nextContextStart(this.contextStart, slots);
     this.writes++;
     const at = alByte + alBlockOfTransaction(number, geometry) * AL_BLOCK_BYTES;
-    this.target.metaDisk.write(at, this.block, this.target.mdFlushes(), this.target.inTime(waiter));
+    this.target.metaDisk.write(at, this.block, this.target.mdFlushes(), waiter);
   }
 
   private finish(granted: readonly Waiting[], updates: readonly AlUpdate[], error: ErrnoCode): void {

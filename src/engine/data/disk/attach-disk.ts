@@ -1,4 +1,5 @@
 /** Between a device and its disk: opening for an attach, and the way to Diskless (engine.md 9.1, 9.2). */
+import { ErrorCode } from '../../../control/contract/codes';
 import { type Attach } from '../../../control/contract/requests';
 import { DiskState } from '../../../control/contract/states';
 import { DeviceFlag } from '../../../metadata/superblock-flags';
@@ -8,14 +9,13 @@ import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
 import { wakeStateWaiters } from '../../state/waiters';
 import { type BackingDevice, type BackingOwner } from './backing-device';
-import { handleDiskError } from './disk-errors';
+import { giveUpHangingDisk, handleDiskError, patienceWithDisk } from './disk-errors';
 import { WhenDone } from './meta-data-target';
 import { type AttachWaiter, openBacking } from './open-backing';
 import { releaseWrittenExtents } from '../writes/peer-write';
 import { announceDue } from '../marks/peers-in-sync';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
 import { flushPeerAck, startNewEpoch } from '../writes/transfer-log';
-import { giveUpSlowDisk } from '../writes/request-timer';
 
 export type { AttachFailure, AttachWaiter } from './open-backing';
 
@@ -28,7 +28,8 @@ export function openBackingFor(device: Device, request: Attach, waiter: AttachWa
     scheduler: resource.host.ports.scheduler,
     diskOptions: () => device.diskOptions ?? options,
     onMetaDataError: (where) => handleDiskError(device, where, 'meta-data'),
-    onDiskTimeout: () => giveUpSlowDisk(device),
+    patience: () => patienceWithDisk(device),
+    onDiskHangs: () => giveUpHangingDisk(device),
     onDirtyTimer: () => logLine(device, 'warning', 'md_sync_timer expired! Worker calls drbd_md_sync().'),
   };
   const where = {
@@ -43,6 +44,9 @@ export function openBackingFor(device: Device, request: Attach, waiter: AttachWa
   };
   openBacking(resource.host.ports.disks, owner, where, {
     onBackingOpened: (backing) => {
+      // A slow disk can take longer to open than its minor lives.
+      if (device.unregistered)
+        return backing.close(() => waiter.onAttachFailed({ code: ErrorCode.MinorInvalid }));
       backing.activityLog.updatesDisabled = !options.alUpdates;
       backing.activityLog.onStarving = () => relieveActivityLog(device);
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);

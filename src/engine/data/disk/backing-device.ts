@@ -6,28 +6,26 @@ import { attachCapacitySectors, INDEX_INTERNAL, type Layout } from '../../../met
 import { type Superblock09 } from '../../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../../metadata/superblock-flags';
 import { type DiskOptions } from '../../options';
-import { type Disk, type DiskWaiter, Errno, type ErrnoCode, type Scheduler, type Task } from '../../ports';
+import { type DiskWaiter, type ErrnoCode, type Task } from '../../ports';
 import { ActivityLog } from './activity-log';
 import { BitmapWriter } from './bitmap-writer';
 import { DeviceBitmap } from '../marks/device-bitmap';
+import { type DiskWatchOwner, type WatchedDisk } from './disk-watch';
 import { loadBitmap } from './load-bitmap';
 import { DiskBatch, type MetaDataTarget, WhenDone } from './meta-data-target';
 import { SuperblockWriter } from './superblock-writer';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
-export interface BackingOwner {
-  readonly scheduler: Scheduler;
+export interface BackingOwner extends DiskWatchOwner {
   diskOptions(): DiskOptions;
   onMetaDataError(where: string, error: ErrnoCode): void;
   /** The dirty timer of the superblock expired (a log line). */
   onDirtyTimer(): void;
-  /** The disk has taken longer than disk-timeout. */
-  onDiskTimeout(): void;
 }
 
 export interface OpenedDisks {
-  readonly dataDisk: Disk;
-  readonly metaDisk: Disk;
+  readonly dataDisk: WatchedDisk;
+  readonly metaDisk: WatchedDisk;
   /** Place of the meta-data as in layout.ts. */
   readonly metaIndex: number;
   readonly layout: Layout;
@@ -37,8 +35,8 @@ export interface OpenedDisks {
 }
 
 export class BackingDevice implements MetaDataTarget {
-  readonly dataDisk: Disk;
-  readonly metaDisk: Disk;
+  readonly dataDisk: WatchedDisk;
+  readonly metaDisk: WatchedDisk;
   readonly superblock: Superblock09;
   readonly metaIndex: number;
   /** Changes when the meta-data move (move-meta-data.ts). */
@@ -90,29 +88,8 @@ export class BackingDevice implements MetaDataTarget {
   }
 
   // --- MetaDataTarget
-  get scheduler(): Scheduler {
+  get scheduler(): BackingOwner['scheduler'] {
     return this.owner.scheduler;
-  }
-  /** For flushes and writes of meta-data, which the page cache does not hide. One that is late fails; the disk stays open until it ends. */
-  inTime(waiter: DiskWaiter): DiskWaiter {
-    const limit = this.owner.diskOptions().diskTimeout * 100;
-    if (limit === 0) return waiter;
-    let isLate = false;
-    const timer = this.scheduler.after(limit, {
-      onTimer: () => {
-        isLate = true;
-        this.hold();
-        this.owner.onDiskTimeout();
-        waiter.onDiskDone(Errno.EIO);
-      },
-    });
-    return {
-      onDiskDone: (error) => {
-        timer.cancel();
-        if (isLate) this.release();
-        else waiter.onDiskDone(error);
-      },
-    };
   }
   mdFlushes(): boolean {
     return (

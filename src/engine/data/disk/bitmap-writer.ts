@@ -27,6 +27,8 @@ export class BitmapWriter implements Task {
   /** Writes issued: the statistics counter bm-writes. */
   bmWrites = 0;
   private readonly jobs: Job[] = [];
+  /** The meta-data disk's flush mark when the last pages had been written. */
+  private writtenAt = -1;
   private busy = false;
   private scheduled = false;
   private held = false;
@@ -44,6 +46,10 @@ export class BitmapWriter implements Task {
   }
   get idle(): boolean {
     return !this.busy && !this.held && this.jobs.length === 0;
+  }
+  /** All pages that have been written are on stable storage. */
+  get isFlushed(): boolean {
+    return this.target.metaDisk.isFlushedSince(this.writtenAt);
   }
 
   /** Writes all pages that are dirty when the job's turn comes. The bytes are not yet flushed when it is done. */
@@ -148,6 +154,7 @@ export class BitmapWriter implements Task {
   /** `next`: the page with which the job goes on afterwards, -1 for none. */
   private write(job: Job, runs: readonly Run[], next: number): void {
     const batch = new DiskBatch((error) => {
+      this.writtenAt = this.target.metaDisk.flushMark;
       if (error === 0 && next >= 0) this.begin(job, next);
       else this.finish(job, runs, error);
     });

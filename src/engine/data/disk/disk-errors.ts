@@ -42,6 +42,33 @@ export function handleFlushError(device: Device, error: ErrnoCode): void {
   if (error !== 0 && !flushUnsupported(error)) handleDiskError(device, 'one_flush_endio', 'meta-data');
 }
 
+/** Milliseconds that a request may keep a forced detach waiting, or `down`. Giving up costs what a crash would. */
+const PATIENCE_OF_FORCE = 2000;
+const PATIENCE_OF_DOWN = 8000;
+
+const diskTimeoutOf = ({ diskOptions }: Device): number => (diskOptions?.diskTimeout ?? 0) * 100 || Infinity;
+
+/** Milliseconds that a request to the disk may take as things are now. */
+export function patienceWithDisk(device: Device): number {
+  const ofCommand = device.forceDetach
+    ? PATIENCE_OF_FORCE
+    : device.resource.downInProgress
+      ? PATIENCE_OF_DOWN
+      : Infinity;
+  return Math.min(diskTimeoutOf(device), ofCommand);
+}
+
+export function giveUpHangingDisk(device: Device): void {
+  const patience = patienceWithDisk(device);
+  const text =
+    patience === diskTimeoutOf(device)
+      ? 'Local backing device failed to meet the disk-timeout'
+      : `Local backing device has not answered for ${patience / 1000} s: detaching without writing the meta-data`;
+  logLine(device, 'warning', text);
+  if (device.backing !== undefined) device.backing.aborted = true;
+  handleDiskError(device, 'request_timer_fn', 'meta-data');
+}
+
 /** Disk errors may be noticed inside a transaction: the change is a task of its own if so. */
 function changeLater(device: Device, disk: DiskState): void {
   const change = (): void => {

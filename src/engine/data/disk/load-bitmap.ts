@@ -1,5 +1,6 @@
 /** Reads the bitmap of a device: a few pieces at a time, each looked at as it comes, so that a large one holds up nobody. */
-import { type Disk, type DiskWaiter, type ErrnoCode } from '../../ports';
+import { type DiskWaiter, type ErrnoCode } from '../../ports';
+import { type WatchedDisk } from './disk-watch';
 import { BITMAP_PAGE_BYTES, type DeviceBitmap } from '../marks/device-bitmap';
 
 /** Pages read at once, about: 1 MiB. */
@@ -8,7 +9,7 @@ const PIECE_PAGES = 256;
 const WINDOW = 8;
 
 /** `bitmap` has at least one page; its first is at byte `from`. */
-export function loadBitmap(disk: Disk, from: number, bitmap: DeviceBitmap, waiter: DiskWaiter): void {
+export function loadBitmap(disk: WatchedDisk, from: number, bitmap: DeviceBitmap, waiter: DiskWaiter): void {
   new Loader(disk, from, bitmap, waiter).start();
 }
 
@@ -19,7 +20,7 @@ class Loader {
   private readonly step: number;
 
   constructor(
-    private readonly disk: Disk,
+    private readonly disk: WatchedDisk,
     private readonly from: number,
     private readonly bitmap: DeviceBitmap,
     private readonly waiter: DiskWaiter,

@@ -1,6 +1,7 @@
 /** Writing to the local disk: writes, discards and zero-outs of the application and of peers (engine.md 10.11). */
 import { type Device } from '../../objects';
-import { type Disk, type DiskWaiter, type ErrnoCode } from '../../ports';
+import { type DiskWaiter, type ErrnoCode } from '../../ports';
+import { type WatchedDisk } from './disk-watch';
 import { type BackingDevice } from './backing-device';
 import { type WriteOperation } from '../writes/write-request';
 
@@ -55,7 +56,7 @@ export function discardLocally(
 }
 
 /** From byte `offset` to byte `end`. */
-function discardAligned(disk: Disk, offset: number, end: number, waiter: DiskWaiter): void {
+function discardAligned(disk: WatchedDisk, offset: number, end: number, waiter: DiskWaiter): void {
   const { discardGranularity } = disk;
   const first = Math.ceil(offset / discardGranularity) * discardGranularity;
   const last = Math.floor(end / discardGranularity) * discardGranularity;

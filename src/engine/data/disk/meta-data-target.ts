@@ -1,17 +1,16 @@
 /**
  * What the writers of meta-data share: the disks, the flush policy and where an error goes.
  */
-import { type Disk, type DiskWaiter, type ErrnoCode, type Scheduler } from '../../ports';
+import { type DiskWaiter, type ErrnoCode, type Scheduler } from '../../ports';
+import { type WatchedDisk } from './disk-watch';
 
 export interface MetaDataTarget {
   readonly scheduler: Scheduler;
-  readonly dataDisk: Disk;
+  readonly dataDisk: WatchedDisk;
   /** The same object as `dataDisk` with internal meta-data. */
-  readonly metaDisk: Disk;
+  readonly metaDisk: WatchedDisk;
   /** Disk option md-flushes, or a disk that needs them whatever that says. */
   mdFlushes(): boolean;
-  /** The waiter to give to the disk, so that `waiter` is told within disk-timeout. */
-  inTime(waiter: DiskWaiter): DiskWaiter;
   /** The disks are closed, or about to be: nothing may be written any more. */
   readonly closed: boolean;
   /** False while the superblock on disk does not say what makes apply-al look at the log. */
@@ -61,7 +60,7 @@ export function flushBefore(target: MetaDataTarget, done: (error: ErrnoCode) => 
     return;
   }
   const batch = new DiskBatch(done);
-  target.dataDisk.flush(target.inTime(batch.add()));
-  if (target.metaDisk !== target.dataDisk) target.metaDisk.flush(target.inTime(batch.add()));
+  target.dataDisk.flush(batch.add());
+  if (target.metaDisk !== target.dataDisk) target.metaDisk.flush(batch.add());
   batch.started();
 }

@@ -24,7 +24,8 @@ import {
   PeerFlag,
   SUPERBLOCK_BYTES,
 } from '../../../metadata/superblock-flags';
-import { type Disk, type DiskOpenFailure, type Disks, type DiskOpenWaiter } from '../../ports';
+import { type DiskOpenFailure, type Disks } from '../../ports';
+import { DiskWatch, type WatchedDisk, type WatchedOpenWaiter } from './disk-watch';
 import { BackingDevice, type BackingOwner } from './backing-device';
 import { WhenDone } from './meta-data-target';
 
@@ -64,31 +65,35 @@ export function openBacking(
 }
 
 class BackingOpener {
-  private dataDisk: Disk | undefined;
-  private metaDisk: Disk | undefined;
+  private dataDisk: WatchedDisk | undefined;
+  private metaDisk: WatchedDisk | undefined;
+  private readonly watch: DiskWatch;
 
   constructor(
     private readonly disks: Disks,
     private readonly owner: BackingOwner,
     private readonly request: AttachRequest,
     private readonly waiter: AttachWaiter,
-  ) {}
+  ) {
+    this.watch = new DiskWatch(owner);
+  }
 
   start(): void {
     const { dataPath, minor } = this.request;
-    this.disks.open(
+    this.watch.open(
+      this.disks,
       dataPath,
       `minor ${minor}`,
       this.opened(openCodes.data, (disk) => this.haveData(disk)),
     );
   }
-  private opened(codes: OpenCodes, next: (disk: Disk) => void): DiskOpenWaiter {
+  private opened(codes: OpenCodes, next: (disk: WatchedDisk) => void): WatchedOpenWaiter {
     return {
       onDiskOpened: next,
       onDiskOpenFailed: (failure) => this.fail({ code: codes[failure.kind] }),
     };
   }
-  private haveData(disk: Disk): void {
+  private haveData(disk: WatchedDisk): void {
     const { metaPath, metaIndex, minor, dataPath } = this.request;
     this.dataDisk = disk;
     if (metaIndex === INDEX_INTERNAL || metaIndex === INDEX_V07_INTERNAL) {
@@ -97,14 +102,15 @@ class BackingOpener {
     } else if (metaPath === dataPath) this.fail({ code: ErrorCode.MetaIndexInvalid });
     else {
       const claim = metaIndex >= 0 ? 'indexed meta-data' : `minor ${minor}`;
-      this.disks.open(
+      this.watch.open(
+        this.disks,
         metaPath,
         claim,
         this.opened(openCodes.meta, (meta) => this.haveMeta(meta)),
       );
     }
   }
-  private haveMeta(disk: Disk): void {
+  private haveMeta(disk: WatchedDisk): void {
     this.metaDisk = disk;
     const at = superblockByte(disk.size, this.request.metaIndex);
     if (at < 0 || at + SUPERBLOCK_BYTES > disk.size) {

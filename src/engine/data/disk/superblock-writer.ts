@@ -190,12 +190,7 @@ export class SuperblockWriter implements Task, TimerWaiter {
     flushBefore(this.target, (error) => {
       if (error !== 0) finish(error);
       else
-        this.target.metaDisk.write(
-          this.superblockByte,
-          bytes,
-          this.target.mdFlushes(),
-          this.target.inTime(new WhenDone(finish)),
-        );
+        this.target.metaDisk.write(this.superblockByte, bytes, this.target.mdFlushes(), new WhenDone(finish));
     });
   }
 

@@ -15,6 +15,9 @@ import { handleDiskError } from '../disk/disk-errors';
 import { APP_WRITES, type Interval, IntervalKind } from '../interval-set';
 import { isConnected, sendBlockAck, sendDataPacket } from '../packet-sender';
 import { verifiedPosition } from '../resync/dagtag-dependency';
+import { holeHint, knowsHoles } from '../resync/source-holes';
+import { isZero } from '../disk/keep-holes';
+import { LIMIT } from '../../../wire/features';
 import { noteResynced } from '../marks/resynced-blocks';
 
 export type ReadPurpose = 'application' | 'resync' | 'verify';
@@ -45,6 +48,8 @@ export class PeerRead implements Interval, DiskWaiter {
   private backing: BackingDevice | undefined;
   private readonly life: number;
   private finished = false;
+  /** Undefined: the block has data. Else it is zeros, and so many blocks behind it are a hole. */
+  private holeBehind: number | undefined;
 
   constructor(
     readonly peerDevice: PeerDevice,
@@ -119,14 +124,36 @@ export class PeerRead implements Interval, DiskWaiter {
       this.conclude(true);
       return true;
     }
-    this.data = pooledMemory(this.sectors * 512);
-    device.io.readSectors += this.sectors;
     backing.hold();
-    backing.dataDisk.read(this.sector * 512, this.data, this);
+    if (this.isForHole) this.lookForHole(backing);
+    else {
+      this.data = pooledMemory(this.sectors * 512);
+      device.io.readSectors += this.sectors;
+      backing.dataDisk.read(this.sector * 512, this.data, this);
+    }
     return true;
+  }
+  private get isForHole(): boolean {
+    return this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
+  }
+  private lookForHole(backing: BackingDevice): void {
+    const end = (this.sector + this.sectors) * 512;
+    backing.dataDisk.seek(this.sector * 512, 'data', {
+      onFound: (nextData) => {
+        if (nextData >= end) this.holeBehind = holeHint(end, nextData);
+        this.finishRead(0);
+      },
+    });
   }
 
   onDiskDone(error: number): void {
+    const { backing, block, peerDevice } = this;
+    if (error !== 0 || !block.thin || !isZero(this.data)) return this.finishRead(error);
+    this.holeBehind = 0;
+    if (backing !== undefined && knowsHoles(peerDevice)) this.lookForHole(backing);
+    else this.finishRead(0);
+  }
+  private finishRead(error: number): void {
     const { device } = this.peerDevice;
     const failed = error !== 0 || this.backing?.aborted === true;
     if (failed) {
@@ -193,6 +220,8 @@ export class PeerRead implements Interval, DiskWaiter {
         this.sendDigest();
         return;
       case 'resync':
+        // It has been written to since the hint: the target asks again, in pieces.
+        if (this.isForHole && this.holeBehind === undefined) return this.ack('P_RS_CANCEL');
         if (this.isInSync()) {
           clearHeldByTarget(peerDevice, block);
           noteResynced(peerDevice.device, peerDevice.bitmapSlot, block);
@@ -203,15 +232,15 @@ export class PeerRead implements Interval, DiskWaiter {
         peerDevice.io.repliesOut.add(this);
         peerDevice.io.pending++;
         peerDevice.connection.io.resyncInFlight += sectors;
-        if (block.thin && isZero(data)) this.replyZeros();
+        if (this.holeBehind !== undefined) this.replyZeros(this.holeBehind);
         else sendDataPacket(peerDevice, 'P_RS_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
     }
   }
   /** The target may gather thousands of these before it acknowledges one: they keep no memory. */
-  private replyZeros(): void {
+  private replyZeros(holeBehind: number): void {
     giveBack(this.data);
     this.data = new Uint8Array(0);
-    sendDeallocated(this.peerDevice, this.block);
+    sendDeallocated(this.peerDevice, this.block, holeBehind);
   }
   private isInSync(): boolean {
     const { digest } = this.block;
@@ -240,18 +269,12 @@ export class PeerRead implements Interval, DiskWaiter {
   }
 }
 
-/** `data` is whole sectors. */
-function isZero({ buffer, byteOffset, length }: Uint8Array): boolean {
-  const words = new Uint32Array(buffer, byteOffset, length / 4);
-  for (let i = 0; i < words.length; i++) if (words[i] !== 0) return false;
-  return true;
-}
-function sendDeallocated(peerDevice: PeerDevice, block: RequestedBlock): void {
+function sendDeallocated(peerDevice: PeerDevice, block: RequestedBlock, holeBehind: number): void {
   const { connection, device } = peerDevice;
   const { sector, sectors, idHigh, idLow } = block;
   const common = { volume: device.vnr, sector, size: sectors * 512 };
   if (connection.agreedProtocol >= 122)
-    connection.link.sendData({ type: 'P_RS_DEALLOCATED_ID', ...common, idHigh, idLow, sequence: 0 });
+    connection.link.sendData({ type: 'P_RS_DEALLOCATED_ID', ...common, idHigh, idLow, sequence: holeBehind });
   else connection.link.sendData({ type: 'P_RS_DEALLOCATED', ...common });
 }
 

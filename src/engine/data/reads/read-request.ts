@@ -7,7 +7,7 @@ import { logLine } from '../../state/object-log';
 import { type BackingDevice } from '../disk/backing-device';
 import { handleDiskError } from '../disk/disk-errors';
 import { isConnected } from '../packet-sender';
-import { ownBuffers, watchRequests } from '../writes/request-timer';
+import { watchRequests } from '../writes/request-timer';
 import { bitOf } from '../writes/write-request';
 import { isBlocked } from '../writes/may-write';
 
@@ -155,10 +155,7 @@ function readLocally(request: ReadRequest, backing: BackingDevice): void {
   request.backing = backing;
   request.device.io.readSectors += request.sectors;
   backing.hold();
-  if (ownBuffers(request.device)) {
-    new LocalRead(request, backing).start();
-    watchRequests(request.device.resource);
-  } else backing.dataDisk.read(request.sector * 512, request.into, request);
+  backing.dataDisk.read(request.sector * 512, request.into, request);
 }
 function localReadDone(request: ReadRequest, error: ErrnoCode): void {
   const { backing, device } = request;
@@ -169,40 +166,6 @@ function localReadDone(request: ReadRequest, error: ErrnoCode): void {
     handleDiskError(device, 'drbd_request_endio', 'data');
     submitRead(request);
   } else answer(request, 0);
-}
-
-/** A read of a disk that may be given up on: it fills a buffer of its own. */
-export class LocalRead implements DiskWaiter {
-  readonly submittedAt: number;
-  private aborted = false;
-  private readonly buffer: Uint8Array;
-  constructor(
-    private readonly request: ReadRequest,
-    private readonly backing: BackingDevice,
-  ) {
-    this.submittedAt = request.device.resource.host.ports.scheduler.now();
-    this.buffer = new Uint8Array(request.into.length);
-  }
-  start(): void {
-    const { device, sector } = this.request;
-    device.io.localReads.add(this);
-    this.backing.dataDisk.read(sector * 512, this.buffer, this);
-  }
-  onDiskDone(error: ErrnoCode): void {
-    const { request, backing } = this;
-    if (!this.aborted) {
-      request.device.io.localReads.delete(this);
-      if (error === 0) request.into.set(this.buffer);
-      localReadDone(request, error);
-    }
-    backing.release();
-  }
-  /** Somebody else is asked. */
-  abort(error: ErrnoCode): void {
-    this.aborted = true;
-    this.request.device.io.localReads.delete(this);
-    localReadDone(this.request, error);
-  }
 }
 
 function readFromPeer(request: ReadRequest, peerDevice: PeerDevice): void {

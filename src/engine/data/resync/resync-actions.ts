@@ -20,6 +20,7 @@ import { reconsiderResyncAfter } from './resync-after';
 function prepareVerifyRun(peerDevice: PeerDevice): void {
   const { io, device } = peerDevice;
   io.verify?.cancel();
+  device.backing?.dataDisk.dropCache();
   io.verify = new VerifyRun(peerDevice, io.verifyPosition, io.verifyStop, device.size, io.verify);
 }
 function verifyEnded(peerDevice: PeerDevice): void {

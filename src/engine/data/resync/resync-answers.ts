@@ -2,7 +2,14 @@
 import { clearBroughtBySource } from '../marks/clear-marks';
 import { IntervalKind } from '../interval-set';
 import { type Device, type PeerDevice } from '../../objects';
-import { ResyncInterval, type ResyncRequest, type ResyncRun, type SectorRange, without } from './resync-run';
+import {
+  rateSettings,
+  ResyncInterval,
+  type ResyncRequest,
+  type ResyncRun,
+  type SectorRange,
+  without,
+} from './resync-run';
 import { sendBlockAck } from '../packet-sender';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
 import { keepReceived, type ReceivedData } from './received-data';
@@ -16,7 +23,11 @@ import { writeBitmapLazily } from '../disk/lazy-bitmap';
 import { AL_EXTENT_SECTORS } from '../disk/activity-log';
 import { announceInSync } from '../marks/peers-in-sync';
 import { changeState } from '../../state/transaction';
-import { checkPassEnd, isRunning, scheduleTick, tick } from './resync-target';
+import { checkPassEnd, isRunning, scheduleTick, thinBlocks, tick } from './resync-target';
+import { paceOf } from './rate-controller';
+import { skipsHoles } from './source-holes';
+import { writeKeepingHoles, zeroKeepingHoles } from '../disk/keep-holes';
+import { discardLocally } from '../disk/local-write';
 
 /** Writes that the local disk does not have yet. */
 const ACTIVE_WRITES = IntervalKind.AppWrite | IntervalKind.PeerWrite;
@@ -45,12 +56,25 @@ function forgetRequest(run: ResyncRun, request: ResyncRequest): void {
   const { peerDevice } = run;
   if (run.bySector.get(request.sector) === request) run.bySector.delete(request.sector);
   peerDevice.device.io.intervals.remove(request);
-  run.inFlight -= request.sectors;
-  run.arrived += request.sectors;
+  run.inFlight -= request.weight;
+  run.arrived += request.weight;
+  if (request.isForHole) run.holeRequests--;
   peerDevice.io.pending--;
 }
 
-/** P_RS_DATA_REPLY, P_RS_DEALLOCATED. */
+/** P_RS_DEALLOCATED. `holeBehind`: the hint of source-holes.ts. */
+export function resyncZerosArrived(peerDevice: PeerDevice, request: ResyncRequest, holeBehind: number): void {
+  const run = peerDevice.io.resync;
+  if (run !== undefined && !request.abandoned && skipsHoles(peerDevice, run.total)) {
+    const from = (request.sector + request.sectors) / 8;
+    if (holeBehind > 0 && from + holeBehind >= run.hole.end) run.hole = { from, end: from + holeBehind };
+    // Nothing has crossed the network.
+    run.pace = Math.max(0, run.pace - paceOf(rateSettings(peerDevice), request.weight));
+  }
+  resyncDataArrived(peerDevice, request, 'zeros');
+}
+
+/** P_RS_DATA_REPLY. */
 export function resyncDataArrived(
   peerDevice: PeerDevice,
   request: ResyncRequest,
@@ -61,7 +85,7 @@ export function resyncDataArrived(
   if (run === undefined) return;
   takeRequest(run, request);
   if (peerDevice.unstableResync && !request.abandoned) peerDevice.device.stableResync = false;
-  peerDevice.io.receivedSectors += request.sectors;
+  peerDevice.io.receivedSectors += request.weight;
   if (backing === undefined || request.abandoned) {
     acknowledge(peerDevice, request, false);
     return;
@@ -97,6 +121,7 @@ export function resyncBlockCancelled(peerDevice: PeerDevice, request: ResyncRequ
   if (run === undefined) return;
   takeRequest(run, request);
   if (request.abandoned) return;
+  if (request.isForHole) run.hole = { from: 0, end: 0 };
   run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
   giveUpTurn(run);
 }
@@ -128,7 +153,8 @@ class ResyncWrite extends ResyncInterval {
   ) {
     super();
     this.data = data === 'zeros' ? data : keepReceived(run.peerDevice.resource.host.ports.network, data);
-    run.writing += request.sectors;
+    run.writing += request.weight;
+    if (request.isForHole) run.holeRequests++;
     this.sector = request.sector;
     this.sectors = request.sectors;
     this.life = run.peerDevice.connection.io.life;
@@ -183,13 +209,16 @@ class ResyncWrite extends ResyncInterval {
   }
   private write(part: SectorRange, batch: DiskBatch): void {
     const { data, backing, run } = this;
-    if (data === 'zeros') {
-      run.discards.add(backing, part, batch.add());
-      return;
-    }
-    const at = (part.sector - this.sector) * 512;
-    const bytes = data.bytes.subarray(at, at + part.sectors * 512);
-    backing.dataDisk.write(part.sector * 512, bytes, false, batch.add());
+    const { dataDisk } = backing;
+    const offset = part.sector * 512;
+    const length = part.sectors * 512;
+    if (data !== 'zeros') {
+      const at = offset - this.sector * 512;
+      writeKeepingHoles(dataDisk, offset, data.bytes.subarray(at, at + length), batch.add());
+    } else if (thinBlocks(run, backing) === 0)
+      zeroKeepingHoles(dataDisk, offset, offset + length, batch.add());
+    else if (this.request.isForHole) discardLocally(this.device, backing, offset, length, batch.add());
+    else run.discards.add(backing, part, batch.add());
   }
   private written(error: number): void {
     const failed = error !== 0 || this.backing.aborted;
@@ -203,7 +232,8 @@ class ResyncWrite extends ResyncInterval {
     const { connection } = peerDevice;
     this.device.io.intervals.remove(this);
     run.working--;
-    run.writing -= request.sectors;
+    run.writing -= request.weight;
+    if (request.isForHole) run.holeRequests--;
     if (this.data !== 'zeros') this.data.release();
     if (inSync) markInSync(run, request);
     else if (ok) run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
@@ -225,7 +255,8 @@ function markInSync(run: ResyncRun, request: ResyncRequest): void {
   if (!clearBroughtBySource(peerDevice, bitmap, request)) return;
   writeBitmapLazily(device);
   const extent = Math.floor(request.sector / AL_EXTENT_SECTORS) * AL_EXTENT_SECTORS;
-  const length = Math.min(AL_EXTENT_SECTORS, bitmap.sectors - extent);
+  const end = Math.ceil((request.sector + request.sectors) / AL_EXTENT_SECTORS) * AL_EXTENT_SECTORS;
+  const length = Math.min(end, bitmap.sectors) - extent;
   if (!bitmap.anyInRange(bitmapSlot, extent, length)) announceInSync(peerDevice, extent, length);
 }
 

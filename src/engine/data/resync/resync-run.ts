@@ -6,6 +6,8 @@ import { JoinedDiscards } from './joined-discards';
 import { emptyPlan, type RatePlan, type RateSettings } from './rate-controller';
 import { RequestTable } from '../writes/write-request';
 
+const MOST_DATA_SECTORS = 2048;
+
 /** Blocks that were asked for and are not written yet. */
 export abstract class ResyncInterval implements Interval {
   abstract readonly intervalKind: IntervalKind;
@@ -34,10 +36,18 @@ export class ResyncRequest extends ResyncInterval {
     readonly sectors: number,
     /** `DeviceIo.lostWrites` when it was made. */
     readonly lostWrites: number,
-    /** Of rs-discard-granularity: zeros need not be sent. */
+    /** Zeros need not be sent. */
     readonly thin: boolean,
   ) {
     super();
+  }
+  /** For a hole of the source (source-holes.ts): too large to be answered with data. */
+  get isForHole(): boolean {
+    return this.sectors > MOST_DATA_SECTORS;
+  }
+  /** The sectors that it counts as for the rate. */
+  get weight(): number {
+    return this.isForHole ? 8 : this.sectors;
   }
 }
 
@@ -136,6 +146,9 @@ export class ResyncRun {
   arrived = 0;
   /** Sectors that are being written. */
   writing = 0;
+  /** The blocks of the source that were a hole when it last said so, and the requests for holes that are not finished. */
+  hole = { from: 0, end: 0 };
+  holeRequests = 0;
   readonly discards = new JoinedDiscards(this);
   /** Sectors under way when something was asked for last: with half of them left it is time for more. */
   window = 0;

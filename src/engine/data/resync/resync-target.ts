@@ -5,6 +5,7 @@ import { ID_SYNCER_HALF } from '../../../wire/packets';
 import { type PeerDevice } from '../../objects';
 import { type TimerWaiter } from '../../ports';
 import { type BackingDevice } from '../disk/backing-device';
+import { isZero } from '../disk/keep-holes';
 import { WhenDone } from '../disk/meta-data-target';
 import { APP_WRITES, IntervalKind } from '../interval-set';
 import { markAllForOthers } from '../marks/peer-marks';
@@ -15,6 +16,7 @@ import { noteDependency, overlapsUnnamedPrimary } from './dagtag-dependency';
 import { decideRate, leastRequest, paceOf } from './rate-controller';
 import { judgeSource, passEnded } from './resync-end';
 import { rateSettings, ResyncRequest, type ResyncRun } from './resync-run';
+import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';
 
 const TICK = 100;
 /** Blocks of 4 KiB in the largest request. */
@@ -117,6 +119,7 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
   }
   const { bitmap } = backing;
   const thin = thinBlocks(run, backing);
+  const skips = skipsHoles(peerDevice, run.total);
   let [end, blocks] = [-1, 0];
   for (let left = Math.max(budget / 8, thin); left > 0 && left >= thin; left -= blocks) {
     const bit = bitmap.findNext(peerDevice.bitmapSlot, run.nextBit);
@@ -124,6 +127,7 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
       run.nextBit = bitmap.bits;
       return;
     }
+    if (holeBlocksAt(run, bit) > MAX_BLOCKS && requestHole(run, backing, bit)) return;
     // The next tick begins better aligned than with the rest of this one's budget.
     if (bit === end && left < blocks) return;
     const sector = bitmap.sectorOfBit(bit);
@@ -131,15 +135,40 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
     const sectors = Math.min(blocks * 8, bitmap.sectors - sector);
     run.nextBit = end = bit + blocks;
     // Blocks that are being written now, or were asked for and then marked again, are looked at in the next pass.
-    if (
-      peerDevice.device.io.intervals.find(sector, sectors, UNDER_WAY) ||
-      overlapsUnnamedPrimary(peerDevice, sector, sectors)
-    ) {
+    if (isBusy(peerDevice, sector, sectors)) {
       blocks = 0;
       continue;
     }
-    sendRequest(run, sector, sectors, sectors === thin * 8);
+    sendRequest(run, sector, sectors, skips || sectors === thin * 8);
   }
+}
+
+const isBusy = (peerDevice: PeerDevice, sector: number, sectors: number): boolean =>
+  peerDevice.device.io.intervals.find(sector, sectors, UNDER_WAY) !== undefined ||
+  overlapsUnnamedPrimary(peerDevice, sector, sectors);
+
+/** The largest aligned piece of the source's hole that begins at `bit`. */
+function holeBlocksAt({ hole }: ResyncRun, bit: number): number {
+  if (bit < hole.from) return 0;
+  let blocks = MOST_HOLE_BLOCKS;
+  while (blocks > MAX_BLOCKS && (bit % blocks !== 0 || bit + blocks > hole.end)) blocks /= 2;
+  return blocks;
+}
+/** Asks for the source's hole from `first` on. False: its first piece is not all out of sync, or is being written. */
+function requestHole(run: ResyncRun, { bitmap }: BackingDevice, first: number): boolean {
+  const { bitmapSlot } = run.peerDevice;
+  for (let bit = first; run.holeRequests < MOST_HOLE_REQUESTS; bit = run.nextBit) {
+    const blocks = holeBlocksAt(run, bit);
+    const [sector, sectors] = [bitmap.sectorOfBit(bit), blocks * 8];
+    const isWhole =
+      blocks > MAX_BLOCKS &&
+      sector + sectors <= bitmap.sectors &&
+      bitmap.findNextClear(bitmapSlot, bit) >= bit + blocks;
+    if (!isWhole || isBusy(run.peerDevice, sector, sectors)) return bit > first;
+    run.nextBit = bit + blocks;
+    sendRequest(run, sector, sectors, true);
+  }
+  return true;
 }
 /**
  * Grows over adjacent set bits, up to the alignment of the start, the power of two nearest to the budget, and 1 MiB;
@@ -152,7 +181,7 @@ function requestSize(bit: number, setBits: number, budget: number, thin: number)
   return Math.max(1, Math.min(setBits, limit, thin > 0 ? thin : limit));
 }
 /** rs-discard-granularity in blocks: what is asked for so, and is zeros, is discarded here (12.3). 0: not agreed. */
-function thinBlocks({ peerDevice }: ResyncRun, { dataDisk }: BackingDevice): number {
+export function thinBlocks({ peerDevice }: ResyncRun, { dataDisk }: BackingDevice): number {
   const { connection, device } = peerDevice;
   const agreed = (connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0;
   if (!agreed || !dataDisk.canDiscard) return 0;
@@ -169,9 +198,10 @@ function sendRequest(run: ResyncRun, sector: number, sectors: number, thin: bool
   run.requests.add(request);
   run.bySector.set(sector, request);
   peerDevice.device.io.intervals.insert(request);
-  run.inFlight += sectors;
+  run.inFlight += request.weight;
+  if (request.isForHole) run.holeRequests++;
   peerDevice.io.pending++;
-  if (run.useChecksums) readForChecksum(run, request);
+  if (run.useChecksums && !request.isForHole) readForChecksum(run, request);
   else transmit(run, request, undefined);
 }
 function transmit(run: ResyncRun, request: ResyncRequest, digest: Uint8Array | undefined): void {
@@ -213,8 +243,11 @@ function readForChecksum(run: ResyncRun, request: ResyncRequest): void {
     onDiskDone: (error) => {
       run.working--;
       // Also if the resync was paused meanwhile: what counts as asked for has to be answered.
-      if (life === connection.io.life && isConnected(connection))
-        transmit(run, request, error === 0 ? hash.digest(data) : undefined);
+      if (life === connection.io.life && isConnected(connection)) {
+        // Only a request without a digest gets to hear of a hole.
+        const isEmpty = skipsHoles(run.peerDevice, run.total) && isZero(data);
+        transmit(run, request, error === 0 && !isEmpty ? hash.digest(data) : undefined);
+      }
       backing.release();
     },
   });

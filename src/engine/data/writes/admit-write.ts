@@ -8,7 +8,7 @@ import { Errno, type ErrnoCode } from '../../ports';
 import { isBlocked, isSendBufferFull, isSuspended, writableBacking } from './may-write';
 import { APP_WRITES, IntervalKind } from '../interval-set';
 import { writeOwedCurrentUuid } from '../../uuid/new-current-uuid';
-import { localAborted, localDone, submit } from './submit-write';
+import { localDone, submit } from './submit-write';
 import { wakeConflicts } from '../conflicts';
 import { giveUpUnsafe } from './unsafe-writes';
 
@@ -131,4 +131,4 @@ export function repeatUnsafe(device: Device): void {
   }
 }
 
-export const writeFlow: WriteFlow = { extentsActive, localDone, localAborted };
+export const writeFlow: WriteFlow = { extentsActive, localDone };

@@ -120,7 +120,7 @@ class LocalFlush implements DiskWaiter {
     private readonly flush: AppFlush,
   ) {
     backing.hold();
-    backing.dataDisk.flush(backing.inTime(this));
+    backing.dataDisk.flush(this);
   }
   onDiskDone(error: ErrnoCode): void {
     this.error = error;

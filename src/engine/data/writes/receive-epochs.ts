@@ -84,15 +84,13 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
   for (const { device, backing } of disks) {
     backing.hold();
     const waiter = batch.add();
-    backing.dataDisk.flush(
-      backing.inTime({
-        onDiskDone: (error) => {
-          handleFlushError(device, error);
-          waiter.onDiskDone(error);
-          backing.release();
-        },
-      }),
-    );
+    backing.dataDisk.flush({
+      onDiskDone: (error) => {
+        handleFlushError(device, error);
+        waiter.onDiskDone(error);
+        backing.release();
+      },
+    });
   }
   if (disks.length > 0) batch.started();
   else resource.host.ports.scheduler.soon({ run: () => batch.started() });

@@ -1,14 +1,8 @@
-/**
- * Requests that take too long: peers that do not answer (ko-count and timeout, engine.md 6.3), and local disks that do
- * not (disk-timeout, 10.12). One timer per resource, running while there are requests.
- */
-import { ConnectionState, DiskState } from '../../../control/contract/states';
-import { type Connection, type Device, type Resource } from '../../objects';
+/** Peers that do not answer (ko-count and timeout, engine.md 6.3). One timer per resource, running while there are requests. */
+import { ConnectionState } from '../../../control/contract/states';
+import { type Connection, type Resource } from '../../objects';
 import { peerFault } from '../../peer-fault';
-import { Errno } from '../../ports';
-import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
-import { handleDiskError } from '../disk/disk-errors';
 import { isConnected } from '../packet-sender';
 import { bitOf, type WriteRequest } from './write-request';
 
@@ -29,13 +23,10 @@ function look(resource: Resource): void {
   io.requestTimer = undefined;
   let next = Infinity;
   for (const connection of resource.connections) next = Math.min(next, lookAtPeer(connection, now));
-  for (const device of resource.devices) next = Math.min(next, lookAtDisk(device, now));
   if (next === Infinity) return;
   const pause = Math.max(SHORTEST_PAUSE, next - now);
   io.requestTimer = resource.host.ports.scheduler.after(pause, { onTimer: () => look(resource) });
 }
-
-// --- peers
 
 /** Scheduler time at which to look again. */
 function lookAtPeer(connection: Connection, now: number): number {
@@ -73,46 +64,3 @@ function giveUp(connection: Connection, text: string): number {
   });
   return Infinity;
 }
-
-// --- the disk
-
-function lookAtDisk(device: Device, now: number): number {
-  const { backing, diskOptions, resource } = device;
-  const limit = (diskOptions?.diskTimeout ?? 0) * 100;
-  if (backing === undefined || limit === 0 || backing.aborted) return Infinity;
-  let since = Infinity;
-  for (let request = resource.io.logHead; request; request = request.next) {
-    if (request.device !== device || !request.localPending) continue;
-    since = request.submittedAt;
-    break;
-  }
-  for (const read of device.io.localReads) since = Math.min(since, read.submittedAt);
-  if (since === Infinity) return Infinity;
-  const earliest = Math.max(since, device.reattachTime) + limit;
-  if (now < earliest) return earliest;
-  giveUpSlowDisk(device);
-  return Infinity;
-}
-export function giveUpSlowDisk(device: Device): void {
-  logLine(device, 'warning', 'Local backing device failed to meet the disk-timeout');
-  device.forceDetach = true;
-  handleDiskError(device, 'request_timer_fn', 'meta-data');
-  abortLocalIo(device);
-}
-
-/**
- * The application does not wait for the disk any longer. Its I/O goes on in buffers that are the disk's own
- * (`ownBuffers`), and ends unheard.
- */
-export function abortLocalIo(device: Device): void {
-  const { backing, resource, io } = device;
-  if (backing === undefined || device.now.disk >= DiskState.Inconsistent) return;
-  backing.aborted = true;
-  const stuck: WriteRequest[] = [];
-  for (let request = resource.io.logHead; request; request = request.next)
-    if (request.device === device && request.localPending && request.ownBuffer) stuck.push(request);
-  for (const request of stuck) request.flow.localAborted(request);
-  for (const read of [...io.localReads]) read.abort(Errno.EIO);
-}
-/** Disks that may be given up on get buffers of their own, so that the application's can be answered before. */
-export const ownBuffers = (device: Device): boolean => (device.diskOptions?.diskTimeout ?? 0) > 0;

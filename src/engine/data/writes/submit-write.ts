@@ -6,14 +6,13 @@ import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { appendToLog, closeSentEpoch, noteSent, startNewEpoch } from './transfer-log';
 import { isConnected, sendDagtagIfNeeded, sendOutOfSync, sendWrite, writeFlags } from '../packet-sender';
 import { shouldReplicate } from '../../state/derived';
-import { ownBuffers, watchRequests } from './request-timer';
+import { watchRequests } from './request-timer';
 import { writeLocally } from '../disk/local-write';
 import { IntervalKind } from '../interval-set';
 import { isWithheld } from './confirm-generation';
 import { settle } from './complete-write';
 import { DP } from '../../../wire/packets';
-import { type DiskWaiter, type ErrnoCode } from '../../ports';
-import { type BackingDevice } from '../disk/backing-device';
+import { type ErrnoCode } from '../../ports';
 import { handleDiskError } from '../disk/disk-errors';
 import { sameUuid } from '../../uuid/lineage';
 
@@ -50,9 +49,7 @@ export function submit(request: WriteRequest): void {
     request.localPending = true;
     device.io.writtenSectors += request.sectors;
     backing.hold();
-    request.ownBuffer = ownBuffers(device);
-    if (request.ownBuffer) new LocalWriteCopy(request, backing).start();
-    else writeLocally(device, backing, request, request);
+    writeLocally(device, backing, request, request);
   } else request.intervalKind = IntervalKind.AppWriteAtPeers;
   watchRequests(resource);
   const full = resource.io.epochWrites >= smallestEpochSize(resource);
@@ -99,29 +96,6 @@ function tellOutOfSync(peerDevice: PeerDevice, request: WriteRequest): void {
   if (request.device.peerDevices.length > 1) sendDagtagIfNeeded(peerDevice.connection, request.dagtag);
 }
 
-/** A write to a disk that may be given up on: nobody else looks at its bytes. */
-class LocalWriteCopy implements DiskWaiter {
-  constructor(
-    private readonly request: WriteRequest,
-    private readonly backing: BackingDevice,
-  ) {}
-  start(): void {
-    const { device, operation, sector, sectors, data, fua, mayUnmap } = this.request;
-    const copy = { operation, sector, sectors, data: data.slice(), fua, mayUnmap };
-    writeLocally(device, this.backing, copy, this);
-  }
-  onDiskDone(error: ErrnoCode): void {
-    const { request, backing } = this;
-    if (request.localPending && request.backing === backing) localDone(request, error);
-    else backing.release();
-  }
-}
-export function localAborted(request: WriteRequest): void {
-  request.localPending = false;
-  request.localOk = false;
-  request.backing?.setInAllSlots(request.sector, request.sectors);
-  settleLocally(request);
-}
 /**
  * A resync reply goes on without the peers' acks: its source keeps our write waiting until that reply is acknowledged
  * (peer-read.ts `release`).

@@ -193,3 +193,28 @@ describe('al-extents changes on an attached disk', () => {
     expect([...replayActivityLog(log.copyRing(geometry), geometry).hotExtents]).toEqual([3, 4, 5, 6, 7]);
   });
 });
+
+test('evicting an extent flushes the disk only if its writes have not been flushed since', () => {
+  const { clock, disk, backing } = machine(1);
+  const log = backing.activityLog;
+  const flushesForWriteTo = (extent: number): number => {
+    disk.trace.length = 0;
+    log.begin(extent * AL_EXTENT_SECTORS, 8, { onExtentsActive: () => undefined });
+    clock.settle();
+    log.end(extent * AL_EXTENT_SECTORS, 8);
+    return disk.trace.filter(({ kind }) => kind === 'flush').length;
+  };
+  for (let extent = 0; extent < 67; extent++) flushesForWriteTo(extent);
+  // The first flush covers the 67 extents before it, and not the one that it made room for.
+  const flushes = Array.from({ length: 68 }, (_, index) => flushesForWriteTo((67 + index) % 100));
+  expect(flushes).toEqual([1, ...new Array<number>(66).fill(0), 1]);
+});
+
+test('a write to an active extent does not wait for the transactions of others', () => {
+  const { clock, backing } = machine(1, 1237);
+  const waiter = { onExtentsActive: () => undefined };
+  backing.activityLog.begin(0, 8, waiter);
+  clock.settle();
+  expect(backing.activityLog.begin(AL_EXTENT_SECTORS, 8, waiter)).toBe(false);
+  expect(backing.activityLog.begin(8, 8, waiter)).toBe(true);
+});

@@ -1,0 +1,123 @@
+/**
+ * What all backing disks share: an opened file or block device, its size, holes, discards and end. Subclasses read,
+ * write and flush.
+ */
+import { type Disk, type DiskWaiter, Errno, type ErrnoCode, type SeekWaiter } from '../../engine/ports';
+import { seek } from '../../system/file-calls';
+import { type InputQueue } from '../network/input-queue';
+import { type ThreadCalls } from './disk-calls';
+import { type DiskErrorLog } from './disk-error-log';
+import { type Geometry, usableSizeOf } from './disk-geometry';
+
+/** The opened file, shared by all who opened it with the same claim. */
+export interface OpenedFile {
+  readonly path: string;
+  readonly fd: number;
+  readonly geometry: Geometry;
+  readonly threads: ThreadCalls;
+  readonly queue: InputQueue;
+  readonly errors: DiskErrorLog | undefined;
+  /** Nobody gets the file until this user has released it: its writes may still arrive. */
+  keepFromOthers(): void;
+  release(): Promise<void>;
+}
+
+const ENXIO = 6;
+
+export abstract class OpenedDisk implements Disk {
+  readonly path: string;
+  readonly blockSize: number;
+  readonly canDiscard: boolean;
+  readonly discardGranularity: number;
+  /** A hole in a file reads as zeros; no kernel says so of a discarded block device any more. */
+  readonly discardZeroes: boolean;
+  size: number;
+  isAbandoned = false;
+  /** Operations that were asked for and are not over. */
+  private inFlight = 0;
+  private closed = false;
+  private whenIdle: (() => void) | undefined;
+
+  constructor(readonly file: OpenedFile) {
+    const { geometry } = file;
+    this.path = file.path;
+    this.size = geometry.size;
+    this.blockSize = geometry.blockSize;
+    this.canDiscard = geometry.canDiscard;
+    this.discardGranularity = geometry.discardGranularity;
+    this.discardZeroes = geometry.canDiscard && geometry.kind !== 'block-device';
+  }
+
+  abstract read(offset: number, into: Uint8Array, waiter: DiskWaiter): void;
+  abstract write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void;
+  abstract flush(waiter: DiskWaiter): void;
+  abstract discard(offset: number, length: number, waiter: DiskWaiter): void;
+  abstract zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void;
+
+  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void {
+    const { fd, geometry, threads, queue } = this.file;
+    const unknown = what === 'data' ? offset : this.size;
+    if (geometry.kind === 'block-device') return queue.later(() => waiter.onFound(unknown));
+    this.begin('seek');
+    threads.call(() => seek(fd, offset, what), {
+      onResult: (result) => {
+        this.end();
+        const found = result >= 0 ? result : result === -ENXIO ? this.size : unknown;
+        waiter.onFound(Math.min(found, this.size));
+      },
+    });
+  }
+  refreshSize(waiter: DiskWaiter): void {
+    this.begin('size');
+    this.file.threads.call(() => usableSizeOf(this.file.fd), {
+      onResult: (result) => {
+        if (result >= 0) this.resized(result);
+        this.complete('size', undefined, result < 0 ? -result : 0, waiter);
+      },
+    });
+  }
+  protected resized(size: number): void {
+    this.size = size;
+  }
+  abandon(waiter: DiskWaiter): void {
+    this.file.keepFromOthers();
+    this.isAbandoned = true;
+    this.releaseBuffers(() => this.file.queue.later(() => waiter.onDiskDone(0)));
+  }
+  /** The disk was abandoned: calls `done` when no operation uses its caller's buffer any more. */
+  protected abstract releaseBuffers(done: () => void): void;
+  close(waiter: DiskWaiter): void {
+    const done = (): void => this.file.queue.later(() => waiter.onDiskDone(0));
+    if (this.closed) return done();
+    this.closed = true;
+    const { isAbandoned } = this;
+    if (isAbandoned) done();
+    this.whenIdle = () => void this.file.release().then(() => isAbandoned || done());
+    this.inFlight++;
+    this.end();
+  }
+
+  /** Counts an operation until `end` or `complete`. */
+  protected begin(what: string): void {
+    if (this.closed) throw new Error(`${this.path}: ${what} after close`);
+    this.inFlight++;
+  }
+  /** As `begin`; false if the range is not on the disk, and then the waiter is told. */
+  protected beginRange(what: string, offset: number, length: number, waiter: DiskWaiter): boolean {
+    if (!(offset >= 0 && offset % 512 === 0 && length % 512 === 0))
+      throw new Error(`${this.path}: ${what} of ${length} bytes at ${offset} is not aligned`);
+    this.begin(what);
+    if (length > 0 && offset + length <= this.size) return true;
+    this.file.queue.later(() => this.complete(what, offset, length === 0 ? 0 : Errno.EIO, waiter));
+    return false;
+  }
+  protected end(): void {
+    if (--this.inFlight === 0) this.whenIdle?.();
+  }
+  /** Within an input. */
+  complete(what: string, offset: number | undefined, error: ErrnoCode, waiter: DiskWaiter): void {
+    if (error !== 0 && !this.isAbandoned) this.file.errors?.failed(this.path, what, offset, error);
+    this.end();
+    waiter.onDiskDone(error);
+  }
+}

@@ -1,0 +1,46 @@
+/** Where a device has holes: what NBD's block status asks. */
+import { DiskState } from '../../../control/contract/states';
+import { type Extent } from '../../application-io';
+import { type Device } from '../../objects';
+import { logicalBlockSize } from '../../admin/device-limits';
+
+/**
+ * Up to `most` extents from `offset` on, none beyond `end`. Only an UpToDate disk of our own is asked: it has every
+ * completed write. What is not known to be a hole is data. `done` is called within a later task.
+ */
+export function findExtents(
+  device: Device,
+  offset: number,
+  end: number,
+  most: number,
+  done: (extents: Extent[]) => void,
+): void {
+  const { backing } = device;
+  const isUsable = (): boolean => device.backing === backing && device.now.disk === DiskState.UpToDate;
+  const unknown = (): void => done([{ length: end - offset, isHole: false }]);
+  if (backing === undefined || !isUsable())
+    return device.resource.host.ports.scheduler.soon({ run: unknown });
+  const block = logicalBlockSize(device);
+  const extents: Extent[] = [];
+  const add = (length: number, isHole: boolean): void => {
+    const last = extents.at(-1);
+    if (last?.isHole === isHole) extents[extents.length - 1] = { length: last.length + length, isHole };
+    else if (length > 0) extents.push({ length, isHole });
+  };
+  const measure = (at: number, isHole: boolean): void =>
+    backing.dataDisk.seek(at, isHole ? 'data' : 'hole', {
+      onFound: (found) => {
+        const rounded = isHole
+          ? found - (found % block)
+          : Math.max(Math.ceil(found / block) * block, at + block);
+        const next = Math.min(end, Math.max(at, rounded));
+        add(next - at, isHole);
+        if (!isUsable()) unknown();
+        else if (next === end || extents.length === most) done(extents);
+        else return measure(next, !isHole);
+        backing.release();
+      },
+    });
+  backing.hold();
+  measure(offset, true);
+}

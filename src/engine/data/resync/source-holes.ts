@@ -1,0 +1,27 @@
+/**
+ * A large resync between two udrbd nodes steps over the holes of the source's disk (engine.md 12.3). The source says
+ * with P_RS_DEALLOCATED_ID how far the hole goes on, in the field that DRBD leaves 0. The target then asks for up to
+ * 128 MiB of it at a time, and the source looks again under the usual lock: a hint is never taken for an answer.
+ */
+import { FEATURE } from '../../../wire/features';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { type PeerDevice } from '../../objects';
+
+/** The largest request for a hole: 128 MiB, in blocks of 4 KiB. */
+export const MOST_HOLE_BLOCKS = 32768;
+/** Requests for holes that are under way at a time. */
+export const MOST_HOLE_REQUESTS = 16;
+/** A resync of up to 2 GiB keeps to its rate also where the disk is empty: tests slow such resyncs down to watch them. */
+const LEAST_BLOCKS = 524288;
+
+export const knowsHoles = ({ connection, uuids }: PeerDevice): boolean =>
+  connection.agreedProtocol >= 122 &&
+  (connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0 &&
+  ((uuids?.flags ?? 0n) & UUID_FLAG.KNOWS_HOLES) !== 0n;
+
+export const skipsHoles = (peerDevice: PeerDevice, blocks: number): boolean =>
+  blocks > LEAST_BLOCKS && knowsHoles(peerDevice);
+
+/** The hint: blocks of 4 KiB of the hole that follow the reply's range. */
+export const holeHint = (end: number, nextData: number): number =>
+  Math.min(0xffffffff, Math.max(0, Math.floor((nextData - end) / 4096)));

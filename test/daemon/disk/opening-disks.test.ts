@@ -1,0 +1,113 @@
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { deviceNumbers, geometryOf } from '../../../src/daemon/disk/disk-geometry';
+import { FileDisks } from '../../../src/daemon/disk/file-disks';
+import { InputQueue } from '../../../src/daemon/network/input-queue';
+import { Errno } from '../../../src/engine/ports';
+import { asRoot, Storage } from '../../storage';
+import { until } from '../../until';
+import { diskDone, mustOpen, openDisk, throwing } from '../port-waiters';
+
+let folder: string;
+let disks: FileDisks;
+beforeEach(() => {
+  folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-disk-'));
+  disks = new FileDisks(new InputQueue(throwing));
+});
+afterEach(() => fs.rmSync(folder, { recursive: true }));
+
+function image(size: number, name = 'disk'): string {
+  const file = path.join(folder, name);
+  fs.closeSync(fs.openSync(file, 'w'));
+  fs.truncateSync(file, size);
+  return file;
+}
+
+describe('opening', () => {
+  test('a file has its size in whole sectors', async () => {
+    expect(await mustOpen(disks, image(1024 * 1024 + 100))).toMatchObject({
+      size: 1024 * 1024,
+      blockSize: 512,
+    });
+  });
+  test('tells why it failed', async () => {
+    expect(await openDisk(disks, path.join(folder, 'none'))).toEqual({
+      kind: 'cannot-open',
+      errno: Errno.ENOENT,
+    });
+    expect(await openDisk(disks, folder)).toEqual({ kind: 'not-a-disk' });
+    expect(await openDisk(disks, '/dev/null')).toEqual({ kind: 'not-a-disk' });
+  });
+  test('the same claim may open twice, another may not, until all are closed', async () => {
+    const file = image(8192);
+    const [data, meta] = await Promise.all([mustOpen(disks, file), mustOpen(disks, file)]);
+    expect(await openDisk(disks, file, 'minor 1')).toEqual({ kind: 'claimed' });
+    await diskDone((w) => data.close(w));
+    expect(await openDisk(disks, file, 'minor 1')).toEqual({ kind: 'claimed' });
+    await diskDone((w) => meta.close(w));
+    expect(await openDisk(disks, file, 'minor 1')).toMatchObject({ size: 8192 });
+  });
+  test('a symbolic link or hard link is the same disk', async () => {
+    const file = image(8192);
+    fs.symlinkSync(file, path.join(folder, 'soft'));
+    fs.linkSync(file, path.join(folder, 'hard'));
+    await mustOpen(disks, file);
+    expect(await openDisk(disks, path.join(folder, 'soft'), 'minor 1')).toEqual({ kind: 'claimed' });
+    expect(await openDisk(disks, path.join(folder, 'hard'), 'minor 1')).toEqual({ kind: 'claimed' });
+  });
+  test('another daemon cannot have it in another network, either', async () => {
+    const file = image(8192);
+    const disk = await mustOpen(disks, file);
+    const elsewhere = spawnSync('unshare', ['-n', 'true']).status === 0 ? ['unshare', '-n'] : [];
+    const lock = (): number | null => spawnSync('env', [...elsewhere, 'flock', '-n', file, 'true']).status;
+    expect(lock()).toBe(1);
+    await diskDone((w) => disk.close(w));
+    expect(lock()).toBe(0);
+  });
+  test('another daemon cannot have it', async () => {
+    const file = image(8192);
+    const other = new FileDisks(new InputQueue(throwing));
+    const disk = await mustOpen(disks, file);
+    expect(await openDisk(other, file)).toEqual({ kind: 'claimed' });
+    await diskDone((w) => disk.close(w));
+    // The kernel frees the lock when the socket is closed, a moment later.
+    await until('the lock is free', async () => !('kind' in (await openDisk(other, file))));
+  });
+});
+
+describe('geometry', () => {
+  test('takes device numbers apart as Linux packs them', () => {
+    expect(deviceNumbers(0x0801)).toEqual({ major: 8, minor: 1 });
+    expect(deviceNumbers(0x12300745)).toEqual({ major: 7, minor: 0x12345 });
+  });
+  const storage = new Storage();
+  afterEach(() => storage.clear());
+  function loopDevice(): [number, fs.Stats] {
+    const fd = fs.openSync(storage.loop(storage.image(3 * 1024 * 1024), 4096), 'r');
+    storage.afterwards(() => fs.closeSync(fd));
+    return [fd, fs.fstatSync(fd)];
+  }
+  asRoot('of a loop device is what the kernel says, also without sysfs', async () => {
+    const known = { kind: 'block-device', size: 3 * 1024 * 1024, blockSize: 4096, isThinVolume: false };
+    expect(await geometryOf(...loopDevice())).toMatchObject({ ...known, canDiscard: true });
+    expect(await geometryOf(...loopDevice(), '/nowhere')).toMatchObject({ ...known, canDiscard: false });
+  });
+  asRoot(
+    'knows a thin volume of LVM by the pool below it, unless it has an external origin too',
+    async () => {
+      const [fd, stat] = loopDevice();
+      const { major, minor } = deviceNumbers(stat.rdev);
+      const isThinWith = async (name: string, uuid: string): Promise<boolean> => {
+        const below = `${folder}/dev/block/${major}:${minor}/slaves/${name}/dm`;
+        fs.mkdirSync(below, { recursive: true });
+        fs.writeFileSync(`${below}/uuid`, `${uuid}\n`);
+        return (await geometryOf(fd, stat, folder)).isThinVolume;
+      };
+      expect(await isThinWith('dm-2', 'LVM-abc')).toBe(false);
+      expect(await isThinWith('dm-2', 'LVM-abc-tpool')).toBe(true);
+      expect(await isThinWith('dm-3', 'LVM-def-real')).toBe(false);
+    },
+  );
+});
