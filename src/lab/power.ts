@@ -36,9 +36,11 @@ export function stopHost(host: LabHost): void {
   if (hostState(host) !== 'up') throw new LabError(`${host.name} is not running.`);
   signalHost(host, 'SIGSTOP');
 }
-export function continueHost(host: LabHost): void {
+/** Links and disks may have changed while it was stopped. */
+export async function continueHost(host: LabHost): Promise<void> {
   if (hostState(host) !== 'stopped') throw new LabError(`${host.name} is not stopped.`);
   signalHost(host, 'SIGCONT');
+  await tell(host, 'look');
 }
 
 /** As a machine boots: everything comes up, and peers notice that their old connections are void. */

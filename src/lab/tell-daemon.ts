@@ -16,12 +16,7 @@ export function tell(host: LabHost, word: 'look' | 'power-off'): Promise<void> {
   });
 }
 
-/** One that is stopped will hear of it when it goes on. */
+/** One that is stopped cannot answer: `udrbd lab continue` tells it. */
 export async function lookAgain(hosts: readonly LabHost[]): Promise<void> {
-  await Promise.all(
-    hosts.map((host) => {
-      const told = tell(host, 'look');
-      return hostState(host) === 'stopped' ? undefined : told;
-    }),
-  );
+  await Promise.all(hosts.filter((host) => hostState(host) !== 'stopped').map((host) => tell(host, 'look')));
 }

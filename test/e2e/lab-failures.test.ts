@@ -129,6 +129,20 @@ test('a frozen host keeps its connections open and answers nothing', async () =>
   await user.until(...well);
 });
 
+test('a disk that is mended while its host is frozen works when the host goes on', async () => {
+  await user.must('disk', 'beta', 'fail-writes');
+  const client = await open('alpha');
+  await client.write(0, block(3));
+  await client.close();
+  await user.until('beta.disk=Diskless', 'alpha.beta.peer-disk=Diskless');
+  await user.must('stop', 'beta');
+  await user.must('disk', 'beta', 'mend');
+  await user.must('continue', 'beta');
+  await user.until('connection=Connected');
+  await user.must('exec', 'beta', '--', 'drbdadm', 'attach', 'r0');
+  await user.until(...well);
+});
+
 test('a disk fails to write, is mended and attached again', async () => {
   await user.must('disk', 'beta', 'fail-writes');
   const client = await open('alpha');

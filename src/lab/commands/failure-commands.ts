@@ -70,7 +70,7 @@ function addCommandsForPower(lab: Command): void {
   command('stop', 'freeze a host: its connections stay open, but it does not answer', (_, hosts) =>
     hosts.forEach(stopHost),
   );
-  command('continue', 'resume a frozen host', (_, hosts) => hosts.forEach(continueHost));
+  command('continue', 'resume a frozen host', (_, hosts) => Promise.all(hosts.map(continueHost)));
 }
 
 function addCommandsForLinks(lab: Command): void {
