@@ -14,7 +14,8 @@ const may = {
   drbdadm: ['config', 'language', 'options', 'control', 'drbdsetup', 'drbdmeta'],
   daemon: ['engine', 'wire', 'metadata', 'control', 'options', 'language', 'system'],
   simulation: ['engine', 'wire', 'metadata', 'control', 'options'],
-  udrbd: ['lab', 'config', 'language', 'metadata', 'control', 'drbdsetup'],
+  rehearse: ['simulation', 'config', 'language', 'options', 'control'],
+  udrbd: ['lab', 'rehearse', 'config', 'language', 'metadata', 'control', 'drbdsetup'],
   lab: [
     'config',
     'language',

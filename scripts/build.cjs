@@ -36,6 +36,7 @@ const programs = {
   udrbd: 'src/udrbd/main.ts',
   'drbd-module': 'src/lab/kernel-module/main.ts',
   simulate: 'src/simulation/main.ts',
+  'rehearse-worker': 'src/rehearse/play/worker.ts',
   explore: 'src/simulation/explorer/main.ts',
 };
 /** Loaded by what needs them: each takes milliseconds, and the daemon needs them all at once anyway. */
@@ -170,7 +171,9 @@ async function build() {
         separate,
         koffiBundle,
         slimmer,
-        ...(['drbdd', 'simulate', 'explore'].includes(name) ? [] : [builtins, lazyBuiltins]),
+        ...(['drbdd', 'simulate', 'explore', 'rehearse-worker'].includes(name)
+          ? []
+          : [builtins, lazyBuiltins]),
       ],
     }),
   );

@@ -12,12 +12,11 @@ export interface Condition {
 }
 
 export function parseCondition(text: string, hosts: readonly string[]): Condition {
-  const match = /^((?:[\w-]+\.)*)([a-z][a-z0-9-]*)(!?=)(.*)$/i.exec(text);
+  const match = /^((?:[^.=!]+\.)*)([a-z][a-z0-9-]*)(!?=)(.*)$/i.exec(text);
   if (match === null) throw new LabError(`'${text}' is not a condition: write for example disk=UpToDate.`);
   const [, prefix = '', field = '', operator, value = ''] = match;
   const names = prefix.split('.').filter(Boolean);
-  const [host] = names;
-  if (host !== undefined && !hosts.includes(host))
+  if (names.length > 0 && !hosts.some((host) => prefix.startsWith(`${host}.`)))
     throw new LabError(`'${text}' names no host of this lab. Its hosts are: ${hosts.join(' ')}`);
   return { names, field, value, isNegated: operator === '!=' };
 }
@@ -37,8 +36,9 @@ function valuesOf(json: Json, field: string, names: readonly string[]): readonly
   if (typeof json !== 'object' || json === null) return [];
   if (isList(json)) return json.flatMap((one) => valuesOf(one, field, names));
   const entries = Object.entries(json);
-  const [next, ...others] = names;
-  const left = next !== undefined && json.name === next ? others : names;
+  // A name may have dots of its own.
+  const own = typeof json.name === 'string' ? json.name.split('.') : [];
+  const left = own.every((part, index) => part === names[index]) ? names.slice(own.length) : names;
   return entries.flatMap(([key, value]) => {
     if (typeof value === 'object') return valuesOf(value, field, left);
     const isWanted = left.length === 0 && (key === field || key === `${field}-state`);
@@ -50,7 +50,11 @@ const isList = (json: Json): json is readonly Json[] => Array.isArray(json);
 function found({ hosts }: LabStatus, { names, field }: Pick<Condition, 'names' | 'field'>): readonly Found[] {
   return hosts.flatMap((host) => {
     const json = JSON.parse(JSON.stringify(host)) as Json;
-    return valuesOf(json, field, names).map((value) => ({ host: host.name, value }));
+    return valuesOf(
+      json,
+      field,
+      names.flatMap((name) => name.split('.')),
+    ).map((value) => ({ host: host.name, value }));
   });
 }
 

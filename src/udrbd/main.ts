@@ -8,6 +8,7 @@ import { runDemo } from '../lab/demo/demo';
 import { LabError } from '../lab/lab';
 import { isEnding } from '../lab/run-on-host';
 import { say } from '../lab/say';
+import { rehearseCommand } from '../rehearse/command';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
 import { SetupError } from './setup-error';
@@ -43,6 +44,7 @@ function describe(): Command {
       process.exitCode = status ?? 1;
     });
   program.addCommand(labCommand());
+  program.addCommand(rehearseCommand());
   return program;
 }
 

@@ -41,7 +41,9 @@ function describe(
   const area = superblock && node.disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length);
   const own = [
     symmetryClass,
-    node.alive || machine.running,
+    node.alive,
+    // A killed daemon leaves its cache to the machine.
+    withFlags && machine.running,
     node.diskFails,
     node.pending,
     cluster.fenceAgent.isBanned(node),

@@ -41,4 +41,4 @@ export class Words<Hosts extends { readonly nodes: readonly object[] } = Cluster
 
 /** Hosts under the names that a history has for them. */
 export const withLetters = (text: string): string =>
-  text.replace(/node(\d)/g, (_, id: string) => String.fromCharCode(97 + Number(id)));
+  text.replace(/node(\d+)/g, (_, id: string) => String.fromCharCode(97 + Number(id)));

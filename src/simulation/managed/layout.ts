@@ -78,3 +78,7 @@ export function symmetryClasses({ nodes }: Layout): number[] {
   };
   return nodes.map((_, index) => nodes.findIndex((_other, first) => canSwap(first, index)));
 }
+
+/** Some link has protocol A or B. */
+export const isAsynchronous = ({ nodes }: Layout): boolean =>
+  nodes.some(({ connections }) => connections.some(({ net }) => (net.protocol ?? 'C') !== 'C'));

@@ -36,7 +36,6 @@ export class ManagedCluster {
   readonly findings: Finding[] = [];
   /** Milliseconds without a change after which none is to be expected. */
   readonly patience: number;
-  readonly isAsynchronous: boolean;
   watcher: Watcher | undefined;
   /** When a status last changed. */
   lastChange = 0;
@@ -50,7 +49,6 @@ export class ManagedCluster {
     this.world = new World(1, traceSink, new EvenStream());
     this.patience = longestTimeout(layout);
     this.nodes = layout.nodes.map((node, index) => new ManagedNode(this, index, node));
-    this.isAsynchronous = false;
     for (const node of this.nodes) {
       node.machine.log.listener = (line) => this.readLog(node, line);
       node.machine.helperScript = (call) => this.fenceAgent.answer(node, call);
@@ -58,7 +56,6 @@ export class ManagedCluster {
         if ((net.protocol ?? 'C') === 'C') continue;
         const { lag } = this.world.network.link(node.address, this.nodes[peer]?.address ?? '');
         lag.data = lag.control = ASYNCHRONOUS_LAG;
-        this.isAsynchronous = true;
       }
     }
     this.world.observer = () => this.observe();

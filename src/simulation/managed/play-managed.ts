@@ -39,11 +39,6 @@ export function playStep(cluster: ManagedCluster, step: Step, interruptions?: In
   const { world } = cluster;
   const { pause } = step;
   const words = new Words(cluster, step);
-  if (cluster.isAsynchronous) {
-    // The step comes when the application has been told of a write that is still on its way to the peers.
-    cluster.commit();
-    world.run(5);
-  }
   world.trace.line(() => `--- ${printStep(step)}`);
   words.oneOf(managedSteps, step.verb)(words, cluster);
   cluster.commit();

@@ -2,7 +2,7 @@
  * The cluster manager, modelled on drbd-reactor's promoter. Each node decides by its own status alone: it promotes when
  * DRBD would allow that, and stops the application and demotes after an I/O error. Nothing is ever promoted by force.
  */
-import { DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { roleRequest } from '../cluster/requests';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
@@ -51,7 +51,22 @@ export class Promoter {
     const { application } = node;
     if (node.isPrimary || application.isOpen) {
       if (application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
-    } else if (mayPromote(node) && !this.cluster.fenceAgent.isBanned(node)) this.promote(node);
+    } else if (this.waitsForPeers(node)) this.lookAt(node, 10 * TURN);
+    else if (mayPromote(node) && !this.cluster.fenceAgent.isBanned(node)) this.promote(node);
+  }
+  /** Without quorum a node that has booted waits for its peers first, as `drbdadm wait-connect` with a timeout does. */
+  private waitsForPeers({ layout, device, machine }: ManagedNode): boolean {
+    const { world, patience } = this.cluster;
+    if (
+      (layout.resource.quorum ?? 'off') !== 'off' ||
+      world.now() - machine.currentLife.startedAt > 0.8 * patience
+    )
+      return false;
+    return (
+      device?.resource.connections.some(
+        ({ now, reconnect }) => !reconnect && now.cstate !== ConnectionState.Connected,
+      ) === true
+    );
   }
 
   promote(node: ManagedNode, force = false): void {

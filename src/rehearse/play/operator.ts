@@ -1,0 +1,93 @@
+/** What an operator types when all faults are over and the cluster is not healthy. */
+import { DiskState } from '../../control/contract/states';
+import { connectRequest, discardMyDataRequest, disconnectRequest } from '../../simulation/cluster/requests';
+import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
+import { type ManagedNode } from '../../simulation/managed/managed-node';
+import { statusOf } from '../../simulation/managed/node-status';
+import { settle } from '../../simulation/managed/play-managed';
+import { WRITTEN_AREA } from '../../simulation/managed/write-ledger';
+import { type OperatorCommand } from '../outcome';
+import { serversOf } from './recorder';
+
+const typed = (nodes: readonly ManagedNode[], ...commands: OperatorCommand['command'][]): OperatorCommand[] =>
+  nodes.flatMap(({ index }) => commands.map((command) => ({ node: index, command })));
+
+const standsAlone = (node: ManagedNode): boolean =>
+  statusOf(node).peers.some(({ link }) => link === 'StandAlone');
+const demotion = (node: ManagedNode): OperatorCommand[] =>
+  node.isPrimary ? typed([node], node.application.isWaiting ? 'secondary --force' : 'secondary') : [];
+
+/** The disk that lacks the fewest flushed writes; of equal ones, one that serves. */
+function bestDisk({ nodes, ledger }: ManagedCluster): ManagedNode | undefined {
+  const lack = ({ disk, application }: ManagedNode): number =>
+    ledger.missingIn(disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length)).length -
+    Number(application.isServing) / 2;
+  return nodes.filter(({ layout }) => !layout.diskless).sort((one, two) => lack(one) - lack(two))[0];
+}
+
+function solveSplitBrain(cluster: ManagedCluster, survivor: ManagedNode): OperatorCommand[] {
+  const victims = survivor.peers.filter((peer) =>
+    statusOf(survivor).peers.some(
+      (one) => one.peer === peer.index && ['StandAlone', 'Connecting'].includes(one.link),
+    ),
+  );
+  const withDisks = victims.filter(({ layout }) => !layout.diskless);
+  return [
+    ...victims.flatMap(demotion),
+    ...typed(withDisks, 'disconnect'),
+    ...typed(withDisks, 'connect --discard-my-data'),
+    ...typed(
+      cluster.nodes.filter((node) => !withDisks.includes(node) && standsAlone(node)),
+      'connect',
+    ),
+  ];
+}
+
+/** The mildest commands that have not been tried. None: he has no idea left. */
+export function nextCommands(cluster: ManagedCluster, tried: readonly OperatorCommand[]): OperatorCommand[] {
+  const { nodes, findings } = cluster;
+  const best = bestDisk(cluster);
+  if (best === undefined) return [];
+  const alone = nodes.filter(standsAlone);
+  const isSplit = alone.length > 0 && findings.some(({ kind }) => kind === 'split-brain');
+  const hasData = nodes.some(({ diskState }) => diskState === DiskState.UpToDate);
+  const stuck = nodes.filter(({ isPrimary, application }) => isPrimary && !application.isServing);
+  const demoted = [...stuck.flatMap(demotion), ...typed(alone, 'connect')];
+  const choices = [
+    isSplit ? solveSplitBrain(cluster, best) : [],
+    // A Primary that has been replaced is refused for as long as it keeps its role.
+    serversOf(cluster).length > 0 ? demoted : [],
+    typed(alone, 'connect'),
+    demoted,
+    hasData || best.isPrimary ? [] : typed([best], 'primary --force'),
+    typed(
+      nodes.filter(({ diskState, layout }) => !layout.diskless && diskState !== DiskState.UpToDate),
+      'disconnect',
+      'connect',
+    ),
+  ];
+  const isNew = ({ node, command }: OperatorCommand): boolean =>
+    !tried.some((one) => one.node === node && one.command === command);
+  return choices.find((commands) => commands.some(isNew)) ?? [];
+}
+
+export function type(cluster: ManagedCluster, { node: index, command }: OperatorCommand): void {
+  const node = cluster.nodes[index];
+  if (node === undefined) return;
+  if (command === 'primary --force') cluster.manager.promote(node, true);
+  else if (command === 'secondary' || command === 'secondary --force')
+    cluster.manager.demote(node, () => undefined);
+  else if (command === 'disconnect') node.askAll(node.peers.map(disconnectRequest));
+  else node.askAll(node.peers.map(command === 'connect' ? connectRequest : discardMyDataRequest));
+  cluster.world.run(100);
+  cluster.world.runUntil(() => node.pending === 0, cluster.patience, 100);
+}
+
+/** The cluster manager is stopped until the nodes have had time to connect. */
+export function typeAll(cluster: ManagedCluster, commands: readonly OperatorCommand[]): void {
+  cluster.manager.isOn = false;
+  for (const command of commands) type(cluster, command);
+  cluster.world.run(cluster.patience);
+  cluster.manager.isOn = true;
+  settle(cluster);
+}

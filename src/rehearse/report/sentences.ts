@@ -1,0 +1,90 @@
+/** The sentences that the text and the page have in common. */
+import { type SyncAmount } from '../outcome';
+import { type Verdict } from '../rehearse';
+import { type Report, type ReportedCase } from './report';
+
+export const counted = (count: number, one: string, many = `${one}s`): string =>
+  `${count} ${count === 1 ? one : many}`;
+
+const SYNCED: Readonly<Record<SyncAmount, string>> = {
+  nothing: 'nothing',
+  'changed blocks': 'the changed blocks',
+  'activity log': 'the changed blocks and the active extents (up to al-extents x 4 MiB)',
+  'whole disk': 'the whole disk',
+};
+
+export const scopeText = ({ nodes, failures, histories }: Report): string =>
+  `${nodes.map(({ name, diskless }) => (diskless ? `${name} (diskless)` : name)).join(', ')}; ` +
+  `${counted(histories, 'history', 'histories')} with up to ${counted(failures, 'fault')}`;
+
+export const headline = ({ survivesSingleFaults }: Pick<Report, 'survivesSingleFaults'>): string =>
+  survivesSingleFaults
+    ? 'No single fault loses data, splits the cluster or ends service.'
+    : 'A single fault can lose data, split the cluster or end service.';
+
+/** With `--try`, each value says what it was before. */
+export function verdictRows({ verdict, tried, cases }: Report): [string, string][] {
+  const row = (label: string, text: (one: Verdict) => string, fewest?: number): [string, string] => {
+    const before =
+      tried === null
+        ? ''
+        : text(tried.verdict) === text(verdict)
+          ? ' (as before)'
+          : ` (before: ${text(tried.verdict)})`;
+    const when = fewest === undefined || fewest === Infinity ? '' : `, with ${counted(fewest, 'fault')}`;
+    return [label, `${text(verdict)}${when}${before}`];
+  };
+  const fewest = (field: 'splitBrain' | 'lostWrites'): number =>
+    Math.min(...cases.filter((one) => one[field]).map(({ faults }) => faults));
+  return [
+    row('Nodes that may be lost at once', ({ tolerates }) => String(tolerates)),
+    row('Split brain', ({ splitBrain }) => (splitBrain ? 'possible' : 'no'), fewest('splitBrain')),
+    row('Lost writes', ({ lostWrites }) => (lostWrites ? 'possible' : 'no'), fewest('lostWrites')),
+  ];
+}
+
+export const caseTitle = ({ problems }: ReportedCase): string =>
+  problems.length === 0 ? 'no problem' : problems.join(', ');
+
+export function serviceText({ serves, servedBy }: ReportedCase): string {
+  if (servedBy.length > 1) return `${servedBy.join(' and ')}, each with its own data`;
+  return servedBy.length === 0 ? serves : `${servedBy[0]}, ${serves}`;
+}
+export function stallText({ stallSeconds }: ReportedCase): string {
+  if (stallSeconds === null) return 'until a fault ends';
+  return stallSeconds === 0 ? 'under 0.1 s' : `up to ${stallSeconds} s`;
+}
+export function preventionText({ prevention, problems }: ReportedCase): string | undefined {
+  if (prevention === null) return problems.length === 0 ? undefined : 'none of the options that were tried';
+  return (
+    prevention.change +
+    (prevention.remaining.length === 0 ? '' : ` (what remains: ${prevention.remaining.join(', ')})`)
+  );
+}
+
+/** Labels, each with its lines; none is empty. */
+export function caseRows(one: ReportedCase): [string, string[]][] {
+  const rows: [string, (string | undefined | null)[]][] = [
+    ['History', [`(${one.primary} is Primary)`, ...one.history]],
+    ['The same after', [...one.alsoAfter]],
+    ['Who serves', [serviceText(one)]],
+    ['I/O stands still', [stallText(one)]],
+    ['Writes', [one.lostWrites ? 'acknowledged and flushed ones are lost' : undefined]],
+    [
+      'Reads',
+      [
+        one.problems.includes('stale reads')
+          ? 'the former Primary serves old data until its timeout'
+          : undefined,
+      ],
+    ],
+    ['Policies', one.decisions.map(({ node, policy, effect }) => `${policy}: ${node} ${effect}`)],
+    ['Operator', one.operator.map(({ node, command }) => `on ${node}: ${command}`)],
+    ['Still wrong', [one.unresolved]],
+    ['Synced', [SYNCED[one.synced]]],
+    ['Prevented by', [preventionText(one)]],
+  ];
+  return rows
+    .map(([label, lines]): [string, string[]] => [label, lines.filter((line) => typeof line === 'string')])
+    .filter(([, lines]) => lines.length > 0);
+}

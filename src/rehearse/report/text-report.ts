@@ -1,0 +1,39 @@
+import { type Report, type ReportedCase } from './report';
+import { caseRows, caseTitle, counted, headline, scopeText, verdictRows } from './sentences';
+
+function table(rows: readonly (readonly [string, readonly string[]])[], width: number): string[] {
+  return rows.flatMap(([label, lines]) =>
+    lines.map((line, index) => `  ${(index === 0 ? `${label}:` : '').padEnd(width)}${line}`),
+  );
+}
+
+function caseLines(one: ReportedCase): string[] {
+  const alike = one.histories > 1 ? `; shortest of ${one.histories} histories` : '';
+  return [
+    '',
+    `${one.number}. ${caseTitle(one)} (${counted(one.faults, 'fault')}${alike})`,
+    ...table(caseRows(one), 18),
+  ];
+}
+
+export function textReport(report: Report): string {
+  const { resource, tried, cases, limits } = report;
+  const lines = [
+    `${resource}: ${scopeText(report)}`,
+    ...(tried === null ? [] : [`Tried with: ${tried.changes.join('; ')}`, `Before: ${headline(tried)}`]),
+    '',
+    headline(report),
+    ...table(
+      verdictRows(report).map(([label, text]) => [label, [text]]),
+      32,
+    ),
+    ...cases.flatMap(caseLines),
+    '',
+    "Histories are commands of 'udrbd lab'; --script N prints case N as a script for 'udrbd lab run'.",
+    '',
+    'What this cannot know:',
+    ...limits.map((limit) => `  - ${limit}`),
+  ];
+  // Names come from a file: they must not steer the terminal.
+  return lines.map((line) => line.replace(/\p{Cc}/gu, '?')).join('\n');
+}
