@@ -14,14 +14,18 @@ const MiB = 1024 * 1024;
 export class Cluster {
   private constructor(readonly lab: Lab) {}
 
-  /** Hosts with empty disks; nothing runs yet. */
+  /** Hosts with empty disks; nothing runs yet. The last `diskless` of them have none. */
   static async create(
     hosts: number,
     configuration: (hosts: readonly LabHost[]) => string = labConfiguration,
+    diskless = 0,
   ): Promise<Cluster> {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-e2e-'));
     const names = hostNames(hosts);
-    return new Cluster(await createLab({ directory, names, size: 16 * MiB, configuration, canFail: true }));
+    const clients = names.slice(hosts - diskless);
+    return new Cluster(
+      await createLab({ directory, names, clients, size: 16 * MiB, configuration, canFail: true }),
+    );
   }
   /** Connected hosts with up-to-date disks. */
   static async ready(hosts: number): Promise<Cluster> {

@@ -1,4 +1,4 @@
-/** Which versions of each block of a device may be read: the last acknowledged one, and later ones that failed. */
+/** Which versions of each block of a device may be read: the last one that was flushed, or a later one. */
 
 export const BLOCK_BYTES = 4096;
 
@@ -14,34 +14,32 @@ export function bytesOf(block: number, version: number): Buffer {
 }
 
 export class WrittenBlocks {
-  private readonly acknowledged: Uint32Array;
-  private readonly unanswered = new Map<number, Set<number>>();
+  private readonly flushed: Uint32Array;
   private lastVersion = 0;
+  flushes = 0;
 
   constructor(readonly count: number) {
-    this.acknowledged = new Uint32Array(count);
+    this.flushed = new Uint32Array(count);
   }
-  get versions(): number {
-    return this.lastVersion;
+  nextVersion(): number {
+    return ++this.lastVersion;
   }
-  /** The version to write. */
-  begin(block: number): number {
-    const version = ++this.lastVersion;
-    const open = this.unanswered.get(block) ?? new Set<number>();
-    this.unanswered.set(block, open.add(version));
-    return version;
+  noteFlushed(versions: ReadonlyMap<number, number>): void {
+    for (const [block, version] of versions)
+      this.flushed[block] = Math.max(version, this.flushed[block] ?? 0);
+    this.flushes++;
   }
-  acknowledge(block: number, version: number): void {
-    this.acknowledged[block] = version;
-    this.unanswered.delete(block);
-  }
-  /** Throws if `bytes` is nothing that the block may hold. What was read stays, or is written over. */
-  read(block: number, bytes: Uint8Array): void {
-    const version = Buffer.from(bytes.buffer, bytes.byteOffset).readUInt32LE(4);
-    const wanted = this.acknowledged[block] ?? 0;
-    const allowed = version === wanted || this.unanswered.get(block)?.has(version) === true;
-    if (!allowed || !bytesOf(block, version).equals(bytes))
-      throw new Error(`block ${block} holds version ${version} or parts of it, acknowledged was ${wanted}`);
-    this.acknowledge(block, version);
+  /** To be called before a read. The result says what is wrong with all blocks, if anything is. */
+  checker(): (all: Buffer) => string | undefined {
+    const least = this.flushed.slice();
+    return (all) => {
+      for (const [block, wanted] of least.entries()) {
+        const bytes = all.subarray(block * BLOCK_BYTES, (block + 1) * BLOCK_BYTES);
+        const version = bytes.readUInt32LE(4);
+        if (version < wanted || !bytesOf(block, version).equals(bytes))
+          return `block ${block} holds version ${version} or parts of it, flushed was ${wanted}`;
+      }
+      return undefined;
+    };
   }
 }

@@ -1,0 +1,111 @@
+/**
+ * The explorer's layouts on real daemons, with overlapping faults and a cluster manager: no flushed write is lost, the cluster
+ * gets healthy without an operator, and no disk is synced as a whole.
+ * UDRBD_SOAK_SECONDS (240, for all layouts together), UDRBD_SOAK_LAYOUT and UDRBD_SOAK_SEED say how long and which.
+ */
+import fs from 'node:fs';
+import { complaints } from '../../src/lab/conditions';
+import { drbdadm } from '../../src/lab/in-this-process';
+import { labConfiguration } from '../../src/lab/lab-configuration';
+import { disksOf } from '../../src/lab/lab-host';
+import { labStatus } from '../../src/lab/lab-status';
+import { makeReady } from '../../src/lab/ready-cluster';
+import { layouts } from '../../src/simulation/explorer/layouts';
+import { parseHistory } from '../../src/simulation/history/parse-history';
+import { RandomStream } from '../../src/simulation/world/random-stream';
+import { Cluster } from '../e2e/cluster';
+import { pause, until } from '../until';
+import { playFaults } from './overlapping-faults';
+import { Promoter, type Surroundings } from './promoter';
+import { BLOCK_BYTES, WrittenBlocks } from './written-blocks';
+
+/** One activity-log extent of a disk of four: a resync of more than two is a full one. */
+const BLOCKS = 1024;
+const TIMEOUTS = ['ping-int=1', 'ping-timeout=15', 'connect-int=2'];
+const { UDRBD_SOAK_SECONDS = 240, UDRBD_SOAK_SEED = Date.now() % 100_000, UDRBD_SOAK_LAYOUT } = process.env;
+const chosen = [...layouts].filter(([name]) => name === (UDRBD_SOAK_LAYOUT ?? name));
+const SECONDS = Number(UDRBD_SOAK_SECONDS) / chosen.length;
+
+const log = (line: string): void =>
+  void process.stderr.write(`${new Date().toISOString().slice(11, 23)} ${line}\n`);
+
+/** A refused attach is tried again, as LINSTOR does; nothing else is done for the cluster. */
+async function becomeHealthy({ lab, blocks }: Surroundings): Promise<void> {
+  let wrong: readonly string[] = [];
+  await until(
+    () => wrong.join('; '),
+    async () => {
+      wrong = complaints(await labStatus(lab));
+      const detached = lab.hosts.filter(({ name }) => wrong.includes(`${name}: disk is Diskless`));
+      for (const host of detached) await drbdadm(lab, host, 'attach', 'r0').then(() => pause(1000));
+      return wrong.length === 0;
+    },
+  );
+  const { flushes } = blocks;
+  await until('a flushed write', () => blocks.flushes > flushes + 1);
+}
+
+/** With the application stopped. */
+async function checkDisks({ lab, blocks }: Surroundings): Promise<void> {
+  const read = (): Buffer[] =>
+    lab.hosts.flatMap(disksOf).map((file) => fs.readFileSync(file).subarray(0, BLOCKS * BLOCK_BYTES));
+  await until('equal disks', () => read().every((disk, _, [first]) => first?.equals(disk)));
+  expect(read().map(blocks.checker()).filter(Boolean)).toEqual([]);
+}
+
+function checkLogs(cluster: Cluster): void {
+  const isWrong = (line: string): boolean =>
+    /Split-Brain detected.*unresolved|Unrelated data/.test(line) ||
+    Number(/\[(\d+) bits set/.exec(line)?.[1]) > 2 * BLOCKS;
+  expect(cluster.logs(Infinity).split('\n').filter(isWrong)).toEqual([]);
+}
+
+test.each(chosen)(
+  '%s keeps the promise',
+  async (name, lines) => {
+    log(`${name}: seed ${UDRBD_SOAK_SEED}, ${SECONDS} seconds`);
+    const { settings, manager } = parseHistory(lines.join('\n'));
+    const options = lines
+      .filter((line) => !/^(hosts|diskless|manager) /.test(line))
+      .map((line) => line.replace(' ', '='));
+    const shape = { resources: 1, volumes: 1, options: [...options, ...TIMEOUTS, 'auto-promote=no'] };
+    const cluster = await Cluster.create(
+      settings.hosts,
+      (hosts) => labConfiguration(hosts, shape),
+      settings.diskless.size,
+    );
+    const { lab } = cluster;
+    const random = RandomStream.fromSeed(Number(UDRBD_SOAK_SEED)).split(name);
+    const around: Surroundings = { lab, log, random, blocks: new WrittenBlocks(BLOCKS), failures: [] };
+    const promoters = lab.hosts.map(
+      (host, index) =>
+        new Promoter(
+          { ...around, random: random.split(host.name) },
+          host,
+          index === manager ? 100 : 400 + 100 * index,
+        ),
+    );
+    try {
+      await makeReady(lab);
+      let faults = 0;
+      for (const end = Date.now() + SECONDS * 1000; Date.now() < end;) {
+        for (const promoter of promoters) promoter.start();
+        await becomeHealthy(around);
+        faults += await playFaults(around);
+        await becomeHealthy(around);
+        await Promise.all(promoters.map((promoter) => promoter.stop()));
+        expect(around.failures).toEqual([]);
+        await checkDisks(around);
+        checkLogs(cluster);
+      }
+      log(`${name}: ${faults} faults, ${around.blocks.flushes} flushes`);
+    } catch (error) {
+      process.stderr.write(`${cluster.logs(300)}${around.failures.join('\n')}\n`);
+      throw error;
+    } finally {
+      await Promise.all(promoters.map((promoter) => promoter.stop(true)));
+      await cluster.destroy();
+    }
+  },
+  (SECONDS + 600) * 1000,
+);
