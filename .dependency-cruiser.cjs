@@ -46,6 +46,29 @@ const pureRules = pure.map((folder) => ({
   from: { path: `^src/${folder}/`, pathNot: '^src/language/read-files\\.ts$' },
   to: { path: nodeModules, reachable: true },
 }));
+// Inside the engine. What a lower folder needs of a higher one it asks for through actions.ts.
+const engineMay = {
+  state: ['uuid', 'size'],
+  uuid: ['state'],
+  notify: ['state'],
+  size: ['state', 'uuid'],
+  twopc: ['state', 'uuid', 'size', 'roles'],
+  roles: ['state', 'uuid', 'twopc'],
+  data: ['state', 'uuid', 'size', 'twopc', 'roles'],
+  handshake: ['state', 'uuid', 'twopc', 'roles', 'connection'],
+  connection: ['state', 'uuid', 'size', 'twopc', 'handshake'],
+};
+const engineLayers = Object.entries(engineMay).map(([folder, allowed]) => ({
+  name: `engine-${folder}`,
+  comment: `src/engine/${folder} may import from: ${allowed.join(', ')}`,
+  severity: 'error',
+  from: { path: `^src/engine/${folder}/` },
+  to: {
+    path: '^src/engine/[^/]+/',
+    pathNot: [folder, ...allowed].map((name) => `^src/engine/${name}/`),
+    dependencyTypesNot: ['type-only'],
+  },
+}));
 module.exports = {
   forbidden: [
     {
@@ -61,6 +84,7 @@ module.exports = {
       to: { path: '^(test|bench|scripts)/' },
     },
     ...layers,
+    ...engineLayers,
     ...pureRules,
   ],
   options: {

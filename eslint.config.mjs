@@ -1,6 +1,43 @@
 import js from '@eslint/js';
 import tseslint from 'typescript-eslint';
 
+/** Decisions of the engine that only the named files may make. */
+const engineOwners = [
+  {
+    files: ['src/engine/data/marks/*.ts'],
+    selector: 'CallExpression[callee.property.name=/^clear(Range|RangeWhereClear|Bits|All)$/]',
+    message: 'Out-of-sync bits are cleared in data/marks/clear-marks.ts.',
+  },
+  {
+    files: ['src/engine/state/raise-disk.ts'],
+    selector: "AssignmentExpression[left.property.name='disk'] > .right[property.name=/^(UpToDate|pdsk)$/]",
+    message: 'A disk becomes UpToDate by raiseDisk, which asks for the evidence.',
+  },
+  {
+    files: ['src/engine/uuid/note-node-data.ts'],
+    selector: 'AssignmentExpression[left.property.name=/^(mayBeOnCurrent|lastDiskUuid|lostDiskUuid)$/]',
+    message: "What is known of a node's data is written in uuid/note-node-data.ts.",
+  },
+  {
+    files: ['src/engine/uuid/peer-uuids.ts', 'src/engine/connection/announce.ts'],
+    selector: "ImportSpecifier[imported.name='UUID_NOT_IN_SYNC']",
+    message: 'A bitmap UUID of a peer is decoded by readBitmapUuid.',
+  },
+  {
+    files: ['src/engine/capabilities.ts'],
+    selector: "BinaryExpression[operator=/[<>]/][left.property.name='agreedProtocol']",
+    message: 'Name what the protocol version allows in capabilities.ts.',
+  },
+];
+const restrictedBut = (exempt) => ({
+  'no-restricted-syntax': [
+    'error',
+    ...engineOwners
+      .filter((owner) => owner !== exempt)
+      .map(({ selector, message }) => ({ selector, message })),
+  ],
+});
+
 export default tseslint.config(
   { ignores: ['dist/', 'node_modules/', 'coverage/', 'fixtures/'] },
   {
@@ -43,19 +80,8 @@ export default tseslint.config(
       eqeqeq: 'error',
     },
   },
-  {
-    files: ['src/engine/**/*.ts'],
-    ignores: ['src/engine/data/marks/*.ts'],
-    rules: {
-      'no-restricted-syntax': [
-        'error',
-        {
-          selector: 'CallExpression[callee.property.name=/^clear(Range|RangeWhereClear|Bits|All)$/]',
-          message: 'Marks of a bitmap go by one door: data/marks/clear-marks.ts.',
-        },
-      ],
-    },
-  },
+  { files: ['src/engine/**/*.ts'], rules: restrictedBut(undefined) },
+  ...engineOwners.map((owner) => ({ files: owner.files, rules: restrictedBut(owner) })),
   {
     files: ['test/**/*.ts', 'bench/**/*.ts'],
     rules: { 'max-lines-per-function': 'off', 'no-console': 'off' },

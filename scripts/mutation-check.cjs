@@ -47,8 +47,8 @@ const mutations = [
   {
     name: 'no-new-generation-for-a-lost-peer',
     file: 'state/arm-new-uuid.ts',
-    find: 'if (isPrimary(change) && hasData) return true;',
-    replace: 'if (isPrimary(change) && hasData) return false;',
+    find: 'isPrimary(change) && hasData) return true;',
+    replace: 'isPrimary(change) && hasData) return false;',
   },
   {
     name: 'mark-cleared-before-the-bitmap',

@@ -103,6 +103,7 @@ export class Daemon {
       {
         nodeName,
         exportListener: exports,
+        onViolation: 'isolate',
         onMetaDataMoved: rememberMovedMetaData(directory, log),
         ...(blockDevices && {
           lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),

@@ -47,6 +47,8 @@ export interface PeerActions {
   failConnection(connection: Connection, reason: ConnectionState): void;
   /** StandAlone: trying again would end the same way. */
   giveUpConnection(connection: Connection): void;
+  /** Suspends I/O as `suspend-io` does, and goes StandAlone. */
+  isolate(resource: Resource): void;
   /** Counterpart of `connection.link.pauseData()`: goes on with the packets of the data stream. */
   resumeReading(connection: Connection): void;
 

@@ -9,7 +9,7 @@ import { type EnginePorts } from './ports';
 /** A DRBD host without resources. Requests enter by `handleRequest` (admin/handle-request.ts). */
 export function createHost(ports: EnginePorts, settings: HostSettings): Host {
   const peerActions = new EnginePeerActions();
-  const host = new Host(ports, settings, peerActions, dataActions);
+  const host = new Host(ports, { onViolation: 'throw', ...settings }, peerActions, dataActions);
   peerActions.bind(host, handlerTable({ connection: dataConnectionHandlers, volume: dataVolumeHandlers }));
   return host;
 }

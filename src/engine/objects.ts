@@ -3,7 +3,13 @@
  * and `next`, the candidate of the one open transaction; outside a transaction both are equal. Only
  * `state/transaction.ts` copies `next` to `now`.
  */
+import { type ConnectionRefusal, type DeviceRefusal } from '../control/contract/refusals';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../control/contract/states';
+import { type Capabilities, capabilitiesOf } from './capabilities';
+import { type PeerLink } from './connection/peer-link';
+import { type BackingDevice } from './data/disk/backing-device';
+import { type ConnectionIo, type DeviceIo, type PeerDeviceIo, type ResourceIo } from './data/io-state';
+import { type Host } from './host';
 import { complement, type NodeMask, NO_NODES, nodeBit } from './node-mask';
 import {
   type DeviceOptions,
@@ -13,14 +19,9 @@ import {
   type ResourceOptions,
 } from './options';
 import { type Endpoint } from './ports';
-import { type Host } from './host';
-import { type PeerLink } from './connection/peer-link';
-import { type ConnectionIo, type DeviceIo, type PeerDeviceIo, type ResourceIo } from './data/io-state';
-import { type BackingDevice } from './data/disk/backing-device';
-import { type PeerUuids } from './uuid/peer-uuids';
-import { type ResourceTwopc } from './twopc/twopc-state';
 import { type TransactionState } from './state/transaction-state';
-import { type ConnectionRefusal, type DeviceRefusal } from '../control/contract/refusals';
+import { type ResourceTwopc } from './twopc/twopc-state';
+import { type PeerUuids } from './uuid/peer-uuids';
 
 export interface ResourceState {
   role: Role;
@@ -82,6 +83,8 @@ export class Resource {
   leftTogether: NodeMask = NO_NODES;
   /** Told to be reachable through others when we had no quorum, and so no say in who the members are. */
   reachedByOthers: NodeMask = NO_NODES;
+  /** The invariant that was last found violated, until `resume-io`. */
+  violation: string | undefined;
   checkingPeers = false;
   unregistered = false;
 
@@ -182,6 +185,9 @@ export class Connection {
     readonly io: ConnectionIo,
   ) {}
 
+  get capabilities(): Capabilities {
+    return capabilitiesOf(this.agreedProtocol);
+  }
   peerDevice(vnr: number): PeerDevice | undefined {
     return this.peerDevices.find((peerDevice) => peerDevice.device.vnr === vnr);
   }
@@ -201,10 +207,12 @@ export class Device {
   size = 0;
   exposedUuid = 0n;
   exposedUuidPredecessor = 0n;
-  /** Without a disk: the last UUID under which a write completed, and those created since. Owned by uuid/unused-uuids.ts. */
+  /** Without a disk: the last UUID under which a write completed, and those created since. See uuid/unused-uuids.ts. */
   unusedUuids: readonly bigint[] = [];
   /** Of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
+  /** Of the UpToDate disk that a Primary has lost, until a write completes without it; 0 = none. */
+  lostDiskUuid = 0n;
   /**
    * A generation that only our disk may hold, and of which no write was answered: its superblock could not be written, or the disk was
    * let go before a peer had it.
@@ -316,7 +324,7 @@ export interface BegunGeneration {
 export interface StagedPeerState {
   repl: ReplicationState;
   pdsk: DiskState;
-  disk: DiskState | undefined;
+
   resyncSuspPeer: boolean;
   peerRole: Role;
 }
@@ -421,6 +429,8 @@ export class PeerDevice {
   gotNegAck = false;
   /** It has refused a write since it was UpToDate last. */
   lacksRefused = false;
+  /** One of those has completed without it. */
+  lacksCompleted = false;
   aheadToSyncSource = false;
   syncTargetToBehind = false;
   beforeResyncHandlerDone = false;

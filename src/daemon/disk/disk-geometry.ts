@@ -1,6 +1,6 @@
 /** What kind of thing an opened disk is, and what it can do. Nothing here waits on the event loop. */
 import fs from 'node:fs';
-import { BLOCK_SIZES } from '../../engine/admin/device-limits';
+import { BLOCK_SIZES } from '../../engine/size/device-limits';
 import { directAlignmentOf, logicalBlockSizeOf, sizeOf } from '../../system/file-calls';
 import { checked } from '../../system/libc';
 

@@ -1,5 +1,6 @@
 /** Attach a disk (engine.md 9.1): open and check, take over its meta-data, agree with the connected peers. */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
+import { type Attach } from '../../control/contract/requests';
 import {
   ConnectionState,
   DiskState,
@@ -7,7 +8,6 @@ import {
   ReplicationState,
   Role,
 } from '../../control/contract/states';
-import { type Attach } from '../../control/contract/requests';
 import { mayLackWrites } from '../../metadata/generation-mark';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
@@ -15,23 +15,25 @@ import { diskOptions } from '../apply-options';
 import { type BackingDevice } from '../data/disk/backing-device';
 import { WhenDone } from '../data/disk/meta-data-target';
 import { type AttachFailure } from '../data/disk/open-backing';
+import { hasNode, nodeBit } from '../node-mask';
 import { type Device, type Resource } from '../objects';
 import { QUORUM_OFF } from '../options';
-import { holdsAllAnswered } from '../state/lost-disk';
-import { logLine } from '../state/object-log';
 import { holdsOlderData } from '../state/data-trust';
+import { logLine } from '../state/object-log';
 import { committedDevice } from '../state/state-change';
 import { afterDeferred, changeState } from '../state/transaction';
 import { whenStateChanges } from '../state/waiters';
-import { pushHistory, setCurrentUuid } from '../uuid/generation';
-import { changeClusterWide } from '../twopc/coordinator';
 import { changeWord } from '../twopc/change-words';
-import { hasNode, NO_NODES, nodeBit } from '../node-mask';
+import { changeClusterWide } from '../twopc/coordinator';
+import { oweNewCurrentUuid, pushHistory, setCurrentUuid } from '../uuid/generation';
+import { sameUuid, withoutPrimaryBit } from '../uuid/lineage';
+import { holdsAllCompleted } from '../uuid/node-data';
+import { noteAttached } from '../uuid/note-node-data';
+import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
 import { type Answer, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
-import { determineSize, sizeOfPeers, sizeText } from './device-size';
+import { determineSize, sizeOfPeers, sizeText } from '../size/device-size';
 import { tellUnusedDisk } from './unused-disk';
-import { sameUuid, withoutPrimaryBit } from '../uuid/lineage';
 
 export function attach(device: Device, request: Attach, tell: Answer): void {
   if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching) {
@@ -121,6 +123,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
       `(${stored} > ${size} sectors). Refusing to attach.`;
     return abandon(device, backing, ErrorCode.ImplicitShrink, info, answer);
   }
+  takeBackOnAttach(device);
   takeBackWhole(device, backing);
   if (holdsOlderData(committedDevice(device), 'new')) {
     const uuid = device.exposedUuid.toString(16).toUpperCase().padStart(16, '0');
@@ -151,17 +154,17 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
 function takeBackWhole(device: Device, { superblock }: BackingDevice): void {
   const { resource, exposedUuid } = device;
   const isServed = device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
-  if (resource.now.role !== Role.Primary || isServed || !holdsAllAnswered(device)) return;
+  if (resource.now.role !== Role.Primary || isServed || !holdsAllCompleted(device)) return;
   logLine(device, 'info', 'Nothing was written without this disk');
   const former = superblock.currentUuid;
   if (exposedUuid !== 0n && !sameUuid(exposedUuid, former)) {
     setCurrentUuid(device, exposedUuid);
     pushHistory(device, former);
+    noteRelabelled(device, former);
   }
   superblock.flags = (superblock.flags | DeviceFlag.WAS_UP_TO_DATE) >>> 0;
   device.backing?.markDirty();
-  device.newCurrentUuidOwed = true;
-  device.newCurrentUuidReasons++;
+  oweNewCurrentUuid(device);
 }
 
 /** Blocks that are new since the size was last agreed count as different, unless they are known to be zeros (9.1). */
@@ -245,11 +248,7 @@ function adoptMetadata(device: Device, backing: BackingDevice): AttachFailure | 
   device.mayLackWrites = mayLackWrites(superblock) || stoppedUnderPrimary(superblock);
   forgetFormerConnections(resource);
   device.primaryLostQuorum = (flags & DeviceFlag.PRIMARY_LOST_QUORUM) !== 0;
-  device.mayBeOnCurrent = superblock.peers.reduce(
-    (nodes, slot, node) =>
-      (slot.flags & PeerFlag.CONNECTED) !== 0 && slot.bitmapUuid !== 0n ? nodes | nodeBit(node) : nodes,
-    NO_NODES,
-  );
+  noteAttached(device, superblock);
   return undefined;
 }
 

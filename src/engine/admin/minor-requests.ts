@@ -1,6 +1,5 @@
 /** Requests on a minor (engine.md 9.1-9.7). */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { DiskState, ReplicationState } from '../../control/contract/states';
 import {
   type Attach,
   type ChangeDiskOptions,
@@ -11,19 +10,18 @@ import {
   type Outdate,
   type ResumeIo,
 } from '../../control/contract/requests';
+import { DiskState, ReplicationState } from '../../control/contract/states';
 import { deviceOptions, diskOptions } from '../apply-options';
 import { type Host } from '../host';
 import { type Device, type PeerDevice } from '../objects';
+import { BLOCK_SIZES, configuredGranularity } from '../size/device-limits';
 import { afterDeferred, changeState } from '../state/transaction';
-import { whenStateChanges } from '../state/waiters';
-import { changeClusterWide } from '../twopc/coordinator';
-import { changeWord } from '../twopc/change-words';
+import { agreeOnResync } from '../twopc/agree-on-resync';
 import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
 import { type Answer, findMinor, findResource, OK, refuse } from './answer';
 import { attach } from './attach';
 import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
-import { BLOCK_SIZES, configuredGranularity } from './device-limits';
 import { createDevice, destroyDevice } from './object-tree';
 
 const MAX_MINOR = (1 << 20) - 1;
@@ -124,6 +122,7 @@ export function resumeIo(host: Host, request: ResumeIo, answer: Answer): void {
   const lookup = findMinor(host, request.minor);
   if ('reply' in lookup) return answer(lookup.reply);
   const { resource } = lookup.found;
+  resource.violation = undefined;
   const owing = resource.devices.filter(({ newCurrentUuidOwed }) => newCurrentUuidOwed);
   let open = owing.length + 1;
   const settled = (): void => {
@@ -176,42 +175,4 @@ function invalidateAlone(device: Device, answer: Answer): void {
   });
   if (isSuccess(code)) resource.host.dataActions.setAllSlots(device);
   afterDeferred(resource, () => answer(refuse(code)));
-}
-
-/**
- * Agrees on the start of a resync with the peer; done when the starting state was left again. `stillWanted` is asked each time
- * before the peers are: other changes may have come first.
- */
-export function agreeOnResync(
-  peerDevice: PeerDevice,
-  repl: ReplicationState,
-  tag: string,
-  done: (code: number, infoTexts: readonly string[]) => void,
-  stillWanted?: () => boolean,
-): void {
-  const { resource, device, connection } = peerDevice;
-  changeClusterWide(
-    resource,
-    {
-      kind: 'change',
-      options: { tag, verbose: true },
-      volume: device.vnr,
-      target: connection,
-      bitmapClusterWide: true,
-      edit: (phase) => {
-        if (stillWanted !== undefined && peerDevice.next.repl !== ReplicationState.Established) return;
-        if (phase !== 'prepare' || stillWanted?.() !== false) peerDevice.next.repl = repl;
-      },
-      word: () => changeWord({ conn: repl }),
-    },
-    (code, infoTexts) => {
-      if (!isSuccess(code)) return done(code, infoTexts);
-      const left = (): boolean => {
-        if (peerDevice.now.repl === repl && repl <= ReplicationState.StartingSyncT) return false;
-        done(code, infoTexts);
-        return true;
-      };
-      if (!left()) whenStateChanges(resource, left);
-    },
-  );
 }

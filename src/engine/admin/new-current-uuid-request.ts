@@ -1,12 +1,13 @@
 /** new-current-uuid (engine.md 4.11, 9.6). */
 import { ErrorCode } from '../../control/contract/codes';
-import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type NewCurrentUuid } from '../../control/contract/requests';
+import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type Host } from '../host';
 import { type Device, type PeerDevice } from '../objects';
 import { logLine } from '../state/object-log';
+import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/generation';
 import { newCurrentUuidByAdmin } from '../uuid/new-current-uuid';
@@ -51,7 +52,7 @@ function afterRotation(
   const { dataActions, peerActions } = resource.host;
   if (request.forceResync) {
     changeState(resource, { tag: 'new-c-uuid', verbose: true, hard: true }, () => {
-      device.next.disk = DiskState.UpToDate;
+      raiseDisk(device, 'operator');
     });
     for (const peer of fresh) {
       const resync = diskful.includes(peer);
@@ -74,7 +75,7 @@ function afterRotation(
     }
     if (fresh.length > 0) {
       changeState(resource, { tag: 'new-c-uuid', verbose: true, hard: true }, () => {
-        device.next.disk = DiskState.UpToDate;
+        raiseDisk(device, 'operator');
         for (const peer of diskful) peer.next.pdsk = DiskState.UpToDate;
       });
     }

@@ -1,6 +1,5 @@
 /** Requests on peer devices (engine.md 9.4, 9.5, 9.7). */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import {
   type ChangePeerDeviceOptions,
   type GetTimeoutType,
@@ -8,6 +7,7 @@ import {
   type PauseOrResumeSync,
   type Verify,
 } from '../../control/contract/requests';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
 import { type Host } from '../host';
@@ -15,12 +15,12 @@ import { type PeerDevice } from '../objects';
 import { type PeerDeviceOptions } from '../options';
 import { logLine } from '../state/object-log';
 import { afterDeferred, changeState } from '../state/transaction';
-import { changeClusterWide } from '../twopc/coordinator';
+import { agreeOnResync } from '../twopc/agree-on-resync';
 import { changeWord } from '../twopc/change-words';
-import { type Answer, findPeerDevice, OK, refuse } from './answer';
+import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
+import { type Answer, findPeerDevice, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
-import { agreeOnResync } from './minor-requests';
 
 export function changePeerDeviceOptions(host: Host, request: ChangePeerDeviceOptions, answer: Answer): void {
   const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);

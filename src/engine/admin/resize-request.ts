@@ -14,8 +14,8 @@ import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { EMPTY_CHANGE } from '../twopc/change-words';
 import { type Answer, findMinor, OK, refuse } from './answer';
-import { applyAgreedSize, isDiskfulPrimary, maximumSize } from './cluster-resize';
-import { determineSize, misses } from './device-size';
+import { applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import { determineSize, misses } from '../size/device-size';
 
 /** Of the area of an activity log, in KiB. */
 const LARGEST_LOG = 16 * 1024 * 1024;

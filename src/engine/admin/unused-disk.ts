@@ -4,7 +4,7 @@ import { type BackingDevice } from '../data/disk/backing-device';
 import { type Device } from '../objects';
 import { logLine } from '../state/object-log';
 import { type Answer } from './answer';
-import { sizeText } from './device-size';
+import { sizeText } from '../size/device-size';
 
 const SECTOR = 512;
 const MIB = 1024 * 1024;

@@ -5,7 +5,7 @@ import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { packState, stateToWire } from '../../wire/state-word';
 import { packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
-import { largestRequest, logicalBlockSize } from '../admin/device-limits';
+import { largestRequest, logicalBlockSize } from '../size/device-limits';
 import { peerDeviceOptions } from '../apply-options';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';

@@ -119,6 +119,13 @@ export class EnginePeerActions implements PeerActions {
   giveUpConnection(connection: Connection): void {
     this.receiver?.giveUp(connection);
   }
+  isolate(resource: Resource): void {
+    changeState(resource, { tag: 'invariant', hard: true }, () => {
+      resource.next.suspUser = true;
+      for (const { next } of resource.connections)
+        if (next.cstate !== ConnectionState.StandAlone) next.cstate = ConnectionState.Disconnecting;
+    });
+  }
   /** The data stream was paused and may go on. */
   resumeReading(connection: Connection): void {
     if (connection.link.resumeData()) this.receiver?.readData(connection);

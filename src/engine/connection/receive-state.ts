@@ -11,10 +11,11 @@ import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { disklessHandshake, staysOlder } from '../handshake/diskless';
+import { attachesEquivalentData, disklessHandshake, staysOlder } from '../handshake/diskless';
 import { yieldToNewerData } from '../handshake/force-secondary';
-import { type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
+import { afterAbortedHandshake, type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
 import { type Connection, type PeerDevice, type StagedPeerState } from '../objects';
+import { noteRefusal, noteVolumeRefusal } from '../refusals';
 import { hasGoneOnFrom, hasLetGo, isOtherThanExposed } from '../state/data-trust';
 import { isStartingSync, isSync, isSyncTarget } from '../state/derived';
 import { logLine } from '../state/object-log';
@@ -23,7 +24,6 @@ import { answerIfReady } from '../twopc/participant';
 import { asDiskState, asRole } from '../twopc/state-values';
 import { answerNewVolume } from './added-volume';
 import { type HandlerResult } from './packet-handler';
-import { noteRefusal, noteVolumeRefusal } from '../refusals';
 
 /** The peer's announcement, in our names. */
 export interface PeerState {
@@ -61,8 +61,11 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   const { connection, resource } = peerDevice;
   if (packet.volume === NO_VOLUME) return receiveRole(connection, packet);
   const connecting = connection.now.cstate < ConnectionState.Connected;
-  if (connecting && !peerDevice.inHandshake) return 'ok';
   const announced = parse(connection, packet.state);
+  if (connecting && !peerDevice.inHandshake) {
+    afterAbortedHandshake(peerDevice, announced.disk, announced.role);
+    return 'ok';
+  }
   if (announced.disk > DiskState.Diskless && !peerDevice.options.bitmap) {
     const name = diskStateName(announced.disk);
     logLine(peerDevice, 'warning', `The peer is configured to be diskless but presents ${name}`);
@@ -82,6 +85,11 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (!connecting && announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer attaches other data than we work on, connecting again.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
+    resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+    return 'handled-drop';
+  }
+  if (!connecting && attachesEquivalentData(peerDevice, state.disk)) {
+    logLine(peerDevice, 'info', 'Peer attaches our data under an earlier UUID, connecting again.');
     resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
@@ -161,10 +169,10 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
 type Staged = StagedPeerState | 'retry' | 'disconnect' | 'dry-run';
 
 function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, connecting: boolean): Staged {
-  const { now, device, resource } = peerDevice;
+  const { now, device } = peerDevice;
   let { repl } = now;
   let pdsk = state.disk;
-  let disk: DiskState | undefined;
+
   if (now.repl === ReplicationState.Established && now.pdsk === DiskState.UpToDate) {
     if (state.disk === DiskState.Inconsistent && state.conn > ReplicationState.SyncSource) {
       pdsk = DiskState.UpToDate;
@@ -205,8 +213,8 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     const uuid = peerDevice.uuids?.currentUuid ?? 0n;
     logLine(peerDevice, 'info', `peer's exposed UUID: ${uuid.toString(16).toUpperCase().padStart(16, '0')}`);
   }
-  if (device.now.disk === DiskState.Negotiating && resource.now.role === Role.Unknown) disk = undefined;
-  return { repl, pdsk, disk, resyncSuspPeer: announced.pausesResync, peerRole: announced.role };
+
+  return { repl, pdsk, resyncSuspPeer: announced.pausesResync, peerRole: announced.role };
 }
 
 function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting: boolean): boolean {
@@ -242,7 +250,7 @@ function refusal(
   return {
     repl: now.repl,
     pdsk,
-    disk: undefined,
+
     resyncSuspPeer: announced.pausesResync,
     peerRole: announced.role,
   };

@@ -8,7 +8,7 @@ import {
   type OpenerIdentity,
   type OpenWaiter,
 } from '../application-io';
-import { configuredGranularity, logicalBlockSize } from '../admin/device-limits';
+import { configuredGranularity, logicalBlockSize } from '../size/device-limits';
 import { type Device, type Resource } from '../objects';
 import { Errno, type ErrnoCode } from '../ports';
 import { setRole } from '../roles/set-role';

@@ -1,5 +1,5 @@
 /** An open device: the upper edge of the engine (engine.md 8.2, application-io.ts). */
-import { largestRequest } from '../admin/device-limits';
+import { largestRequest } from '../size/device-limits';
 import { findExtents } from './reads/find-extents';
 import { type Extent, type IoWaiter, type Opener, type OpenerIdentity } from '../application-io';
 import { type Device } from '../objects';

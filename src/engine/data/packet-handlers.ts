@@ -298,7 +298,7 @@ const resyncAck = (peerDevice: PeerDevice, packet: AckFields, ok: boolean): Hand
   resyncAcked(peerDevice, packet.sector, packet.size, ok)
     ? 'ok'
     : unexpected(peerDevice, packet.sector, packet.size);
-const sendsIds = ({ connection }: PeerDevice): boolean => connection.agreedProtocol >= 122;
+const sendsIds = ({ connection }: PeerDevice): boolean => connection.capabilities.hasBlockIds;
 
 const ackRows: readonly VolumeRow[] = [
   writeAckRow('P_RECV_ACK', 'received'),

@@ -1,6 +1,7 @@
 /** The comparison of two nodes' generation identifiers (engine.md 5.7). Pure; the first matching rule decides. */
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { capabilitiesOf } from '../capabilities';
 import { readBitmapUuid } from '../uuid/peer-uuids';
 import { type Decision, NO_SYNC, type Rule, type Strategy } from './strategy';
 
@@ -63,9 +64,14 @@ function compareEqual(comparison: Comparison): Decision {
     self: has(self, UUID_FLAG.PRIMARY_LOST_QUORUM),
     peer: has(peer, UUID_FLAG.PRIMARY_LOST_QUORUM),
   };
-  const keptRule: Rule = protocol >= 120 ? 'lost-quorum' : 'reconnected';
-  if (protocol >= 120 && reconnect.self && reconnect.peer) return decide('reconnected', NO_SYNC);
-  if (protocol >= 121 && wireProtocol !== 'C' && crashed.self !== crashed.peer) {
+  const keptRule: Rule = capabilitiesOf(protocol).resyncsEqualUuids ? 'lost-quorum' : 'reconnected';
+  if (capabilitiesOf(protocol).resyncsEqualUuids && reconnect.self && reconnect.peer)
+    return decide('reconnected', NO_SYNC);
+  if (
+    capabilitiesOf(protocol).prefersCrashedPrimary &&
+    wireProtocol !== 'C' &&
+    crashed.self !== crashed.peer
+  ) {
     return decide('crashed-primary', crashed.self ? source('use-bitmap') : target('use-bitmap'));
   }
   if (lost.self || lost.peer) {

@@ -29,6 +29,7 @@ export function disklessHandshake(
   }
   if (uuids !== undefined && peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
     if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
+    else if (device.cachedDataAccessible) return DiskState.Outdated;
     // The peer has compared with what we exposed before.
     return 'retry';
   }
@@ -63,11 +64,23 @@ export function disklessHandshake(
 const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
   !sameUuid(peer, device.exposedUuid) && equivalentUuids(device).some((uuid) => sameUuid(uuid, peer));
 
-/** It has every completed write, unless it was restarted with some in its cache. Beside a disk that is here we only go forward. */
-function servesForExposed({ device, io, uuids }: PeerDevice, peer: bigint): boolean {
-  const wasRestarted = ((uuids?.flags ?? 0n) & UUID_FLAG.RECONNECT) === 0n;
-  if (wasRestarted && io.undurableOf !== 0n) return false;
+/** It has every completed write, unless it refused one or was lost with some in its cache. Beside a disk that is here we only go forward. */
+function servesForExposed({ device, io, lacksCompleted }: PeerDevice, peer: bigint): boolean {
+  if (lacksCompleted || io.undurableOf !== 0n) return false;
   return !device.cachedDataAccessible || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
+}
+
+/** Only a handshake changes what we expose. */
+export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
+  const { device, now, uuids } = peerDevice;
+  if (
+    !hasLetGo(device.now.disk) ||
+    now.pdsk > DiskState.Negotiating ||
+    peerDisk < DiskState.Outdated ||
+    uuids === undefined
+  )
+    return false;
+  return hasEquivalentUuid(peerDevice, uuids.currentUuid) && servesForExposed(peerDevice, uuids.currentUuid);
 }
 
 /** Who is still at `former` need not see the peer that has gone on from there: it hears of that from us, and turns Outdated. */

@@ -3,9 +3,10 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type Device, type PeerDevice } from '../objects';
 import { mayReturnToUpToDate } from '../state/data-trust';
+import { isOrBecomesSyncTarget } from '../state/derived';
+import { raiseDisk } from '../state/raise-disk';
 import { committedDevice } from '../state/state-change';
 import { changeState } from '../state/transaction';
-import { isSyncTarget } from '../state/derived';
 import { resyncAfterUnstable } from './resync-after-unstable';
 import { type Strategy } from './strategy';
 import { strategyWhileConnected } from './sync-handshake';
@@ -43,9 +44,9 @@ export function tryToGetResync(device: Device): void {
   const { peer, strategy } = best;
   if (strategy.kind === 'no-sync') {
     changeState(resource, { tag: 'get-resync', verbose: true }, () => {
-      device.next.disk = DiskState.UpToDate;
+      raiseDisk(device, 'equal-peer');
     });
-  } else if (!isSyncTarget(peer.now.repl) || peer.unstableResync) {
+  } else if (!isOrBecomesSyncTarget(peer.now.repl) || peer.unstableResync) {
     resource.host.peerActions.sendUuids(peer, UUID_FLAG.RESYNC | UUID_FLAG.DISKLESS_PRIMARY);
     resyncAfterUnstable(peer, true);
   }

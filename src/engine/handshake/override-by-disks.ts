@@ -1,9 +1,10 @@
 /** Where the disk states know better than the generation identifiers (engine.md 5.8). Pure. */
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { capabilitiesOf } from '../capabilities';
+import { sameUuid } from '../uuid/lineage';
 import { type ComparedNode } from './compare-uuids';
 import { type Decision, type Strategy } from './strategy';
-import { sameUuid } from '../uuid/lineage';
 
 export interface DiskView {
   readonly own: DiskState;
@@ -19,14 +20,16 @@ export function overrideByDisks(
   protocol: number,
 ): Strategy | undefined {
   if (!applies(decision, disks, protocol)) return undefined;
-  const beSource = protocol >= 119 ? disks.own > disks.peer : disks.own > DiskState.Inconsistent;
+  const beSource = capabilitiesOf(protocol).ranksDisks
+    ? disks.own > disks.peer
+    : disks.own > DiskState.Inconsistent;
   return beSource ? asSource(self, peer) : asTarget(self, peer);
 }
 
 function applies(decision: Decision, { own, peer }: DiskView, protocol: number): boolean {
   const { strategy, rule } = decision;
   const oneInconsistent = (own === DiskState.Inconsistent) !== (peer === DiskState.Inconsistent);
-  if (protocol < 119) {
+  if (!capabilitiesOf(protocol).ranksDisks) {
     return (rule === 'both-off' || strategy.kind === 'no-sync') && oneInconsistent;
   }
   if (own === peer || own < DiskState.Inconsistent || peer < DiskState.Inconsistent) return false;

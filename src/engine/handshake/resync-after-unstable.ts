@@ -11,6 +11,7 @@ import { settledByUpToDatePeer } from '../connection/reconcile';
 import { type PeerDevice } from '../objects';
 import { mayReturnToUpToDate } from '../state/data-trust';
 import { logLine } from '../state/object-log';
+import { adoptDiskState } from '../state/raise-disk';
 import { committedDevice } from '../state/state-change';
 import { changeState } from '../state/transaction';
 import { compareWhileConnected } from './sync-handshake';
@@ -60,6 +61,6 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
   const name = diskStateName(now.pdsk);
   logLine(peerDevice, 'info', `Upgrading local disk to ${name} after unstable/weak (and no resync).`);
   changeState(resource, { tag: 'after-unstable', verbose: true }, () => {
-    device.next.disk = now.pdsk;
+    adoptDiskState(device, now.pdsk, 'equal-peer');
   });
 }

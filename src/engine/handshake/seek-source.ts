@@ -5,12 +5,12 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { agreeOnResync } from '../admin/minor-requests';
 import { type Device, type PeerDevice } from '../objects';
 import { currentUuidOf, hasGoneOnFrom, hasReconcileHold, mayReturnToUpToDate } from '../state/data-trust';
 import { missesOnePrimary } from '../state/far-primaries';
 import { hasStableSource } from '../state/stable-source';
 import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../state/state-change';
+import { agreeOnResync } from '../twopc/agree-on-resync';
 import { sameUuid } from '../uuid/lineage';
 import { tryToGetResync } from './get-resync';
 import { resyncAfterUnstable } from './resync-after-unstable';
@@ -54,7 +54,7 @@ function catchUp(device: Device, sources: readonly PeerDevice[]): void {
   agreeOnResync(source, ReplicationState.WFBitMapT, 'catch-up', () => undefined, stillWanted);
 }
 const isEqualButForMarks = ({ device, connection, now, uuids }: PeerDevice): boolean =>
-  connection.agreedProtocol >= 120 &&
+  connection.capabilities.resyncsEqualUuids &&
   now.pdsk === DiskState.UpToDate &&
   uuids !== undefined &&
   sameUuid(uuids.currentUuid, currentUuidOf(device)) &&

@@ -5,13 +5,13 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../objects';
+import { noteRefusal } from '../refusals';
 import { logLine } from '../state/object-log';
 import { afterDeferred, changeState } from '../state/transaction';
-import { noteRefusal } from '../refusals';
 import { setBitmapUuidWithHistory, superblockOf } from '../uuid/generation';
-import { takeBackOnDisk } from '../uuid/unused-uuids';
+import { predecessorOfUnused, takeBackOnDisk } from '../uuid/unused-uuids';
 import { prepareBitmap } from './bitmap-effects';
-import { compareUuids } from './compare-uuids';
+import { type ComparedNode, compareUuids } from './compare-uuids';
 import { announcementOutdated, logComparison, makeView, type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
 import { type Decision, isSource, isSplitBrain, type Strategy, strategyName } from './strategy';
@@ -109,10 +109,23 @@ function compare(view: View): Decision {
   });
 }
 
-/** Neither descends from the other, and one side can take its current UUID back (uuid/unused-uuids.ts). */
-const divergesByUnusedUuid = ({ self, peer }: View, { strategy }: Decision): boolean =>
-  (isSplitBrain(strategy) || strategy.kind === 'unrelated-data') &&
-  ((self.flags | peer.flags) & UUID_FLAG.UNUSED_CURRENT) !== 0n;
+/**
+ * One side can take its current UUID back (uuid/unused-uuids.ts), and the other has not heard of it: as it stands they would find a split
+ * brain, or resync more than differs.
+ */
+function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision): boolean {
+  const isUnused = ({ flags }: ComparedNode): boolean => (flags & UUID_FLAG.UNUSED_CURRENT) !== 0n;
+  if (isSplitBrain(strategy) || strategy.kind === 'unrelated-data') return isUnused(self) || isUnused(peer);
+  if (rule === 'bitmap-self-other' || rule === 'history-self') return isUnused(self);
+  return (rule === 'bitmap-peer-other' || rule === 'history-peer') && isUnused(peer);
+}
+
+/** The peer has compared first, and its request to retry has overtaken its state: without this we would offer the same UUID for ever. */
+export function afterAbortedHandshake(peerDevice: PeerDevice, peerDisk: DiskState, peerRole: Role): void {
+  if (predecessorOfUnused(peerDevice.device) === undefined || peerDisk < DiskState.Negotiating) return;
+  const view = makeView(peerDevice, peerDisk, peerRole, false);
+  if (view !== undefined && divergesByUnusedUuid(view, compare(view))) takeBackOnDisk(peerDevice.device);
+}
 
 /** Should the connection break once more, the target is still at the generation that it has now. */
 function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): Decision {

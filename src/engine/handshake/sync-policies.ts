@@ -79,7 +79,7 @@ function asDisksDemand(view: View, decision: Decision): Strategy {
 function missedEndWithoutBits(view: View, { rule }: Decision): Strategy | undefined {
   const { peerDevice, selfBits, peerBits } = view;
   const { connection, resource } = peerDevice;
-  if (connection.agreedProtocol >= 124 || selfBits > 0 || peerBits > 0) return undefined;
+  if (connection.capabilities.repairsMissedEnd || selfBits > 0 || peerBits > 0) return undefined;
   if (rule === 'sync-source-missed-finish') return { kind: 'retry-connect' };
   if (rule !== 'sync-target-peer-missed-finish' || resource.now.role !== Role.Primary) return undefined;
   const text = 'To resolve this both sides have to support at least protocol 124';

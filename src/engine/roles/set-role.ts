@@ -5,11 +5,12 @@ import { NO_VOLUME } from '../../wire/features';
 import { hasNode } from '../node-mask';
 import { type Device, type Resource, wantsBitmap } from '../objects';
 import { logLine } from '../state/object-log';
+import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred } from '../state/transaction';
 import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
+import { changeWord } from '../twopc/change-words';
 import { type ChangePhase } from '../twopc/cluster-change';
 import { changeClusterWide, type ChangeDone } from '../twopc/coordinator';
-import { changeWord } from '../twopc/change-words';
 import { type ClusterOutcome } from '../twopc/twopc-state';
 import { afterDemotion, afterPromotion, tellPeers } from './after-role-change';
 import { makeOwedGeneration } from './owed-generation';
@@ -196,7 +197,7 @@ function forceUpToDate(device: Device): void {
   const { disk } = device.next;
   if (disk < DiskState.Inconsistent || disk >= DiskState.UpToDate) return;
   if (device.peerDevices.some((peer) => peer.next.pdsk === DiskState.UpToDate)) return;
-  device.next.disk = DiskState.UpToDate;
+  raiseDisk(device, 'operator');
   for (const peer of device.peerDevices) {
     const target =
       peer.now.repl === ReplicationState.SyncTarget || peer.now.repl === ReplicationState.PausedSyncT;

@@ -1,14 +1,13 @@
 /**
  * When a new current UUID becomes owed before the next write (engine.md 2.6 steps 6 and 7, 4.4): at a promotion, and whenever a disk
  * that bears our present one will not get a Primary's next write, because it is lost, detached or outdated, ours or a peer's.
- * The generation itself begins in uuid/new-current-uuid.ts.
+ * Whether one is needed then is decided in uuid/node-data.ts.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { mayWorkOnOurGeneration } from './absent-primary';
+import { type Resource } from '../objects';
+import { oweNewCurrentUuid } from '../uuid/generation';
+import { isAbsentAndInSync, isLostDiskCurrent } from '../uuid/node-data';
 import { hasAccessibleData } from './derived';
-import { nodeBit } from '../node-mask';
-import { sharesOurGeneration } from './lost-disk';
-import { mayHaveBecomeUpToDate } from './lost-target';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from './state-change';
 
 const PEER_HAS_DATA: ReadonlySet<DiskState> = new Set([
@@ -28,12 +27,7 @@ function armedByPeer(change: StateChange, node: DeviceChange, peer: PeerDeviceCh
   const to = peer.new.pdsk;
   if (peer.new.repl === ReplicationState.Ahead && peer.old.repl !== ReplicationState.Ahead) return true;
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
-  if (losesData(from, to)) {
-    if (isPrimary(change) && hasData) return true;
-    const oldPeer = peer.peerDevice.connection.agreedProtocol < 110;
-    if (oldPeer && peer.link.old.peerRole === Role.Primary && node.new.disk === DiskState.UpToDate)
-      return true;
-  }
+  if (losesData(from, to) && isPrimary(change) && hasData) return true;
   const slot = node.device.backing?.superblock.peers[peer.peerDevice.peerNodeId];
   return (
     from === DiskState.DUnknown &&
@@ -48,7 +42,7 @@ function isArmed(change: StateChange, node: DeviceChange): boolean {
   if (node.peers.some((peer) => armedByPeer(change, node, peer))) return true;
   if (isPrimary(change) && hasAccessibleData(node, 'new')) {
     // The disk went while no other one was known to be UpToDate.
-    if (!hasAccessibleData(node, 'old') && sharesOurGeneration(node.device)) return true;
+    if (!hasAccessibleData(node, 'old') && isLostDiskCurrent(node.device)) return true;
     const from = node.old.disk;
     const to = node.new.disk;
     if (from > DiskState.Failed && to === DiskState.Failed) return true;
@@ -59,11 +53,12 @@ function isArmed(change: StateChange, node: DeviceChange): boolean {
 
 export function armNewCurrentUuid(change: StateChange): void {
   if (change.old.suspUuid) return;
-  for (const node of change.devices) {
-    if (isArmed(change, node)) node.device.newCurrentUuidArmed = true;
-    // Its slot counts from an older generation: by that alone it would pass for one that stays behind.
-    for (const peer of node.peers)
-      if (mayHaveBecomeUpToDate(peer) || mayWorkOnOurGeneration(node, peer))
-        node.device.mayBeOnCurrent |= nodeBit(peer.peerDevice.peerNodeId);
-  }
+  for (const node of change.devices) if (isArmed(change, node)) node.device.newCurrentUuidArmed = true;
+}
+
+/** Whatever has led there: a peer that was added, say, or a report that has cleared a bitmap UUID. */
+export function oweUuidToAbsentDisks({ now, devices }: Resource): void {
+  if (now.role !== Role.Primary) return;
+  for (const device of devices)
+    if (!device.newCurrentUuidOwed && device.peerDevices.some(isAbsentAndInSync)) oweNewCurrentUuid(device);
 }

@@ -1,6 +1,6 @@
 /** Deferred actions of a device (engine.md 2.7 step 5). */
 import { DiskState, Role } from '../../control/contract/states';
-import { followBlockSize } from '../admin/device-limits';
+import { followBlockSize } from '../size/device-limits';
 import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
 import { sendStateToAll } from './deferred-peer';
 import { holdDeferred } from './deferred-queue';

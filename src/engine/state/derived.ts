@@ -64,8 +64,7 @@ export function isUnstableForIo(node: DeviceChange, side: Side): boolean {
     const { repl, pdsk } = peer[side];
     const attaching = pdsk === DiskState.Negotiating || peer.peerDevice.peerAttaching;
     if (attaching && repl === ReplicationState.Established) return true;
-    if (repl === ReplicationState.WFBitMapT || repl === ReplicationState.WFSyncUUID) return true;
-    return repl === ReplicationState.WFBitMapS && peer.peerDevice.connection.agreedProtocol < 96;
+    return repl === ReplicationState.WFBitMapT || repl === ReplicationState.WFSyncUUID;
   });
 }
 

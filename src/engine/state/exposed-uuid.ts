@@ -42,8 +42,11 @@ function rememberUnconfirmed({ device, old }: DeviceChange, uuid: bigint): void 
   if (old.disk !== DiskState.UpToDate || backing === undefined || resource.now.role !== Role.Primary) return;
   const { currentUuid, peers } = backing.superblock;
   if (!sameUuid(exposedUuid, currentUuid) || sameUuid(exposedUuid, uuid)) return;
-  if (peers.some(({ bitmapUuid }) => sameUuid(bitmapUuid, uuid)))
+  if (peers.some(({ bitmapUuid }) => sameUuid(bitmapUuid, uuid))) {
     device.unwrittenGeneration = { uuid: currentUuid, predecessor: uuid };
+    // A peer may have stored it after all.
+    device.unusedUuids = [uuid, currentUuid];
+  }
 }
 
 /** What it has written there does not go back when only peers are left, perhaps gone already, that had not followed. */

@@ -2,6 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDeviceState } from '../objects';
+import { noteNodeData } from '../uuid/note-node-data';
 import { forgetUnusedOnDisk, takeBackOnDemotion } from '../uuid/unused-uuids';
 import { armNewCurrentUuid } from './arm-new-uuid';
 import { hasReconcileHold, mayReturnToUpToDate } from './data-trust';
@@ -9,7 +10,6 @@ import { failsRequests, isSuspended, isSyncTarget } from './derived';
 import { setExposedUuid } from './exposed-uuid';
 import { finishLink } from './finish-link';
 import { finishPeerDevice, finishReplication, type FinishNotes } from './finish-peer';
-import { noteLostDisk } from './lost-disk';
 import { updateMetadataFlags } from './metadata-flags';
 import { hex16, logLine } from './object-log';
 import { hasStableSource } from './stable-source';
@@ -34,7 +34,10 @@ export function finishChange(change: StateChange): void {
     finishRolesAndDisks(change, node);
   }
   armNewCurrentUuid(change);
-  for (const node of change.devices) finishDeviceFlags(change, node);
+  for (const node of change.devices) {
+    noteNodeData(change, node);
+    finishDeviceFlags(change, node);
+  }
   updateMetadataFlags(change);
   for (const link of change.links) finishLink(change, link);
   markUnstableResyncs(change);
@@ -96,8 +99,6 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   // What only this disk has is not forgotten because its node is demoted before it is let go.
   const failed = node.old.disk > DiskState.Failed && node.new.disk === DiskState.Failed;
   if (failed && change.old.role === Role.Primary) device.crashedPrimary = true;
-  if (node.old.disk >= DiskState.Inconsistent && node.new.disk < DiskState.Inconsistent)
-    noteLostDisk(device, node.old.disk === DiskState.UpToDate && change.old.role === Role.Primary);
   if (node.old.disk > DiskState.Failed && node.new.disk <= DiskState.Failed)
     device.leftCrashed = device.crashedPrimary && change.old.role !== Role.Primary;
   if (change.old.role === Role.Primary && change.new.role === Role.Secondary) {

@@ -73,7 +73,6 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   settleReconciliation(peer, notes);
   if (isForcedBesideUs(node, peer)) peerDevice.considerResync = true;
   if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off) {
-    node.device.mayBeOnCurrent &= ~nodeBit(peerDevice.peerNodeId);
     peerDevice.hasWritesInDoubt = false;
     peerDevice.wantsPeersMarks = false;
     peerDevice.mayHaveReached = 0n;
@@ -82,7 +81,10 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   if (isSyncSource(peer.old.repl) && peer.new.repl === ReplicationState.Off)
     peerDevice.mayHaveReached = peerDevice.announced.currentUuid;
   if (peer.new.pdsk < DiskState.UpToDate) peerDevice.gotNegAck = false;
-  else if (peer.old.pdsk < DiskState.UpToDate) peerDevice.lacksRefused = false;
+  else if (peer.old.pdsk < DiskState.UpToDate) peerDevice.lacksRefused = peerDevice.lacksCompleted = false;
+  // A resync that was postponed is off with either disk.
+  if (node.new.disk < DiskState.Inconsistent || peer.new.pdsk < DiskState.Inconsistent)
+    peerDevice.resyncAgain = 0;
   noteOtherData(node, peer);
   if (isOutdatedBesideAttached(node, peer) && hasMarks(peerDevice)) peerDevice.marksCount = 'theirs';
   if (isSync(peer.old.repl) && !isSync(peer.new.repl)) peerDevice.syncSourceCrashedPrimary = false;

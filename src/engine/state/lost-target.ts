@@ -1,10 +1,10 @@
-/** A peer that was lost while it was being synced. */
+/** A peer that was lost while it was being resynced. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type PeerDeviceChange } from './state-change';
 
 /**
- * All blocks were on their way to it or there: it may have become UpToDate without our hearing of it. It would share our generation with what
- * is written from now on, and have a vote that we do not count.
+ * All blocks were on their way to it or there: it may have become UpToDate without our hearing of it. It would share our current UUID with
+ * what is written from now on, and have a vote that we do not count.
  */
 export function mayHaveBecomeUpToDate({ peerDevice, old, new: next }: PeerDeviceChange): boolean {
   if (old.pdsk !== DiskState.Inconsistent || old.repl < ReplicationState.Established) return false;

@@ -46,7 +46,7 @@ export const hasMoreThanIdentifiersSay = (peerDevice: PeerDevice): boolean =>
  * left it and wrote on. The marks are brought over first.
  */
 export function waitsForMarks({ peerDevice, old, new: now }: OpenPeerDeviceChange): boolean {
-  if (now.pdsk !== DiskState.UpToDate || peerDevice.connection.agreedProtocol < 120) return false;
+  if (now.pdsk !== DiskState.UpToDate || !peerDevice.connection.capabilities.resyncsEqualUuids) return false;
   const marks = peerDevice.resource.host.dataActions.outOfSyncBits(peerDevice);
   if (old.repl >= ReplicationState.Established) return peerDevice.marksCount === 'theirs' && marks > 0;
   return hasThirdNode(peerDevice) && marks > 0;

@@ -92,7 +92,8 @@ function replicationRules(peer: PeerDeviceChange): StateCode {
   const { connection } = peer.peerDevice;
   if (isVerify(to) && !isVerify(from)) {
     if (connection.options.verifyAlg === '') return StateCode.NoVerifyAlgorithm;
-    if (connection.agreedProtocol < 88) return StateCode.NotSupported;
+    // It was never connected.
+    if (connection.agreedProtocol === 0) return StateCode.NotSupported;
   }
   if (isSyncSource(from) && to === ReplicationState.WFBitMapS) return StateCode.ResyncRunning;
   if (isSyncTarget(from) && to === WFBitMapT) return StateCode.ResyncRunning;

@@ -1,6 +1,7 @@
 /** Sanitize, rule S4: the outcome of the attach negotiation with the connected peers (engine.md 2.3). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { diskStateFromMetadata, holdsOlderData } from './data-trust';
+import { raiseDisk } from './raise-disk';
 import { type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
 import { type TransactionNotes } from './transaction-notes';
 
@@ -23,7 +24,10 @@ export function settleAttachNegotiation(node: OpenDeviceChange, notes: Transacti
     (peer) => peer.new.pdsk >= DiskState.Negotiating && peer.new.repl !== ReplicationState.Off,
   );
   if (partners.some((peer) => resultOf(peer) === undefined)) return;
-  node.new.disk = negotiatedDisk(node, partners, resultOf);
+  const disk = negotiatedDisk(node, partners, resultOf);
+  const evidence = partners.some((peer) => peer.new.pdsk === DiskState.UpToDate) ? 'attach' : 'meta-data';
+  if (disk !== DiskState.UpToDate) node.new.disk = disk;
+  else if (!raiseDisk(node.device, evidence)) node.new.disk = DiskState.Outdated;
   for (const peer of node.peers) {
     const result = resultOf(peer);
     if (result === undefined || peer.new.repl === ReplicationState.Off) continue;

@@ -1,25 +1,14 @@
-/**
- * Sanitize: what a peer's state says about our own disk and about the trust in its disk (engine.md 2.3, S15-S23).
- *
- * Who raises our disk to UpToDate:
- * - the end of a resync, which has brought the data (data/resync/resync-end.ts);
- * - an attach, by the meta-data and the peers' answers (sanitize-attach.ts);
- * - a good peer with nothing to sync: here when it connects or changes, and after a second comparison (handshake/resync-after-unstable.ts,
- *   get-resync.ts, data/resync/pass-on.ts);
- * - the cluster's word that no Primary has gone on (`becomeUpToDate` in twopc/remote-edit.ts);
- * - the operator: `primary --force` (roles/set-role.ts), `new-current-uuid` (admin/new-current-uuid-request.ts, on its peers
- *   uuid/receive-uuids.ts).
- * What forbids it is in data-trust.ts.
- */
+/** Sanitize: what a peer's state says about our own disk and about the trust in its disk (engine.md 2.3, S15-S23). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { currentUuidOf, hasLetGo, hasReconcileHold, mayBeUpToDate, mayReturnToUpToDate } from './data-trust';
+import { sameUuid } from '../uuid/lineage';
+import { currentUuidOf, hasLetGo, hasReconcileHold, mayReturnToUpToDate } from './data-trust';
 import { isSyncTarget } from './derived';
 import { waitsForMarks } from './marks-within-generation';
+import { adoptDiskState, raiseDisk } from './raise-disk';
 import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
 import { type TransactionNotes } from './transaction-notes';
-import { sameUuid } from '../uuid/lineage';
 
 const flagsOf = (peer: OpenPeerDeviceChange): bigint => peer.peerDevice.uuids?.flags ?? 0n;
 const isPeerStable = (peer: OpenPeerDeviceChange): boolean => (flagsOf(peer) & UUID_FLAG.STABLE) !== 0n;
@@ -27,14 +16,6 @@ const hasGotStable = (peer: OpenPeerDeviceChange): boolean => (flagsOf(peer) & U
 const hasPeersCurrentUuid = (node: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean =>
   peer.peerDevice.uuids !== undefined &&
   sameUuid(peer.peerDevice.uuids.currentUuid, currentUuidOf(node.device));
-
-/** Before protocol 110 a disk that is good is Consistent as long as both are connected. */
-export function readConsistentAsUpToDate(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  if (peer.peerDevice.connection.agreedProtocol >= 110) return;
-  if (peer.new.repl < ReplicationState.Established || peer.new.repl >= ReplicationState.Behind) return;
-  if (node.new.disk === DiskState.Consistent) node.new.disk = DiskState.UpToDate;
-  if (peer.new.pdsk === DiskState.Consistent) peer.new.pdsk = DiskState.UpToDate;
-}
 
 /**
  * S18. A peer at another generation does not make our data good: a comparison follows (engine.md 5.11). Nor does a peer
@@ -55,7 +36,7 @@ export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDevice
     !waitsForMarks(peer) &&
     mayReturnToUpToDate(node, 'new')
   ) {
-    node.new.disk = peer.new.pdsk;
+    adoptDiskState(node.device, peer.new.pdsk, 'equal-peer');
   }
 }
 /** The peer's attach has ended, and nobody has a block to sync: without this we would stay Outdated beside it. */
@@ -73,21 +54,18 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
       (other) =>
         other.new.pdsk === DiskState.UpToDate && isPeerStable(other) && hasPeersCurrentUuid(node, other),
     );
-    if (good && mayBeUpToDate(node, 'new')) node.new.disk = DiskState.UpToDate;
+    if (good) raiseDisk(node.device, 'meta-data');
   }
   const established =
     peer.old.repl < ReplicationState.Established && peer.new.repl >= ReplicationState.Established;
-  if (established && node.new.disk === DiskState.Consistent && mayBeUpToDate(node, 'new')) {
-    node.new.disk = DiskState.UpToDate;
-  }
+  if (established && node.new.disk === DiskState.Consistent) raiseDisk(node.device, 'meta-data');
   if (
     node.new.disk === DiskState.Consistent &&
     peer.old.pdsk === DiskState.Consistent &&
     peer.new.pdsk === DiskState.UpToDate &&
-    isPeerStable(peer) &&
-    mayReturnToUpToDate(node, 'new')
+    isPeerStable(peer)
   ) {
-    node.new.disk = DiskState.UpToDate;
+    raiseDisk(node.device, 'equal-peer');
   }
 }
 
@@ -100,7 +78,7 @@ export function upgradeBesidePrimary(node: OpenDeviceChange, peer: OpenPeerDevic
   const isNewPrimary = peer.link.old.peerRole !== Role.Primary && peer.link.new.peerRole === Role.Primary;
   if (!isNewPrimary || peer.new.pdsk !== DiskState.UpToDate || !hasPeersCurrentUuid(node, peer)) return;
   if (peer.peerDevice.connection.options.fencing === 'dont-care' || hasReconcileHold(node.device)) return;
-  if (mayReturnToUpToDate(node, 'new')) node.new.disk = DiskState.UpToDate;
+  raiseDisk(node.device, 'equal-peer');
 }
 
 /** S22: the peer is a Primary that has just connected without a disk, or with one that it is letting go. */
@@ -116,8 +94,11 @@ export function compareWithDisklessPrimary(
   const targetElsewhere = node.peers.some((other) => other !== peer && isSyncTarget(other.new.repl));
   if (hasPeersCurrentUuid(node, peer) && !targetElsewhere) {
     // Half a resync, or a disk that was invalidated, bears the name of its generation, too.
-    if (node.old.disk < DiskState.UpToDate && node.new.disk !== DiskState.Inconsistent) {
-      node.new.disk = DiskState.UpToDate;
+    if (
+      node.old.disk < DiskState.UpToDate &&
+      node.new.disk !== DiskState.Inconsistent &&
+      raiseDisk(device, 'diskless-primary')
+    ) {
       notes.log(device, 'info', 'Upgrading local disk to D_UP_TO_DATE since current UUID matches.');
     }
     return;

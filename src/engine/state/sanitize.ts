@@ -15,7 +15,6 @@ import {
   consumeGotStable,
   distrustOlderPeer,
   distrustPeerDisk,
-  readConsistentAsUpToDate,
   upgradeBesidePrimary,
   upgradeFromOutdated,
   upgradeOwnDisk,
@@ -98,7 +97,7 @@ function sanitizeDevice(
   for (const peer of node.peers) {
     pauseSyncSource(node, peer);
     pauseOtherPeers(node, peer);
-    readConsistentAsUpToDate(node, peer);
+
     clampByReplication(node, peer);
     // A peer without a disk has none to lose.
     if (

@@ -1,4 +1,5 @@
 /** Looks at the state again after a committed change; true = satisfied, not asked again. */
+import { type Device } from '../objects';
 export interface StateWaiter {
   readonly check: () => boolean;
   removed: boolean;
@@ -10,6 +11,8 @@ export type DeferredWork = () => void;
 export class TransactionState {
   /** A transaction is open: `next` may differ from `now`. */
   open = false;
+  /** Disks that the open transaction has made UpToDate on evidence (raise-disk.ts). */
+  readonly raised = new Set<Device>();
   waiters: StateWaiter[] = [];
   wakeScheduled = false;
   readonly deferred: DeferredWork[] = [];

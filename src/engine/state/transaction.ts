@@ -3,6 +3,8 @@ import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice, type Resource } from '../objects';
+import { oweNewCurrentUuid } from '../uuid/generation';
+import { oweUuidToAbsentDisks } from './arm-new-uuid';
 import { staleDerivedValue, updateCaches } from './caches';
 import { type ChangeOptions } from './change-options';
 import { runDeferred } from './deferred';
@@ -10,6 +12,7 @@ import { queueDeferred } from './deferred-queue';
 import { updateExposedUuids } from './exposed-uuid';
 import { finishChange } from './finish-actions';
 import { checkHardRules } from './hard-rules';
+import { checkInvariants } from './invariants';
 import { adoptMembers, updateMembers } from './members';
 import { sanitize } from './sanitize';
 import { checkSoftRules } from './soft-rules';
@@ -46,6 +49,7 @@ export function changeState(
  * changed one calls this; it commits a change only if a derived value is out of date.
  */
 export function refreshDerivedState(resource: Resource, tag: string): void {
+  oweUuidToAbsentDisks(resource);
   if (!resource.unregistered && staleDerivedValue(resource) !== undefined)
     changeState(resource, { tag, hard: true, forceRecalc: true }, () => undefined);
 }
@@ -72,6 +76,7 @@ function endChange(change: OpenChange, options: ChangeOptions): StateCode {
   const committed = copyChange(change);
   commit(change);
   afterCommit(committed);
+  checkInvariants(committed);
   return code;
 }
 
@@ -119,9 +124,9 @@ function afterCommit(change: StateChange): void {
   for (const { device } of change.devices) {
     if (!device.newCurrentUuidArmed) continue;
     device.newCurrentUuidArmed = false;
-    device.newCurrentUuidOwed = true;
-    device.newCurrentUuidReasons++;
+    oweNewCurrentUuid(device);
   }
+  oweUuidToAbsentDisks(resource);
   updateExposedUuids(change);
   const connects = change.links.some(
     (link) => link.old.cstate === ConnectionState.Connecting && link.new.cstate === ConnectionState.Connected,
@@ -139,6 +144,7 @@ function releaseUuidLocks(resource: Resource): void {
 }
 
 function discardEdits(resource: Resource): void {
+  resource.transaction.raised.clear();
   Object.assign(resource.next, resource.now);
   for (const connection of resource.connections) Object.assign(connection.next, connection.now);
   for (const device of resource.devices) {

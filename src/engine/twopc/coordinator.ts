@@ -8,8 +8,8 @@ import { type TimerHandle } from '../ports';
 import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
 import { changeState } from '../state/transaction';
 import { type ChangeWord, changedField, describeChange, EMPTY_CHANGE } from './change-words';
-import { isDiskfulPrimary, maximumSize } from '../admin/cluster-resize';
-import { misses, roomOnDetachedDisks } from '../admin/device-size';
+import { isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import { misses, roomOnDetachedDisks } from '../size/device-size';
 import { type ClusterChange, isClusterWide, localLast, type ResizePlan } from './cluster-change';
 import {
   anyVote,

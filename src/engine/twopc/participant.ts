@@ -4,7 +4,7 @@ import { ConnectionState, DiskState, Role } from '../../control/contract/states'
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { commitReachableNodes, commitResize, TWOPC_FLAG } from '../../wire/twopc';
-import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../admin/cluster-resize';
+import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../objects';
 import { type TimerHandle } from '../ports';

@@ -4,10 +4,10 @@ import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { hasNode, NO_NODES } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../objects';
-import { hasLetGo, mayReturnToUpToDate } from '../state/data-trust';
+import { hasLetGo } from '../state/data-trust';
 import { noteFarPrimaries } from '../state/far-primaries';
 import { votesNeeded } from '../state/quorum';
-import { committedDevice } from '../state/state-change';
+import { raiseDisk } from '../state/raise-disk';
 import { sameUuid } from '../uuid/lineage';
 import { changedField, type ChangeWord } from './change-words';
 import { type ChangePhase } from './cluster-change';
@@ -63,7 +63,7 @@ function outdateIfPeerMovedOn({ outdateOnTwopcCommit, next, resource }: Device):
   if (next.disk > DiskState.Outdated) next.disk = DiskState.Outdated;
 }
 function applyStaged(peerDevice: PeerDevice): void {
-  const { staged, device, connection } = peerDevice;
+  const { staged, connection } = peerDevice;
   if (staged === undefined) return;
   if (staged.repl === ReplicationState.Off) {
     connection.next.cstate = ConnectionState.Disconnecting;
@@ -72,7 +72,6 @@ function applyStaged(peerDevice: PeerDevice): void {
   peerDevice.next.repl = staged.repl;
   peerDevice.next.pdsk = staged.pdsk;
   peerDevice.next.resyncSuspPeer = staged.resyncSuspPeer;
-  if (staged.disk !== undefined) device.next.disk = staged.disk;
 }
 
 /** We are no direct part of it; a Primary with data takes the far initiator of an empty change for outdated (6.4). */
@@ -102,8 +101,7 @@ export function becomeUpToDate(resource: Resource): void {
   );
   if (held) return;
   for (const device of resource.devices) {
-    if (device.next.disk !== DiskState.Consistent) continue;
-    if (mayReturnToUpToDate(committedDevice(device), 'new')) device.next.disk = DiskState.UpToDate;
+    if (device.next.disk === DiskState.Consistent) raiseDisk(device, 'cluster');
   }
 }
 
@@ -158,7 +156,9 @@ function editNeighbour(edit: RemoteEdit, connection: Connection): void {
   const disk = changedField(word, 'disk');
   const peerDisk = changedField(word, 'peerDisk');
   for (const peerDevice of volumes) {
-    if (disk !== undefined) peerDevice.device.next.disk = outdatedOr(disk, peerDevice.device.next.disk);
+    // A peer may ask us to give up our disk, never to trust it.
+    if (disk !== undefined && disk !== DiskState.UpToDate)
+      peerDevice.device.next.disk = outdatedOr(disk, peerDevice.device.next.disk);
     if (peerDisk !== undefined) peerDevice.next.pdsk = outdatedOr(peerDisk, peerDevice.next.pdsk);
     if (conn !== undefined && packet.volume !== NO_VOLUME) peerDevice.next.repl = asReplicationState(conn);
   }

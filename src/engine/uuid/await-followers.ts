@@ -4,13 +4,12 @@
  * nobody.
  */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { nodeBit } from '../node-mask';
 import { type Connection, type Device, type PeerDevice } from '../objects';
 import { currentUuidOf } from '../state/data-trust';
 import { logLine } from '../state/object-log';
 import { whenStateChanges } from '../state/waiters';
-import { setBitmapUuid } from './generation';
 import { sameUuid } from './lineage';
+import { noteUnconfirmed } from './note-node-data';
 
 /** A follower that has been silent for so long is pinged: it may be dead. */
 const PING_AFTER_MILLISECONDS = 2000;
@@ -23,13 +22,6 @@ const isFollower = ({ now }: PeerDevice): boolean =>
   now.repl === ReplicationState.Established && now.pdsk === DiskState.UpToDate;
 const isAt = ({ uuids }: PeerDevice, uuid: bigint): boolean =>
   uuids === undefined || sameUuid(uuids.currentUuid, uuid);
-
-/** Who has left without a word is at the former one, or at this one: then another one has to follow. */
-function rememberFormer({ device, peerNodeId }: PeerDevice, former: bigint): void {
-  device.mayBeOnCurrent |= nodeBit(peerNodeId);
-  if (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n)
-    setBitmapUuid(device, peerNodeId, former);
-}
 
 /**
  * Calls `done` when all have it, possibly at once; `former` is the generation before. A Primary without a disk has its own way
@@ -45,7 +37,7 @@ export function whenFollowed(device: Device, former: bigint, done: () => void): 
     if (!sameUuid(currentUuidOf(device), current)) return true;
     const silent = awaited.filter((peer) => !isAt(peer, current));
     awaited = silent.filter(isFollower);
-    for (const peer of silent) if (!awaited.includes(peer)) rememberFormer(peer, former);
+    for (const peer of silent) if (!awaited.includes(peer)) noteUnconfirmed(peer, former);
     return awaited.length === 0;
   };
   if (isSettled()) return done();

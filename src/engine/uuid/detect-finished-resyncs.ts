@@ -1,7 +1,7 @@
 /** What a peer's identifiers tell of resyncs that have ended elsewhere (engine.md 4.8). */
-import { PeerFlag } from '../../metadata/superblock-flags';
 import { ReplicationState } from '../../control/contract/states';
-import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
+import { PeerFlag } from '../../metadata/superblock-flags';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { hasNode, MAX_NODES } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
 import { hasThirdNode } from '../state/marks-within-generation';
@@ -14,11 +14,11 @@ import {
   slotOf,
   superblockOf,
 } from './generation';
+import { sameUuid } from './lineage';
 import { resolvedCurrent } from './own-uuids';
-import { type PeerUuids } from './peer-uuids';
+import { type PeerUuids, readBitmapUuid } from './peer-uuids';
 import { slotsOfGeneration } from './slots-of-generation';
 import { logOwnUuids } from './uuid-log';
-import { sameUuid } from './lineage';
 
 /** Looks at the identifiers just received from `peerDevice`. Returns whether ours were changed. */
 export function detectFinishedResyncs(peerDevice: PeerDevice): boolean {
@@ -42,12 +42,11 @@ function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   const current = superblockOf(device).currentUuid;
   const theirs = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
   const mine = slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid;
-  const open = (uuid: bigint): boolean =>
-    uuid !== 0n && uuid !== UUID_NOT_IN_SYNC && !sameUuid(uuid, current);
+  const open = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, current);
   // The peer decides by what we told it: that may have changed since.
   const told = peerDevice.initialStateSent ? peerDevice.announced.dirtyBits : undefined;
   const nothingToSync = (told ?? dataActions.outOfSyncBits(peerDevice)) === 0 && uuids.dirtyBits === 0;
-  const oldProtocol = connection.agreedProtocol < 124;
+  const oldProtocol = !connection.capabilities.repairsMissedEnd;
   if (wasSyncedByOthers(peerDevice, uuids, open(theirs) ? (told ?? 0) : uuids.dirtyBits, open(theirs)))
     return false;
   if (open(theirs) && mine === 0n) {
@@ -208,7 +207,7 @@ function mirrorSlotCopies(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   let changed = false;
   for (let from = 0; from < MAX_NODES; from++) {
     const uuid = uuids.bitmapUuids[from] ?? 0n;
-    if (!absent(from) || uuid === 0n || uuid === UUID_NOT_IN_SYNC) continue;
+    if (!absent(from) || readBitmapUuid(uuid) !== 'behind') continue;
     const source = slotOf(superblock, from);
     if (source.bitmapUuid === 0n || !sameUuid(source.bitmapUuid, uuid)) continue;
     for (let to = 0; to < MAX_NODES; to++) {

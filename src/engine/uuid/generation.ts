@@ -2,14 +2,13 @@
  * The stored generation identifiers of a device with a disk (engine.md 4.1, 4.2). Everything here changes the
  * superblock in memory and marks it dirty; when it is written is the caller's business.
  */
-import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { Role } from '../../control/contract/states';
+import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type Device } from '../objects';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { UUID_NOT_IN_SYNC } from '../../wire/uuids110';
-import { type PeerUuids } from './peer-uuids';
 import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from './lineage';
+import { type PeerUuids, readBitmapUuid } from './peer-uuids';
 
 const PRIMARY_BIT = 1n;
 
@@ -75,7 +74,7 @@ export function setBitmapUuidWithHistory(device: Device, nodeId: number, uuid: b
 /** All that a peer names as former, or as what others are at. */
 export function pushHistoryOf(device: Device, { historyUuids, bitmapUuids }: PeerUuids): void {
   for (const uuid of historyUuids) pushHistory(device, uuid);
-  for (const uuid of bitmapUuids) if (uuid !== UUID_NOT_IN_SYNC) pushHistory(device, uuid);
+  for (const uuid of bitmapUuids) if (readBitmapUuid(uuid) === 'behind') pushHistory(device, uuid);
 }
 
 export function pushHistory(device: Device, uuid: bigint): void {
@@ -114,4 +113,10 @@ export function pullHistory(device: Device): bigint {
   historyUuids.push(0n);
   markDirty(device);
   return newest;
+}
+
+/** The next write waits until node-data.ts has been asked, and the new current UUID created if one is needed. */
+export function oweNewCurrentUuid(device: Device): void {
+  device.newCurrentUuidOwed = true;
+  device.newCurrentUuidReasons++;
 }

@@ -1,10 +1,9 @@
 /** A new generation (engine.md 4.4): made when this node writes on without some node that has the present one. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { copySuperblock09 } from '../../metadata/superblock-09';
-import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
-import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../objects';
-import { isUnwritten } from '../state/data-trust';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
 import { weakNodes } from '../state/derived';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
@@ -12,8 +11,10 @@ import { committedDevice } from '../state/state-change';
 import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
 import { whenClusterHasAnswered, whenClusterKnows } from './await-cluster';
 import { whenFollowed } from './await-followers';
-import { isDay0, markDirty, rememberCurrent, setCurrentUuid, superblockOf } from './generation';
+import { markDirty, rememberCurrent, setCurrentUuid, superblockOf } from './generation';
 import { sameUuid } from './lineage';
+import { hasOwnData, isCurrentUnnamed, isNeededOnDisk, needsNewCurrentUuid, servesData } from './node-data';
+import { noteNewCurrentUuid } from './note-node-data';
 import { rotateIntoBitmapSlots } from './rotate';
 import { beginToUse, noteUnusedOnDisk, noteUnusedWithoutDisk, skippedUuids } from './unused-uuids';
 
@@ -41,24 +42,15 @@ export function newCurrentUuid(device: Device, forced: boolean, done: Settled = 
     });
     return;
   }
-  if (device.now.disk === DiskState.UpToDate && device.backing !== undefined) {
+  if (hasOwnData(device)) {
     newCurrentOnDisk(device, forced, done);
   } else {
     done(newCurrentWithoutDisk(device));
   }
 }
 
-function forcedWeakNodes(device: Device): NodeMask {
-  let weak = NO_NODES;
-  for (const { now, peerNodeId } of device.peerDevices) {
-    if (now.repl === ReplicationState.Established && now.pdsk === DiskState.Inconsistent)
-      weak |= nodeBit(peerNodeId);
-  }
-  return weak;
-}
-
 function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void {
-  rotateOnDisk(device, forced ? forcedWeakNodes(device) : NO_NODES, (outcome) => {
+  rotateOnDisk(device, (outcome) => {
     if (outcome === 'rotated') announceNewCurrent(device, forced);
     done(outcome !== 'failed');
   });
@@ -66,7 +58,7 @@ function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void 
 
 /** `new-current-uuid` (engine.md 4.11): whatever the disk's state is, and nobody is told. */
 export function newCurrentUuidByAdmin(device: Device, done: Done): void {
-  rotateOnDisk(device, NO_NODES, (outcome) => {
+  rotateOnDisk(device, (outcome) => {
     if (outcome === 'rotated') logNewCurrent(device);
     done();
   });
@@ -75,66 +67,29 @@ export function newCurrentUuidByAdmin(device: Device, done: Done): void {
 /** `needless`: no node stays behind. */
 type Rotation = 'rotated' | 'needless' | 'failed';
 
-/** UUID_NOT_IN_SYNC: the generation is the same, and blocks are marked. */
-const isReached = (reported: bigint | undefined): boolean => reported === 0n || reported === UUID_NOT_IN_SYNC;
-
-/**
- * A node that is not here has reached our generation through a peer (which says so, or has cleared all our bits for it), and
- * our slot for it still counts from an older one. It would pass for having what is written without it.
- */
-function hasReachedCurrent(device: Device): boolean {
-  const { currentUuid, peers } = superblockOf(device);
-  const { dataActions } = device.resource.host;
-  return device.peerDevices.some((peerDevice) => {
-    const { now, peerNodeId, bitmapSlot } = peerDevice;
-    const { bitmapUuid = 0n } = peers[peerNodeId] ?? {};
-    if (now.repl !== ReplicationState.Off || bitmapUuid === 0n || bitmapSlot < 0) return false;
-    if (dataActions.outOfSyncBits(peerDevice) === 0 && !sameUuid(bitmapUuid, currentUuid)) return true;
-    return device.peerDevices.some(
-      ({ now: other, uuids }) =>
-        other.repl === ReplicationState.Established &&
-        uuids !== undefined &&
-        isReached(uuids.bitmapUuids[peerNodeId]) &&
-        sameUuid(uuids.currentUuid, currentUuid),
-    );
-  });
-}
-
 /**
  * A crash may tear the superblock. A generation that only the history will name has to be there before another one is current: who is at it
  * would meet with a split brain.
  */
-function rotateOnDisk(device: Device, weak: NodeMask, done: (outcome: Rotation) => void): void {
-  const isFormer =
-    isDay0(superblockOf(device)) || device.mayBeOnCurrent !== NO_NODES || hasReachedCurrent(device);
-  if (!isFormer) {
-    beginOnDisk(device, weak, false, done);
-    return;
-  }
+function rotateOnDisk(device: Device, done: (outcome: Rotation) => void): void {
+  if (!isNeededOnDisk(device)) return done('needless');
+  if (!isCurrentUnnamed(device)) return beginOnDisk(device, done);
   rememberCurrent(device);
   device.storingCurrentUuid = true;
   device.resource.host.dataActions.syncMetadata(device, (error) => {
     device.storingCurrentUuid = false;
     if (error !== 0 || device.backing === undefined || device.now.disk < DiskState.Negotiating)
       done('failed');
-    else beginOnDisk(device, weak, true, done);
+    else beginOnDisk(device, done);
   });
 }
 
-function beginOnDisk(
-  device: Device,
-  weak: NodeMask,
-  isRemembered: boolean,
-  done: (outcome: Rotation) => void,
-): void {
+function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
   const { dataActions, ports } = device.resource.host;
   const superblock = superblockOf(device);
   const before = copySuperblock09(superblock);
-  if (rotateIntoBitmapSlots(device, weak) === NO_NODES && !isRemembered) {
-    done('needless');
-    return;
-  }
-  device.mayBeOnCurrent = NO_NODES;
+  rotateIntoBitmapSlots(device, NO_NODES);
+  noteNewCurrentUuid(device);
   device.mayLackWrites = false;
   setCurrentUuid(device, ports.random.u64());
   noteUnusedOnDisk(device, before.currentUuid);
@@ -179,67 +134,12 @@ function announceNewCurrent(device: Device, forced: boolean): void {
   }
 }
 
-/** Engine.md 4.4, needs a bump: this UpToDate peer would not notice that a node is left behind. */
-function needsBump(device: Device, peerDevice: PeerDevice): boolean {
-  const { uuids } = peerDevice;
-  if (uuids === undefined) return false;
-  const { resource } = device;
-  const clientSelf = device.options.intentionalDiskless;
-  const bitmapOf = (node: number): bigint => uuids.bitmapUuids[node] ?? 0n;
-  const reports = (node: number): boolean => bitmapOf(node) !== 0n && bitmapOf(node) !== UUID_NOT_IN_SYNC;
-  const others = device.peerDevices.filter((other) => other !== peerDevice);
-  const left = others.filter(wantsBitmap).map((other) => other.peerNodeId);
-  if (!clientSelf) left.push(resource.nodeId);
-  if (left.some((node) => isReached(bitmapOf(node)))) return true;
-  // The peer has marked what a node lacked that it never met, and which has this generation from us.
-  if (others.some((other) => wantsBitmap(other) && sameUuid(bitmapOf(other.peerNodeId), device.exposedUuid)))
-    return true;
-  // The end of a resync did not get to the peer: its slot counts from before what our disk holds.
-  const { exposedUuid, lastDiskUuid } = device;
-  const isCurrent =
-    lastDiskUuid !== 0n && (sameUuid(lastDiskUuid, exposedUuid) || isUnwritten(device, lastDiskUuid));
-  if (!clientSelf && isCurrent && !sameUuid(bitmapOf(resource.nodeId), exposedUuid)) return true;
-  return clientSelf && !others.some((other) => reports(other.peerNodeId));
-}
-
-function lostPeerMayShareGeneration(device: Device): boolean {
-  return device.peerDevices.some((peerDevice) => {
-    const { now, uuids } = peerDevice;
-    // Its host is here, and has let go of a disk that knows the generation.
-    if (now.repl >= ReplicationState.Established && now.pdsk < DiskState.Inconsistent)
-      return (
-        wantsBitmap(peerDevice) && uuids !== undefined && sameUuid(uuids.currentUuid, device.exposedUuid)
-      );
-    if (now.repl >= ReplicationState.Established) return false;
-    if (now.pdsk < DiskState.Inconsistent || now.pdsk > DiskState.DUnknown) return false;
-    if (uuids === undefined || uuids.currentUuid === 0n) return true;
-    // The target of a resync names what it is to reach: it may have since.
-    return sameUuid(uuids.currentUuid, device.exposedUuid);
-  });
-}
-
 /** False: there is nobody to tell. The disk may have failed since the generation was asked for. */
 function newCurrentWithoutDisk(device: Device): boolean {
   const { resource } = device;
   const { dataActions, ports } = resource.host;
-  // A peer that got the unconfirmed one and went would pass for having what is written without it.
-  const lost = lostPeerMayShareGeneration(device);
-  if (
-    device.exposedGenerationUnconfirmed &&
-    resource.options.onNoQuorum === 'suspend-io' &&
-    !lost &&
-    skippedUuids(device).length === 0
-  )
-    return true;
-  const followers = device.peerDevices.filter(
-    ({ now, connection }) =>
-      now.repl >= ReplicationState.Established &&
-      now.pdsk === DiskState.UpToDate &&
-      connection.agreedProtocol >= 110,
-  );
-  if (followers.length === 0) return false;
-  if (!lost && skippedUuids(device).length === 0 && !followers.some((peer) => needsBump(device, peer)))
-    return true;
+  if (!device.peerDevices.some(servesData)) return false;
+  if (!needsNewCurrentUuid(device)) return true;
   dataActions.startNewEpoch(resource);
   nameUnwritten(device);
   for (const uuid of skippedUuids(device)) tellOfCurrent(device, uuid);
@@ -260,7 +160,8 @@ function nameUnwritten(device: Device): void {
   const { unwrittenGeneration, exposedUuid } = device;
   if (unwrittenGeneration === undefined || !sameUuid(unwrittenGeneration.predecessor, exposedUuid)) return;
   device.unwrittenGeneration = undefined;
-  tellOfCurrent(device, unwrittenGeneration.uuid);
+  if (!skippedUuids(device).includes(unwrittenGeneration.uuid))
+    tellOfCurrent(device, unwrittenGeneration.uuid);
 }
 
 /** The disk of a weak node stays behind (receive-new-current.ts). */

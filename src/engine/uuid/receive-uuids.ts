@@ -8,6 +8,7 @@ import { isStable, isSyncTarget } from '../state/derived';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { peerMayLackWrites, whoLacksWrites } from '../state/marks-within-generation';
 import { logLine } from '../state/object-log';
+import { raiseDisk } from '../state/raise-disk';
 import { committedDevice, committedState } from '../state/state-change';
 import { changeState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
@@ -171,7 +172,7 @@ function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): void {
   setCurrentUuid(device, received.currentUuid);
   setBitmapUuid(device, peerDevice.peerNodeId, 0n);
   changeState(resource, { tag: 'skip-initial-sync', hard: true }, () => {
-    device.next.disk = DiskState.UpToDate;
+    raiseDisk(device, 'operator');
     peerDevice.next.pdsk = DiskState.UpToDate;
   });
   for (const other of device.peerDevices) {

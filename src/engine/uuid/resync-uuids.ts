@@ -1,7 +1,7 @@
 /** Identifiers at the start and the end of a resync (engine.md 4.7). */
 import { DiskState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { hasGoneOnFrom } from '../state/data-trust';
@@ -18,11 +18,9 @@ import {
   UUID_JUST_CREATED,
 } from './generation';
 import { lineageOf, relationTo, remembers, sameUuid } from './lineage';
-import { type PeerUuids } from './peer-uuids';
+import { type PeerUuids, readBitmapUuid } from './peer-uuids';
 import { rotateIntoBitmapSlots } from './rotate';
 import { logOwnUuids } from './uuid-log';
-
-const known = (uuid: bigint): boolean => uuid !== 0n && uuid !== UUID_NOT_IN_SYNC;
 
 /**
  * Before the transaction that makes us SyncTarget: a fresh disk takes over the UUID that the source's bitmap towards us
@@ -32,7 +30,7 @@ export function adoptInitialUuid(peerDevice: PeerDevice): void {
   const { device, uuids } = peerDevice;
   if (uuids === undefined || superblockOf(device).currentUuid !== UUID_JUST_CREATED) return;
   const fromSource = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
-  if (!known(fromSource)) return;
+  if (readBitmapUuid(fromSource) !== 'behind') return;
   setCurrentUuid(device, fromSource);
   logOwnUuids(peerDevice, 'setting UUIDs to');
 }
@@ -64,14 +62,14 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     if (node === device.resource.nodeId) continue;
     const { flags, bitmapUuid } = slotOf(superblock, node);
     if ((flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) continue;
-    const atSource = node === peerDevice.peerNodeId ? 0n : (uuids.bitmapUuids[node] ?? 0n);
+    const atSource = node === peerDevice.peerNodeId ? 'in-sync' : readBitmapUuid(uuids.bitmapUuids[node]);
     // The node is at the source's generation or beyond, but for what is marked.
-    const isMarked = atSource === UUID_NOT_IN_SYNC && bitmapUuid !== 0n;
+    const isMarked = atSource === 'differs' && bitmapUuid !== 0n;
     const isAhead = goesBack && sameUuid(bitmapUuid, peerDevice.rsStartUuid);
     if (isAhead) {
       // In the history it would pass for older than what we have now.
       setBitmapUuid(device, node, 0n);
-    } else if (atSource === 0n || isMarked || isOnCurrent(peerDevice, node)) {
+    } else if (atSource === 'in-sync' || isMarked || isOnCurrent(peerDevice, node)) {
       if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
     } else if (bitmapUuid === 0n && !goesBack && !isWithinGeneration) {
       // A slot in use counts from an older generation already: recorded kernels leave it alone.

@@ -1,11 +1,11 @@
 /** Rotating the current UUID into the bitmap slots of nodes that do not follow (engine.md 4.3). */
-import { PeerFlag } from '../../metadata/superblock-flags';
 import { DiskState } from '../../control/contract/states';
+import { PeerFlag } from '../../metadata/superblock-flags';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type Device, type PeerDevice } from '../objects';
+import { type Device } from '../objects';
 import { hex16, logLine } from '../state/object-log';
 import { setBitmapUuid, slotOf, superblockOf, UUID_JUST_CREATED } from './generation';
-import { sameUuid } from './lineage';
+import { follows, isOlder } from './node-data';
 
 function previousGeneration(device: Device): bigint {
   const { currentUuid } = superblockOf(device);
@@ -13,12 +13,6 @@ function previousGeneration(device: Device): bigint {
   const uuid = device.resource.host.ports.random.u64();
   logLine(device, 'info', `Bitmap UUID for initial resync: ${hex16(uuid)}`);
   return uuid;
-}
-
-function staysBehind(peerDevice: PeerDevice, weak: NodeMask): boolean {
-  const { pdsk } = peerDevice.now;
-  if (pdsk <= DiskState.DUnknown && pdsk !== DiskState.Negotiating) return true;
-  return hasNode(weak, peerDevice.peerNodeId);
 }
 
 /**
@@ -42,19 +36,12 @@ export function rotateIntoBitmapSlots(
     if (blocked(slot.bitmapUuid)) continue;
     const hasBitmap = (slot.flags & PeerFlag.HAVE_BITMAP) !== 0;
     if (peerDevice.now.pdsk === DiskState.Diskless && !hasBitmap) continue;
-    if (!staysBehind(peerDevice, weak)) continue;
+    if (follows(peerDevice) && !hasNode(weak, node)) continue;
     leaveBehind(device, node, previous, dagtag);
     got |= nodeBit(node);
   }
   return got | rotateForAbsentNodes(device, previous, dagtag, usedIndexes);
 }
-
-/**
- * The slot counts from an older generation than the present one. An absent node that was on it when a Primary named it to
- * us has it in its slot with the Primary's lowest bit (engine.md 4.6), with which only the exact comparison of 4.3 tells
- * them apart: we would write without a new generation.
- */
-const isOlder = (uuid: bigint, present: bigint): boolean => uuid !== 0n && !sameUuid(uuid, present);
 
 function leaveBehind(device: Device, node: number, previous: bigint, dagtag: number | bigint): void {
   const { bitmapUuid, bitmapIndex } = slotOf(superblockOf(device), node);

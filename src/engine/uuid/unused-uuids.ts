@@ -8,7 +8,7 @@ import { type Device } from '../objects';
 import { currentUuidOf } from '../state/data-trust';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
-import { pushHistory, setBitmapUuid, setCurrentUuid, superblockOf } from './generation';
+import { oweNewCurrentUuid, pushHistory, setBitmapUuid, setCurrentUuid, superblockOf } from './generation';
 import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from './lineage';
 
 // --- without a disk
@@ -50,8 +50,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   );
   setExposedUuid(device, uuid);
   device.exposedUuidPredecessor = 0n;
-  device.newCurrentUuidOwed = true;
-  device.newCurrentUuidReasons++;
+  oweNewCurrentUuid(device);
 }
 
 /** A demoted node goes back to the UUID that its last write completed under: every successor of that is known as one. */
@@ -72,10 +71,24 @@ const ownSlot = (device: Device): PeerSlot09 | undefined =>
 
 /** The current UUID has just been created, and is about to be stored. Only a peer or a tiebreaker that is to hear of it can miss it. */
 export function noteUnusedOnDisk(device: Device, predecessor: bigint): void {
-  const slot = ownSlot(device);
   const hasPeer = device.peerDevices.some(({ now }) => now.repl > ReplicationState.Off);
-  if (slot === undefined || !hasPeer || !device.writingNewCurrentUuid) return;
-  slot.bitmapUuid = withoutPrimaryBit(predecessor ^ currentUuidOf(device));
+  if (hasPeer && device.writingNewCurrentUuid) storePredecessor(device, predecessor);
+}
+
+/** A disk that had `predecessor` has just been given the exposed UUID. */
+export function noteRelabelled(device: Device, predecessor: bigint): void {
+  if (equivalentUuids(device).some((uuid) => sameUuid(uuid, predecessor)))
+    storePredecessor(device, predecessor);
+}
+
+function storePredecessor(device: Device, predecessor: bigint): void {
+  const slot = ownSlot(device);
+  if (slot !== undefined) slot.bitmapUuid = withoutPrimaryBit(predecessor ^ currentUuidOf(device));
+}
+
+/** The disk that is being attached had stored one when it failed, and the device has gone on from its predecessor. */
+export function takeBackOnAttach(device: Device): void {
+  if (sameUuid(predecessorOfUnused(device) ?? 0n, device.exposedUuid)) takeBackOnDisk(device);
 }
 
 /** Undefined: the current UUID of our disk has been used, or may have been. */

@@ -133,6 +133,7 @@ export class Node {
       sendDagtag: nothing,
       sendSyncParameters: nothing,
       giveUpConnection: nothing,
+      isolate: nothing,
       resumeReading: nothing,
       checkPeers: (_resource, done) => soon(done),
       fencePeers: (_resource, _tag, done) => soon(() => done(true)),

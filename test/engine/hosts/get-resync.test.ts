@@ -75,7 +75,6 @@ test('one that connects does so when the connect is committed', () => {
     peer.staged = {
       repl: ReplicationState.Established,
       pdsk: DiskState.Diskless,
-      disk: undefined,
       resyncSuspPeer: false,
       peerRole: Role.Secondary,
     };

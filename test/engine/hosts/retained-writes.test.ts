@@ -1,4 +1,5 @@
 /** Writes that a suspended Primary retains for a lost peer do not outlive their reason. */
+import { Errno } from '../../../src/engine/ports';
 import { QuorumCluster } from './quorum-cluster';
 
 const r0 = { resource: 'r0' };
@@ -78,4 +79,16 @@ test('a demoted client does not send them over the data of the next Primary', ()
   expect(cluster.logs()).not.toContain('former Primary');
   cluster.promote(c);
   cluster.write(c, 1, 4);
+});
+
+test('they fail under on-no-quorum io-error, although I/O is also suspended for want of data', () => {
+  const cluster = new QuorumCluster({ disks: 2, clients: 1, resource: { 'on-no-quorum': 'io-error' } });
+  const [a, b, c] = cluster.named;
+  cluster.promote(c);
+  cluster.write(c, 0, 1);
+  cluster.powerOff(a);
+  cluster.powerOff(b);
+  const write = cluster.beginWrite(c, 1, 2);
+  cluster.settle();
+  expect(write.error).toBe(Errno.EIO);
 });

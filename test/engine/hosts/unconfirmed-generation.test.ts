@@ -6,7 +6,10 @@ import { TestHost } from './two-hosts';
 
 const bytes = new Uint8Array(4096).fill(5);
 
-test('the disk of a generation that nobody else got comes back without a split brain', () => {
+test.each([
+  ['never got', 5],
+  ['has stored without confirming', 0],
+])('the disk comes back without a split brain from a UUID that the peer %s', (_, lag) => {
   const world = new World(1);
   const a = new TestHost(world, 'alpha', 0, '10.0.0.1');
   const b = new TestHost(world, 'bravo', 1, '10.0.0.2');
@@ -27,9 +30,12 @@ test('the disk of a generation that nobody else got comes back without a split b
   world.run(1000);
   const generations = (): number => a.kernelLog().split(' new current UUID: ').length;
   const before = generations();
+  world.network.link(a.address, b.address).lag.data = lag;
+  world.network.link(b.address, a.address).lag.data = 5 - lag;
   let answered: number | undefined;
   a.machine.input(() => file.write(4096, bytes, false, { onIoDone: (error) => (answered = error) }));
   expect(world.runUntil(() => generations() > before, 1000, 1)).toBe(true);
+  world.run(2);
   b.machine.stop('power-lost');
   a.must({ command: 'detach', minor: 0, force: true, diskless: false });
   b.start();

@@ -8,14 +8,15 @@ import { Errno } from '../../ports';
 import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
 import { wakeStateWaiters } from '../../state/waiters';
+import { noteDetached } from '../../uuid/note-node-data';
+import { announceDue } from '../marks/peers-in-sync';
+import { releaseWrittenExtents } from '../writes/peer-write';
+import { recomputeWriteOrdering } from '../writes/receive-epochs';
+import { flushPeerAck, startNewEpoch } from '../writes/transfer-log';
 import { type BackingDevice, type BackingOwner } from './backing-device';
 import { giveUpHangingDisk, handleDiskError, patienceWithDisk } from './disk-errors';
 import { WhenDone } from './meta-data-target';
 import { type AttachWaiter, openBacking } from './open-backing';
-import { releaseWrittenExtents } from '../writes/peer-write';
-import { announceDue } from '../marks/peers-in-sync';
-import { recomputeWriteOrdering } from '../writes/receive-epochs';
-import { flushPeerAck, startNewEpoch } from '../writes/transfer-log';
 
 export type { AttachFailure, AttachWaiter } from './open-backing';
 
@@ -97,7 +98,7 @@ function letGo(device: Device, backing: BackingDevice): void {
   device.io.nextTransaction = backing.activityLog.transactionNumber;
   device.io.lazyBitmapTimer?.cancel();
   device.io.lazyBitmapTimer = undefined;
-  device.lastDiskUuid = backing.superblock.currentUuid;
+  noteDetached(device, backing.superblock);
   changeState(resource, { hard: true, tag: 'go-diskless' }, () => {
     device.next.disk = DiskState.Diskless;
   });

@@ -1,5 +1,5 @@
 /** The effective size in the meta-data (engine.md 9.9). Sizes in sectors. */
-import { sizeText } from '../../admin/device-size';
+import { sizeText } from '../../size/device-size';
 import { type Device } from '../../objects';
 import { logLine } from '../../state/object-log';
 import { WhenDone } from './meta-data-target';

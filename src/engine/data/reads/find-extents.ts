@@ -2,7 +2,7 @@
 import { DiskState } from '../../../control/contract/states';
 import { type Extent } from '../../application-io';
 import { type Device } from '../../objects';
-import { logicalBlockSize } from '../../admin/device-limits';
+import { logicalBlockSize } from '../../size/device-limits';
 
 /**
  * Up to `most` extents from `offset` on, none beyond `end`. Only an UpToDate disk of our own is asked: it has every

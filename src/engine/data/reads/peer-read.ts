@@ -273,7 +273,7 @@ function sendDeallocated(peerDevice: PeerDevice, block: RequestedBlock, holeBehi
   const { connection, device } = peerDevice;
   const { sector, sectors, idHigh, idLow } = block;
   const common = { volume: device.vnr, sector, size: sectors * 512 };
-  if (connection.agreedProtocol >= 122)
+  if (connection.capabilities.hasBlockIds)
     connection.link.sendData({ type: 'P_RS_DEALLOCATED_ID', ...common, idHigh, idLow, sequence: holeBehind });
   else connection.link.sendData({ type: 'P_RS_DEALLOCATED', ...common });
 }

@@ -1,8 +1,8 @@
 /** The device has grown: what is in the new storage of one host is brought to the others (engine.md 9.9). */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
-import { agreeOnResync } from '../../admin/minor-requests';
 import { type PeerDevice } from '../../objects';
 import { logLine } from '../../state/object-log';
+import { agreeOnResync } from '../../twopc/agree-on-resync';
 
 /**
  * The better disk leads: an Outdated one that did would make an UpToDate peer wait for it, and three of them for each other in a circle.

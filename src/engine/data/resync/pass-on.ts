@@ -5,12 +5,11 @@
  */
 import { isSuccess } from '../../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
-import { agreeOnResync } from '../../admin/minor-requests';
 import { type PeerDevice } from '../../objects';
-import { mayReturnToUpToDate } from '../../state/data-trust';
 import { isOrBecomesSyncTarget } from '../../state/derived';
-import { committedDevice } from '../../state/state-change';
+import { raiseDisk } from '../../state/raise-disk';
 import { changeState } from '../../state/transaction';
+import { agreeOnResync } from '../../twopc/agree-on-resync';
 import { sameUuid } from '../../uuid/lineage';
 
 /** Whoever was the source may be in touch with the peer as well, and tell both of us that we are in sync. */
@@ -69,7 +68,7 @@ function hasSettledGeneration(peerDevice: PeerDevice): boolean {
   if (backing === undefined || bitmapSlot < 0 || uuids === undefined || marksCount === 'not') return false;
   return (
     connection.now.cstate === ConnectionState.Connected &&
-    connection.agreedProtocol >= 120 &&
+    connection.capabilities.resyncsEqualUuids &&
     canBeBroughtTogether(device.now.disk, now.pdsk, marksCount === 'ours') &&
     now.repl === ReplicationState.Established &&
     !peerDevice.reconcilePending &&
@@ -89,9 +88,9 @@ function raiseWithoutMarks(peerDevice: PeerDevice): void {
   if (device.now.disk !== DiskState.Outdated || marksCount !== 'theirs' || !hasSettledGeneration(peerDevice))
     return;
   if (device.backing?.bitmap.count(bitmapSlot) !== 0) return;
-  if (!mayReturnToUpToDate(committedDevice(device), 'new')) return;
+
   changeState(resource, { tag: 'pass-on', verbose: true }, () => {
-    device.next.disk = DiskState.UpToDate;
+    raiseDisk(device, 'equal-peer');
   });
 }
 

@@ -42,8 +42,9 @@ export function findRequest(
 ): ResyncRequest | undefined {
   const run = peerDevice.io.resync;
   if (run === undefined) return undefined;
-  const request =
-    peerDevice.connection.agreedProtocol >= 122 ? run.requests.find(idHigh, idLow) : run.bySector.get(sector);
+  const request = peerDevice.connection.capabilities.hasBlockIds
+    ? run.requests.find(idHigh, idLow)
+    : run.bySector.get(sector);
   return request?.sector === sector && request.sectors * 512 === bytes ? request : undefined;
 }
 
@@ -127,7 +128,7 @@ export function resyncBlockCancelled(peerDevice: PeerDevice, request: ResyncRequ
 }
 
 function acknowledge(peerDevice: PeerDevice, request: ResyncRequest, ok: boolean): void {
-  const ids = peerDevice.connection.agreedProtocol >= 122;
+  const ids = peerDevice.connection.capabilities.hasBlockIds;
   sendBlockAck(
     peerDevice,
     ok ? 'P_RS_WRITE_ACK' : ids ? 'P_RS_NEG_ACK' : 'P_NEG_ACK',

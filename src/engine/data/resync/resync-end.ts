@@ -1,6 +1,6 @@
 /** The end of a resync (engine.md 12.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../../wire/uuids110';
+import { UUID_FLAG } from '../../../wire/uuids110';
 import { hasNode, NO_NODES } from '../../node-mask';
 import { type PeerDevice } from '../../objects';
 import { hasGoneOnFrom } from '../../state/data-trust';
@@ -8,10 +8,12 @@ import { isSync, isSyncTarget } from '../../state/derived';
 import { missesOnePrimary } from '../../state/far-primaries';
 import { peerMayLackWrites } from '../../state/marks-within-generation';
 import { logLine } from '../../state/object-log';
+import { adoptDiskState } from '../../state/raise-disk';
 import { hasStableSource } from '../../state/stable-source';
 import { committedDevice } from '../../state/state-change';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { lineageOf, remembers, sameUuid } from '../../uuid/lineage';
+import { readBitmapUuid } from '../../uuid/peer-uuids';
 import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { handleFlushError } from '../disk/disk-errors';
@@ -121,7 +123,7 @@ function finishAsTarget(run: ResyncRun, again: () => void): void {
       return;
     }
     if (!stable) return;
-    device.next.disk = newDisk;
+    adoptDiskState(device, newDisk, 'resync');
     for (const other of device.peerDevices) {
       if (
         newDisk === DiskState.UpToDate &&
@@ -188,7 +190,7 @@ const waitingWithOtherData = (source: PeerDevice): PeerDevice[] =>
       other.now.repl === ReplicationState.PausedSyncT &&
       hasGenerationOf(source, other) &&
       (source.uuids?.bitmapUuids[other.peerNodeId] !== 0n ||
-        other.uuids?.bitmapUuids[source.peerNodeId] === UUID_NOT_IN_SYNC),
+        readBitmapUuid(other.uuids?.bitmapUuids[source.peerNodeId]) === 'differs'),
   );
 
 function afterEnd(run: ResyncRun, clean: boolean): void {

@@ -208,7 +208,7 @@ function transmit(run: ResyncRun, request: ResyncRequest, digest: Uint8Array | u
   const { peerDevice } = run;
   const { connection, device } = peerDevice;
   const { nodeId, dagtag } = noteDependency(request);
-  const ids = connection.agreedProtocol >= 122;
+  const ids = connection.capabilities.hasBlockIds;
   const common = {
     volume: device.vnr,
     sector: request.sector,

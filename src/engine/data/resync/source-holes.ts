@@ -15,7 +15,7 @@ export const MOST_HOLE_REQUESTS = 16;
 const LEAST_BLOCKS = 524288;
 
 export const knowsHoles = ({ connection, uuids }: PeerDevice): boolean =>
-  connection.agreedProtocol >= 122 &&
+  connection.capabilities.hasBlockIds &&
   (connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0 &&
   ((uuids?.flags ?? 0n) & UUID_FLAG.KNOWS_HOLES) !== 0n;
 

@@ -66,7 +66,7 @@ const formerResultOf: Readonly<Record<Verdict, number>> = {
 const isPiece = ({ sectors }: Block): boolean => sectors > BLOCK_SECTORS;
 const blocksOf = ({ sectors }: Block): number => Math.ceil(sectors / BLOCK_SECTORS);
 const takesPieces = ({ connection, uuids }: PeerDevice): boolean =>
-  connection.agreedProtocol >= 122 && ((uuids?.flags ?? 0n) & UUID_FLAG.VERIFIES_PIECES) !== 0n;
+  connection.capabilities.hasBlockIds && ((uuids?.flags ?? 0n) & UUID_FLAG.VERIFIES_PIECES) !== 0n;
 
 const hasWriteUnderWay = ({ io }: Device, { sector, sectors }: Block): boolean =>
   io.intervals.find(sector, sectors, APP_WRITES | IntervalKind.PeerWrite) !== undefined;
@@ -214,7 +214,7 @@ export class VerifyRun implements TimerWaiter {
     device.io.intervals.insert(block);
     this.inFlight += block.sectors;
     peerDevice.io.pending++;
-    const ids = connection.agreedProtocol >= 122;
+    const ids = connection.capabilities.hasBlockIds;
     const common = {
       volume: device.vnr,
       sector: block.sector,
@@ -230,7 +230,7 @@ export class VerifyRun implements TimerWaiter {
 
   /** The block that an answer is for; `abandoned` if nobody waits for the answer any more. */
   find(sector: number, bytes: number, idHigh: number, idLow: number): VerifyBlock | 'abandoned' | undefined {
-    const ids = this.peerDevice.connection.agreedProtocol >= 122;
+    const ids = this.peerDevice.connection.capabilities.hasBlockIds;
     const block = ids ? this.requests.find(idHigh, idLow) : this.bySector.get(sector);
     if (block?.sector !== sector || block.sectors * 512 !== bytes) return undefined;
     if (!block.abandoned) return block;
@@ -350,7 +350,7 @@ export class VerifyRun implements TimerWaiter {
       size: block.sectors * 512,
       sequence: nextSequence(peerDevice),
     };
-    if (connection.agreedProtocol >= 122) {
+    if (connection.capabilities.hasBlockIds) {
       const result = resultOf[verdict];
       const { idHigh, idLow } = block;
       connection.link.sendControl({ type: 'P_OV_RESULT_ID', ...common, idHigh, idLow, result });

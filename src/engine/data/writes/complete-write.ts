@@ -4,21 +4,23 @@
  * `settle` answers when our disk has it, peers under protocol C have written it and those under B have received it; those under A
  * are not waited for. A new generation has to be stored first (uuid/await-followers.ts; without a disk confirm-generation.ts).
  */
-import { clearWritten } from '../marks/clear-marks';
-import { bitOf, type WriteRequest, WriteStage } from './write-request';
-import { type Device, type Resource } from '../../objects';
 import { DiskState } from '../../../control/contract/states';
-import { confirmedDevices, isWithheld } from './confirm-generation';
-import { awaitsRoom, becameSafe, keepData, keepForReturn } from './unsafe-writes';
-import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from './transfer-log';
-import { lookAtFlushes } from './waiting-flushes';
-import { isConnected } from '../packet-sender';
-import { answerFlushes } from './flush-requests';
-import { isBlocked, writableBacking } from './may-write';
-import { wakeConflicts } from '../conflicts';
+import { type Device, type Resource } from '../../objects';
 import { Errno, type ErrnoCode } from '../../ports';
 import { whenStateChanges } from '../../state/waiters';
+import { isAbsentAndInSync } from '../../uuid/node-data';
+import { reportViolation } from '../../violation';
+import { wakeConflicts } from '../conflicts';
+import { clearWritten } from '../marks/clear-marks';
 import { markLacking } from '../marks/resynced-blocks';
+import { isConnected } from '../packet-sender';
+import { confirmedDevices, isWithheld } from './confirm-generation';
+import { answerFlushes } from './flush-requests';
+import { isBlocked, writableBacking } from './may-write';
+import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from './transfer-log';
+import { awaitsRoom, becameSafe, keepData, keepForReturn } from './unsafe-writes';
+import { lookAtFlushes } from './waiting-flushes';
+import { bitOf, type WriteRequest, WriteStage } from './write-request';
 
 export function releaseExtents(request: WriteRequest): void {
   if (request.holdsExtents) request.backing?.activityLog.end(request.sector, request.sectors);
@@ -116,10 +118,29 @@ function isOnDisk(request: WriteRequest): boolean {
   );
 }
 
+/** The last look at a write that has succeeded. False: it starts afresh. */
+function mayComplete(request: WriteRequest): boolean {
+  const { device, okMask } = request;
+  const { resource } = device;
+  if (device.cachedErrIo) return true;
+  if (!device.now.haveQuorum && !resource.now.suspQuorum)
+    reportViolation(resource, 'no write completes without quorum');
+  for (const peer of device.peerDevices) {
+    if ((okMask & bitOf(peer.peerNodeId)) !== 0 || !isAbsentAndInSync(peer)) continue;
+    // It could not be created when the peer was lost.
+    if (!device.newCurrentUuidOwed)
+      reportViolation(resource, 'no write completes while an absent disk that lacks it has our current UUID');
+    return false;
+  }
+  return resource.violation === undefined;
+}
+
 function complete(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
-  const ok = isOnDisk(request) && !request.restarts;
+  const succeeded = isOnDisk(request);
+  if (succeeded && !request.restarts) request.restarts = !mayComplete(request);
+  const ok = succeeded && !request.restarts;
   const isOnLostDisk = !ok && (request.localOk || okAtPeers(request) !== 0);
   request.completed = true;
   if (request.dagtag > device.io.answeredUpTo) device.io.answeredUpTo = request.dagtag;

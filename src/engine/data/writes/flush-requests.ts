@@ -13,8 +13,6 @@ import { type ResyncRun } from '../resync/resync-run';
 import { flushPeerAck, startNewEpoch } from './transfer-log';
 import { bitOf } from './write-request';
 
-const FIRST_PROTOCOL = 123;
-
 /** A request of a peer that waits for writes of ours. */
 export interface FlushRequest {
   readonly connection: Connection;
@@ -23,7 +21,7 @@ export interface FlushRequest {
   readonly dagtag: number;
 }
 const takesPart = (connection: Connection): boolean =>
-  isConnected(connection) && connection.agreedProtocol >= FIRST_PROTOCOL;
+  isConnected(connection) && connection.capabilities.flushesRequests;
 
 // --- the target of a resync
 
@@ -43,14 +41,17 @@ export function followFlushes(change: StateChange): void {
   if (begins) askPrimaries(resource);
 }
 
-function askPrimaries(resource: Resource): void {
+/** A Primary forwards the request only to the nodes that it is connected with just then: it is repeated, at growing intervals. */
+const FIRST_REPEAT_MILLISECONDS = 2000;
+
+function askPrimaries(resource: Resource, patience = FIRST_REPEAT_MILLISECONDS): void {
   const { io } = resource;
   const primaries = resource.connections.filter(
     (connection) => takesPart(connection) && connection.now.peerRole === Role.Primary,
   );
   io.flushExpected.clear();
   if (primaries.length === 0) return;
-  io.flushSequence++;
+  repeatLater(resource, ++io.flushSequence, patience);
   for (const primary of primaries) {
     io.flushExpected.set(primary.peerNodeId, bitOf(primary.peerNodeId) | upToDatePeers(resource));
     primary.link.sendData({
@@ -59,6 +60,16 @@ function askPrimaries(resource: Resource): void {
       flushSequence: io.flushSequence,
     });
   }
+}
+function repeatLater(resource: Resource, sequence: number, patience: number): void {
+  const { io, host } = resource;
+  const onTimer = (): void => {
+    if (io.flushSequence !== sequence || !awaitsFlush(resource)) return;
+    const haveAnswered = [...io.flushExpected].every(([primary, mask]) => (mask & bitOf(primary)) === 0);
+    if (haveAnswered) askPrimaries(resource, 2 * patience);
+    else repeatLater(resource, sequence, patience);
+  };
+  host.ports.scheduler.after(patience, { onTimer });
 }
 function upToDatePeers(resource: Resource): number {
   let mask = 0;

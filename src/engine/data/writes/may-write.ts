@@ -6,7 +6,7 @@ import { ConnectionState, DiskState } from '../../../control/contract/states';
 export const isBlocked = (device: Device): boolean =>
   !device.cachedErrIo && (device.io.repeating > 0 || isSuspended(device));
 export const isSuspended = ({ resource, io, cachedUnstable }: Device): boolean =>
-  resource.cachedSuspended || io.suspendCount > 0 || cachedUnstable;
+  resource.cachedSuspended || resource.violation !== undefined || io.suspendCount > 0 || cachedUnstable;
 
 /** A disk that takes writes: what get_ldev is to the kernel. */
 export const writableBacking = (device: Device) =>

@@ -217,7 +217,7 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     else if ((flags & DP.SEND_WRITE_ACK) === 0) return;
     else if (this.clearsBits()) {
       clearWritten(this.backing.bitmap, peerDevice.bitmapSlot, this);
-      ack(peerDevice.connection.agreedProtocol >= 122 ? 'P_WRITE_ACK_IN_SYNC' : 'P_RS_WRITE_ACK');
+      ack(peerDevice.connection.capabilities.hasBlockIds ? 'P_WRITE_ACK_IN_SYNC' : 'P_RS_WRITE_ACK');
     } else ack('P_WRITE_ACK');
   }
   private clearsBits(): boolean {

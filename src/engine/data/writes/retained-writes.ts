@@ -15,7 +15,9 @@ import { bitOf } from './write-request';
 /** After every change of state, and after the cleanup of a connection. */
 export function reviewRetainedWrites(resource: Resource): void {
   if (!resource.cachedSuspended || resource.io.logHead === undefined) return;
-  if (resource.now.role === Role.Primary && !holdUpResync(resource)) return;
+  const areToFail =
+    resource.now.role !== Role.Primary || resource.devices.every(({ cachedErrIo }) => cachedErrIo);
+  if (!areToFail && !holdUpResync(resource)) return;
   restartWrites(
     resource,
     resource.connections.filter((connection) => !isConnected(connection)),

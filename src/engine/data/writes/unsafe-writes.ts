@@ -5,9 +5,8 @@
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { type Connection, type Device } from '../../objects';
-import { noteAnsweredElsewhere } from '../../state/lost-disk';
 import { logLine } from '../../state/object-log';
-import { noteUsed } from '../../uuid/unused-uuids';
+import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { giveBack, pooledCopy } from '../disk/buffer-pool';
 import { WriteRequest } from './write-request';
 
@@ -27,8 +26,7 @@ export function awaitsRoom(request: WriteRequest): boolean {
 
 /** The application is about to be answered, and may use its buffer for something else. */
 export function keepData(request: WriteRequest): void {
-  noteUsed(request.device);
-  if (!request.localOk) noteAnsweredElsewhere(request.device);
+  noteCompletedWrite(request.device, request.localOk);
   if (request.barrierMask === 0 || isOnOurDisk(request)) return;
   request.keeps = true;
   if (request.repeats) return;

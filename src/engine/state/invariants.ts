@@ -1,0 +1,90 @@
+/** What holds after every committed change (engine.md 16). What holds before a write completes is in data/writes/complete-write.ts. */
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { DeviceFlag } from '../../metadata/superblock-flags';
+import { type Device } from '../objects';
+import { reportViolation } from '../violation';
+import { isSync, isSyncTarget } from './derived';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from './state-change';
+
+type Invariant<T> = readonly [text: string, holds: (subject: T) => boolean];
+
+const ofDevices: readonly Invariant<DeviceChange>[] = [
+  [
+    'a disk becomes UpToDate only on evidence',
+    ({ device, old, new: now }) =>
+      now.disk !== DiskState.UpToDate ||
+      old.disk === DiskState.UpToDate ||
+      device.resource.transaction.raised.has(device),
+  ],
+  [
+    'the target of a resync is at best Outdated',
+    ({ new: now, peers }) =>
+      now.disk <= DiskState.Outdated || !peers.some((peer) => isSyncTarget(peer.new.repl)),
+  ],
+  [
+    'the meta-data call a disk no better than its state does',
+    ({ device, new: { disk } }) => {
+      const flags = device.backing?.superblock.flags ?? 0;
+      if (disk === DiskState.Inconsistent)
+        return (flags & (DeviceFlag.CONSISTENT | DeviceFlag.WAS_UP_TO_DATE)) === 0;
+      return disk !== DiskState.Outdated || (flags & DeviceFlag.WAS_UP_TO_DATE) === 0;
+    },
+  ],
+  [
+    'without quorum I/O waits or fails',
+    ({ device, new: now }) => now.haveQuorum || device.cachedErrIo || device.resource.cachedSuspended,
+  ],
+  [
+    'no counter of a device is negative',
+    ({ device: { io, openCount, resource } }) =>
+      Math.min(
+        openCount,
+        io.suspendCount,
+        io.upperPending,
+        io.repeating,
+        resource.io.keptBytes,
+        resource.io.logLength,
+      ) >= 0,
+  ],
+];
+
+const ofPeers: readonly Invariant<PeerDeviceChange>[] = [
+  [
+    'nothing is replicated without a connection',
+    ({ new: now, link }) =>
+      now.repl === ReplicationState.Off || link.new.cstate === ConnectionState.Connected,
+  ],
+  [
+    'the disk of an absent peer is not trusted',
+    ({ new: now }) => now.repl !== ReplicationState.Off || now.pdsk <= DiskState.DUnknown,
+  ],
+  [
+    'a resync has a bitmap slot',
+    ({ peerDevice, new: now }) =>
+      !isSync(now.repl) || peerDevice.bitmapSlot >= 0 || goesWithoutSlots(peerDevice.device),
+  ],
+  [
+    'a handshake that leads to a resync has the UUIDs of the peer',
+    ({ peerDevice, old, new: now }) =>
+      old.repl !== ReplicationState.Off ||
+      now.repl <= ReplicationState.Established ||
+      peerDevice.uuids !== undefined,
+  ],
+  [
+    'no counter of a peer is negative',
+    ({ peerDevice: { io, connection } }) =>
+      Math.min(io.pending, io.unacked, connection.io.appInFlight, connection.io.resyncInFlight) >= 0,
+  ],
+];
+
+const goesWithoutSlots = ({ diskOptions }: Device): boolean => diskOptions?.bitmap === false;
+
+export function checkInvariants(change: StateChange): void {
+  const { resource } = change;
+  if (resource.host.settings.onViolation === undefined) return;
+  for (const node of change.devices) {
+    for (const [text, holds] of ofDevices) if (!holds(node)) reportViolation(resource, text);
+    for (const peer of node.peers)
+      for (const [text, holds] of ofPeers) if (!holds(peer)) reportViolation(resource, text);
+  }
+}

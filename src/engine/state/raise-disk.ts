@@ -1,0 +1,54 @@
+/** The one place where our disk becomes UpToDate: on evidence that it holds every completed write. Lint and an invariant keep it so. */
+import { DiskState } from '../../control/contract/states';
+import { type Device } from '../objects';
+import { mayBeUpToDate, mayReturnToUpToDate } from './data-trust';
+import { missesOnePrimary } from './far-primaries';
+import { type DeviceChange, openChange } from './state-change';
+
+export type Evidence =
+  /** `primary --force`, or `new-current-uuid` here or on the peer. */
+  | 'operator'
+  /** A resync from a stable UpToDate source has ended without errors. */
+  | 'resync'
+  /** The attach handshake with UpToDate peers found nothing to resync. */
+  | 'attach'
+  /** A diskless Primary exposes our current UUID. */
+  | 'diskless-primary'
+  /** An UpToDate peer has our current UUID, and there is nothing to resync. */
+  | 'equal-peer'
+  /** A two-phase commit has found no Primary that went on without us. */
+  | 'cluster'
+  /** The disk was UpToDate, and no peer says otherwise. */
+  | 'meta-data';
+
+function suffices(evidence: Evidence, node: DeviceChange): boolean {
+  switch (evidence) {
+    case 'operator':
+      return true;
+    case 'resync':
+    case 'attach':
+    case 'diskless-primary':
+      return !missesOnePrimary(node.device.resource);
+    case 'equal-peer':
+    case 'cluster':
+      return mayReturnToUpToDate(node, 'new');
+    case 'meta-data':
+      return mayBeUpToDate(node, 'new');
+  }
+}
+
+/** Within a transaction. False: something forbids it (data-trust.ts), and the disk stays as it is. */
+export function raiseDisk(device: Device, evidence: Evidence): boolean {
+  const { resource } = device;
+  const node = openChange(resource, '').devices.find((one) => one.device === device);
+  if (node === undefined || !suffices(evidence, node)) return false;
+  device.next.disk = DiskState.UpToDate;
+  resource.transaction.raised.add(device);
+  return true;
+}
+
+/** Our disk holds what a peer's does, and is as good as that. */
+export function adoptDiskState(device: Device, peerDisk: DiskState, evidence: Evidence): void {
+  if (peerDisk === DiskState.UpToDate) raiseDisk(device, evidence);
+  else device.next.disk = peerDisk;
+}

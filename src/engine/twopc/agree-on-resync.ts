@@ -1,0 +1,45 @@
+/** A resync that no handshake has decided on: `invalidate`, new storage, out-of-sync bits between two UpToDate disks. */
+import { isSuccess } from '../../control/contract/codes';
+import { ReplicationState } from '../../control/contract/states';
+import { type PeerDevice } from '../objects';
+import { whenStateChanges } from '../state/waiters';
+import { changeWord } from './change-words';
+import { changeClusterWide } from './coordinator';
+
+/**
+ * Agrees on the start of a resync with the peer; done when the starting state was left again. `stillWanted` is asked each time
+ * before the peers are: other changes may have come first.
+ */
+export function agreeOnResync(
+  peerDevice: PeerDevice,
+  repl: ReplicationState,
+  tag: string,
+  done: (code: number, infoTexts: readonly string[]) => void,
+  stillWanted?: () => boolean,
+): void {
+  const { resource, device, connection } = peerDevice;
+  changeClusterWide(
+    resource,
+    {
+      kind: 'change',
+      options: { tag, verbose: true },
+      volume: device.vnr,
+      target: connection,
+      bitmapClusterWide: true,
+      edit: (phase) => {
+        if (stillWanted !== undefined && peerDevice.next.repl !== ReplicationState.Established) return;
+        if (phase !== 'prepare' || stillWanted?.() !== false) peerDevice.next.repl = repl;
+      },
+      word: () => changeWord({ conn: repl }),
+    },
+    (code, infoTexts) => {
+      if (!isSuccess(code)) return done(code, infoTexts);
+      const left = (): boolean => {
+        if (peerDevice.now.repl === repl && repl <= ReplicationState.StartingSyncT) return false;
+        done(code, infoTexts);
+        return true;
+      };
+      if (!left()) whenStateChanges(resource, left);
+    },
+  );
+}

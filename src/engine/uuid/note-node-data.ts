@@ -1,0 +1,80 @@
+/**
+ * The only writer of what the UUIDs do not tell about a node's data: `Device.mayBeOnCurrent`, `lastDiskUuid` and `lostDiskUuid`. Lint keeps
+ * it so; node-data.ts draws the conclusions.
+ */
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { PeerFlag } from '../../metadata/superblock-flags';
+import { NO_NODES, nodeBit } from '../node-mask';
+import { type Device, type PeerDevice, wantsBitmap } from '../objects';
+import { currentUuidOf } from '../state/data-trust';
+import { mayHaveBecomeUpToDate } from '../state/lost-target';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../state/state-change';
+import { setBitmapUuid } from './generation';
+import { noteUsed } from './unused-uuids';
+
+/** Part of every commit. */
+export function noteNodeData(change: StateChange, node: DeviceChange): void {
+  const { device, old, new: now } = node;
+  for (const peer of node.peers) {
+    const bit = nodeBit(peer.peerDevice.peerNodeId);
+    // The handshake has told.
+    if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off)
+      device.mayBeOnCurrent &= ~bit;
+    if (mayHaveBecomeUpToDate(peer) || mayWorkOnOurData(node, peer)) device.mayBeOnCurrent |= bit;
+  }
+  if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
+    device.lostDiskUuid =
+      old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
+}
+
+/**
+ * A Primary without data of its own has the UUID of the disks that it works on, whatever its bitmap UUID says. Frozen somewhere, it would
+ * take what another Primary has written under that UUID for its own, and go on.
+ */
+function mayWorkOnOurData(node: DeviceChange, { peerDevice, link, old }: PeerDeviceChange): boolean {
+  const { bitmapUuid = 0n } = node.device.backing?.superblock.peers[peerDevice.peerNodeId] ?? {};
+  if (link.new.peerRole !== Role.Unknown || bitmapUuid === 0n) return false;
+  const wasSeenAtWork = link.old.peerRole === Role.Primary && old.pdsk < DiskState.UpToDate;
+  return wasSeenAtWork || (!wantsBitmap(peerDevice) && rejoins(node));
+}
+
+/** We have not seen who was Primary meanwhile. */
+function rejoins({ device, old, new: now, peers }: DeviceChange): boolean {
+  if (device.resource.now.role === Role.Primary || now.disk !== DiskState.UpToDate) return false;
+  return (
+    old.disk !== DiskState.UpToDate ||
+    peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.repl !== ReplicationState.Off)
+  );
+}
+
+/** For a peer that was connected when the disk was last in use, the end of a resync may not have reached the meta-data. */
+export function noteAttached(device: Device, { peers }: Superblock09): void {
+  device.mayBeOnCurrent = peers.reduce(
+    (nodes, slot, node) =>
+      (slot.flags & PeerFlag.CONNECTED) !== 0 && slot.bitmapUuid !== 0n ? nodes | nodeBit(node) : nodes,
+    NO_NODES,
+  );
+}
+
+export function noteDetached(device: Device, { currentUuid }: Superblock09): void {
+  device.lastDiskUuid = currentUuid;
+}
+
+/** A peer that disconnected before confirming may hold the former or the new UUID, so another one has to follow. */
+export function noteUnconfirmed({ device, peerNodeId }: PeerDevice, former: bigint): void {
+  device.mayBeOnCurrent |= nodeBit(peerNodeId);
+  if (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n)
+    setBitmapUuid(device, peerNodeId, former);
+}
+
+/** No absent node can have it. */
+export function noteNewCurrentUuid(device: Device): void {
+  device.mayBeOnCurrent = NO_NODES;
+}
+
+export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
+  noteUsed(device);
+  if (!isOnOwnDisk) device.lostDiskUuid = 0n;
+  for (const peer of device.peerDevices) if (peer.lacksRefused) peer.lacksCompleted = true;
+}
