@@ -1,16 +1,20 @@
 'use strict';
 /*
  * Clients of our devices and of C programs, in turn:
- *   node bench/nbd.cjs [--rounds 3] [--seconds 2] [--warm-up 5] [--only D|R|F|G|B|S] [--against FOLDER]
+ *   node bench/nbd.cjs [--rounds 3] [--seconds 2] [--warm-up 5] [--only LETTERS] [--against FOLDER] [--disk FOLDER]
  * D: one host of ours over NBD against nbdkit's file plugin; cold: an activity log so small that most writes miss it.
  * R: two hosts of ours under protocol C against QEMU's quorum over nbdkit. F: the same with flushes, as databases and file systems commit.
  * G: the same against a volume of GlusterFS with two replicas (root). B: our block device against QEMU's FUSE export under the same kind of loop device (root).
  * S: SQLite on ext4, on our block device with two hosts against a loop device on a file (root).
+ * With --disk, on files of 8 GiB in that folder of a real disk, with a cold page cache (and then only these, unless --only says otherwise):
+ * L: one host against qemu-nbd with direct I/O, and against fio on the bare file. Q: two hosts against QEMU's quorum with direct I/O.
+ * P: pgbench on ext4, two hosts against a loop device (root). T: seconds for mkfs.ext4 and fstrim of 100 GiB, the same way (root).
  * With --against, all of them against another build of ours in FOLDER. R5 compares the CPU time of a replicated write with that of a C
- * program of one thread (ceiling.c), which takes its turn where a C compiler is. 1 GiB files on /dev/shm, medians, then
+ * program of one thread (ceiling.c), which takes its turn where a C compiler is. Otherwise 1 GiB files on /dev/shm; medians, then
  * memory under load and wake-ups of idle daemons. Needs fio, nbdkit, qemu-storage-daemon.
  */
 const fs = require('node:fs');
+const { performance } = require('node:perf_hooks');
 const path = require('node:path');
 const { execFileSync, spawn, spawnSync } = require('node:child_process');
 const { withPlainDaemons } = require('./plain-daemons.cjs');
@@ -30,7 +34,9 @@ const seconds = Number(argument('seconds', 2));
 const warmUp = Number(argument('warm-up', 5));
 const only = argument('only', '');
 const against = argument('against', '');
-const folder = fs.mkdtempSync('/dev/shm/udrbd-bench-');
+const realDisk = argument('disk', '');
+/** Of the group that is running: where its files are, and their size in GiB. */
+let folder, gibibytes;
 const udrbd = path.join(__dirname, '../bin/udrbd');
 const env = { ...process.env };
 delete env.NODE_EXTRA_CA_CERTS;
@@ -44,7 +50,7 @@ function awaitFile(file) {
 function sparse(name) {
   const file = path.join(folder, name);
   fs.writeFileSync(file, '');
-  fs.truncateSync(file, GIB);
+  fs.truncateSync(file, gibibytes * GIB);
   return file;
 }
 const undo = [];
@@ -64,11 +70,22 @@ function nbdkit() {
   awaitFile(socket);
   return { target: nbd(socket), pids: [pid] };
 }
-function quorum() {
+const directQemuNbd = (name, ...place) =>
+  background('qemu-nbd', '-t', '-f', 'raw', '--cache=none', '--aio=native', ...place, sparse(name));
+function qemuNbd() {
+  const socket = path.join(folder, 'qemu.sock');
+  const pid = directQemuNbd('qemu.img', '-k', socket);
+  awaitFile(socket);
+  return { target: nbd(socket), pids: [pid] };
+}
+const bareFile = () => ({ target: ['--ioengine=io_uring', '--direct=1', `--filename=${sparse('bare.img')}`], pids: [] });
+function quorum(isDirect = false) {
   const socket = path.join(folder, 'quorum.sock');
-  const peer = background('nbdkit', '-f', '-p', '10923', '-i', '127.0.0.1', 'file', sparse('remote.img'));
+  const peer = isDirect
+    ? directQemuNbd('remote.img', '-p', '10923', '-b', '127.0.0.1')
+    : background('nbdkit', '-f', '-p', '10923', '-i', '127.0.0.1', 'file', sparse('remote.img'));
   pause(500);
-  const local = `driver=file,node-name=l,filename=${sparse('local.img')}`;
+  const local = `driver=file,node-name=l,filename=${sparse('local.img')}${isDirect ? ',cache.direct=on,aio=native' : ''}`;
   const far = 'driver=nbd,node-name=r,server.type=inet,server.host=127.0.0.1,server.port=10923';
   const both = 'driver=quorum,node-name=q,children.0=l,children.1=r,vote-threshold=2';
   const blockdevs = [local, far, both].flatMap((text) => ['--blockdev', text]);
@@ -133,7 +150,7 @@ const ours =
     const own = { ...env, ...variables, UDRBD_DEVICE_DIR: path.join(directory, 'alpha/dev') };
     const lab = (...words) =>
       execFileSync(process.execPath, [program, 'lab', ...words], { env: own, stdio: 'pipe' });
-    lab('up', '--dir', directory, '--hosts', String(hosts), '--size', '1G');
+    lab('up', '--dir', directory, '--hosts', String(hosts), '--size', `${gibibytes}G`);
     undo.push(() => lab('down', '--dir', directory));
     const on = (...words) => lab('exec', '--dir', directory, ...words);
     const exec = (...words) => on('alpha', ...words);
@@ -205,7 +222,7 @@ const groups = [
     servers: { ours: ours(2), theirs: others(quorum, 2), ceiling },
     rows: [
       ['R1: replicated, 4k write qd32', w32, 'ours', '2.5'],
-      ['R3: replicated, 4k write qd1', w1, 'ours', '1.0'],
+      ['R3: replicated, 4k write qd1', w1, 'ours', '1.2'],
       ['R4: replicated, 1m write qd8', seq, 'ours', '1.3'],
       ['R5: the same as R1, against C', w32, 'ours', 'CPU 2', 'ceiling'],
     ],
@@ -238,7 +255,48 @@ const groups = [
     key: 'S',
     needs: ['sqlite3', 'mkfs.ext4', 'losetup'],
     servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
-    rows: [['S1: SQLite transaction', { transactions: 200, unit: 'a second' }, 'ours', '']],
+    rows: [['S1: SQLite transaction', { custom: sqlite, unit: 'a second' }, 'ours', '0.35']],
+  },
+  {
+    key: 'L',
+    realGibibytes: 8,
+    needs: ['fio', 'qemu-nbd'],
+    servers: { ours: ours(1), theirs: others(qemuNbd, 1), bareFile },
+    rows: [
+      ['L1: real disk, 4k read qd32', r32, 'ours', '1.5'],
+      ['L1, against the bare file', r32, 'ours', '0.4', 'bareFile'],
+      ['L2: real disk, 4k write qd32, a flush every 256', committed(32, 256), 'ours', '1.0'],
+      ['L3: real disk, 4k write and flush in turn', committed(1, 1), 'ours', '0.8'],
+      ['L4: real disk, 1m write qd8', seq, 'ours', '1.0'],
+    ],
+  },
+  {
+    key: 'Q',
+    realGibibytes: 8,
+    needs: ['fio', 'qemu-nbd', 'qemu-storage-daemon'],
+    servers: { ours: ours(2), theirs: others(() => quorum(true), 2) },
+    rows: [
+      ['Q1: real disk, replicated, 4k write and flush in turn', committed(1, 1), 'ours', '1.0'],
+      ['Q2: real disk, replicated, 1m write qd8', seq, 'ours', '1.0'],
+      ['Q3: real disk, replicated, 4k write qd32, a flush every 256', committed(32, 256), 'ours', ''],
+    ],
+  },
+  {
+    key: 'P',
+    realGibibytes: 8,
+    needs: ['pg_config', 'runuser', 'mkfs.ext4', 'losetup'],
+    servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
+    rows: [['P1: real disk, pgbench with 8 clients', { custom: pgbench, unit: 'a second' }, 'ours', '0.8']],
+  },
+  {
+    key: 'T',
+    realGibibytes: 100,
+    needs: ['mkfs.ext4', 'fstrim', 'losetup'],
+    servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
+    rows: [
+      ['T1: real disk, mkfs.ext4 of 100 GiB', { custom: mkfs, unit: 'ms' }, 'ours', '1000 ms'],
+      ['T2: real disk, fstrim of 100 GiB', { custom: fstrim, unit: 'ms' }, 'ours', '1000 ms'],
+    ],
   },
 ];
 
@@ -253,17 +311,53 @@ const cpu = (pids) =>
 const status = (pid, name) =>
   Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
 
-/** Rows put into a database, one a transaction, on a file system of its own. */
-function measureTransactions(server, count) {
+const deviceOf = ({ target }) => target.find((word) => word.startsWith('--filename=')).slice('--filename='.length);
+/** Where a file system of its own is mounted. */
+function fileSystemOf(server) {
   if (server.mounted === undefined) {
-    const device = server.target.find((word) => word.startsWith('--filename=')).slice('--filename='.length);
     const point = fs.mkdtempSync(path.join(folder, 'mnt-'));
-    execFileSync('mkfs.ext4', ['-q', '-F', device]);
-    execFileSync('mount', [device, point]);
+    execFileSync('mkfs.ext4', ['-q', '-F', '-E', 'lazy_itable_init=0,lazy_journal_init=0', deviceOf(server)]);
+    execFileSync('mount', [deviceOf(server), point]);
     undo.push(() => execFileSync('umount', [point]));
     server.mounted = point;
   }
-  const database = path.join(server.mounted, 'bench.db');
+  return server.mounted;
+}
+function timed(server, program, ...words) {
+  const [before, began] = [cpu(server.pids), performance.now()];
+  execFileSync(program, words);
+  return { value: performance.now() - began, cpu: cpu(server.pids) - before };
+}
+function mkfs(server) {
+  return timed(server, 'mkfs.ext4', '-q', '-F', deviceOf(server));
+}
+/** ext4 trims all of its free space only once after it was mounted. */
+function fstrim(server) {
+  const point = fileSystemOf(server);
+  execFileSync('umount', [point]);
+  execFileSync('mount', [deviceOf(server), point]);
+  return timed(server, 'fstrim', point);
+}
+function pgbench(server, runtime) {
+  const data = path.join(fileSystemOf(server), 'data');
+  const programs = execFileSync('pg_config', ['--bindir']).toString().trim();
+  const run = (program, ...words) =>
+    execFileSync('runuser', ['-u', 'nobody', '--', path.join(programs, program), ...words], { cwd: '/', stdio: 'pipe' }).toString();
+  if (!fs.existsSync(data)) {
+    for (const open of [folder, server.mounted]) fs.chmodSync(open, 0o777);
+    run('initdb', data);
+    run('pg_ctl', 'start', '-w', '-D', data, '-l', `${data}/log`, '-o', `-k ${data} -c listen_addresses=`);
+    undo.push(() => run('pg_ctl', 'stop', '-D', data, '-m', 'immediate'));
+    run('pgbench', '-h', data, '-i', '-s', '10', 'postgres');
+  }
+  const before = cpu(server.pids);
+  const value = Number(/tps = ([\d.]+)/.exec(run('pgbench', '-h', data, '-c', '8', '-T', String(runtime), 'postgres'))[1]);
+  return { value, cpu: (cpu(server.pids) - before) / (value * runtime) };
+}
+/** Rows put into a database, one a transaction. */
+function sqlite(server) {
+  const count = 200;
+  const database = path.join(fileSystemOf(server), 'bench.db');
   const insert = 'INSERT INTO t(text) VALUES (hex(randomblob(50)));\n'.repeat(count);
   const before = cpu(server.pids);
   const began = process.hrtime.bigint();
@@ -273,9 +367,14 @@ function measureTransactions(server, count) {
   const took = Number(process.hrtime.bigint() - began) / 1e9;
   return { value: count / took, cpu: (cpu(server.pids) - before) / count };
 }
+function emptyPageCache() {
+  const script = 'for file do sync -d "$file"; dd if="$file" iflag=nocache count=0 status=none; done';
+  execFileSync('find', [folder, '-type', 'f', '-size', '+1G', '-exec', 'sh', '-c', script, 'sh', '{}', '+']);
+}
 function measure(server, kind, runtime = seconds) {
-  const { rw, bs, iodepth, unit, fsync, transactions, once } = kind;
-  if (transactions !== undefined) return measureTransactions(server, transactions);
+  const { rw, bs, iodepth, unit, fsync, custom, once } = kind;
+  if (custom !== undefined) return custom(server, runtime);
+  if (gibibytes > 1) emptyPageCache();
   const before = cpu(server.pids);
   const args = [
     '--name=x',
@@ -283,13 +382,13 @@ function measure(server, kind, runtime = seconds) {
     `--rw=${rw}`,
     `--bs=${bs}`,
     `--iodepth=${iodepth}`,
-    '--size=1000m',
+    `--size=${gibibytes * 1000}m`,
     ...(fsync === undefined ? [] : [`--fsync=${fsync}`]),
   ];
   if (!once) args.push('--time_based', `--runtime=${runtime}`, '--norandommap', '--randrepeat=0');
   args.push('--output-format=json');
   const [program, ...words] = [...(server.enter ?? []), 'fio', ...args];
-  const text = execFileSync(program, words, { cwd: folder, env, timeout: (runtime + 60) * 1000 }).toString();
+  const text = execFileSync(program, words, { cwd: folder, env, timeout: (runtime + 600) * 1000 }).toString();
   const { read, write, error } = JSON.parse(text.slice(text.indexOf('{'))).jobs[0];
   if (error !== 0) throw new Error(`fio reports error ${error}`);
   const side = rw.includes('read') ? read : write;
@@ -300,13 +399,13 @@ const median = (values) => [...values].sort((a, b) => a - b)[Math.floor(values.l
 
 function run({ key, needs, servers, rows }) {
   const missing = needs.filter((program) => spawnSync('which', [program]).status !== 0);
-  if (missing.length > 0 || ('BGS'.includes(key) && process.getuid() !== 0)) {
+  if (missing.length > 0 || ('BGSPT'.includes(key) && process.getuid() !== 0)) {
     process.stderr.write(`SKIPPED ${key}: ${missing.length > 0 ? `no ${missing.join(', ')}` : 'not root'}\n`);
     return;
   }
   const running = Object.fromEntries(Object.entries(servers).map(([name, start]) => [name, start()]));
   // The first touch of a page costs more than the write.
-  if (rows.every(([, { transactions }]) => transactions === undefined))
+  if (rows.every(([, { custom }]) => custom === undefined))
     for (const server of Object.values(running)) if (server) measure(server, fill);
   for (const [name, kind, own, target, other = 'theirs'] of rows) {
     const pair = [running[own], running[other]];
@@ -353,22 +452,21 @@ function stopServers() {
     }
   }
   pause(500);
-  for (const name of fs.readdirSync(folder))
-    fs.rmSync(path.join(folder, name), { recursive: true, force: true });
+  fs.rmSync(folder, { recursive: true, force: true });
 }
 
 process.stdout.write(
   '| job | ours | theirs | ratio (of pairs) | target | CPU us/op ours / theirs |\n|---|---:|---:|---:|---:|---:|\n',
 );
-try {
-  for (const group of groups) {
-    if (only !== '' && !only.includes(group.key)) continue;
-    try {
-      run(group);
-    } finally {
-      stopServers();
-    }
+for (const group of groups) {
+  const isReal = group.realGibibytes !== undefined;
+  if (only === '' ? isReal !== (realDisk !== '') : !only.includes(group.key)) continue;
+  if (isReal && realDisk === '') throw new Error(`${group.key} needs --disk FOLDER`);
+  folder = fs.mkdtempSync(path.join(isReal ? path.resolve(realDisk) : '/dev/shm', 'udrbd-bench-'));
+  gibibytes = group.realGibibytes ?? 1;
+  try {
+    run(group);
+  } finally {
+    stopServers();
   }
-} finally {
-  fs.rmSync(folder, { recursive: true, force: true });
 }
