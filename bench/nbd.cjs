@@ -78,7 +78,10 @@ function qemuNbd() {
   awaitFile(socket);
   return { target: nbd(socket), pids: [pid] };
 }
-const bareFile = () => ({ target: ['--ioengine=io_uring', '--direct=1', `--filename=${sparse('bare.img')}`], pids: [] });
+const bareFile = () => ({
+  target: ['--ioengine=io_uring', '--direct=1', `--filename=${sparse('bare.img')}`],
+  pids: [],
+});
 function quorum(isDirect = false) {
   const socket = path.join(folder, 'quorum.sock');
   const peer = isDirect
@@ -311,7 +314,8 @@ const cpu = (pids) =>
 const status = (pid, name) =>
   Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
 
-const deviceOf = ({ target }) => target.find((word) => word.startsWith('--filename=')).slice('--filename='.length);
+const deviceOf = ({ target }) =>
+  target.find((word) => word.startsWith('--filename=')).slice('--filename='.length);
 /** Where a file system of its own is mounted. */
 function fileSystemOf(server) {
   if (server.mounted === undefined) {
@@ -342,7 +346,10 @@ function pgbench(server, runtime) {
   const data = path.join(fileSystemOf(server), 'data');
   const programs = execFileSync('pg_config', ['--bindir']).toString().trim();
   const run = (program, ...words) =>
-    execFileSync('runuser', ['-u', 'nobody', '--', path.join(programs, program), ...words], { cwd: '/', stdio: 'pipe' }).toString();
+    execFileSync('runuser', ['-u', 'nobody', '--', path.join(programs, program), ...words], {
+      cwd: '/',
+      stdio: 'pipe',
+    }).toString();
   if (!fs.existsSync(data)) {
     for (const open of [folder, server.mounted]) fs.chmodSync(open, 0o777);
     run('initdb', data);
@@ -351,7 +358,9 @@ function pgbench(server, runtime) {
     run('pgbench', '-h', data, '-i', '-s', '10', 'postgres');
   }
   const before = cpu(server.pids);
-  const value = Number(/tps = ([\d.]+)/.exec(run('pgbench', '-h', data, '-c', '8', '-T', String(runtime), 'postgres'))[1]);
+  const value = Number(
+    /tps = ([\d.]+)/.exec(run('pgbench', '-h', data, '-c', '8', '-T', String(runtime), 'postgres'))[1],
+  );
   return { value, cpu: (cpu(server.pids) - before) / (value * runtime) };
 }
 /** Rows put into a database, one a transaction. */

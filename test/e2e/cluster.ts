@@ -27,6 +27,17 @@ export class Cluster {
       await createLab({ directory, names, clients, size: 16 * MiB, configuration, canFail: true }),
     );
   }
+  /** As `create`, with daemons that cannot be told to fail: they reach their disks as on a real host. */
+  static async plain(
+    hosts: number,
+    blockDevices: boolean,
+    configuration: (hosts: readonly LabHost[]) => string,
+  ): Promise<Cluster> {
+    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-e2e-'));
+    return new Cluster(
+      await createLab({ directory, names: hostNames(hosts), size: MiB, configuration, blockDevices }),
+    );
+  }
   /** Connected hosts with up-to-date disks. */
   static async ready(hosts: number): Promise<Cluster> {
     const cluster = await Cluster.create(hosts);
@@ -71,6 +82,14 @@ export class Cluster {
     const pid = daemonOf(this.host(index));
     if (pid === undefined) throw new Error(`${this.host(index).name} has no daemon`);
     return pid;
+  }
+  /** All daemons stand still, `meanwhile` is done, and they die with whatever they have started. */
+  async killAll(meanwhile: () => void): Promise<void> {
+    const daemons = this.lab.hosts.map((_, index) => this.daemon(index));
+    for (const pid of daemons) process.kill(pid, 'SIGSTOP');
+    meanwhile();
+    for (const pid of daemonsBelow(this.lab.directory)) process.kill(pid, 'SIGKILL');
+    await until('the daemons are gone', () => daemonsBelow(this.lab.directory).length === 0);
   }
   /** The last `lines` lines of every daemon. */
   logs(lines = 30): string {

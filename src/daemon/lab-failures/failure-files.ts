@@ -55,7 +55,7 @@ function readAll<T extends object>(
   isFailure: (value: unknown) => value is T,
 ): ReadonlyMap<string, T> {
   const found = new Map<string, T>();
-  for (const name of fs.readdirSync(directory)) {
+  for (const name of fs.existsSync(directory) ? fs.readdirSync(directory) : []) {
     if (!name.startsWith(prefix) || !name.endsWith(END)) continue;
     try {
       const value: unknown = JSON.parse(fs.readFileSync(path.join(directory, name), 'utf8'));
