@@ -23,6 +23,7 @@ const may = {
     'drbdadm',
     'drbdsetup',
     'system',
+    'control/channel/nbd-exchanges',
     'daemon/block-device',
     'daemon/lab-failures/failure-files',
   ],

@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import { MACHINE_RUN_DIRECTORY } from '../control/channel/minor-lock';
+import * as nbd from '../control/channel/nbd-exchanges';
 import { runDirectoryPath } from '../control/channel/run-directory';
 import { errorCode } from '../control/program/system-error';
 import { unixAddress } from '../system/socket-address';
@@ -11,16 +12,6 @@ import { connect, openSocket, prepared } from '../system/sockets';
 import { type BlockStore } from './block-store';
 import { refuse } from './tool';
 
-const OPTION_MAGIC = 0x49484156454f5054n; // IHAVEOPT
-const REQUEST_MAGIC = 0x25609513;
-const REPLY_MAGIC = 0x67446698;
-const EXPORT_NAME = 1;
-/** Fixed newstyle, and no zeros behind the answer. */
-const CLIENT_FLAGS = 3;
-const GREETING_BYTES = 18;
-const EXPORT_BYTES = 10;
-const Command = { READ: 0, WRITE: 1, DISCONNECT: 2, FLUSH: 3 } as const;
-const PIECE = 1 << 20;
 const SECTOR = 512;
 
 /** The socket of /dev/drbdN where the daemon exports it. A host that is not the whole machine has no say over /dev. */
@@ -44,10 +35,20 @@ function transfer(length: number, part: (done: number) => number): void {
     }
   }
 }
-const send = (fd: number, bytes: Uint8Array): void =>
-  transfer(bytes.length, (done) => fs.writeSync(fd, bytes, done));
-const receive = (fd: number, target: Uint8Array): void =>
-  transfer(target.length, (done) => fs.readSync(fd, target, done, target.length - done, null));
+
+function run<Result>(fd: number, exchange: nbd.Exchange<Result>): Result {
+  for (;;) {
+    const step = exchange.next();
+    if (step.done === true) return step.value;
+    if ('send' in step.value) {
+      const { send } = step.value;
+      transfer(send.length, (done) => fs.writeSync(fd, send, done));
+    } else {
+      const { fill } = step.value;
+      transfer(fill.length, (done) => fs.readSync(fd, fill, done, fill.length - done, null));
+    }
+  }
+}
 
 class ExportedStore implements BlockStore {
   readonly isBlockDevice = true;
@@ -60,40 +61,16 @@ class ExportedStore implements BlockStore {
     readonly size: number,
   ) {}
 
-  private send(command: number, offset: number, length: number, data?: Uint8Array): void {
-    const header = Buffer.alloc(28);
-    header.writeUInt32BE(REQUEST_MAGIC, 0);
-    header.writeUInt16BE(command, 6);
-    header.writeBigUInt64BE(BigInt(offset), 16);
-    header.writeUInt32BE(length, 24);
-    send(this.fd, data === undefined ? header : Buffer.concat([header, data]));
-  }
-
-  private request(command: number, offset: number, length: number, data?: Uint8Array): void {
-    this.send(command, offset, length, data);
-    const reply = Buffer.alloc(16);
-    receive(this.fd, reply);
-    const error = reply.readUInt32BE(4);
-    if (reply.readUInt32BE(0) !== REPLY_MAGIC) throw new Error('the daemon answers something else');
-    if (error === 0) return;
-    throw new Error(`the device below refuses it (error ${error})`);
-  }
-
   read(target: Uint8Array, offset: number): number {
     const length = Math.min(target.length, Math.max(0, this.size - offset));
-    for (let at = 0; at < length; at += PIECE) {
-      const part = target.subarray(at, Math.min(length, at + PIECE));
-      this.request(Command.READ, offset + at, part.length);
-      receive(this.fd, part);
-    }
+    for (let at = 0; at < length; at += nbd.PIECE)
+      run(this.fd, nbd.read(offset + at, target.subarray(at, Math.min(length, at + nbd.PIECE))));
     return length;
   }
 
   write(bytes: Uint8Array, offset: number): number {
-    for (let at = 0; at < bytes.length; at += PIECE) {
-      const part = bytes.subarray(at, at + PIECE);
-      this.request(Command.WRITE, offset + at, part.length, part);
-    }
+    for (let at = 0; at < bytes.length; at += nbd.PIECE)
+      run(this.fd, nbd.write(offset + at, bytes.subarray(at, at + nbd.PIECE)));
     return bytes.length;
   }
 
@@ -106,26 +83,15 @@ class ExportedStore implements BlockStore {
   }
 
   flush(): void {
-    this.request(Command.FLUSH, 0, 0);
+    run(this.fd, nbd.flush());
   }
 
   close(): void {
     if (!this.open) return;
     this.open = false;
-    this.send(Command.DISCONNECT, 0, 0);
+    run(this.fd, nbd.disconnect());
     fs.closeSync(this.fd);
   }
-}
-
-function chooseExport(fd: number): BlockStore {
-  const answer = Buffer.alloc(20);
-  answer.writeUInt32BE(CLIENT_FLAGS, 0);
-  answer.writeBigUInt64BE(OPTION_MAGIC, 4);
-  answer.writeUInt32BE(EXPORT_NAME, 12);
-  send(fd, answer);
-  const about = Buffer.alloc(EXPORT_BYTES);
-  receive(fd, about);
-  return new ExportedStore(fd, Number(about.readBigUInt64BE(0)));
 }
 
 /** Undefined: nobody listens any more. */
@@ -134,7 +100,7 @@ function greeted(file: string): number | undefined {
   try {
     return prepared(socket, (fd) => {
       connect(fd, unixAddress(file));
-      receive(fd, Buffer.alloc(GREETING_BYTES));
+      run(fd, nbd.greeting());
     });
   } catch {
     return undefined;
@@ -147,7 +113,7 @@ export function exportedStore(deviceName: string, env: NodeJS.ProcessEnv): Block
   const fd = file === undefined ? undefined : greeted(file);
   if (fd === undefined) return undefined;
   try {
-    return chooseExport(fd);
+    return new ExportedStore(fd, run(fd, nbd.openExport()));
   } catch {
     fs.closeSync(fd);
     const why = 'its resource has no data here, or is Primary on another host';

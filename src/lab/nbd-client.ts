@@ -1,17 +1,8 @@
-/** A small NBD client: enough to fill a device, read it back and change a little. */
+/** NBD on one of Node's sockets: enough to fill a device, read it back and change a little. */
 import net from 'node:net';
+import * as nbd from '../control/channel/nbd-exchanges';
 
-const OPTION_MAGIC = 0x49484156454f5054n;
-const REPLY_MAGIC = 0x67446698;
-const GO = 7;
-const ACK = 1;
-const INFO = 3;
-const READ = 0;
-const WRITE = 1;
-const DISCONNECT = 2;
-const FLUSH = 3;
-/** Bytes of one request. */
-export const PIECE = 1024 * 1024;
+export { PIECE } from '../control/channel/nbd-exchanges';
 
 /** Bytes as they come, taken in portions. */
 class Incoming {
@@ -54,6 +45,19 @@ class Incoming {
   }
 }
 
+async function run<Result>(
+  socket: net.Socket,
+  incoming: Incoming,
+  exchange: nbd.Exchange<Result>,
+): Promise<Result> {
+  for (;;) {
+    const step = exchange.next();
+    if (step.done === true) return step.value;
+    if ('send' in step.value) socket.write(step.value.send);
+    else step.value.fill.set(await incoming.take(step.value.fill.length));
+  }
+}
+
 export class NbdClient {
   private constructor(
     private readonly socket: net.Socket,
@@ -66,62 +70,37 @@ export class NbdClient {
   static async open(path: string): Promise<NbdClient> {
     const socket = net.connect(path);
     const incoming = new Incoming(socket);
-    const greeting = await incoming.take(18);
-    if (greeting.readBigUInt64BE(8) !== OPTION_MAGIC) throw new Error(`${path} does not speak NBD`);
-    const request = Buffer.alloc(4 + 16 + 6);
-    request.writeUInt32BE(3, 0);
-    request.writeBigUInt64BE(OPTION_MAGIC, 4);
-    request.writeUInt32BE(GO, 12);
-    request.writeUInt32BE(6, 16);
-    socket.write(request);
-    let size = 0;
-    for (;;) {
-      const head = await incoming.take(20);
-      const data = await incoming.take(head.readUInt32BE(16));
-      const type = head.readUInt32BE(12);
-      if (type === INFO && data.readUInt16BE(0) === 0) size = Number(data.readBigUInt64BE(2));
-      else if (type === ACK) return new NbdClient(socket, incoming, size);
-      else if (type !== INFO) {
-        socket.destroy();
-        throw new Error(`the device cannot be opened: ${data.toString('utf8')}`);
-      }
+    try {
+      await run(socket, incoming, nbd.greeting());
+      return new NbdClient(socket, incoming, await run(socket, incoming, nbd.openExport()));
+    } catch (error) {
+      socket.destroy();
+      throw error;
     }
   }
-  private async request(command: number, offset: number, length: number, data?: Uint8Array): Promise<void> {
-    const header = Buffer.alloc(28);
-    header.writeUInt32BE(0x25609513, 0);
-    header.writeUInt16BE(command, 6);
-    header.writeBigUInt64BE(BigInt(offset), 16);
-    header.writeUInt32BE(length, 24);
-    this.socket.write(header);
-    if (data !== undefined) this.socket.write(data);
-    const reply = await this.incoming.take(16);
-    const error = reply.readUInt32BE(4);
-    if (reply.readUInt32BE(0) !== REPLY_MAGIC) throw new Error('not an NBD reply');
-    if (error !== 0) throw new Error(`I/O error ${error} at byte ${offset}`);
+  private run(exchange: nbd.Exchange): Promise<void> {
+    return run(this.socket, this.incoming, exchange);
   }
   async read(offset: number, length: number): Promise<Buffer> {
-    await this.request(READ, offset, length);
-    return this.incoming.take(length);
+    const bytes = Buffer.alloc(length);
+    await this.run(nbd.read(offset, bytes));
+    return bytes;
   }
   write(offset: number, data: Uint8Array): Promise<void> {
-    return this.request(WRITE, offset, data.length, data);
+    return this.run(nbd.write(offset, data));
   }
   /** As if this program were killed. */
   abandon(): void {
     this.socket.destroy();
   }
   flush(): Promise<void> {
-    return this.request(FLUSH, 0, 0);
+    return this.run(nbd.flush());
   }
   /** The server closes the device before it closes the connection: afterwards the device is not open any more. */
   async close(): Promise<void> {
     if (this.socket.destroyed) return;
     const closed = new Promise((resolve) => this.socket.once('close', resolve));
-    const header = Buffer.alloc(28);
-    header.writeUInt32BE(0x25609513, 0);
-    header.writeUInt16BE(DISCONNECT, 6);
-    this.socket.write(header);
+    await this.run(nbd.disconnect());
     await closed;
   }
 }
