@@ -13,6 +13,9 @@ inputs:
   artifacts:
     description: Folder for logs, events, status and configuration
     default: udrbd-lab
+  artifact-name:
+    description: Name of the upload; by default udrbd-lab-JOB-INDEX, so that each job of a matrix has its own
+    default: ''
 runs:
   using: composite
   steps:
@@ -32,7 +35,7 @@ runs:
         udrbd lab run --hosts "$LAB_HOSTS" $LAB_OPTIONS --artifacts "$LAB_ARTIFACTS" -- bash -eo pipefail -c "$LAB_COMMAND"
     - name: Keep what tells why
       if: failure()
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
-        name: udrbd-lab
+        name: ${{ inputs.artifact-name || format('udrbd-lab-{0}-{1}', github.job, strategy.job-index) }}
         path: ${{ inputs.artifacts }}

@@ -42,7 +42,7 @@ function lacksPackages() {
     ([name, { version, optional }]) => name !== '' && optional !== true && present[name]?.version !== version,
   );
 }
-if (lacksPackages()) run('npm', ['ci', '--ignore-scripts', '--no-fund', '--no-audit']);
+if (lacksPackages()) run('npm', ['ci', '--include=dev', '--ignore-scripts', '--no-fund', '--no-audit']);
 const sources = Math.max(
   ...['src', 'grammar', 'scripts'].map((dir) => newest(path.join(root, dir))),
   mtime('package.json'),
