@@ -6,11 +6,14 @@ import { withoutSecrets } from './masked-secrets';
 const MAX_WIDTH = 100;
 const MAX_EXPECTED = 12;
 
-/** Where the line of a range begins and ends in the text. */
+/** Bytes on either side of a place that are more than can be shown. */
+const FAR = 1000;
+
+/** Where the line of a range begins and ends in the text, or its part around the range. */
 function lineBounds(text: string, offset: number): { readonly start: number; readonly end: number } {
   const start = text.lastIndexOf('\n', offset - 1) + 1;
   const end = text.indexOf('\n', offset);
-  return { start, end: end < 0 ? text.length : end };
+  return { start: Math.max(start, offset - FAR), end: Math.min(end < 0 ? text.length : end, offset + FAR) };
 }
 
 /** The part of a long line around the caret. */

@@ -19,6 +19,7 @@ import {
   wordTypes,
   WordTooLong,
 } from './tokens';
+import { partToScan } from './wrong-file';
 
 /**
  * The lexer: produces chevrotain's tokens by the longest-match rules of config-language.md 2. It is written by hand
@@ -177,10 +178,14 @@ export class Scanner {
   line = 1;
   private at = 0;
 
+  private readonly text: string;
+
   constructor(
-    private readonly text: string,
+    text: string,
     private readonly keepComments = false,
-  ) {}
+  ) {
+    this.text = partToScan(text);
+  }
 
   atEnd(): boolean {
     return this.at >= this.text.length;
@@ -222,6 +227,8 @@ export class Scanner {
         if (this.keepComments) this.comments.push({ startOffset: start, image: text.slice(start, at), line });
       } else {
         at = scanOdd(text, start, line, tokens);
+        // A hole in a file, as a crash leaves it, is one mistake.
+        while (char === 0 && text.charCodeAt(at) === 0) at++;
         // An unclosed quote ends with its line.
         if (text.charCodeAt(at - 1) === Char.newline) line++;
       }
