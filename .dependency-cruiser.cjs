@@ -15,7 +15,7 @@ const may = {
   daemon: ['engine', 'wire', 'metadata', 'control', 'options', 'language', 'system'],
   simulation: ['engine', 'wire', 'metadata', 'control', 'options'],
   rehearse: ['simulation', 'config', 'language', 'options', 'control'],
-  udrbd: ['lab', 'rehearse', 'config', 'language', 'metadata', 'control', 'drbdsetup'],
+  udrbd: ['lab', 'rehearse', 'drbdadm/report', 'config', 'language', 'metadata', 'control', 'drbdsetup'],
   lab: [
     'config',
     'language',

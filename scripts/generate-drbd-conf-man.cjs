@@ -288,7 +288,10 @@ resource data {
   `${bold('drbdadm')}(8), ${bold('drbdsetup')}(8), ${bold('drbdmeta')}(8), ${bold('drbdd')}(8)`,
 ];
 
-function generate(document, descriptions) {
+function generate(document, written) {
+  const descriptions = { ...written };
+  for (const [id, why] of Object.entries(document.withoutEffect))
+    descriptions[id] += ` No effect in udrbd: ${why}.`;
   const reference = sections.flatMap((section) => sectionReference(document, descriptions, section));
   return `${[...head, '.SH OPTIONS', ...reference, ...tail].join('\n')}\n`;
 }

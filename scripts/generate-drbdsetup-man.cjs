@@ -166,7 +166,10 @@ const tail = [
   `${bold('drbdadm')}(8), ${bold('drbdmeta')}(8), ${bold('drbd.conf')}(5)`,
 ];
 
-function generate(document, descriptions) {
+function generate(document, written) {
+  const descriptions = { ...written };
+  for (const [id, why] of Object.entries(document.withoutEffect))
+    descriptions[id] += ` No effect in udrbd: ${why}.`;
   const commands = Object.entries(document.drbdsetupCommandArguments);
   const lines = [
     ...head,

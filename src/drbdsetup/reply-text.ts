@@ -18,7 +18,9 @@ const stateStatus: ReadonlyMap<number, number> = new Map([
  * them.
  */
 function textOf(code: number, infoTexts: readonly string[]): string | undefined {
-  const isOfOtherNode = infoTexts.some((info) => info.startsWith('ambiguous node id'));
+  const isOfOtherNode = infoTexts.some((info) =>
+    /^(ambiguous node id|There is a bitmap for my own node id)/.test(info),
+  );
   return code === ErrorCode.MetaInvalid && isOfOtherNode
     ? 'The meta-data belong to another node id.'
     : errorCodeText(code);

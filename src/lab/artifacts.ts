@@ -7,6 +7,7 @@ import { type Lab, LabError } from './lab';
 import { hostEnvironment, type LabHost } from './lab-host';
 import { labStatus } from './lab-status';
 import { makeFolders } from './places';
+import { secretsRemoved } from '../language/masked-secrets';
 
 /** Milliseconds after which it is looked whether a host that was off is back. */
 const LOOK_AGAIN = 100;
@@ -26,7 +27,10 @@ export class Recorder {
     }
   }
   begin(lab: Lab): void {
-    fs.copyFileSync(lab.configFile, path.join(this.directory, 'drbd.conf'));
+    fs.writeFileSync(
+      path.join(this.directory, 'drbd.conf'),
+      secretsRemoved(fs.readFileSync(lab.configFile, 'utf8')),
+    );
     this.listen(lab);
     this.timer = setInterval(() => this.listen(lab), LOOK_AGAIN);
   }

@@ -47,6 +47,9 @@ function isLab(value: unknown): value is Lab {
 export function loadLab(directory: string): Lab | undefined {
   const file = path.join(directory, stateFile);
   if (!fs.existsSync(file)) return undefined;
+  // It names programs' configuration and handlers: whoever can write it decides what runs.
+  const reason = whyNotOurs(file);
+  if (reason !== undefined) throw new LabError(`The lab in ${directory} is not yours: ${reason}.`);
   let lab: unknown;
   try {
     lab = JSON.parse(fs.readFileSync(file, 'utf8'));
@@ -102,7 +105,7 @@ export function planHost(
 }
 
 const save = (lab: Lab): void =>
-  fs.writeFileSync(path.join(lab.directory, stateFile), `${JSON.stringify(lab, null, 2)}\n`);
+  fs.writeFileSync(path.join(lab.directory, stateFile), `${JSON.stringify(lab, null, 2)}\n`, { mode: 0o600 });
 
 /** Its hosts have changed: new ones get their files, and the configuration names them all. */
 export function changeHosts(lab: Lab, hosts: readonly LabHost[]): Lab {
@@ -124,7 +127,10 @@ function prepareDirectory(directory: string): string | undefined {
     const reason = whyNotOurs(directory);
     if (reason !== undefined)
       throw new LabError(`A lab in ${directory} is not safe: ${reason}. Choose another place with --dir.`);
-    return makeFolders(directory);
+    const made = makeFolders(directory);
+    // It may have been there before, and open to all; it is to hold disks and secrets.
+    fs.chmodSync(directory, 0o700);
+    return made;
   } catch (error) {
     if (error instanceof LabError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
@@ -154,10 +160,11 @@ export async function createLab(plan: LabPlan): Promise<Lab> {
   };
   // First what `destroyLab` needs, so that whatever follows can be undone.
   save(lab);
-  fs.writeFileSync(lab.configFile, plan.configuration(hosts));
+  fs.writeFileSync(lab.configFile, plan.configuration(hosts), { mode: 0o600 });
   for (const [index, host] of hosts.entries()) {
     createHostFiles(host, plan.size, plan.canFail);
-    if (host.configFile !== undefined) fs.writeFileSync(host.configFile, own[index]?.configuration ?? '');
+    if (host.configFile !== undefined)
+      fs.writeFileSync(host.configFile, own[index]?.configuration ?? '', { mode: 0o600 });
   }
   return lab;
 }

@@ -25,6 +25,8 @@ export interface Wishes {
 
 function planOf(directory: string, wishes: Wishes): LabPlan {
   const { hosts, clients, resources, volumes, size, blockDevices = false } = wishes;
+  if (blockDevices && process.geteuid?.() !== 0)
+    throw new LabError('--block-devices needs root. Without it each host exports its devices over NBD.');
   const common = { directory, size, blockDevices, canFail: true };
   if (wishes.config !== undefined)
     return { ...common, ...ownLabPlan(directory, wishes.config, (text) => say(1, text)) };

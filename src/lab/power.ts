@@ -1,6 +1,6 @@
 /** Hosts of a lab that crash, freeze, lose their power and come back. */
 import { hostState, killPrograms, markOff, signalHost } from './daemons';
-import { drbdadm } from './in-this-process';
+import { askDaemon, drbdadm } from './in-this-process';
 import { type Lab, LabError } from './lab';
 import { type LabHost } from './lab-host';
 import { changePower } from './links';
@@ -47,6 +47,8 @@ export async function continueHost(host: LabHost): Promise<void> {
 export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   if (hostState(host) === 'stopped')
     throw new LabError(`${host.name} is stopped: 'udrbd lab continue ${host.name}' resumes it.`);
+  if (hostState(host) === 'up' && (await askDaemon(lab, host, 'status')).stdout.includes('role:'))
+    throw new LabError(`${host.name} is up already: 'drbdadm adjust all' there starts what does not run.`);
   const peers = peersOf(lab, host);
   changePower(host, peers, false);
   await lookAgain(peers);

@@ -24,3 +24,10 @@ export function withoutSecrets(text: string, start: number, end: number): string
 export function wordsWithoutSecrets(words: readonly string[]): readonly string[] {
   return words.map((word) => word.replace(/^(--shared-secret=).+$/s, '$1***'));
 }
+
+/** In drbd.conf, also behind comments; in JSON; as an argument. A value that has no end runs to the end of its line. */
+const SHARED_SECRET =
+  /(shared-secret(?:"\s*:\s*|=|(?:\s|#[^\n]*\n)+))("(?:[^"\\\n]|\\.)*"?|(?:\\.|[^\s;])+)/g;
+
+/** A whole configuration, or output about one, for files that are passed on. It stays valid, and does not tell their lengths. */
+export const secretsRemoved = (text: string): string => text.replaceAll(SHARED_SECRET, '$1"(removed)"');

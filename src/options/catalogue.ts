@@ -135,6 +135,12 @@ export function drbdadmCommandContext(command: string): string | undefined {
   return new Map<string, string>(Object.entries(catalogue().drbdadmCommandContexts)).get(command);
 }
 
+/** Why the option with this id does nothing in the daemon; undefined: it acts. */
+export function whyWithoutEffect(id: string): string | undefined {
+  const reasons: Readonly<Record<string, string>> = catalogue().withoutEffect;
+  return reasons[id];
+}
+
 let deprecatedAliases: ReadonlyMap<string, string> | undefined;
 
 /** Old option names inside `syncer { }` and what they mean today (config-language.md 3.3). */

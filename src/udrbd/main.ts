@@ -12,8 +12,23 @@ import { rehearseCommand } from '../rehearse/command';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
 import { SetupError } from './setup-error';
+import { ControlError } from '../control/channel/control-error';
+import { writeReport } from '../drbdadm/report/write-report';
+import { programDirectory } from '../lab/lab-host';
+import { shadowWarning } from './shadowed-tools';
 
 declare const __UDRBD_VERSION__: string | undefined;
+
+function report(given: string | undefined): void {
+  try {
+    const { file, problems } = writeReport(given, programDirectory(), process.env);
+    for (const problem of problems) say(2, `Not collected: ${problem}`);
+    say(1, file);
+  } catch (error) {
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    throw new LabError(`The report cannot be written: ${error.message}`);
+  }
+}
 
 function describe(): Command {
   const program = new Command('udrbd')
@@ -43,17 +58,27 @@ function describe(): Command {
       const { status } = spawnSync(drbdadm, ['top', ...words], { stdio: 'inherit' });
       process.exitCode = status ?? 1;
     });
+  program
+    .command('report')
+    .description(
+      "write the state, configuration and logs of this host into one archive, for 'drbdadm why --from'",
+    )
+    .argument('[file]', 'default: udrbd-report-HOST-TIME.tar.gz')
+    .action(report);
   program.addCommand(labCommand());
   program.addCommand(rehearseCommand());
   return program;
 }
+
+const shadowed = shadowWarning(programDirectory(), process.env.PATH);
+if (shadowed !== undefined) say(2, shadowed);
 
 describe()
   .parseAsync()
   .catch((error: unknown) => {
     say(
       2,
-      error instanceof LabError || error instanceof SetupError
+      error instanceof ControlError || error instanceof LabError || error instanceof SetupError
         ? `udrbd: ${error.message}`
         : `udrbd: ${error instanceof Error ? error.stack : String(error)}`,
     );

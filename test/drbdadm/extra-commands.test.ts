@@ -67,16 +67,13 @@ describe('check', () => {
     ['secret-without-digest', ' cram-hmac-alg sha256;', ''],
     ['no-authentication', 'shared-secret "0123456789abcdef"; cram-hmac-alg sha256;', ''],
     ['digest-without-secret', 'shared-secret "0123456789abcdef";', ''],
-    ['tls-without-keys', 'protocol C;', 'protocol C; tls yes;'],
     ['unreachable-option', 'protocol C;', 'protocol C; tls-keyring "x";'],
-    ['protocol-a-blocks', 'protocol C;', 'protocol A; on-congestion block;'],
-    ['pull-ahead-without-a', 'protocol C;', 'protocol C; on-congestion pull-ahead;'],
     ['two-primaries-without-fencing', 'protocol C;', 'protocol C; allow-two-primaries yes;'],
     ['fencing-without-handler', 'protocol C;', 'protocol C; fencing resource-only;'],
     ['quorum-without-tiebreaker', 'common {', 'common { options { quorum majority; }'],
     ['no-disk', 'disk /dev/a;', 'disk none;'],
     ['unreachable-option', 'on alpha {', 'on alpha { options { auto-promote no; }'],
-    ['unreachable-option', 'protocol C;', 'protocol C; congestion-fill 1M;'],
+    ['option-without-effect', 'protocol C;', 'protocol C; congestion-fill 1M;'],
     ['unreachable-option', 'common {', 'common { options { on-no-quorum io-error; }'],
   ])('a reviewer warns: %s', async (id, from, to) => {
     const answer = await check(written(good.replace(from, to)), '--format', 'json');

@@ -86,7 +86,7 @@ test('another secret, or a secret on one host only', async () => {
   const secret = (text: string): readonly string[] => ['--cram-hmac-alg=sha256', `--shared-secret=${text}`];
   await meetWith([secret('one'), secret('two')], async () => {
     const text =
-      /refused, since .*the shared-secret is not the same on both hosts.*on both hosts: \$ drbdadm adjust/;
+      /refused, since .*the shared-secret is not the same on both hosts.*on both hosts: First make shared-secret the same.*\$ drbdadm adjust/;
     for (const index of [0, 1]) await untilWhy(index, 'refused', text);
   });
   await meetWith([secret('one'), ['--cram-hmac-alg=']], async () => {
@@ -108,7 +108,7 @@ test('a Primary whose peer has newer data', async () => {
   await untilWhy(
     0,
     'refused',
-    /beta refused, since .*this host is Primary and would have to fetch data.*\$ drbdadm secondary refused; drbdadm connect refused:beta/,
+    /beta refused, since .*this host is Primary and would have to fetch data.*\$ drbdadm secondary refused && drbdadm connect refused:beta/,
   );
   await untilWhy(1, 'refused', /refused by alpha, since .*on alpha: \$ drbdadm why refused/);
   for (const command of ['secondary', 'connect']) await drbdadm(0, command, 'refused');
@@ -190,7 +190,7 @@ test('a promotion that fencing forbids; after a power cut, whole data of which n
   await drbdadm(0, 'disconnect', 'fenced');
   expect((await cluster.ask(0, 'drbdadm', 'primary', 'fenced')).exitCode).toBe(11);
   expect(await why(0, 'fenced')).toMatch(
-    /fence-peer has not confirmed that beta cannot go on.*on beta: \$ drbdadm adjust fenced.*\$ drbdadm primary --force fenced only if/,
+    /fence-peer has not confirmed that beta cannot go on.*on beta: \$ drbdadm adjust fenced.*\$ drbdadm why --cluster fenced/,
   );
   await drbdadm(0, 'connect', 'fenced');
   await drbdadm(0, 'wait-connect', 'fenced');
@@ -205,7 +205,7 @@ test('a promotion that fencing forbids; after a power cut, whole data of which n
   expect(await why(1, 'first')).toMatch(/no quorum.*This host cannot become Primary/);
   expect((await cluster.ask(1, 'drbdadm', 'primary', 'fenced')).exitCode).toBe(17);
   expect(await why(1, 'fenced')).toMatch(
-    /not known whether data is the newest, since .*on alpha: \$ drbdadm adjust fenced.*on beta: \$ drbdadm primary --force fenced only if.*That needs good data: see there first/,
+    /not known whether data is the newest, since .*on alpha: \$ drbdadm adjust fenced.*on beta: \$ drbdadm why --cluster fenced.*That needs good data: see there first/,
   );
   await drbdadm(0, 'up', 'fenced', 'first');
   await untilWhy(1, 'first', WELL);

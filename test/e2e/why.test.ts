@@ -136,7 +136,8 @@ test('disconnected on purpose; what the peer sees; an outdated disk; a refused p
   );
   await keep(0, 'r0', 'DrbdOutOfSync', 'DrbdPeerGone');
   const there = await why(1, 'r0');
-  expect(there).toMatch(/data is outdated.*primary --force r0 only if the newer data is gone for good/);
+  expect(there).toMatch(/data is outdated.*\$ drbdadm why --cluster r0/);
+  expect(there).not.toMatch(/--force/);
   expect(there).toMatch(/waits for alpha.*alpha does not answer at 127\./);
   await drbdadm(0, 'connect', 'r0:beta');
   await untilWhy(0, 'r0', WELL);
@@ -159,11 +160,11 @@ test('split brain: who has what, and whose changes are lost', async () => {
   await keep(0, 'r0', 'DrbdOutOfSync', 'DrbdPeerGone', 'DrbdSplitBrain');
   const there = await why(1, 'r0');
   expect(there).toMatch(/128 KiB were changed here/);
-  const lost = /on the host whose changes are to be LOST: \$ (.*? --discard-my-data r0) overwrites all/.exec(
-    there,
-  )?.[1];
-  // What it says, word by word: on a host that stands alone already the first command may have nothing to do.
-  await cluster.ask(1, 'sh', '-c', lost ?? 'false');
+  const lost =
+    /on beta, if its changes are to be LOST: \$ (.*? --discard-my-data r0:alpha) once nothing/.exec(
+      there,
+    )?.[1];
+  await cluster.run(1, 'sh', '-c', lost ?? 'false');
   await drbdadm(0, 'connect', 'r0');
   for (const index of [0, 1]) await untilWhy(index, 'r0', WELL);
 });
@@ -188,7 +189,7 @@ test('data that have nothing in common', async () => {
   await untilWhy(
     0,
     'r3',
-    /other data than beta, since .*to be LOST: \$ drbdadm down r3; drbdadm create-md r3/,
+    /other data than beta, since .*to be LOST: \$ drbdadm down r3 && drbdadm create-md --force r3/,
   );
   await drbdadm(1, 'down', 'r3');
   await drbdadm(1, 'create-md', '--force', 'r3');
@@ -230,7 +231,7 @@ test('a disk that was detached, one that failed, and how the peer sees it', asyn
   await untilWhy(
     1,
     'r1',
-    /disk failed, since .*I\/O error.*drbdadm create-md r1; drbdadm attach r1 after a new disk/,
+    /disk failed, since .*I\/O error.*\$ drbdadm attach r1 if the disk is good.*drbdadm create-md r1 && drbdadm attach r1 after a new disk/,
   );
   fs.writeFileSync(path.join(faults(), 'fault_rate'), '0');
   await keep(1, 'r1', 'DrbdDiskFailed');
@@ -245,11 +246,7 @@ test('a host is lost: too few are left, or its fencing failed', async () => {
   for (const name of ['r1', 'r2']) await drbdadm(0, 'primary', name);
   process.kill(cluster.daemon(1), 'SIGKILL');
   await untilWhy(0, 'r1', /I\/O suspended: no quorum, since .*: beta missing.*on beta: \$ drbdadm adjust r1/);
-  await untilWhy(
-    0,
-    'r2',
-    /I\/O suspended: fencing, since .*fence-peer.*\$ drbdadm resume-io r2 only if the peer/,
-  );
+  await untilWhy(0, 'r2', /I\/O suspended: fencing, since .*fence-peer.*\$ drbdadm why --cluster r2/);
   await keep(0, 'r1', 'DrbdOutOfSync', 'DrbdPeerGone', 'DrbdQuorumLost');
   await restart(1);
   for (const name of ['r1', 'r2'] as const) await untilWhy(0, name, WELL);

@@ -1,8 +1,13 @@
 /** All that is to say about a resource on its host, worst first. */
+import { drbdadm } from './commands';
+import { driftFindings } from './configuration-drift';
 import { connectionFindings } from './connections';
 import { diskFindings } from './disks';
-import { type Case, type Finding } from './finding';
+import { divergenceFindings } from './diverged-data';
+import { type Case, type Finding, Weight } from './finding';
+import { caseOf, type HostState } from './host-state';
 import { promotionFindings } from './promotion';
+import { refusedCommandFindings } from './refused-commands';
 import { resyncFindings } from './resyncs';
 import { suspensionFindings } from './suspended-io';
 
@@ -10,8 +15,27 @@ export function diagnose(subject: Case): readonly Finding[] {
   return [
     ...suspensionFindings(subject),
     ...diskFindings(subject),
+    ...divergenceFindings(subject),
+    ...driftFindings(subject),
     ...connectionFindings(subject),
     ...resyncFindings(subject),
     ...promotionFindings(subject),
+    ...refusedCommandFindings(subject),
   ].sort((a, b) => b.weight - a.weight);
+}
+
+const notUp = (name: string): Finding => ({
+  id: 'not-up',
+  weight: Weight.Broken,
+  title: 'not up',
+  meaning: 'It is configured, and does not run on this host.',
+  data: 'Nothing is replicated to or from here, and there is no device.',
+  steps: [
+    { command: drbdadm('up', name), effect: 'starts it; what differs is copied from where it is newer' },
+  ],
+});
+
+export function diagnoseHost(state: HostState): readonly Finding[] {
+  const subject = caseOf(state);
+  return subject === undefined ? [notUp(state.name)] : diagnose(subject);
 }

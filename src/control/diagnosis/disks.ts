@@ -1,17 +1,24 @@
 /** This host's own disks. */
 import { type DeviceSnapshot, type PeerDeviceSnapshot } from '../contract/snapshot';
-import { ConnectionState, DiskState, ReplicationState } from '../contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../contract/states';
 import {
   type Case,
   type Finding,
-  goOnAlone,
+  askCluster,
+  isConnected,
   ofVolume,
   peerName,
   type Step,
   volumeName,
   Weight,
 } from './finding';
-import { isLater, lastLine, lastRequest } from './history';
+import { drbdadm, inTurn } from './commands';
+import { divergedPeers } from './diverged-data';
+import { lastLine, lastRequest } from './history';
+import { connectStep } from './not-connected';
+import { deviceRefusalWords } from './refusal-words';
+import { deviceRefusal } from './refusals';
+import { ErrorCode } from '../contract/codes';
 
 const peersOf = (subject: Case, volume: number): readonly PeerDeviceSnapshot[] =>
   subject.resource.connections.flatMap(({ peerDevices }) =>
@@ -34,128 +41,141 @@ const isFetching = (subject: Case, volume: number): boolean =>
 /** How to reach those who may have the data. */
 function connectSteps(subject: Case): readonly Step[] {
   const { name, connections } = subject.resource;
+  const diverged = divergedPeers(subject);
   return connections
-    .filter(({ info }) => info.connection !== ConnectionState.Connected)
+    .filter((connection) => !isConnected(connection) && !diverged.includes(connection))
     .map((connection) =>
       connection.info.connection === ConnectionState.StandAlone
-        ? {
-            command: `drbdadm connect ${name}:${peerName(connection)}`,
-            effect: 'fetches what is newer there; loses nothing',
-          }
+        ? connectStep(subject, connection)
         : {
             where: peerName(connection),
-            command: `drbdadm adjust ${name}`,
-            effect: 'brings it back, so that its newer data can be fetched; loses nothing',
+            command: drbdadm('adjust', name),
+            effect: 'brings it back, so that what is newer there can be fetched',
           },
     );
 }
 
-function diskless(subject: Case, device: DeviceSnapshot): Finding {
-  const { events } = subject;
-  const { volume } = device;
+/** New meta-data end what a disk holds: they are only offered while a connected peer has all of the data. */
+function replaceSteps(subject: Case, device: DeviceSnapshot): readonly Step[] {
+  if (!hasGoodPeer(subject, device.volume)) return [askCluster(subject)];
   const which = volumeName(subject, device);
-  const failed = lastLine(events, /^Local IO failed|local-io-error|failed to meet the disk-timeout/, {
-    volume,
-  });
-  const detached = lastRequest(events, ['detach'], true);
-  const attached = lastLine(events, /^disk\( Attaching -> /, { volume });
-  const refused = lastRequest(events, ['attach'], false);
-  const since = lastLine(events, /^disk\( .* -> (Diskless|Failed) \)/, { volume })?.at;
-  const data = hasGoodPeer(subject, volume)
-    ? 'Reads and writes go to a peer whose disk is good; here is no copy.'
-    : 'No connected peer has good data either: the device cannot be used.';
+  return [
+    {
+      command: inTurn(drbdadm('create-md', which), drbdadm('attach', which)),
+      effect: 'after a new disk has taken its place: fetches everything from a peer',
+      loses: 'whatever is on the new disk',
+    },
+  ];
+}
+
+function diskless(subject: Case, device: DeviceSnapshot): Finding {
+  const { events, configured, resource } = subject;
+  const { volume } = device;
+  const of = ofVolume(subject, volume);
+  const refusal = deviceRefusal(subject, volume);
   const attach: Step = {
-    command: `drbdadm attach ${which}`,
-    effect: 'fetches only what was changed meanwhile, from a peer',
+    command: drbdadm('attach', volumeName(subject, device)),
+    effect: 'uses the disk again; only what differs is copied, from where it is newer',
   };
-  const common = { weight: Weight.Broken, since, data } as const;
-  if (isLater(events, failed, attached) && isLater(events, failed, detached))
-    return {
-      ...common,
-      id: 'disk-failed',
-      title: `disk failed${ofVolume(subject, volume)}`,
-      meaning: `The disk gave an I/O error and was let go${ofVolume(subject, volume)} ("${failed?.text}"). The log of the system says more of the disk itself.`,
-      steps: [
-        {
-          command: `drbdadm create-md ${which}; drbdadm attach ${which}`,
-          effect:
-            'after a new disk has taken its place: fetches everything from a peer, and overwrites the new disk',
-        },
-        { ...attach, effect: `${attach.effect}: if the disk is good after all, as after a loose cable` },
-      ],
-    };
-  if (isLater(events, refused, attached))
+  const common = {
+    weight: Weight.Broken,
+    since: lastLine(events, /^disk\( .* -> (Diskless|Failed) \)/, { volume })?.at,
+    data: hasGoodPeer(subject, volume)
+      ? 'Reads and writes go to a peer whose disk is good; here is no copy.'
+      : 'No connected peer has good data either: the device cannot be used. This disk may hold the only copy of the last ' +
+        'writes: keep it, and make no new meta-data on it.',
+  } as const;
+  if (configured?.volumes.find((one) => one.volume === volume)?.stored === 'no-meta-data')
     return {
       ...common,
       id: 'not-attached',
-      title: `disk not attached${ofVolume(subject, volume)}`,
-      meaning: `The disk could not be attached: ${refused?.infoTexts.join(' ') || `error ${refused?.code}`}`,
-      steps: [{ ...attach, effect: `once that is mended: ${attach.effect}` }],
+      title: `disk has no meta-data${of}`,
+      meaning: `The configured disk${of} has no DRBD meta-data: it is new, or it is the wrong disk.`,
+      steps: replaceSteps(subject, device),
     };
+  if (refusal?.kind === 'disk-error')
+    return {
+      ...common,
+      id: 'disk-failed',
+      title: `disk failed${of}`,
+      meaning: deviceRefusalWords(refusal),
+      steps: [
+        { ...attach, effect: `if the disk is good after all, as after a loose cable: ${attach.effect}` },
+        ...replaceSteps(subject, device),
+      ],
+    };
+  if (refusal?.kind === 'attach-refused') {
+    const needsDemotion = refusal.code === ErrorCode.DataNotCurrent && resource.info.role === Role.Primary;
+    return {
+      ...common,
+      id: 'not-attached',
+      title: `disk not attached${of}`,
+      meaning: deviceRefusalWords(refusal),
+      steps: needsDemotion
+        ? [...connectSteps(subject), askCluster(subject)]
+        : [{ ...attach, effect: `once that is mended: ${attach.effect}` }],
+    };
+  }
   return {
     ...common,
     id: 'detached',
     weight: Weight.Degraded,
-    title: `no disk${ofVolume(subject, volume)}`,
+    title: `no disk${of}`,
     meaning:
-      detached === undefined
-        ? `No disk is attached here${ofVolume(subject, volume)}.`
-        : `'detach' was asked for on this host${ofVolume(subject, volume)}.`,
+      lastRequest(events, ['detach'], true) === undefined
+        ? `No disk is attached here${of}.`
+        : `'detach' was asked for on this host${of}.`,
     steps: [attach],
   };
 }
 
 function outdated(subject: Case, device: DeviceSnapshot): Finding {
-  const { name } = subject.resource;
   const { volume } = device;
   return {
     id: 'outdated',
     weight: Weight.Broken,
     title: `data is outdated${ofVolume(subject, volume)}`,
     since: lastLine(subject.events, /^disk\( .* -> Outdated \)/, { volume })?.at,
-    meaning: `A peer went on without this host, so what is on its disk${ofVolume(subject, volume)} is whole, and old.`,
+    meaning: `The disk${ofVolume(subject, volume)} is Outdated: it is consistent, and a peer has, or may have, newer data.`,
     data: 'This host cannot become Primary with it. Once it is connected to a peer with the newer data it fetches what it lacks.',
-    steps: [
-      ...connectSteps(subject),
-      {
-        command: `drbdadm primary --force ${name}`,
-        effect:
-          'only if the newer data is gone for good: goes on with the old data here. What peers wrote since then is LOST when they come back',
-      },
-    ],
+    steps: [...connectSteps(subject), askCluster(subject)],
   };
 }
+
+const firstSourceSteps = (name: string, volume: number): readonly Step[] => [
+  {
+    where: 'any host, if all disks are empty',
+    command: drbdadm('new-current-uuid', '--clear-bitmap', `${name}/${volume}`),
+    effect: 'takes all disks for equal as they are, and copies nothing',
+  },
+  {
+    where: 'the host whose data counts, if they are not',
+    command: drbdadm('primary', '--force', name),
+    effect: 'overwrites the disks of all other hosts with its data',
+    loses: 'whatever is on the disks of the other hosts',
+  },
+];
 
 function inconsistent(subject: Case, device: DeviceSnapshot): Finding {
   const { name } = subject.resource;
   const { volume } = device;
   const peers = peersOf(subject, volume);
   const since = lastLine(subject.events, /^disk\( .* -> Inconsistent \)/, { volume })?.at;
-  const isNew = peers.every(
-    ({ info }) => info.disk === DiskState.Inconsistent || info.disk === DiskState.DUnknown,
-  );
+  const disks = peers.filter(({ info }) => info.intentionalDiskless !== true);
+  const areAllHere = disks.every(({ info }) => info.disk === DiskState.Inconsistent);
   const isFresh =
-    isNew && device.statistics !== undefined && /^0{15}[0-9A-F]$/.test(device.statistics.currentUuid);
+    !hasGoodPeer(subject, volume) && /^0{15}[0-9A-F]$/.test(device.statistics?.currentUuid ?? '');
   if (isFresh)
     return {
       id: 'new-disk',
       weight: Weight.Broken,
       title: `new: nobody has said which data counts${ofVolume(subject, volume)}`,
       since,
-      meaning: `The meta-data is new (create-md), and no host has been made the first source${ofVolume(subject, volume)}.`,
+      meaning: areAllHere
+        ? `The meta-data is new (create-md), and no host has been made the first source${ofVolume(subject, volume)}.`
+        : `The meta-data is new (create-md)${ofVolume(subject, volume)}. Whether a host that is not connected has data is unknown.`,
       data: 'The device cannot be used before that.',
-      steps: [
-        {
-          where: 'the host whose data counts',
-          command: `drbdadm primary --force ${name}`,
-          effect: 'overwrites the disks of all other hosts with its data',
-        },
-        {
-          where: 'any host, if all disks are empty and all hosts connected',
-          command: `drbdadm new-current-uuid --clear-bitmap ${name}/${volume}`,
-          effect: 'takes all disks for equal as they are, and copies nothing',
-        },
-      ],
+      steps: areAllHere ? firstSourceSteps(name, volume) : [...connectSteps(subject), askCluster(subject)],
     };
   return {
     id: 'inconsistent',
@@ -166,14 +186,7 @@ function inconsistent(subject: Case, device: DeviceSnapshot): Finding {
     data: hasGoodPeer(subject, volume)
       ? 'Reads are answered by a peer with good data. This host alone cannot be used.'
       : 'It cannot be used without a peer that has the whole data.',
-    steps: [
-      ...connectSteps(subject),
-      {
-        command: `drbdadm primary --force ${name}`,
-        effect:
-          'only if all good copies are gone for good: takes the mixture for the data. File systems on it will be damaged, and peers are overwritten',
-      },
-    ],
+    steps: [...connectSteps(subject), askCluster(subject)],
   };
 }
 
@@ -185,7 +198,7 @@ function consistent(subject: Case, device: DeviceSnapshot): Finding {
     title: `not known whether data is the newest${ofVolume(subject, volume)}`,
     since: lastLine(subject.events, /^disk\( .* -> Consistent \)/, { volume })?.at,
     meaning: `The disk is whole${ofVolume(subject, volume)}. Whether a peer has newer data shows when they meet.`,
-    steps: [...connectSteps(subject), goOnAlone(subject)],
+    steps: [...connectSteps(subject), askCluster(subject)],
   };
 }
 

@@ -1,6 +1,11 @@
 /** What is to say about a resource, in words for whoever has to decide what to do. */
 import { type JournalEntry } from '../contract/journal';
+import { type DeviceOpener } from '../contract/openers';
+import { type ResourceFacts } from '../contract/refusals';
 import { type ConnectionSnapshot, type DeviceSnapshot, type ResourceSnapshot } from '../contract/snapshot';
+import { ConnectionState } from '../contract/states';
+import { drbdadm } from './commands';
+import { type Configured } from './host-state';
 
 /** Worst first in lists: data or service are lost, redundancy is, something is under way, or good to know. */
 export const Weight = { Broken: 3, Degraded: 2, Working: 1, Note: 0 } as const;
@@ -10,8 +15,12 @@ export type Weight = (typeof Weight)[keyof typeof Weight];
 export interface Step {
   /** A host, or which one to choose; absent: this one. */
   readonly where?: string;
+  /** What has to be done before, and no command of ours can do. */
+  readonly first?: string;
   readonly command: string;
   readonly effect: string;
+  /** The data that it gives up. */
+  readonly loses?: string;
 }
 
 export interface Finding {
@@ -29,14 +38,26 @@ export interface Finding {
   readonly steps: readonly Step[];
 }
 
+/** A running resource as one host sees it. */
 export interface Case {
   readonly host: string;
   readonly resource: ResourceSnapshot;
   /** Oldest first; empty where only the present state is known. */
   readonly events: readonly JournalEntry[];
+  /** Absent for a kernel module and for the daemon of an older release: then the log is read. */
+  readonly facts?: ResourceFacts | undefined;
+  readonly configured?: Configured | undefined;
+  readonly openers?: readonly DeviceOpener[] | undefined;
 }
 
 export const peerName = ({ name, peerNodeId }: ConnectionSnapshot): string => name || `node ${peerNodeId}`;
+
+export const isConnected = ({ info }: ConnectionSnapshot): boolean =>
+  info.connection === ConnectionState.Connected;
+
+/** Sectors that are out of sync with this peer. */
+export const changedHere = ({ peerDevices }: ConnectionSnapshot): number =>
+  peerDevices.reduce((sum, { statistics }) => sum + (statistics?.outOfSync ?? 0), 0);
 
 /** `r0`, or with more than one volume `r0/1`. */
 export const volumeName = ({ resource }: Case, { volume }: DeviceSnapshot | { volume: number }): string =>
@@ -46,9 +67,13 @@ export const volumeName = ({ resource }: Case, { volume }: DeviceSnapshot | { vo
 export const ofVolume = ({ resource }: Case, volume: number): string =>
   resource.devices.length === 1 ? '' : ` of volume ${volume}`;
 
-/** For a host that cannot ask the others whether they went on without it. */
-export const goOnAlone = ({ resource }: Case): Step => ({
-  command: `drbdadm primary --force ${resource.name}`,
+/** `a`, `a and b`, `a, b and c`. */
+export const listed = (names: readonly string[]): string =>
+  names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+
+/** One host cannot tell who has the newest data, so it leaves every step that forces something to this one. */
+export const askCluster = ({ resource }: Case): Step => ({
+  command: drbdadm('why', '--cluster', resource.name),
   effect:
-    'only if the missing hosts are certainly off: goes on with the data here. If they are not, or have newer data, both sides differ (split brain)',
+    'asks all hosts who has the newest data and prints one plan; changes nothing. With --gone HOST it plans without a host that will not come back',
 });

@@ -1,118 +1,164 @@
 /** A peer that this host does not try to reach, or does not get to. */
+import { type ConnectionRefusal } from '../contract/refusals';
 import { type ConnectionSnapshot } from '../contract/snapshot';
-import { ConnectionState, connectionStateName } from '../contract/states';
-import { type Case, type Finding, peerName, type Step, Weight } from './finding';
+import { ConnectionState, connectionStateName, Role } from '../contract/states';
+import { drbdadm, inTurn, onConnection } from './commands';
+import { demoteStep, isOpen } from './demote';
+import { askCluster, type Case, changedHere, type Finding, peerName, type Step, Weight } from './finding';
 import { isLater, lastLine, lastRequest, sinceDown } from './history';
 import { clock, sizeText } from './quantities';
-import { CONNECTED, connectStep, lastRefusal } from './refusals';
+import { connectionRefusalWords } from './refusal-words';
+import { CONNECTED, connectionRefusal } from './refusals';
 
 export const LOST = /^conn\( Connected -> /;
 const DISCONNECTED_HERE = /^conn\( \w+ -> Disconnecting \).*\[disconnect\]/;
-const REFUSED_THERE = /^conn\( \w+ -> Disconnecting \).*\[receive-disconnect\]/;
 /** The peer took the connection, and ended it before both had agreed. */
 const TURNED_AWAY = /^conn\( Connecting -> (?:NetworkFailure|BrokenPipe|TearDown) \)/;
 
-export const changedHere = ({ peerDevices }: ConnectionSnapshot): number =>
-  peerDevices.reduce((sum, { statistics }) => sum + (statistics?.outOfSync ?? 0), 0);
-
-/** What is written here goes nowhere else. */
-function alone(connection: ConnectionSnapshot): string {
+/** What each side may have that the other one lacks. */
+function apart({ events, resource }: Case, connection: ConnectionSnapshot): string {
   const sectors = changedHere(connection);
   const peer = peerName(connection);
-  return sectors === 0
-    ? `This host has nothing that ${peer} lacks.`
-    : `${sizeText(sectors)} here may differ from ${peer}; only that is copied once they are connected.`;
+  if (connection.peerDevices.every(({ info }) => info.intentionalDiskless === true))
+    return `${peer} has no disk of its own.`;
+  const here =
+    sectors === 0
+      ? `No change made here is waiting for ${peer}.`
+      : `${sizeText(sectors)} here may differ from ${peer}.`;
+  const wasPrimary = /peer\( Primary -> /.test(lastLine(events, LOST, { peer: connection.name })?.text ?? '');
+  const risk = resource.info.role === Role.Primary ? '' : ' Promoting this host now risks a split brain.';
+  return wasPrimary
+    ? `${here} ${peer} was Primary when the connection ended, and may have newer data.${risk}`
+    : `${here} Whether ${peer} has newer data is unknown until they are connected.`;
 }
 
 const askThere = (subject: Case, where: string): Step => ({
   where,
-  command: `drbdadm why ${subject.resource.name}`,
+  command: drbdadm('why', subject.resource.name),
   effect: 'says what it looks like from there; changes nothing',
 });
 
-function standAlone(subject: Case, connection: ConnectionSnapshot): Finding {
-  const { resource, events } = subject;
-  const { name, peerNodeId } = connection;
+export const connectStep = ({ resource }: Case, connection: ConnectionSnapshot): Step => ({
+  command: onConnection(resource.name, connection, 'connect'),
+  effect: 'connects; what differs is copied from where it is newer',
+});
+
+function stepsAfter(
+  subject: Case,
+  connection: ConnectionSnapshot,
+  refusal: ConnectionRefusal,
+): readonly Step[] {
   const peer = peerName(connection);
-  const last = (text: RegExp): ReturnType<typeof lastLine> => lastLine(events, text, { peer: name });
-  const began = lastRequest(events, ['connect'], true, peerNodeId);
-  const refusal = lastRefusal(subject, connection);
-  const connect = connectStep(resource.name, peer);
+  const isAlone = connection.info.connection === ConnectionState.StandAlone;
+  const connect = isAlone ? [connectStep(subject, connection)] : [];
+  const adjust = {
+    command: drbdadm('adjust', subject.resource.name),
+    effect: 'applies the configuration and connects again',
+  };
+  const { first } = connectionRefusalWords(refusal, subject.host, peer);
+  if (first !== undefined) return [{ where: 'both hosts', first, ...adjust }];
+  switch (refusal.kind) {
+    case 'primary-is-older': {
+      const demote = demoteStep(subject);
+      const command = inTurn(demote.command, ...connect.map((step) => step.command));
+      const effect = `${demote.effect}${isOpen(subject) ? '. Then it' : ', and'} fetches what is newer on ${peer}`;
+      return [
+        { command, effect },
+        { where: peer, ...adjust },
+      ];
+    }
+    case 'refused-by-peer':
+      return [
+        askThere(subject, peer),
+        askCluster(subject),
+        { where: `${subject.host}, once the other host is ready`, ...adjust },
+      ];
+    case 'not-exposed-data':
+    case 'peer-lacks-writes':
+    case 'two-primaries':
+      return [askCluster(subject)];
+    default:
+      return [...connect, askThere(subject, peer)];
+  }
+}
+
+function refused(subject: Case, connection: ConnectionSnapshot, refusal: ConnectionRefusal): Finding {
+  const peer = peerName(connection);
+  const { title, words } = connectionRefusalWords(refusal, subject.host, peer);
   const common = {
     weight: Weight.Degraded,
-    since: last(/-> StandAlone \)/)?.at,
-    data: alone(connection),
-  } as const;
-  if (
-    isLater(events, last(DISCONNECTED_HERE), last(CONNECTED)) &&
-    isLater(events, last(DISCONNECTED_HERE), began)
-  )
+    data: apart(subject, connection),
+    steps: stepsAfter(subject, connection, refusal),
+  };
+  const since = (text: RegExp): number | undefined =>
+    lastLine(subject.events, text, { peer: connection.name })?.at;
+  if (connection.info.connection !== ConnectionState.StandAlone)
     return {
       ...common,
-      id: 'disconnected',
-      title: `disconnected from ${peer}`,
-      meaning: `'disconnect' was asked for on this host, so it does not try to reach ${peer} any more (StandAlone).`,
-      steps: [connect],
-    };
-  if (refusal !== undefined)
-    return {
-      ...common,
-      id: 'refused',
-      title: `${peer} refused`,
-      meaning: `This host and ${peer} did not accept each other: ${refusal.words} ("${refusal.line.text}"). It does not try again (StandAlone).`,
-      steps: refusal.steps,
-    };
-  if (isLater(events, last(REFUSED_THERE), last(CONNECTED)))
-    return {
-      ...common,
-      id: 'refused-there',
-      title: `refused by ${peer}`,
-      meaning: `${peer} refused the connection, and knows why. This host does not try again (StandAlone).`,
-      steps: [askThere(subject, peer), connect],
+      id: 'waiting-for-peer',
+      title: title ?? `waits for ${peer}`,
+      since: since(LOST),
+      meaning: `${peer} answers and is not accepted: ${words}. This host goes on trying.`,
     };
   return {
     ...common,
-    id: 'stand-alone',
-    title: `disconnected from ${peer}`,
-    meaning: `This host does not try to reach ${peer} (StandAlone): nobody has told it to, or it gave up.`,
-    steps: [connect],
+    id: refusal.kind === 'refused-by-peer' ? 'refused-there' : 'refused',
+    title: title ?? `${peer} refused`,
+    since: since(/-> StandAlone \)/),
+    meaning: `This host and ${peer} did not accept each other: ${words}. It does not try again (StandAlone).`,
   };
 }
 
-function silence(connection: ConnectionSnapshot): string {
-  const where = connection.paths.map(({ remote }) => `${remote.host}:${remote.port}`).join(' and ');
-  const state = connectionStateName(connection.info.connection);
-  return (
-    `${peerName(connection)} does not answer at ${where || 'any address: no path is configured'} (${state}). It is off, the resource ` +
-    'is not up there, it was disconnected there, or the network does not let them through.'
-  );
+function standAlone(subject: Case, connection: ConnectionSnapshot): Finding {
+  const { events } = subject;
+  const peer = peerName(connection);
+  const last = (text: RegExp): ReturnType<typeof lastLine> =>
+    lastLine(events, text, { peer: connection.name });
+  const asked = last(DISCONNECTED_HERE);
+  const isWanted =
+    isLater(events, asked, last(CONNECTED)) &&
+    isLater(events, asked, lastRequest(events, ['connect'], true, connection.peerNodeId));
+  return {
+    id: isWanted ? 'disconnected' : 'stand-alone',
+    weight: Weight.Degraded,
+    title: `disconnected from ${peer}`,
+    since: last(/-> StandAlone \)/)?.at,
+    meaning: isWanted
+      ? `'disconnect' was asked for on this host, so it does not try to reach ${peer} any more (StandAlone).`
+      : `This host does not try to reach ${peer} (StandAlone): nobody has told it to, or it gave up.`,
+    data: apart(subject, connection),
+    steps: [connectStep(subject, connection)],
+  };
 }
+
+export const addressesOf = ({ paths }: ConnectionSnapshot): string =>
+  paths.map(({ remote }) => `${remote.host}:${remote.port}`).join(' and ') ||
+  'any address: no path is configured';
 
 function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
   const { resource, events } = subject;
   const about = { peer: connection.name };
   const peer = peerName(connection);
-  const refusal = lastRefusal(subject, connection);
   const turnedAway = lastLine(events, TURNED_AWAY, about);
   const state =
-    refusal !== undefined
-      ? `${peer} answers and is not accepted: ${refusal.words}.`
-      : turnedAway !== undefined && isLater(events, turnedAway, lastLine(events, CONNECTED, about))
-        ? `${peer} answered last at ${clock(turnedAway.at)}, and ended the connection before both had agreed: it knows why.`
-        : silence(connection);
+    turnedAway !== undefined && isLater(events, turnedAway, lastLine(events, CONNECTED, about))
+      ? `${peer} answered last at ${clock(turnedAway.at)}, and ended the connection before both had agreed: it knows why.`
+      : `${peer} does not answer at ${addressesOf(connection)} (${connectionStateName(connection.info.connection)}). It is off, ` +
+        'the resource is not up there, it was disconnected there, or the network does not let them through.';
   return {
     id: 'waiting-for-peer',
     weight: Weight.Degraded,
     title: `waits for ${peer}`,
     since: lastLine(events, LOST, about)?.at,
     meaning: `${state} This host goes on trying.`,
-    data: alone(connection),
+    data: apart(subject, connection),
     steps: [
       askThere(subject, peer),
       {
         where: peer,
-        command: `drbdadm adjust ${resource.name}`,
-        effect: 'starts what is configured and does not run there; its disk gets what was changed here',
+        command: drbdadm('adjust', resource.name),
+        effect:
+          'starts what is configured and does not run there; what differs is copied from where it is newer',
       },
     ],
   };
@@ -120,6 +166,8 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
 
 export function notConnected(subject: Case, connection: ConnectionSnapshot): Finding {
   const present = { ...subject, events: sinceDown(subject.events) };
+  const refusal = connectionRefusal(subject, connection);
+  if (refusal !== undefined) return refused(present, connection, refusal);
   return connection.info.connection === ConnectionState.StandAlone
     ? standAlone(present, connection)
     : waiting(present, connection);

@@ -2,6 +2,7 @@
 import { type PeerDeviceSnapshot } from '../contract/snapshot';
 import { DiskState, ReplicationState } from '../contract/states';
 import { type Case, peerName, type Step, volumeName } from './finding';
+import { drbdadm } from './commands';
 
 export interface Place {
   readonly subject: Case;
@@ -45,7 +46,7 @@ function heldByPeer({ subject, peer, peerDevice }: Place): Omit<Pause, 'isTurn'>
       steps: [
         {
           where: peer,
-          command: `drbdadm why ${subject.resource.name}`,
+          command: drbdadm('why', subject.resource.name),
           effect: 'says which of the two; changes nothing',
         },
       ],
@@ -55,7 +56,7 @@ function heldByPeer({ subject, peer, peerDevice }: Place): Omit<Pause, 'isTurn'>
     steps: [
       {
         where: peer,
-        command: `drbdadm resume-sync ${volumeName(subject, peerDevice)}`,
+        command: drbdadm('resume-sync', volumeName(subject, peerDevice)),
         effect: 'lets it go on; nothing is lost',
       },
     ],
@@ -70,7 +71,7 @@ export function pauseOf(place: Place): Pause {
   if (info.resyncSuspUser) {
     causes.push("'pause-sync' was asked for on this host");
     steps.push({
-      command: `drbdadm resume-sync ${volumeName(subject, peerDevice)}`,
+      command: drbdadm('resume-sync', volumeName(subject, peerDevice)),
       effect: 'lets it go on; nothing is lost',
     });
   }

@@ -1,8 +1,9 @@
 /** A `primary` that was refused, and not made up for since. */
 import { StateCode, stateCodeText } from '../contract/codes';
 import { ConnectionState, DiskState, Role } from '../contract/states';
-import { type Case, type Finding, goOnAlone, peerName, type Step, Weight } from './finding';
+import { type Case, type Finding, askCluster, peerName, type Step, Weight } from './finding';
 import { isLater, lastLine, lastRequest } from './history';
+import { drbdadm } from './commands';
 
 /** Who said no, by name. */
 const DECLINED = /^Declined by peer (\S+)/m;
@@ -14,14 +15,14 @@ function wayOut(
 ): { readonly now: string; readonly steps: readonly Step[] } {
   const { name, connections, devices } = subject.resource;
   const rival = connections.find(({ info }) => info.role === Role.Primary);
-  const take = { command: `drbdadm primary ${name}`, effect: 'tries again; overwrites nothing' };
+  const take = { command: drbdadm('primary', name), effect: 'tries again; overwrites nothing' };
   if (rival !== undefined)
     return {
       now: `${peerName(rival)} is Primary, and only one host may be.`,
       steps: [
         {
           where: peerName(rival),
-          command: `drbdadm secondary ${name}`,
+          command: drbdadm('secondary', name),
           effect: 'gives it up, once nothing uses the device there (unmount it first); nothing is lost',
         },
         take,
@@ -34,7 +35,7 @@ function wayOut(
       steps: [
         {
           where: decliner,
-          command: `drbdadm why ${name}`,
+          command: drbdadm('why', name),
           effect: 'says why it declined, and who is Primary; changes nothing',
         },
         take,
@@ -47,10 +48,10 @@ function wayOut(
       steps: [
         ...lost.map((where) => ({
           where,
-          command: `drbdadm adjust ${name}`,
+          command: drbdadm('adjust', name),
           effect: 'connects it again; then this host may become Primary',
         })),
-        goOnAlone(subject),
+        askCluster(subject),
       ],
     };
   if (devices.some((device) => device.info.disk !== DiskState.UpToDate))

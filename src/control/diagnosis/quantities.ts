@@ -26,3 +26,6 @@ export function durationText(seconds: number): string {
 
 /** Local time, `2026-12-22 01:29:43`. */
 export const clock = (at: number): string => new Date(at).toLocaleString('sv-SE').slice(0, 19);
+
+/** Where a few KiB decide: `32728 KiB`, from sectors. */
+export const exactSizeText = (sectors: number): string => `${Math.ceil(sectors / 2)} KiB`;

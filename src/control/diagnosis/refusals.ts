@@ -1,67 +1,101 @@
-/** What the two sides said of each other before they gave up. */
+/** The reason for which a connection or a disk was refused: as the engine recorded it, or else as its log tells. */
 import { type JournalLine } from '../contract/journal';
+import { type ConnectionRefusal, type DeviceRefusal } from '../contract/refusals';
 import { type ConnectionSnapshot } from '../contract/snapshot';
-import { type Case, peerName, type Step } from './finding';
-import { isLater, lastLine } from './history';
-
-export interface Refusal {
-  readonly line: JournalLine;
-  readonly words: string;
-  readonly steps: readonly Step[];
-}
+import { Role } from '../contract/states';
+import { type Case, isConnected } from './finding';
+import { isLater, lastLine, lastRequest, sinceDown } from './history';
 
 export const CONNECTED = /^conn\( \w+ -> Connected \)/;
-const OLDER_PRIMARY = /^I shall become SyncTarget, but I am primary/;
 
-/** The first word that fits explains it. */
-const patterns: readonly (readonly [RegExp, string])[] = [
-  [/^Authentication of peer failed/, 'the shared-secret is not the same on both hosts'],
-  [/AuthChallenge|AuthResponse|P_AUTH_/, 'only one of the hosts has cram-hmac-alg, or another one'],
-  [/^incompatible (\S+) settings/, 'the option $1 is not the same on both hosts'],
-  [/^Peer presented a node_id/, 'the node-id of the peer is another one than configured here'],
-  [/^Peer expects me to have a node_id/, 'the peer has another node-id configured for this host'],
-  [/TLS/, 'the hosts do not agree on encryption'],
-  [OLDER_PRIMARY, 'this host is Primary and would have to fetch data from the peer'],
+type Reading = (found: RegExpExecArray, volume: number) => ConnectionRefusal;
+const ofVolume =
+  (kind: 'primary-is-older' | 'not-exposed-data' | 'client-has-disk'): Reading =>
+  (_, volume) => ({ kind, volume });
+
+/** The lines of the kernel module, which are those of the daemon, too. */
+const lines: readonly (readonly [RegExp, Reading])[] = [
+  [/^Split-Brain detected .*unresolved/, (_, volume) => ({ kind: 'split-brain', volume, peerUuid: '' })],
+  [/^Unrelated data/, (_, volume) => ({ kind: 'unrelated-data', volume, peerUuid: '' })],
+  [/^Authentication of peer failed/, () => ({ kind: 'wrong-secret' })],
+  [/AuthChallenge|AuthResponse|P_AUTH_/, () => ({ kind: 'authentication-setup' })],
+  [
+    /^(?:incompatible|Different(?= csums)) (\S+) settings/,
+    ([, option = '']) => ({ kind: 'setting', option }),
+  ],
+  [/^incompatible DRBD dialects.*/, ([text]) => ({ kind: 'protocol-version', text })],
+  [
+    /^Peer presented a node_id of (\d+) instead of (\d+)/,
+    ([, one, two]) => ({ kind: 'peer-node-id', presented: Number(one), configured: Number(two) }),
+  ],
+  [
+    /^Peer expects me to have a node_id of (\d+) instead of (\d+)/,
+    ([, one, two]) => ({ kind: 'own-node-id', expected: Number(one), configured: Number(two) }),
+  ],
+  [/^TLS handshake failed.*/, ([text]) => ({ kind: 'tls', text })],
+  [
+    /^The peer's disk size is too small! \((\d+) < (\d+)/,
+    ([, has, needs], volume) => ({
+      kind: 'peer-disk-too-small',
+      volume,
+      available: Number(has),
+      needed: Number(needs),
+    }),
+  ],
+  [
+    /^I shall become SyncTarget.*but I am primary|^Remote node has more recent data/,
+    ofVolume('primary-is-older'),
+  ],
+  [/^Current UUID of peer does not match my exposed UUID/, ofVolume('not-exposed-data')],
+  [/^The peer is configured to be diskless but presents/, ofVolume('client-has-disk')],
 ];
+const REFUSED_THERE = /^conn\( \w+ -> Disconnecting \).*\[receive-disconnect\]/;
 
-export const connectStep = (name: string, peer: string): Step => ({
-  command: `drbdadm connect ${name}:${peer}`,
-  effect:
-    'connects; what differs is copied from where it is newer. After changes on both hosts nothing is copied',
-});
+export const isRefusalLine = (text: string): boolean => lines.some(([pattern]) => pattern.test(text));
 
-function stepsAfter(text: string, name: string, peer: string): readonly Step[] {
-  if (OLDER_PRIMARY.test(text))
-    return [
-      {
-        command: `drbdadm secondary ${name}; drbdadm connect ${name}:${peer}`,
-        effect: `once nothing uses the device here: fetches what is newer on ${peer}, over what is here`,
-      },
-    ];
-  return [
-    {
-      where: 'both hosts',
-      command: `drbdadm adjust ${name}`,
-      effect: 'after the configuration is the same on both; overwrites nothing by itself',
-    },
-    connectStep(name, peer),
-  ];
+function read({ text, volume = 0 }: JournalLine): ConnectionRefusal | undefined {
+  for (const [pattern, reading] of lines) {
+    const found = pattern.exec(text);
+    if (found !== null) return reading(found, volume);
+  }
+  return undefined;
 }
 
-const isRefusal = (text: string): boolean => patterns.some(([pattern]) => pattern.test(text));
-
-/** What stood in the way since they were connected last. */
-export function lastRefusal({ resource, events }: Case, connection: ConnectionSnapshot): Refusal | undefined {
-  const about = { peer: connection.name };
-  const line = events.findLast(
-    (entry): entry is JournalLine =>
-      entry.kind === 'line' && entry.peer === connection.name && isRefusal(entry.text),
-  );
-  const [pattern, words = ''] = patterns.find(([one]) => one.test(line?.text ?? '')) ?? [];
-  if (line === undefined || !isLater(events, line, lastLine(events, CONNECTED, about))) return undefined;
-  return {
-    line,
-    words: words.replace('$1', pattern?.exec(line.text)?.[1] ?? ''),
-    steps: stepsAfter(line.text, resource.name, peerName(connection)),
-  };
+function refusalInLog(
+  { resource, events: all }: Case,
+  { name }: ConnectionSnapshot,
+): ConnectionRefusal | undefined {
+  const events = sinceDown(all);
+  const connected = lastLine(events, CONNECTED, { peer: name });
+  const recent = events
+    .slice(connected === undefined ? 0 : events.lastIndexOf(connected))
+    .filter((entry): entry is JournalLine => entry.kind === 'line' && entry.peer === name);
+  const refusal = recent.map(read).findLast((one) => one !== undefined);
+  if (refusal?.kind === 'primary-is-older' && resource.info.role !== Role.Primary) return undefined;
+  if (refusal !== undefined) return refusal;
+  return recent.some(({ text }) => REFUSED_THERE.test(text)) ? { kind: 'refused-by-peer' } : undefined;
 }
+
+export function connectionRefusal(
+  subject: Case,
+  connection: ConnectionSnapshot,
+): ConnectionRefusal | undefined {
+  if (isConnected(connection)) return undefined;
+  if (subject.facts === undefined) return refusalInLog(subject, connection);
+  return subject.facts.connections.find(({ peerNodeId }) => peerNodeId === connection.peerNodeId)?.refusal;
+}
+
+export function deviceRefusal({ facts, events }: Case, volume: number): DeviceRefusal | undefined {
+  if (facts !== undefined) return facts.volumes.find((one) => one.volume === volume)?.refusal;
+  const attached = lastLine(events, /^disk\( Attaching -> /, { volume });
+  const refused = lastRequest(events, ['attach'], false);
+  const failed = lastLine(events, /^Local IO failed|failed to meet the disk-timeout/, { volume });
+  if (refused !== undefined && isLater(events, refused, attached) && isLater(events, refused, failed))
+    return { kind: 'attach-refused', code: refused.code, text: refused.infoTexts.join(' ') };
+  if (failed === undefined || !isLater(events, failed, attached)) return undefined;
+  return { kind: 'disk-error', place: /failed in (\w+)/.exec(failed.text)?.[1] ?? 'disk-timeout' };
+}
+
+/** The peer has the newer data, and this host may not take it while it is Primary. */
+export const isSuperseded = (subject: Case): boolean =>
+  subject.resource.connections.some((one) => connectionRefusal(subject, one)?.kind === 'primary-is-older');

@@ -6,6 +6,7 @@ import { lastLine } from './history';
 import { pauseOf, type Place } from './paused-resyncs';
 import { durationText, sizeText } from './quantities';
 import { progressOf } from './resync-speed';
+import { drbdadm, inTurn } from './commands';
 
 const paused: readonly number[] = [ReplicationState.PausedSyncS, ReplicationState.PausedSyncT];
 /** Agreed on, and not under way yet. */
@@ -74,8 +75,9 @@ function different({ subject, peer, peerDevice }: Place): Finding {
     data: 'Both disks count as good. Which block is right is not known; the one of the Primary will count.',
     steps: [
       {
-        command: `drbdadm disconnect ${name}:${peer}; drbdadm connect ${name}:${peer}`,
+        command: inTurn(drbdadm('disconnect', `${name}:${peer}`), drbdadm('connect', `${name}:${peer}`)),
         effect: 'copies the marked blocks, from the Primary if there is one',
+        loses: 'what the other disk holds in these blocks',
       },
     ],
   };

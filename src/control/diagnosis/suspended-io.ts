@@ -1,7 +1,10 @@
 /** I/O that stands still or ends in errors, by its cause; and lost quorum. */
 import { ConnectionState, Role } from '../contract/states';
-import { type Case, type Finding, peerName, type Step, Weight } from './finding';
+import { demoteStep, openerNames } from './demote';
+import { isSuperseded } from './refusals';
+import { askCluster, type Case, type Finding, peerName, type Step, Weight } from './finding';
 import { lastLine } from './history';
+import { drbdadm } from './commands';
 
 const since = ({ events }: Case, cause: string): number | undefined =>
   lastLine(events, new RegExp(`susp-io\\( .* -> \\S*${cause}\\S* \\)`))?.at;
@@ -12,13 +15,20 @@ const missing = ({ resource }: Case): readonly string[] =>
     .map((connection) => peerName(connection));
 
 const bringBack = (subject: Case): readonly Step[] =>
-  missing(subject).map((peer) => ({
-    where: peer,
-    command: `drbdadm adjust ${subject.resource.name}`,
-    effect: 'starts and connects it; I/O goes on as soon as enough hosts are there, and nothing is lost',
-  }));
+  isSuperseded(subject)
+    ? [demoteStep(subject)]
+    : missing(subject).map((peer) => ({
+        where: peer,
+        command: drbdadm('adjust', subject.resource.name),
+        effect:
+          'starts and connects it; I/O goes on as soon as enough hosts are there, unless another one has taken over',
+      }));
 
-const STILL = 'Reads and writes wait and are not lost; programs that use the device hang until then.';
+const HANG = 'programs that use the device hang until then.';
+const waits = (subject: Case): string =>
+  isSuperseded(subject)
+    ? `Another host has taken over and has newer data. Writes that wait here can never complete: they fail when this host is demoted, and ${HANG}`
+    : `Reads and writes wait, and ${HANG} If another host has taken over meanwhile, which is unknown here, they will fail.`;
 
 function quorum(subject: Case): Finding | undefined {
   const { resource } = subject;
@@ -34,31 +44,28 @@ function quorum(subject: Case): Finding | undefined {
     since: lastLine(subject.events, /quorum\( yes -> no \)/)?.at,
     meaning: `Too few hosts are connected to be sure that no others go on elsewhere${peers.length > 0 ? `: ${peers.join(', ')} missing` : ''}.`,
     data: info.suspQuorum
-      ? STILL
+      ? waits(subject)
       : isPrimary
         ? 'Reads and writes end in errors (on-no-quorum io-error).'
         : 'This host cannot become Primary.',
-    steps: [
-      ...bringBack(subject),
-      {
-        command: `drbdsetup resource-options ${resource.name} --quorum off`,
-        effect:
-          'only if the missing hosts are certainly off: goes on without them. If they are not, both sides change the data (split brain)',
-      },
-    ],
+    steps: [...bringBack(subject), askCluster(subject)],
   };
 }
 
 function byUser(subject: Case): Finding {
-  const { name } = subject.resource;
+  const { name, info } = subject.resource;
+  // resume-io lifts every kind of suspension, also those that protect the data.
+  const isOnlyCause = !info.suspFencing && !info.suspNoData && !info.suspQuorum;
   return {
     id: 'suspended-user',
     weight: Weight.Broken,
     title: 'I/O suspended: by a user',
     since: since(subject, 'user'),
     meaning: "'suspend-io' was asked for on this host.",
-    data: STILL,
-    steps: [{ command: `drbdadm resume-io ${name}`, effect: 'lets I/O go on; nothing is lost' }],
+    data: `Reads and writes wait and are not lost; ${HANG}`,
+    steps: isOnlyCause
+      ? [{ command: drbdadm('resume-io', name), effect: 'lets I/O go on; nothing is lost' }]
+      : [askCluster(subject)],
   };
 }
 
@@ -70,21 +77,21 @@ function noData(subject: Case): Finding {
     title: 'I/O suspended: no data',
     since: since(subject, 'no-disk'),
     meaning: 'Neither this host nor a connected peer has a disk with the present data.',
-    data: STILL,
+    data: waits(subject),
     steps: [
       ...devices
         .filter((device) => device.disk === undefined && device.info.intentionalDiskless !== true)
         .map(({ volume }) => ({
-          command: `drbdadm attach ${name}/${volume}`,
-          effect: 'uses the disk here again; I/O goes on, and nothing is lost',
+          command: drbdadm('attach', `${name}/${volume}`),
+          effect: 'uses the disk here again; I/O goes on if it has the present data',
         })),
       ...bringBack(subject),
+      askCluster(subject),
     ],
   };
 }
 
 function fencing(subject: Case): Finding {
-  const { name } = subject.resource;
   const handler = lastLine(subject.events, /fence-peer/);
   return {
     id: 'suspended-fencing',
@@ -94,22 +101,24 @@ function fencing(subject: Case): Finding {
     meaning:
       `A peer was lost, and the handler fence-peer has not confirmed that it cannot go on with the data: it still runs, or failed` +
       `${handler === undefined ? '' : ` ("${handler.text}")`}.`,
-    data: STILL,
-    steps: [
-      ...bringBack(subject),
-      {
-        command: `drbdadm resume-io ${name}`,
-        effect:
-          'only if the peer is certainly off: goes on without it. If it is not, both may change the data (split brain)',
-      },
-    ],
+    data: waits(subject),
+    steps: [...bringBack(subject), askCluster(subject)],
   };
 }
+
+const failing = (subject: Case): Finding => ({
+  id: 'io-fails',
+  weight: Weight.Broken,
+  title: 'I/O fails: demoted by force',
+  meaning: `This host was demoted while ${openerNames(subject)} had the device open. All I/O fails, and it cannot become Primary, until that program is stopped or the file system is unmounted.`,
+  steps: [],
+});
 
 export function suspensionFindings(subject: Case): readonly Finding[] {
   const { info } = subject.resource;
   return [
     quorum(subject),
+    info.failIo ? failing(subject) : undefined,
     info.suspUser ? byUser(subject) : undefined,
     info.suspNoData ? noData(subject) : undefined,
     info.suspFencing ? fencing(subject) : undefined,

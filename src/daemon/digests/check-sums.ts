@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib';
 import { crc32c } from '../../metadata/crc32c';
 import { type Digest } from '../../engine/ports';
 import { xxhash64 } from './xxhash64';
+import { type CheckSumName } from '../../control/program/digest-names';
 
 const littleEndian = (value: number, size: number): Uint8Array =>
   Uint8Array.from({ length: size }, (_, index) => value >>> (8 * index));
@@ -47,7 +48,7 @@ export function crcT10Dif(bytes: Uint8Array): number {
 }
 
 /** By the kernel's names. */
-export const checkSums: ReadonlyMap<string, Digest> = new Map([
+export const checkSums: ReadonlyMap<CheckSumName, Digest> = new Map<CheckSumName, Digest>([
   ['crc32c', { size: 4, digest: (data: Uint8Array) => littleEndian(crc32c(data), 4) }],
   // The kernel's begins with zero and inverts nothing.
   ['crc32', { size: 4, digest: (data: Uint8Array) => littleEndian(~crc32(data, 0xffffffff), 4) }],

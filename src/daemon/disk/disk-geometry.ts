@@ -1,6 +1,6 @@
 /** What kind of thing an opened disk is, and what it can do. Nothing here waits on the event loop. */
 import fs from 'node:fs';
-import { BLOCK_SIZES } from '../../engine/size/device-limits';
+import { BLOCK_SIZES } from '../../control/contract/option-refusals';
 import { directAlignmentOf, logicalBlockSizeOf, sizeOf } from '../../system/file-calls';
 import { checked } from '../../system/libc';
 

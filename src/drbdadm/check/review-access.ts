@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { type Address, type Config, type Connection, type Origin, type Resource } from '../../config/model';
 import { type Diagnostic } from '../../language/diagnostic';
-import { setting, warning } from './review';
+import { error, setting, warning } from './review';
 
 const isLoopback = ({ family, address }: Address): boolean =>
   family === 'ipv6' ? address.replace(/[[\]]/g, '') === '::1' : address.startsWith('127.');
@@ -50,7 +50,7 @@ function reviewTls(resource: Resource): readonly Diagnostic[] {
     if (tls?.value !== 'yes') return [];
     const missing = tlsFiles.filter((name) => setting(netOptions, name) === undefined);
     if (missing.length === 0) return [];
-    return [warning('tls-without-keys', tls.origin, `tls yes is refused without ${missing.join(' and ')}`)];
+    return [error('tls-without-keys', tls.origin, `tls yes is refused without ${missing.join(' and ')}`)];
   });
 }
 

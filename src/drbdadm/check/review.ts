@@ -25,6 +25,14 @@ export function warning(id: string, origin: Origin, message: string, remedy?: st
   };
 }
 
+export function error(id: string, origin: Origin, message: string): Diagnostic {
+  return {
+    ...warning(id, origin, message),
+    severity: 'error',
+    text: `${origin.display}:${origin.line}: ${message}`,
+  };
+}
+
 function diskfulHosts(resource: Resource): number {
   return resource.hosts.filter((host) =>
     host.volumes.some((volume) => volume.disk !== undefined && volume.disk !== 'none'),
@@ -38,8 +46,24 @@ function reviewQuorum(resource: Resource): readonly Diagnostic[] {
   return [warning('quorum-without-tiebreaker', quorum.origin, message)];
 }
 
+/** Quorum counts hosts. With two disks there is no number of copies that also lets one of them fail. */
+function reviewRedundancy(resource: Resource): readonly Diagnostic[] {
+  const quorum = setting(resource.options.resource, 'quorum');
+  const copies = setting(resource.options.resource, 'quorum-minimum-redundancy')?.value ?? 'off';
+  if (
+    quorum === undefined ||
+    quorum.value === 'off' ||
+    diskfulHosts(resource) < 3 ||
+    !/^(off|1)$/.test(copies)
+  )
+    return [];
+  const message =
+    'a host whose disk has failed still votes, so a write can complete on a single disk and be missing after a fail-over';
+  return [warning('failed-disk-still-votes', quorum.origin, message, 'quorum-minimum-redundancy majority;')];
+}
+
 /** Where an error keeps connections from being made, the options that they would have got. */
-function netOptionsOf({ connections, options }: Resource): readonly OptionList[] {
+export function netOptionsOf({ connections, options }: Resource): readonly OptionList[] {
   return connections.length === 0 ? [options.net] : connections.map(({ netOptions }) => netOptions);
 }
 
@@ -59,25 +83,6 @@ function reviewConnection(resource: Resource, net: OptionList): readonly Diagnos
     found.push(
       warning('secret-without-digest', secret.origin, 'shared-secret has no effect without cram-hmac-alg'),
     );
-  const protocol = setting(net, 'protocol');
-  const congestion = setting(net, 'on-congestion');
-  if (protocol?.value.toUpperCase() === 'A' && congestion?.value === 'block')
-    found.push(
-      warning(
-        'protocol-a-blocks',
-        congestion.origin,
-        'protocol A with on-congestion block waits for the network',
-        'on-congestion pull-ahead;',
-      ),
-    );
-  if (protocol?.value.toUpperCase() !== 'A' && congestion?.value === 'pull-ahead')
-    found.push(
-      warning(
-        'pull-ahead-without-a',
-        congestion.origin,
-        'on-congestion pull-ahead works with protocol A only',
-      ),
-    );
   const primaries = setting(net, 'allow-two-primaries');
   const fencing = setting(net, 'fencing');
   if (primaries?.value === 'yes' && fencing?.value !== 'resource-and-stonith')
@@ -86,7 +91,7 @@ function reviewConnection(resource: Resource, net: OptionList): readonly Diagnos
         'two-primaries-without-fencing',
         primaries.origin,
         `two primaries in resource ${resource.name} without fencing end in split brain`,
-        'fencing resource-and-stonith;',
+        setting(net, 'protocol')?.value.toUpperCase() === 'A' ? undefined : 'fencing resource-and-stonith;',
       ),
     );
   return found;
@@ -104,8 +109,6 @@ function reviewFencing(resource: Resource): readonly Diagnostic[] {
 /** Options of a connection that do something only when another one is set so. */
 const conditions: ReadonlyMap<string, { readonly on: string; readonly isSet: (value: string) => boolean }> =
   new Map([
-    ['congestion-fill', { on: 'on-congestion', isSet: (value) => value !== 'block' }],
-    ['congestion-extents', { on: 'on-congestion', isSet: (value) => value !== 'block' }],
     ['csums-after-crash-only', { on: 'csums-alg', isSet: (value) => value !== '' }],
     ['tls-keyring', { on: 'tls', isSet: (value) => value === 'yes' }],
     ['tls-privkey', { on: 'tls', isSet: (value) => value === 'yes' }],
@@ -168,6 +171,7 @@ export function reviewConfiguration(config: Config, machine = thisMachine): read
   const ofResources = config.resources.flatMap((resource) => [
     ...reviewDisks(resource),
     ...reviewQuorum(resource),
+    ...reviewRedundancy(resource),
     ...reviewFencing(resource),
     ...reviewUnused(resource),
     ...reviewConditions(resource.options.resource),

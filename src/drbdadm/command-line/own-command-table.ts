@@ -4,7 +4,7 @@ export interface ExtraCommand {
   /** What follows the name in a usage line. */
   readonly usage: string;
   readonly summary: string;
-  /** Options without dashes; those with a value list what it may be. */
+  /** Options without dashes; those with a value list what it may be, or nothing if it is free. */
   readonly options: Readonly<Record<string, readonly string[] | 'alone'>>;
   /** What the plain words are, for completion. */
   readonly words: 'files' | 'resources' | 'commands' | 'shells';
@@ -68,9 +68,18 @@ export type ExtraCommandName = (typeof extraCommands)[number]['name'];
 export const liveCommands = [
   {
     name: 'why',
-    usage: '[RESOURCE...]',
-    summary: 'say what state a resource is in, how that came about, and which command helps',
-    options: {},
+    usage: '[RESOURCE...] [--cluster | --from ARCHIVE...] [--gone HOST] [--keep HOST] [--json] [--check]',
+    summary:
+      'say what state a resource is in, how that came about, and which command helps; with --cluster one plan for all hosts',
+    options: {
+      cluster: 'alone',
+      from: 'alone',
+      state: 'alone',
+      gone: [],
+      keep: [],
+      json: 'alone',
+      check: 'alone',
+    },
     words: 'resources',
   },
   {
@@ -105,7 +114,7 @@ const takingValue = new Set(['-c', '-t', '-E', '-s', '-m', '-p', '-n', '-W']);
 const longTakingValue =
   /^--(config-file|config-to-test|config-to-exclude|drbdsetup|drbdmeta|drbd-proxy-ctl|sh-varname|setup-option)$/;
 
-function valuesOf(words: readonly string[], letter: string, name: string): readonly string[] {
+export function valuesOf(words: readonly string[], letter: string, name: string): readonly string[] {
   const values: string[] = [];
   words.forEach((word, index) => {
     const next = words[index + 1];
@@ -195,7 +204,8 @@ export function optionProblem(
     if (value === undefined && takes) at += 1;
     const given = value ?? (takes ? extra.after[at] : undefined);
     if (takes && given === undefined) return `option '${word}' needs a value`;
-    if (Array.isArray(values) && !values.includes(given ?? '')) return `--${name} is ${values.join(' or ')}`;
+    if (Array.isArray(values) && values.length > 0 && !values.includes(given ?? ''))
+      return `--${name} is ${values.join(' or ')}`;
     if (values === 'alone' && value !== undefined) return `option '--${name}' takes no value`;
   }
   return undefined;

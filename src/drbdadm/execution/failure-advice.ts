@@ -25,9 +25,15 @@ export function failureAdvice(
     const [, stored = '', configured = ''] = nodeIds;
     return (
       `the meta-data on this disk are valid, and those of node-id ${stored}: write 'node-id ${stored};' for this host ` +
-      `again,\n  or keep ${configured} and change it in them, too (drbdadm dump-md, drbdmeta restore-md)`
+      `again,\n  or keep ${configured} and change it in them, too (drbdadm dump-md, drbdmeta restore-md): write 'node-id ${configured};' in\n  the dump, and swap the numbers of 'peer[${stored}]' and 'peer[${configured}]'`
     );
   }
+  const own = /There is a bitmap for my own node id \((\d+)\)/.exec(complaint)?.[1];
+  if (own !== undefined)
+    return (
+      `the meta-data on this disk are valid, and know node-id ${own} as a peer, as on a copy of another host's disk: in a dump\n` +
+      `  (drbdadm dump-md) swap the numbers of 'peer[${own}]' and of the section of that host, then drbdmeta restore-md`
+    );
   if (noMetaData.test(complaint) || (tool === 'drbdmeta' && code === NO_META_DATA && complaint === ''))
     return `a disk that is new to DRBD gets its meta-data by 'drbdadm create-md ${resource}'`;
   if (notUp.test(complaint))

@@ -36,6 +36,9 @@ export function optionScopes(resource: Resource): readonly OptionScope[] {
   return [...base, ...volumes, ...connections];
 }
 
+export const writtenValue = ({ name, value }: OptionSetting): string =>
+  name === 'shared-secret' ? '(secret)' : value;
+
 export function optionPlace(option: OptionSetting): string {
   if (option.implied) return 'implied';
   return `${option.origin.file}:${option.origin.line}${option.inherited ? ' (inherited)' : ''}`;
@@ -46,7 +49,7 @@ export function explainResource(resource: Resource, wanted: string | undefined):
   const rows = optionScopes(resource).flatMap((scope) =>
     scope.options
       .filter((option) => wanted === undefined || option.name === wanted)
-      .map((option) => [scope.name, option.name, option.value, optionPlace(option)] as const),
+      .map((option) => [scope.name, option.name, writtenValue(option), optionPlace(option)] as const),
   );
   if (rows.length === 0) return wanted === undefined ? '' : undefined;
   const width = (column: 0 | 1 | 2): number => Math.max(...rows.map((row) => row[column].length));

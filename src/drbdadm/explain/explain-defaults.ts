@@ -2,10 +2,10 @@
 import { nearestWord } from '../../config/nearest-word';
 import { type Resource } from '../../config/model';
 import { durationText, sizeText } from '../../control/diagnosis/quantities';
-import { allOptions, optionsInGroup } from '../../options/catalogue';
+import { allOptions, optionsInGroup, whyWithoutEffect } from '../../options/catalogue';
 import { type OptionSpec, type Scale } from '../../options/option-spec';
 import { defaultText, parseConfigValue } from '../../options/value';
-import { optionPlace, optionScopes, type OptionScope } from './explain-command';
+import { optionPlace, optionScopes, type OptionScope, writtenValue } from './explain-command';
 import { descriptions, filled } from '../help/command-help';
 
 interface Row {
@@ -66,7 +66,12 @@ function rowsOf(scope: OptionScope, wanted: string | undefined): readonly Row[] 
   const specs = scope.groups.flatMap(optionsInGroup);
   const set = scope.options.map((option): Row => {
     const spec = specs.find(({ name }) => name === option.name);
-    return { spec, name: option.name, value: shownValue(spec, option.value), place: optionPlace(option) };
+    return {
+      spec,
+      name: option.name,
+      value: shownValue(spec, writtenValue(option)),
+      place: optionPlace(option),
+    };
   });
   const names = new Set(set.map(({ name }) => name));
   const others = specs.filter(({ name }) => !names.has(name)).flatMap(defaultRow);
@@ -105,7 +110,10 @@ export function explainWithDefaults(
     const description = spec === undefined ? undefined : words[spec.id];
     if (spec === undefined || typeof description !== 'string' || said.has(spec.id)) return line;
     said.add(spec.id);
-    return line + filled(description, '      ');
+    const why = whyWithoutEffect(spec.id);
+    return (
+      line + filled(why === undefined ? description : `${description} No effect in udrbd: ${why}.`, '      ')
+    );
   };
   return blocks
     .map((block) => `${filled(block.names.join(', '), '')}${block.rows.map(rowText).join('')}`)

@@ -82,7 +82,8 @@ function optionValues(): ReadonlyMap<string, ListedValues> {
   }
   for (const { name: command, options } of own)
     for (const [name, values] of Object.entries(options))
-      if (values !== 'alone') found.set(`'${command} --${name}'`, { values, required: true });
+      if (values !== 'alone' && values.length > 0)
+        found.set(`'${command} --${name}'`, { values, required: true });
   return found;
 }
 

@@ -15,8 +15,11 @@ import { planInWords } from '../plan/plan-words';
 import { reviewConfiguration } from '../check/review';
 import { reviewAccess } from '../check/review-access';
 import { reviewFstab } from '../check/review-fstab';
+import { reviewOptions } from '../check/review-options';
+import { lossesOf } from '../plan/plan-losses';
 
 export interface ExtraIo {
+  readonly env: NodeJS.ProcessEnv;
   readonly programName: string;
   readonly ownDirectory: string;
   /** Width of the terminal that standard output is; undefined if it is none. */
@@ -65,7 +68,12 @@ function check(extra: ExtraCommandLine, io: ExtraIo, services: ExtraServices): n
   const clean = loaded.exitCode === undefined && config.valid;
   const further = clean ? configuration().validateResources(config, { dump: false }).diagnostics : [];
   const certain = [...loaded.diagnostics, ...further];
-  const advice = [...reviewConfiguration(config), ...reviewAccess(config), ...reviewFstab(config)];
+  const advice = [
+    ...reviewOptions(config),
+    ...reviewConfiguration(config),
+    ...reviewAccess(config),
+    ...reviewFstab(config),
+  ];
   const diagnostics = [...certain, ...advice.filter((found) => !isKnown(found, certain))];
   const findings = { diagnostics, sources: loaded.sources };
   io.stdout(checkReport(findings, format));
@@ -127,10 +135,11 @@ async function plan(extra: ExtraCommandLine, io: ExtraIo, services: ExtraService
   const made = await services.plan([...extra.before, ...words]);
   if (typeof made === 'number') return made;
   if (words.length < extra.after.length || io.columns?.() === undefined) {
-    io.stdout(`${JSON.stringify(made.plan, null, 2)}\n`);
+    const destroys = lossesOf(made.plan, made.running);
+    io.stdout(`${JSON.stringify({ ...made.plan, ...(destroys.length > 0 && { destroys }) }, null, 2)}\n`);
     return 0;
   }
-  const { text, complaints, exitCode } = planInWords(made.plan, made.running);
+  const { text, complaints, exitCode } = planInWords(made.plan, made.running, !io.env.NO_COLOR);
   io.stderr(complaints);
   io.stdout(text);
   return exitCode;

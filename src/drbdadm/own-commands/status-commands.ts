@@ -5,10 +5,16 @@ import { driverVersion } from '../../control/program/driver-version';
 import { isTerminal } from '../../control/program/terminal';
 import { type runDrbdsetup } from '../../drbdsetup/run';
 import { configuration } from '../bundles/configuration';
-import { type ExtraCommandLine, type LiveCommandName, plainWords } from '../command-line/own-command-table';
+import {
+  type ExtraCommandLine,
+  type LiveCommandName,
+  plainWords,
+  valuesOf,
+} from '../command-line/own-command-table';
 import { addressFinder } from '../host/local-addresses';
 import { answerUsage } from '../help/command-help';
 import { type TextOutput } from '../text-output';
+import { type LocalHost } from '../why/ask-host';
 
 export interface LiveIo extends TextOutput {
   readonly env: NodeJS.ProcessEnv;
@@ -45,14 +51,7 @@ export async function runLiveCommand(extra: ExtraCommandLine<LiveCommandName>, i
   const names = plainWords(extra.after, []);
   switch (extra.name) {
     case 'why':
-      return (await import('../why/why-command')).runWhy(names, {
-        env,
-        host,
-        columns: io.columns(),
-        load: () => load(extra, env, Buffer.from(host, 'utf8').toString('latin1')),
-        stdout,
-        stderr,
-      });
+      return why(extra, io, host, { stdout, stderr });
     case 'top':
       return top(extra, io, host);
     case 'status':
@@ -69,6 +68,45 @@ export async function runLiveCommand(extra: ExtraCommandLine<LiveCommandName>, i
   }
 }
 
+async function why(
+  extra: ExtraCommandLine<LiveCommandName>,
+  io: LiveIo,
+  name: string,
+  output: TextOutput,
+): Promise<number> {
+  const { after } = extra;
+  const [source = 'host', another] = (['cluster', 'from', 'state'] as const).filter((one) =>
+    after.includes(`--${one}`),
+  );
+  if (another !== undefined) {
+    io.stderr(`drbdadm why: --${source} and --${another} do not go together\n`);
+    return 1;
+  }
+  const { labDirectory, labHosts } = await import('../top/lab-hosts');
+  const local = (host: { readonly name: string; readonly env: NodeJS.ProcessEnv }): LocalHost => ({
+    ...host,
+    load: () => load(extra, host.env, Buffer.from(host.name, 'utf8').toString('latin1')),
+  });
+  const lab =
+    source === 'cluster' && io.env.UDRBD_LAB ? labHosts(labDirectory(undefined, io.env), io.env) : [];
+  const hostsOf = (option: string): readonly string[] => valuesOf(after, `--${option}`, option);
+  return (await import('../why/why-command')).runWhy(
+    {
+      source,
+      names: plainWords(after, ['--gone', '--keep']),
+      wishes: { gone: hostsOf('gone'), keep: hostsOf('keep').at(-1) },
+      isJson: after.includes('--json'),
+      isCheck: after.includes('--check'),
+    },
+    {
+      ...output,
+      host: local({ name, env: io.env }),
+      labHosts: (lab ?? []).map(local),
+      columns: io.columns(),
+    },
+  );
+}
+
 async function top(extra: ExtraCommandLine<LiveCommandName>, io: LiveIo, host: string): Promise<number> {
   const { env } = io;
   if (io.columns() === undefined || !isTerminal(0)) {
@@ -81,7 +119,8 @@ async function top(extra: ExtraCommandLine<LiveCommandName>, io: LiveIo, host: s
     );
     return 1;
   }
-  const { labDirectory, labHosts, ownHost, runTop } = await import('../top/top-command');
+  const { labDirectory, labHosts } = await import('../top/lab-hosts');
+  const { ownHost, runTop } = await import('../top/top-command');
   const directory = labDirectory(plainWords(extra.after, [])[0], env);
   const hosts = extra.after.includes('--lab') ? labHosts(directory, env) : [ownHost(host, env)];
   if (hosts === undefined) {

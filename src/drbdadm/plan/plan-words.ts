@@ -4,6 +4,8 @@ import { isConnected } from '../adjust/adjust-connections';
 import { type CallWords, CallNarrator } from './plan-call-words';
 import { type BackEndCall, type DeferredEntry, type Plan, stages, type Step } from '../planning/plan';
 import { PlanPrinter } from '../execution/print-plan';
+import { lossesOf } from './plan-losses';
+import { secretsRemoved } from '../../language/masked-secrets';
 
 export interface PlanInWords {
   readonly text: string;
@@ -75,7 +77,7 @@ class Narration {
     this.printed = '';
     this.printer.steps([step]);
     this.hasOther = true;
-    this.subject(resource).lines.push(...this.printed.replace(/\n$/, '').split('\n'));
+    this.subject(resource).lines.push(...secretsRemoved(this.printed).replace(/\n$/, '').split('\n'));
   }
 
   steps(steps: readonly Step[], resource: string): void {
@@ -125,7 +127,7 @@ function inOrder(deferred: readonly DeferredEntry[]): readonly DeferredEntry[] {
   );
 }
 
-export function planInWords(plan: Plan, running: Config | undefined): PlanInWords {
+function narrate(plan: Plan, running: Config | undefined): PlanInWords {
   const narration = new Narration(running);
   for (const { steps, resource, endsWith } of plan.groups) {
     narration.steps(steps, resource ?? plan.command);
@@ -136,4 +138,16 @@ export function planInWords(plan: Plan, running: Config | undefined): PlanInWord
   for (const entry of inOrder(plan.deferred))
     if (entry.cancelled !== true) narration.steps(entry.steps, entry.resource);
   return narration.result();
+}
+
+/** What destroys data comes last, where it is seen, and in red if `hasColors`. */
+export function planInWords(plan: Plan, running: Config | undefined, hasColors = false): PlanInWords {
+  const told = narrate(plan, running);
+  const losses = lossesOf(plan, running).map(({ resource, what }) => `! ${resource}: ${what}\n`);
+  if (losses.length === 0) return told;
+  const title = hasColors ? '\x1b[1;31mTHIS DESTROYS DATA\x1b[0m' : 'THIS DESTROYS DATA';
+  return {
+    ...told,
+    text: `${told.text.replace(/Nothing is interrupted\.\n$/, '')}\n${title}\n${losses.join('')}`,
+  };
 }

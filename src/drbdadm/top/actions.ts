@@ -2,6 +2,7 @@
 import { type Step } from '../../control/diagnosis/finding';
 import { filled } from '../why/why-text';
 import { type Row } from './overview';
+import { drbdadm } from '../../control/diagnosis/commands';
 
 export interface Action extends Step {
   /** The host whose command it is; undefined: one that cannot be reached from here, or has to be chosen. */
@@ -13,10 +14,10 @@ export function actionsFor({ host, resource, findings }: Row, hosts: readonly st
   const { name } = resource;
   const advised = findings.flatMap(({ steps }) => steps);
   const always: readonly Step[] = [
-    { command: `drbdadm primary ${name}`, effect: 'makes this host the one that uses the resource' },
-    { command: `drbdadm secondary ${name}`, effect: 'gives that up; nothing may use the device' },
-    { command: `drbdadm adjust ${name}`, effect: 'brings what runs to what is configured' },
-    { command: `drbdadm verify ${name}`, effect: 'compares the disks while they are used' },
+    { command: drbdadm('primary', name), effect: 'makes this host the one that uses the resource' },
+    { command: drbdadm('secondary', name), effect: 'gives that up; nothing may use the device' },
+    { command: drbdadm('adjust', name), effect: 'brings what runs to what is configured' },
+    { command: drbdadm('verify', name), effect: 'compares the disks while they are used' },
   ];
   const all = [...advised, ...always].map((step) => ({
     ...step,
@@ -26,6 +27,15 @@ export function actionsFor({ host, resource, findings }: Row, hosts: readonly st
   return all.filter((step, index) => all.findIndex((other) => id(other) === id(step)) === index);
 }
 
+/** A line that is too long goes on in the next ones, as a shell would take it. */
+export function folded(line: string, columns: number): readonly string[] {
+  const width = Math.max(2, columns) - 1;
+  if (line.length <= columns) return [line];
+  const end = line.lastIndexOf(' ', width - 1) + 1;
+  const at = end > width / 2 ? end : width;
+  return [`${line.slice(0, at)}\\`, ...folded(line.slice(at), columns)];
+}
+
 /** As many as fit, the chosen one among them. */
 export function actionLines(
   actions: readonly Action[],
@@ -33,11 +43,15 @@ export function actionLines(
   columns: number,
   height: number,
 ): readonly string[] {
-  const blocks = actions.map(({ where, command, effect }, index) => {
-    const text = `${where === undefined ? '' : `on ${where}: `}${command}`;
+  const blocks = actions.map(({ where, first, command, effect, loses }, index) => {
+    const lines = folded(
+      `${index === chosen ? '>' : ' '} ${where === undefined ? '' : `on ${where}: `}${command}`,
+      columns,
+    );
+    const words = [first && `first ${first}`, effect, loses && `LOST: ${loses}`].filter(Boolean).join('. ');
     return [
-      index === chosen ? `\x1b[7m> ${text}\x1b[0m` : `  ${text}`,
-      ...filled(effect, '      ', columns).trimEnd().split('\n'),
+      ...lines.map((line) => (index === chosen ? `\x1b[7m${line}\x1b[0m` : line)),
+      ...filled(words, '      ', columns).trimEnd().split('\n'),
     ];
   });
   const end = blocks.slice(0, chosen + 1).flat().length;

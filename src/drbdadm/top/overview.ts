@@ -7,6 +7,8 @@ import { type Finding, peerName, Weight } from '../../control/diagnosis/finding'
 import { durationText, sizeText } from '../../control/diagnosis/quantities';
 import { progressOf } from '../../control/diagnosis/resync-speed';
 import { openersInShort } from './openers';
+import { type ResourceFacts } from '../../control/contract/refusals';
+import { type HostState } from '../../control/diagnosis/host-state';
 
 export interface Row {
   /** Stays with the resource when the order changes. */
@@ -20,11 +22,21 @@ export interface Row {
   readonly weight: number;
 }
 
-export function rowOf(host: string, resource: ResourceSnapshot, openers: readonly DeviceOpener[] = []): Row {
-  const findings = diagnose({ host, resource, events: [] });
+export function rowOf(
+  host: string,
+  resource: ResourceSnapshot,
+  openers: readonly DeviceOpener[] = [],
+  facts?: ResourceFacts,
+): Row {
+  const findings = diagnose({ host, resource, events: [], facts, openers });
   const key = `${host}/${resource.name}`;
   return { key, host, resource, openers, findings, weight: findings[0]?.weight ?? -1 };
 }
+
+export const rowsOf = (states: readonly HostState[]): readonly Row[] =>
+  states.flatMap(({ host, resource, openers, facts }) =>
+    resource === undefined ? [] : [rowOf(host, resource, openers, facts)],
+  );
 
 export const orders = ['problems', 'name', 'out of sync', 'size'] as const;
 export type Order = (typeof orders)[number];

@@ -1,9 +1,8 @@
 /** `status --short`: one line a resource; `status --watch`: status again and again, on one screen. */
-import { connectToDaemon } from '../../control/channel/client';
 import { ControlError } from '../../control/channel/control-error';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { type runDrbdsetup } from '../../drbdsetup/run';
-import { rowOf, sorted, tableOf } from './overview';
+import { HostQuestions } from '../why/ask-host';
+import { rowsOf, sorted, tableOf } from './overview';
 import { Screen } from './screen';
 
 export interface StatusWorld {
@@ -21,28 +20,13 @@ export interface StatusWorld {
 const LOOK = 1000;
 const PLAIN_COLUMNS = 1000;
 
-async function resources(env: NodeJS.ProcessEnv): Promise<readonly ResourceSnapshot[]> {
-  try {
-    const client = await connectToDaemon({ env, start: false });
-    const all = await client.dump();
-    client.close();
-    return all;
-  } catch (error) {
-    if (error instanceof ControlError && error.kind === 'no-daemon') return [];
-    throw error;
-  }
-}
-
 /** Sorted by name: the order of lines means nothing to a script, and stays. */
 async function shortText(names: readonly string[], { env, host, columns }: StatusWorld): Promise<string> {
-  const all = await resources(env);
-  const missing = names.find((name) => !all.some((resource) => resource.name === name));
+  const questions = new HostQuestions({ name: host, env });
+  const states = await questions.states(names).finally(() => questions.close());
+  const missing = names.find((name) => !states.some((state) => state.name === name));
   if (missing !== undefined) throw new ControlError('refused', `${missing} does not run on this host`);
-  const wanted = all.filter(({ name }) => names.length === 0 || names.includes(name));
-  const rows = sorted(
-    wanted.map((resource) => rowOf(host, resource)),
-    'name',
-  );
+  const rows = sorted(rowsOf(states), 'name');
   const table = tableOf(rows, columns ?? PLAIN_COLUMNS, false);
   return [table.head, ...rows.map((row) => table.line(row))].map((line) => `${line}\n`).join('');
 }

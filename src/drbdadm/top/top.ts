@@ -1,5 +1,5 @@
 /** What `top` shows and how keys change that: no terminal, no daemon. */
-import { type Action, actionLines, actionsFor } from './actions';
+import { type Action, actionLines, actionsFor, folded } from './actions';
 import { drawing } from './drawing';
 import { openerLines } from './openers';
 import { isMatch, marks, type Order, orders, type Row, sorted, tableOf } from './overview';
@@ -183,12 +183,12 @@ export class Top {
     const height = Math.max(1, rows - 4);
     const body = {
       list: () => this.list(columns, height),
-      detail: () => this.text(this.detailLines(), height),
+      detail: () => this.text(this.detailLines(columns), height),
       help: () => helpLines,
       actions: () => this.actionLines(columns, height),
     }[this.page]();
     const fill = Array.from({ length: Math.max(0, height + 1 - body.length) }, () => '');
-    return [this.summary(columns), '', ...body, ...fill, this.footer()].map((line) =>
+    return [this.summary(columns), '', ...body, ...fill, this.footer(columns)].map((line) =>
       this.fit(line, columns),
     );
   }
@@ -232,11 +232,11 @@ export class Top {
     return [table.head, ...lines];
   }
 
-  private detailLines(): readonly string[] {
+  private detailLines(columns: number): readonly string[] {
     const { row } = this;
     if (row === undefined) return ['It is gone.'];
     const picture = [...drawing(row.host, row.resource), ...openerLines(row.openers)];
-    return [...picture, '', ...this.explanation.split('\n')];
+    return [...picture, '', ...this.explanation.split('\n').flatMap((line) => folded(line, columns))];
   }
   private text(lines: readonly string[], height: number): readonly string[] {
     this.scroll = Math.max(0, Math.min(this.scroll, lines.length - height));
@@ -248,11 +248,15 @@ export class Top {
     return [title, ...actionLines(this.actions, this.action, columns, height)];
   }
 
-  private footer(): string {
+  private footer(columns: number): string {
     if (this.typing) return `Show only what contains: ${this.filter}_`;
     const action = this.actions[this.action];
     const where = this.hosts.length > 1 ? ` on ${action?.host}` : '';
-    if (this.asking) return `Run '${action?.command}'${where}? y: yes, any other key: no`;
+    const question = `Run '${action?.command}'${where}? y: yes, any other key: no`;
+    if (this.asking)
+      return question.length <= columns
+        ? question
+        : `Run the marked command${where}? y: yes, any other key: no`;
     const keys: Readonly<Record<Page, string>> = {
       list: 'Enter details  a commands  / filter  s sort  ? help  q quit',
       detail: 'Esc back  Up/Down scroll  a commands  q quit',

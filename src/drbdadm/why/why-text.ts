@@ -2,12 +2,22 @@
 import { type JournalEntry } from '../../control/contract/journal';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { eventWords } from '../../control/diagnosis/event-words';
-import { type Finding } from '../../control/diagnosis/finding';
+import { diagnoseHost } from '../../control/diagnosis/diagnose';
+import { type Finding, type Step } from '../../control/diagnosis/finding';
+import { type HostState } from '../../control/diagnosis/host-state';
 
 const EVENTS = 12;
+const PLAIN_COLUMNS = 80;
+const MOST_COLUMNS = 110;
+
+export const widthFor = (columns: number | undefined): number =>
+  Math.min(columns ?? PLAIN_COLUMNS, MOST_COLUMNS) - 1;
+
+/** Names and log lines of other hosts do not get to control the terminal. */
+export const printable = (text: string): string => text.replaceAll(/[^\P{Cc}\n]/gu, '?');
 
 /** Local time without what is the same for all: `2026-12-22 01:29:43`. */
-const timeText = (at: number): string => new Date(at).toLocaleString('sv-SE');
+export const timeText = (at: number): string => new Date(at).toLocaleString('sv-SE');
 
 /** Fills lines up to the width; the first begins with `first`, which counts as part of the indentation. */
 export function filled(text: string, first: string, columns: number): string {
@@ -24,15 +34,25 @@ export function filled(text: string, first: string, columns: number): string {
   return [...lines, line].map((each) => `${each}\n`).join('');
 }
 
+/** A command is copied: it stays on one line. */
+export function stepText({ first, command, effect, loses }: Step, columns: number): string {
+  return [
+    first === undefined ? '' : filled(`${first}.`, '    First ', columns),
+    `    $ ${command}\n`,
+    filled(effect, '        ', columns),
+    loses === undefined ? '' : filled(loses, '        LOST: ', columns),
+  ].join('');
+}
+
 /** Where some are for another host each says where it is to be typed: on the wrong host it may cost data. */
 function stepsText(steps: Finding['steps'], here: string, columns: number): readonly string[] {
   const isLocal = steps.every(({ where }) => where === undefined);
   let place = '';
-  return steps.map(({ where = here, command, effect }) => {
+  return steps.map((step) => {
+    const { where = here } = step;
     const heading = isLocal || where === place ? '' : `    on ${where}:\n`;
     place = where;
-    // A command is copied: it stays on one line.
-    return `${heading}    $ ${command}\n${filled(effect, '        ', columns)}`;
+    return heading + stepText(step, columns);
   });
 }
 
@@ -59,15 +79,9 @@ function eventsText(
   return told.length === 0 ? '' : `\nHow it came about:\n${told.slice(-EVENTS).join('')}`;
 }
 
-export interface Explained {
-  readonly name: string;
-  readonly host: string;
-  readonly findings: readonly Finding[];
-  readonly events: readonly JournalEntry[];
-  readonly resource: ResourceSnapshot | undefined;
-}
-
-export function whyText({ name, host, findings, events, resource }: Explained, columns: number): string {
+export function whyText(state: HostState, columns: number): string {
+  const { name, host, events, resource } = state;
+  const findings = diagnoseHost(state);
   const title = `${name} on ${host}:`;
   if (findings.length === 0)
     return `${title} all is as it should be.\n${eventsText(events, resource, columns)}`;

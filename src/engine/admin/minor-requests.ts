@@ -14,7 +14,6 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { deviceOptions, diskOptions } from '../apply-options';
 import { type Host } from '../host';
 import { type Device, type PeerDevice } from '../objects';
-import { BLOCK_SIZES, configuredGranularity } from '../size/device-limits';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
@@ -23,6 +22,7 @@ import { attach } from './attach';
 import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
+import { deviceOptionRefusal } from '../../control/contract/option-refusals';
 
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
@@ -41,16 +41,9 @@ export function newMinor(host: Host, request: NewMinor, answer: Answer): void {
   if (host.minors.has(minor) || resource.volume(volume)) {
     return answer(refuse(ErrorCode.MinorOrVolumeExists));
   }
-  const options = deviceOptions(request.options);
-  if (!BLOCK_SIZES.includes(options.blockSize)) {
-    return answer(refuse(ErrorCode.InvalidRequest, 'block_size not 512, 1024, 2048, or 4096'));
-  }
-  if ((configuredGranularity(options) ?? 0) % options.blockSize !== 0) {
-    return answer(
-      refuse(ErrorCode.InvalidRequest, 'discard_granularity must be 0 or a multiple of block_size'),
-    );
-  }
-  const device = createDevice(resource, minor, volume, options);
+  const refused = deviceOptionRefusal(request.options);
+  if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
+  const device = createDevice(resource, minor, volume, deviceOptions(request.options));
   host.settings.exportListener?.onDeviceAppeared(host.exported(device));
   answer(OK);
 }

@@ -12,7 +12,7 @@ import {
 import { plainHost } from '../../control/contract/host-address';
 import { type SocketAddress } from '../../control/contract/snapshot';
 import { type NetOptions as GivenNetOptions } from '../../options/option-values';
-import { netOptions } from '../apply-options';
+import { givenNetOptions, netOptions } from '../apply-options';
 import { tuneStreams } from '../connection/tune-streams';
 import { sendProtocol } from '../connection/agree';
 import { type Host } from '../host';
@@ -26,6 +26,7 @@ import { allocateBitmapSlots } from './bitmap-slots';
 import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
 import { disconnect } from './disconnect';
 import { forgetRefusalOnConnect } from '../refusals';
+import { connectionNameRefusal, netOptionRefusals } from '../../control/contract/option-refusals';
 
 interface Refusal {
   readonly code: number;
@@ -35,12 +36,8 @@ const refusal = (why: Refusal): ReturnType<typeof refuse> =>
   refuse(why.code, ...(why.info === undefined ? [] : [why.info]));
 
 function checkName(resource: Resource, name: string): Refusal | undefined {
-  const invalid = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, info });
-  if (name === '') return invalid('name missing');
-  // eslint-disable-next-line no-control-regex -- the rule itself speaks of control characters
-  if (name.length > 63 || name === 'all' || /[\u0000-\u0020\u007f/]/.test(name)) {
-    return invalid('invalid name (disallowed: ascii control, space, slash)');
-  }
+  const invalid = connectionNameRefusal(name);
+  if (invalid !== undefined) return invalid;
   if (resource.connections.some((other) => other.name === name))
     return { code: ErrorCode.AlreadyExists, info: 'name already exists' };
   return undefined;
@@ -52,29 +49,12 @@ function checkNetOptions(host: Host, options: NetOptions, connection?: Connectio
     const both = connection.resource.now.role === Role.Primary && connection.now.peerRole === Role.Primary;
     if (both) return { code: ErrorCode.NeedAllowTwoPrimaries };
   }
-  if (options.allowTwoPrimaries && options.protocol !== 'C') return { code: ErrorCode.NotProtocolC };
-  if (options.protocol === 'A' && options.fencing === 'resource-and-stonith') {
-    return { code: ErrorCode.StonithAndProtocolA };
-  }
-  if (options.onCongestion !== 'block') {
-    if (options.protocol !== 'A') return { code: ErrorCode.CongestionNotProtocolA };
-    return {
-      code: ErrorCode.InvalidRequest,
-      info: 'on-congestion other than block is not supported by this engine yet',
-    };
-  }
   const { digests } = host.ports;
-  if (options.cramHmacAlg !== '' && !digests.hmac(options.cramHmacAlg, new Uint8Array(1))) {
-    return {
-      code: ErrorCode.AuthAlgorithm,
-      info: `failed to allocate ${options.cramHmacAlg} for cram-hmac-alg`,
-    };
-  }
-  const known = (algorithm: string): boolean => algorithm === '' || digests.hash(algorithm) !== undefined;
-  if (!known(options.dataIntegrityAlg)) return { code: ErrorCode.IntegrityAlgorithm };
-  if (!known(options.csumsAlg)) return { code: ErrorCode.CsumsAlgorithm };
-  if (!known(options.verifyAlg)) return { code: ErrorCode.VerifyAlgorithm };
-  return checkEncryption(host, options, connection);
+  const [refused] = netOptionRefusals(givenNetOptions(options), {
+    hasHash: (algorithm) => digests.hash(algorithm) !== undefined,
+    hasHmac: (algorithm) => digests.hmac(algorithm, new Uint8Array(1)) !== undefined,
+  });
+  return refused ?? checkEncryption(host, options, connection);
 }
 function checkEncryption(host: Host, options: NetOptions, connection?: Connection): Refusal | undefined {
   const refused = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, info });
@@ -113,15 +93,10 @@ export function newPeer(host: Host, request: NewPeer, answer: Answer): void {
   }
   const name = request.options._name ?? '';
   const options = netOptions(request.options);
-  const wrong = checkName(resource, name) ?? checkTransport(options) ?? checkNetOptions(host, options);
+  const wrong = checkName(resource, name) ?? checkNetOptions(host, options);
   if (wrong !== undefined) return answer(refusal(wrong));
   createConnection(resource, peerNodeId, name, options);
   answer(OK);
-}
-function checkTransport(options: NetOptions): Refusal | undefined {
-  return options.transport === '' || options.transport === 'tcp'
-    ? undefined
-    : { code: ErrorCode.CreateTransport };
 }
 
 export function changeNetOptions(host: Host, request: ChangeNetOptions, answer: Answer): void {

@@ -18,15 +18,12 @@ import { type Answer, findResource, OK, refuse } from './answer';
 import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
 import { disconnect } from './disconnect';
 import { detach } from './detach';
-
-const MAX_NAME = 127;
+import { resourceNameRefusal } from '../../control/contract/option-refusals';
 
 export function newResource(host: Host, request: NewResource, answer: Answer): void {
   const { resource: name, nodeId } = request;
-  if (name === '' || name.length > MAX_NAME || name === 'all' || /[\s/]/.test(name)) {
-    answer(refuse(ErrorCode.InvalidRequest, 'invalid resource name'));
-    return;
-  }
+  const refused = resourceNameRefusal(name);
+  if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
   if (nodeId === null || nodeId < 0 || nodeId >= 32) {
     answer(refuse(ErrorCode.InvalidRequest, 'node id out of range'));
     return;

@@ -2,8 +2,8 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
-import { BLOCK_SIZES } from '../size/device-limits';
 import { determineSize, sizeText, tellsItsSize } from '../size/device-size';
+import { BLOCK_SIZES } from '../../control/contract/option-refusals';
 import { type Device, type PeerDevice } from '../objects';
 import { peerFault } from '../peer-fault';
 import { hasThirdNode } from '../state/marks-within-generation';

@@ -4,7 +4,6 @@ import { type Device } from '../objects';
 import { type DeviceOptions } from '../options';
 import { type DeviceChange } from '../state/state-change';
 
-export const BLOCK_SIZES: readonly number[] = [512, 1024, 2048, 4096];
 const LARGEST_BLOCK = 4096;
 const NOT_CONFIGURED = 0xffffffff;
 

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { type Lab, LabError, loadLab } from '../lab';
 import { type LabHost } from '../lab-host';
-import { chosenDirectory, type LabChoice, labTitle, labWords } from '../places';
+import { chosenDirectory, type LabChoice, labTitle, labWords, usualLabs } from '../places';
 
 export function withChoice(command: Command): Command {
   return command
@@ -19,7 +19,11 @@ export function chosenLab(choice: LabChoice): Lab {
     title === 'the lab'
       ? [` in ${directory}`, '']
       : [title.slice('the lab'.length), labWords(directory, process.env)];
-  throw new LabError(`There is no lab${what}: 'udrbd lab up${name}' makes one.`);
+  const others = usualLabs(process.env).map((other) =>
+    labTitle(other, process.env).replace(/^the lab$/, 'the lab without a name'),
+  );
+  const hint = others.length === 0 ? '' : ` There is ${others.join(', ')}: choose with --lab NAME.`;
+  throw new LabError(`There is no lab${what}: 'udrbd lab up${name}' makes one.${hint}`);
 }
 
 export function hostOf(lab: Lab, name: string): LabHost {

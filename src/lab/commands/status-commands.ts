@@ -11,6 +11,7 @@ import { say } from '../say';
 import { hostState } from '../daemons';
 import { loadLab } from '../lab';
 import { chosenLab, collect, valueOf, withChoice } from './choice';
+import { causes } from '../causes';
 
 const SHORTEST_WAIT = 10;
 const LONGEST_WAIT = 200;
@@ -47,8 +48,9 @@ async function showStatus(name: string | undefined, options: StatusOptions): Pro
   }
   if (options.check !== true) return;
   const wrong = complaints(status);
-  for (const text of wrong) say(2, text);
-  if (wrong.length > 0) process.exitCode = 1;
+  if (wrong.length === 0) return;
+  for (const text of [...wrong, ...(await causes(lab))]) say(2, text);
+  process.exitCode = 1;
 }
 
 interface WaitOptions extends LabChoice {

@@ -1,0 +1,153 @@
+/**
+ * One ordered plan for a resource, from what all hosts say. A plan goes as far as its outcome is certain and then has the
+ * user ask again. Data is given up only when nothing harmless is left and every disk has been seen.
+ */
+import { ConnectionState } from '../../contract/states';
+import { drbdadm } from '../commands';
+import { diagnoseHost } from '../diagnose';
+import { listed, Weight } from '../finding';
+import { type HostState, type SilentHost } from '../host-state';
+import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluster-view';
+import {
+  bringUpApart,
+  candidates,
+  chooseKeeper,
+  endDivergence,
+  losersTo,
+  testHandshakes,
+} from './end-divergence';
+import { harmlessSteps, networkRemedy } from './harmless-steps';
+import { initializeDisks, isCopying, lastResorts } from './last-resorts';
+
+export interface Wishes {
+  /** Hosts that will not come back; what only they have may be given up. */
+  readonly gone: readonly string[];
+  /** The host whose data counts, where one has to be chosen. */
+  readonly keep: string | undefined;
+}
+
+export interface ClusterPlan {
+  /** Sentences: who has the newest data, what is unknown, what was chosen and why. */
+  readonly notes: readonly string[];
+  readonly steps: readonly PlanStep[];
+}
+
+/** Hosts of which it is unknown what data they have. */
+function unknownNotes(view: ClusterView, silent: readonly SilentHost[]): readonly string[] {
+  return [
+    ...silent.map(
+      ({ host, problem }) => `${host} could not be asked (${problem}), so what data it has is unknown.`,
+    ),
+    ...view.unread.map(
+      ({ host }) => `The meta-data of ${host} were not read, so what data it has is unknown.`,
+    ),
+  ];
+}
+
+function newestNote(view: ClusterView, isComplete: boolean): readonly string[] {
+  const newest = candidates(view);
+  if (newest.length === 0 || view.hasDiverged) return [];
+  const names = listed(newest.map(({ host }) => host));
+  return [
+    `${isComplete ? 'The' : 'Of the disks that were seen, the'} newest data generation is on ${names}.`,
+  ];
+}
+
+const OTHERWISE =
+  'No step that gives up data is offered while that is so. For a host that will not come back, add --gone HOST.';
+
+function divergencePlan(view: ClusterView, isComplete: boolean, keep: HostState | undefined): ClusterPlan {
+  const pairs = view.pairs.filter(([one, other]) => view.haveDiverged(one, other));
+  const split = `Split brain: ${pairs.map(([one, other]) => `${one.host} and ${other.host}`).join('; ')} each have writes that the other lacks.`;
+  const steps = bringUpApart(view);
+  const choice = keep === undefined ? chooseKeeper(view) : { keeper: keep, because: 'you have chosen it' };
+  if (steps.length > 0 || !isComplete || choice === undefined) return { notes: [split], steps };
+  const { keeper, because } = choice;
+  const tests = testHandshakes(view, keeper);
+  if (tests.length > 0) return { notes: [split], steps: tests };
+  const others = listed(losersTo(view, keeper).map(({ host }) => host));
+  const chosen = `This plan keeps the data of ${keeper.host}, because ${because}. Save what you need from ${others} first, or choose otherwise with --keep HOST.`;
+  return { notes: [split, chosen], steps: endDivergence(view, keeper) };
+}
+
+/** Both try, neither has refused: the network. */
+function networkSteps(view: ClusterView): readonly PlanStep[] {
+  return view.pairs.flatMap(([one, other]) => {
+    const connection = connectionTo(one, other);
+    if (connection === undefined || areConnected(one, other)) return [];
+    if (connectionTo(other, one)?.info.connection === ConnectionState.StandAlone) return [];
+    return [
+      {
+        where: one.host,
+        first: networkRemedy(one, other),
+        command: drbdadm('status', view.name),
+        effect: 'shows when they have connected, which they do by themselves',
+      },
+    ];
+  });
+}
+
+function firstSource(view: ClusterView): ClusterPlan {
+  const [host] = view.hosts;
+  const note =
+    'All disks are new. If one of them holds data that is to count, name its host with --keep HOST.';
+  const steps = view.volumes.map((volume) => ({
+    where: host?.host ?? '',
+    first: 'make sure that all disks are empty',
+    command: drbdadm('new-current-uuid', '--clear-bitmap', `${view.name}/${volume}`),
+    effect: 'takes all disks for equal as they are, and copies nothing',
+  }));
+  return { notes: [note], steps };
+}
+
+function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): ClusterPlan {
+  const keep = view.hosts.find(({ host }) => host === wishes.keep);
+  if (view.hasDiverged) return divergencePlan(view, isComplete, keep);
+  const only = (steps: readonly PlanStep[]): ClusterPlan => ({ notes: [], steps });
+  const harmless = harmlessSteps(view);
+  if (harmless.length > 0 || !isComplete) return only(harmless);
+  const blank = initializeDisks(view);
+  if (blank.length > 0) return only(blank);
+  const network = networkSteps(view);
+  if (network.length > 0) return only(network);
+  if (isCopying(view)) return { notes: ['A resync or verify is under way, and ends by itself.'], steps: [] };
+  if (keep === undefined && !view.hosts.some((host) => view.hasData(host))) return firstSource(view);
+  return only(lastResorts(view, wishes.gone, keep));
+}
+
+export function planCluster(
+  name: string,
+  hosts: readonly HostState[],
+  silent: readonly SilentHost[],
+  wishes: Wishes,
+): ClusterPlan {
+  const isHere = ({ host }: { readonly host: string }): boolean => !wishes.gone.includes(host);
+  const view = new ClusterView(name, hosts.filter(isHere));
+  const missing = silent.filter(isHere);
+  const isWell = view.hosts.every((host) => diagnoseHost(host).every(({ weight }) => weight === Weight.Note));
+  const unknown = unknownNotes(view, missing);
+  if (isWell && !view.hasDiverged) return { notes: unknown, steps: [] };
+  const plan = remedy(view, unknown.length === 0, wishes);
+  const reach = missing.map(({ host }) => ({
+    where: host,
+    first: `start ${host}, or make it reachable`,
+    command: drbdadm('why', name),
+    effect: 'shows its state; changes nothing',
+  }));
+  const gone =
+    wishes.gone.length === 0
+      ? []
+      : [
+          `Remove ${listed(wishes.gone)} from the configuration afterwards, or give it new meta-data before it is started again.`,
+        ];
+  return {
+    notes: [
+      ...newestNote(view, unknown.length === 0),
+      ...plan.notes,
+      ...unknown,
+      ...(unknown.length > 0 ? [OTHERWISE] : []),
+      ...gone,
+    ],
+    steps: [...plan.steps, ...reach],
+  };
+}

@@ -1,0 +1,128 @@
+/** The answers of all hosts about one resource, put side by side. */
+import { type ConnectionSnapshot } from '../../contract/snapshot';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
+import { isConnected, type Step } from '../finding';
+import { caseOf, type Generation, type HostState, nodeIdOf } from '../host-state';
+import { generationOf, isBlankUuid, type Relation, relationOf } from './generations';
+import { connectionRefusal } from '../refusals';
+
+export interface PlanStep extends Step {
+  readonly where: string;
+}
+
+export const isPrimary = ({ resource }: HostState): boolean => resource?.info.role === Role.Primary;
+
+export const isSuspended = ({ resource }: HostState): boolean =>
+  resource !== undefined &&
+  (resource.info.suspQuorum || resource.info.suspNoData || resource.info.suspFencing);
+
+export const connectionTo = (from: HostState, to: HostState): ConnectionSnapshot | undefined =>
+  from.resource?.connections.find(({ peerNodeId }) => peerNodeId === nodeIdOf(to));
+
+export function areConnected(one: HostState, other: HostState): boolean {
+  const connection = connectionTo(one, other);
+  return connection !== undefined && isConnected(connection);
+}
+
+export function refusalBetween(host: HostState, peer: HostState): ReturnType<typeof connectionRefusal> {
+  const [subject, connection] = [caseOf(host), connectionTo(host, peer)];
+  return subject === undefined || connection === undefined
+    ? undefined
+    : connectionRefusal(subject, connection);
+}
+
+/** Undefined where the resource or the volume is not up. */
+export const diskOf = ({ resource }: HostState, volume: number): DiskState | undefined =>
+  resource?.devices.find((one) => one.volume === volume)?.info.disk;
+
+/** Its volumes that should have a disk and have none. */
+export const detachedVolumes = (state: HostState): readonly number[] =>
+  (state.resource?.devices ?? [])
+    .filter(({ info, volume }) => {
+      const wanted = state.configured?.volumes.find((one) => one.volume === volume)?.hasDisk;
+      return info.disk === DiskState.Diskless && (wanted ?? info.intentionalDiskless !== true);
+    })
+    .map(({ volume }) => volume);
+
+export class ClusterView {
+  readonly volumes: readonly number[];
+
+  constructor(
+    readonly name: string,
+    readonly hosts: readonly HostState[],
+  ) {
+    const all = hosts.flatMap(({ resource, configured }) => [
+      ...(resource?.devices ?? []),
+      ...(configured?.volumes ?? []),
+    ]);
+    this.volumes = [...new Set(all.map(({ volume }) => volume))];
+  }
+
+  others(host: HostState): readonly HostState[] {
+    return this.hosts.filter((other) => other !== host);
+  }
+  get pairs(): readonly (readonly [HostState, HostState])[] {
+    return this.hosts.flatMap((one, index) =>
+      this.hosts.slice(index + 1).map((other) => [one, other] as const),
+    );
+  }
+  /** The host from which this one is being overwritten: its own UUIDs are of the past. */
+  sourceOf(host: HostState, volume: number): HostState | undefined {
+    if (diskOf(host, volume) !== DiskState.Inconsistent) return undefined;
+    return this.others(host).find((other) => {
+      const replication = connectionTo(host, other)?.peerDevices.find((one) => one.volume === volume)?.info
+        .replication;
+      return replication === ReplicationState.SyncTarget || replication === ReplicationState.PausedSyncT;
+    });
+  }
+  /** Undefined where it has no data, or that is not known. */
+  data(host: HostState, volume: number): Generation | undefined {
+    const source = this.sourceOf(host, volume);
+    const theirs = source && generationOf(source, volume);
+    const generation =
+      typeof theirs === 'object' ? { ...theirs, isConsistent: false } : generationOf(host, volume);
+    return typeof generation === 'string' || isBlankUuid(generation.current) ? undefined : generation;
+  }
+  hasData(host: HostState): boolean {
+    return this.volumes.some((volume) => this.data(host, volume) !== undefined);
+  }
+  /** Hosts with a disk of which nothing is known. */
+  get unread(): readonly HostState[] {
+    return this.hosts.filter((host) =>
+      this.volumes.some((volume) => generationOf(host, volume) === 'unknown'),
+    );
+  }
+  relation(one: HostState, other: HostState, volume: number): Relation | undefined {
+    const [own, theirs] = [this.data(one, volume), this.data(other, volume)];
+    return own === undefined || theirs === undefined ? undefined : relationOf(own, theirs);
+  }
+  /** The volumes in which the first one stands so to the second. */
+  volumesWhere(one: HostState, other: HostState, ...relations: readonly Relation[]): readonly number[] {
+    return this.volumes.filter((volume) =>
+      relations.some((wanted) => wanted === this.relation(one, other, volume)),
+    );
+  }
+  haveDiverged(one: HostState, other: HostState): boolean {
+    const isGood = (host: HostState, volume: number): boolean => diskOf(host, volume) === DiskState.UpToDate;
+    // A kernel module shows two history UUIDs only: data that look unrelated may just be much older.
+    const isPartial = [one, other].some(
+      ({ resource, facts }) => resource !== undefined && facts === undefined,
+    );
+    const wasRefused =
+      refusalBetween(one, other)?.kind === 'unrelated-data' ||
+      refusalBetween(other, one)?.kind === 'unrelated-data';
+    const volumes = this.volumesWhere(
+      one,
+      other,
+      'diverged',
+      isPartial && !wasRefused ? 'diverged' : 'unrelated',
+    );
+    // The answers are of different moments. Hosts that replicate with each other have not diverged.
+    return volumes.some(
+      (volume) => !(areConnected(one, other) && isGood(one, volume) && isGood(other, volume)),
+    );
+  }
+  get hasDiverged(): boolean {
+    return this.pairs.some(([one, other]) => this.haveDiverged(one, other));
+  }
+}

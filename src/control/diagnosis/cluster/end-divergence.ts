@@ -1,0 +1,238 @@
+/** Split brain and unrelated data: one side's data is kept, and the hosts of the other sides are overwritten. */
+import { ConnectionState } from '../../contract/states';
+import { drbdadm, inTurn, onConnection } from '../commands';
+import { startAnew } from '../diverged-data';
+import { changedHere } from '../finding';
+import { type HostState, nodeIdOf } from '../host-state';
+import { sizeText } from '../quantities';
+import {
+  areConnected,
+  type ClusterView,
+  connectionTo,
+  detachedVolumes,
+  isPrimary,
+  isSuspended,
+  type PlanStep,
+  refusalBetween,
+} from './cluster-view';
+import { attach, demote, networkRemedy, remedyBetween, start } from './harmless-steps';
+
+const APART = 'keeps the hosts apart until it is decided whose data counts';
+/** Reasons that come after the settings were agreed on, and end with the next `connect`. */
+const ABOUT_DATA: readonly string[] = [
+  'dry-run',
+  'primary-is-older',
+  'two-primaries',
+  'refused-by-peer',
+  'not-exposed-data',
+];
+
+const changedOn = (host: HostState, peer: HostState): number => {
+  const connection = connectionTo(host, peer);
+  return connection === undefined ? 0 : changedHere(connection);
+};
+
+/**
+ * Brings up every disk without letting it meet a peer. A handshake could end the split brain by itself, by quorum or by an
+ * after-sb policy, and so give up data unannounced.
+ */
+export function bringUpApart(view: ClusterView): readonly PlanStep[] {
+  const effect = APART;
+  return view.hosts
+    .filter((host) => view.hasData(host) || view.unread.includes(host))
+    .flatMap((host) => {
+      const [where, starts, attaches] = [host.host, start(view, host), attach(host)];
+      const disconnect = { where, command: drbdadm('disconnect', '--force', view.name), effect };
+      if (starts.length === 0)
+        return attaches.length === 0
+          ? []
+          : [...demote(host, 'its disk may have other data'), disconnect, ...attaches];
+      const leave = view.others(host).flatMap((peer) => {
+        const connection = connectionTo(peer, host);
+        if (connection === undefined || connection.info.connection === ConnectionState.StandAlone) return [];
+        return [
+          { where: peer.host, command: onConnection(view.name, connection, 'disconnect', '--force'), effect },
+        ];
+      });
+      return [...leave, ...starts, disconnect];
+    });
+}
+
+const isTrying = (host: HostState, peer: HostState): boolean =>
+  (connectionTo(host, peer)?.info.connection ?? ConnectionState.StandAlone) !== ConnectionState.StandAlone;
+
+/** A handshake has shown that they reach each other and cannot connect. */
+function haveMet(one: HostState, other: HostState): boolean {
+  const kinds = [refusalBetween(one, other)?.kind, refusalBetween(other, one)?.kind];
+  const isLogged = kinds.some((kind) => kind === 'split-brain' || kind === 'unrelated-data');
+  if (areConnected(one, other) || kinds.some((kind) => kind !== undefined && ABOUT_DATA.includes(kind)))
+    return true;
+  return isLogged && !(isTrying(one, other) && isTrying(other, one));
+}
+
+/**
+ * --discard-my-data stays in force until the hosts meet, and would then act on whatever their data are by that time. So a
+ * handshake that changes nothing comes first.
+ */
+export function testHandshakes(view: ClusterView, keeper: HostState): readonly PlanStep[] {
+  return losersTo(view, keeper)
+    .filter((loser) => !haveMet(keeper, loser))
+    .flatMap((loser) => {
+      const [there, back] = [connectionTo(keeper, loser), connectionTo(loser, keeper)];
+      if (there === undefined || back === undefined) return [];
+      const ends = [[keeper.host, there] as const, [loser.host, back] as const];
+      const isCut = isTrying(keeper, loser) && isTrying(loser, keeper);
+      const remedy = remedyBetween(keeper, loser) ?? (isCut ? networkRemedy(keeper, loser) : undefined);
+      return [
+        ...ends.map(([where, end]) => ({
+          where,
+          command: onConnection(view.name, end, 'disconnect', '--force'),
+          effect: APART,
+        })),
+        ...ends.map(([where, end], index) => ({
+          where,
+          ...(index === 0 && remedy !== undefined && { first: remedy }),
+          command: inTurn(
+            ...(remedyBetween(keeper, loser) === undefined
+              ? []
+              : [drbdadm('net-options', `${view.name}:${end.name}`)]),
+            onConnection(view.name, end, 'connect', '--tentative'),
+          ),
+          effect: `lets ${keeper.host} and ${loser.host} compare their data, as a test; changes nothing`,
+        })),
+      ];
+    });
+}
+
+/** The hosts that have the newest data of their side. */
+export function candidates(view: ClusterView): readonly HostState[] {
+  const holders = view.hosts.filter((host) => view.hasData(host));
+  const isBehind = (host: HostState): boolean =>
+    holders.some(
+      (other) =>
+        view.volumesWhere(host, other, 'older').length > 0 &&
+        view.volumesWhere(host, other, 'newer', 'diverged').length === 0,
+    );
+  const newest = holders.filter((host) => !isBehind(host));
+  return newest.length > 0 ? newest : holders;
+}
+
+interface Choice {
+  readonly keeper: HostState;
+  readonly because: string;
+}
+
+/** The first criterion that tells the sides apart decides. */
+export function chooseKeeper(view: ClusterView): Choice | undefined {
+  const serves = (host: HostState): boolean =>
+    view.hosts.some(
+      (one) => isPrimary(one) && !isSuspended(one) && (one === host || areConnected(one, host)),
+    );
+  const changed = (host: HostState): number =>
+    Math.max(
+      0,
+      ...view.others(host).map((other) => (view.haveDiverged(host, other) ? changedOn(host, other) : 0)),
+    );
+  const criteria: readonly (readonly [string, (host: HostState) => number | boolean])[] = [
+    [
+      'its disk is consistent',
+      (host) => view.volumes.every((volume) => view.data(host, volume)?.isConsistent !== false),
+    ],
+    ['the other side has changed nothing', (host) => changed(host) > 0],
+    ['it has quorum', ({ resource }) => resource?.devices.every(({ info }) => info.hasQuorum) === true],
+    ['a Primary works with it', serves],
+    [
+      'more hosts have it',
+      (host) => view.hosts.filter((other) => view.hasData(other) && !view.haveDiverged(host, other)).length,
+    ],
+    ['more was changed there', changed],
+    ['nothing else tells the sides apart', (host) => -nodeIdOf(host)],
+  ];
+  let left = candidates(view);
+  for (const [because, value] of criteria) {
+    const best = Math.max(...left.map((host) => Number(value(host))));
+    left = left.filter((host) => Number(value(host)) === best);
+    const [keeper] = left;
+    if (keeper === undefined || left.some((host) => view.haveDiverged(host, keeper))) continue;
+    // A Secondary is no source for a host that does not reach its Primary.
+    const primary = candidates(view).find(
+      (host) => isPrimary(host) && areConnected(host, keeper) && !view.haveDiverged(host, keeper),
+    );
+    return { keeper: primary ?? keeper, because };
+  }
+  return undefined;
+}
+
+/** Hosts that have writes which the keeper lacks. */
+export const losersTo = (view: ClusterView, keeper: HostState): readonly HostState[] =>
+  view
+    .others(keeper)
+    .filter((host) => view.haveDiverged(host, keeper) || view.volumesWhere(host, keeper, 'newer').length > 0);
+
+/** It connects to all that have the keeper's data: the flag would reverse a resync to a host that is merely older. */
+function overwrite(
+  view: ClusterView,
+  loser: HostState,
+  keeper: HostState,
+  sources: readonly HostState[],
+): PlanStep {
+  const unrelated = view.volumesWhere(loser, keeper, 'unrelated');
+  const common = { where: loser.host, effect: `overwrites ${loser.host} with the data of ${keeper.host}` };
+  if (unrelated.length > 0)
+    return {
+      ...common,
+      command: startAnew(view.name, unrelated),
+      loses: `all data on ${loser.host} that ${keeper.host} lacks: the disks have no common past`,
+    };
+  const connections = sources.flatMap((source) => connectionTo(loser, source) ?? []);
+  return {
+    ...common,
+    command: inTurn(
+      ...connections.map((one) => onConnection(view.name, one, 'connect', '--discard-my-data')),
+    ),
+    loses: `all writes on ${loser.host} that ${keeper.host} lacks (${sizeText(changedOn(loser, keeper))} are out of sync)`,
+  };
+}
+
+export function endDivergence(view: ClusterView, keeper: HostState): readonly PlanStep[] {
+  const losers = losersTo(view, keeper);
+  const isEqual = (host: HostState): boolean =>
+    view.volumes.every((volume) => view.relation(host, keeper, volume) === 'same') &&
+    detachedVolumes(host).length === 0;
+  const sources = [
+    keeper,
+    ...view
+      .others(keeper)
+      .filter(
+        (host) =>
+          isEqual(host) && areConnected(host, keeper) && losers.every((loser) => haveMet(host, loser)),
+      ),
+  ];
+  const onLosingSide = (host: HostState): boolean =>
+    losers.includes(host) || (!view.hasData(host) && !areConnected(host, keeper));
+  const leave = losers.map(({ host }) => ({
+    where: host,
+    command: drbdadm('disconnect', '--force', view.name),
+    effect: 'keeps its data from spreading',
+  }));
+  const listen = sources.flatMap((source) =>
+    losers.flatMap((loser) => {
+      const connection = connectionTo(source, loser);
+      if (connection?.info.connection !== ConnectionState.StandAlone) return [];
+      const command = onConnection(view.name, connection, 'connect');
+      return [
+        {
+          where: source.host,
+          command,
+          effect: `waits for ${loser.host}; overwrites nothing on ${source.host}`,
+        },
+      ];
+    }),
+  );
+  return [
+    ...view.hosts.filter(onLosingSide).flatMap((host) => demote(host, `the data of ${keeper.host} is kept`)),
+    ...leave,
+    ...listen,
+    ...losers.map((loser) => overwrite(view, loser, keeper, sources)),
+  ];
+}

@@ -1,0 +1,226 @@
+/** Steps that give up no data: start, attach, demote, connect, resume. Each function looks at one kind of fault. */
+import { ErrorCode } from '../../contract/codes';
+import { ConnectionState, DiskState } from '../../contract/states';
+import { drbdadm, inTurn, onConnection } from '../commands';
+import { forgetStep, leftOverVoters, missingParts } from '../configuration-drift';
+import { demoteStep, isOpen, openerNames } from '../demote';
+import { listed, volumeName } from '../finding';
+import { caseOf, type HostState } from '../host-state';
+import { connectionRefusalWords, deviceRefusalWords } from '../refusal-words';
+import { deviceRefusal } from '../refusals';
+import {
+  areConnected,
+  type ClusterView,
+  connectionTo,
+  detachedVolumes,
+  isPrimary,
+  isSuspended,
+  type PlanStep,
+  refusalBetween,
+} from './cluster-view';
+import { descendsFrom, isBlankUuid, isSameUuid } from './generations';
+import { addressesOf } from '../not-connected';
+
+const storedOf = ({ configured }: HostState, volume: number): unknown =>
+  configured?.volumes.find((one) => one.volume === volume)?.stored;
+export const blankVolumes = ({ configured }: HostState): readonly number[] =>
+  (configured?.volumes ?? []).filter(({ stored }) => stored === 'no-meta-data').map(({ volume }) => volume);
+
+export function demote(host: HostState, because: string): readonly PlanStep[] {
+  const subject = caseOf(host);
+  if (subject === undefined || !isPrimary(host)) return [];
+  const step = demoteStep(subject);
+  return [{ ...step, where: host.host, effect: `${because}: ${step.effect}` }];
+}
+
+/** A Primary takes no data but those that it has exposed. Undefined: it may stay Primary. */
+function reasonToDemote(view: ClusterView, host: HostState): string | undefined {
+  const subject = caseOf(host);
+  if (subject === undefined || !isPrimary(host)) return undefined;
+  for (const { volume, info, statistics } of subject.resource.devices) {
+    const exposed =
+      (info.disk === DiskState.UpToDate ? statistics?.currentUuid : statistics?.exposedUuid) ?? '0';
+    const copies = view.hosts.flatMap((other) => {
+      const data = view.data(other, volume);
+      return data === undefined ? [] : [{ other, data }];
+    });
+    const newer = copies.find(
+      ({ other, data }) =>
+        !areConnected(host, other) && !isSameUuid(data.current, exposed) && descendsFrom(data, exposed),
+    );
+    if (newer !== undefined && newer.other !== host) return `${newer.other.host} has newer data`;
+    const isHeld = copies.some(({ data }) => data.isConsistent && isSameUuid(data.current, exposed));
+    const isServed = subject.resource.connections.some(({ peerDevices }) =>
+      peerDevices.some((one) => one.volume === volume && one.info.disk === DiskState.UpToDate),
+    );
+    if (isServed || info.disk === DiskState.UpToDate) continue;
+    const refusal = deviceRefusal(subject, volume);
+    const isRefused = refusal?.kind === 'attach-refused' && refusal.code === ErrorCode.DataNotCurrent;
+    if (isRefused || (!isHeld && !isBlankUuid(exposed) && copies.length > 0 && view.unread.length === 0))
+      return 'it has no usable disk, and accepts none while it is Primary';
+  }
+  const refusing = view.others(host).find((peer) => refusalBetween(host, peer)?.kind === 'primary-is-older');
+  return refusing === undefined ? undefined : `${refusing.host} has newer data`;
+}
+
+/** Of Primaries that cannot be connected the one stays that works, or is in use. */
+function demotions(view: ClusterView): readonly PlanStep[] {
+  const outdated = view.hosts.flatMap((host) => {
+    const because = reasonToDemote(view, host);
+    return because === undefined ? [] : demote(host, because);
+  });
+  const rank = (host: HostState): number =>
+    (isSuspended(host) ? 0 : 2) + (host.resource?.devices.some(({ info }) => info.open) ? 1 : 0);
+  const [kept, ...rivals] = view.hosts
+    .filter((host) => isPrimary(host) && outdated.every(({ where }) => where !== host.host))
+    .sort((a, b) => rank(b) - rank(a));
+  if (kept === undefined) return outdated;
+  const forbidden = rivals.filter(
+    (rival) => connectionTo(rival, kept)?.options['allow-two-primaries'] !== true,
+  );
+  return [...outdated, ...forbidden.flatMap((rival) => demote(rival, `${kept.host} is Primary, too`))];
+}
+
+export function start(view: ClusterView, host: HostState): readonly PlanStep[] {
+  const subject = caseOf(host);
+  const missing = subject === undefined ? [] : missingParts(subject);
+  if (blankVolumes(host).length > 0 || (subject !== undefined && missing.length === 0)) return [];
+  const isUnreadable = view.volumes.some((volume) => storedOf(host, volume) === 'unreadable');
+  return [
+    {
+      where: host.host,
+      ...(isUnreadable && { first: `repair or replace the disk of ${host.host}, which cannot be read` }),
+      command: drbdadm(subject === undefined ? 'up' : 'adjust', view.name),
+      effect: subject === undefined ? 'starts the resource' : `starts ${listed(missing)}`,
+    },
+  ];
+}
+
+/** Refusals that pass when the cluster is in another state; the others need a person. */
+const PASSING: readonly number[] = [ErrorCode.DataNotCurrent, ErrorCode.MetaUnclean];
+
+export function attach(host: HostState): readonly PlanStep[] {
+  const subject = caseOf(host);
+  if (subject === undefined || missingParts(subject).length > 0) return [];
+  const volumes = detachedVolumes(host).filter((volume) => !blankVolumes(host).includes(volume));
+  return volumes.map((volume) => {
+    const refusal = deviceRefusal(subject, volume);
+    const isLasting =
+      refusal?.kind === 'attach-refused' &&
+      refusal.code > ErrorCode.NoError &&
+      !PASSING.includes(refusal.code);
+    const first =
+      refusal?.kind === 'disk-error' || storedOf(host, volume) === 'unreadable'
+        ? `repair the disk of ${host.host}, which has failed. If you replace it, keep the old one and ask again`
+        : isLasting && `remove the cause. ${deviceRefusalWords(refusal)}`;
+    const command = drbdadm('attach', volumeName(subject, { volume }));
+    return { where: host.host, ...(first && { first }), command, effect: 'uses the disk again' };
+  });
+}
+
+/** A diskless Secondary remembers the data that it has seen, and refuses others until it is restarted. */
+function restartClient(view: ClusterView, host: HostState): readonly PlanStep[] {
+  const subject = caseOf(host);
+  if (subject === undefined || isPrimary(host) || isOpen(subject) || detachedVolumes(host).length > 0)
+    return [];
+  if (!view.others(host).some((peer) => refusalBetween(host, peer)?.kind === 'not-exposed-data')) return [];
+  const command = inTurn(drbdadm('down', view.name), drbdadm('up', view.name));
+  return [
+    {
+      where: host.host,
+      command,
+      effect: 'makes it forget the data that it has used, and accept those of its peers',
+    },
+  ];
+}
+
+/** What a person has to change before these two can connect. */
+export function remedyBetween(one: HostState, other: HostState): string | undefined {
+  const remedyOn = (host: HostState, peer: HostState): string | undefined => {
+    const refusal = refusalBetween(host, peer);
+    return refusal && connectionRefusalWords(refusal, host.host, peer.host).first;
+  };
+  return remedyOn(one, other) ?? remedyOn(other, one);
+}
+
+export function networkRemedy(one: HostState, other: HostState): string {
+  const connection = connectionTo(one, other);
+  const at = connection === undefined ? '' : ` at ${addressesOf(connection)}`;
+  return `repair the network, unless they have only just been started: ${one.host} does not reach ${other.host}${at}`;
+}
+
+/** `renewed`: hosts on which an earlier step connects everything. */
+function connect(
+  view: ClusterView,
+  one: HostState,
+  other: HostState,
+  renewed: ReadonlySet<string>,
+): readonly PlanStep[] {
+  const ends = [[one, other] as const, [other, one] as const];
+  // It connects when it has got meta-data.
+  if (blankVolumes(one).length + blankVolumes(other).length > 0) return [];
+  const first = remedyBetween(one, other);
+  if (first !== undefined)
+    return [one, other].map(({ host }, index) => ({
+      where: host,
+      ...(index === 0 && { first }),
+      command: drbdadm('adjust', view.name),
+      effect: 'applies the configuration and connects again',
+    }));
+  return ends.flatMap(([host, peer]) => {
+    const connection = connectionTo(host, peer);
+    if (connection?.info.connection !== ConnectionState.StandAlone || renewed.has(host.host)) return [];
+    const effect = `connects to ${peer.host}; what differs is copied from where it is newer`;
+    return [{ where: host.host, command: onConnection(view.name, connection, 'connect'), effect }];
+  });
+}
+
+function resume(view: ClusterView, host: HostState): readonly PlanStep[] {
+  const subject = caseOf(host);
+  if (subject === undefined) return [];
+  const { info, connections } = subject.resource;
+  const where = host.host;
+  const paused = connections.flatMap(({ name, peerDevices }) =>
+    peerDevices
+      .filter((one) => one.info.resyncSuspUser)
+      .map(({ volume }) => `${view.name}:${name}/${volume}`),
+  );
+  const steps: PlanStep[] = paused.map((which) => ({
+    where,
+    command: drbdadm('resume-sync', which),
+    effect: 'lets the resync go on',
+  }));
+  // resume-io lifts every kind of suspension, also those that protect the data.
+  if (info.suspUser && !isSuspended(host))
+    steps.push({ where, command: drbdadm('resume-io', view.name), effect: "ends the 'suspend-io'" });
+  if (info.failIo) {
+    const first = `stop ${openerNames(subject)} on ${where} or unmount: its I/O fails since the forced demotion`;
+    steps.push({
+      where,
+      first,
+      command: drbdadm('status', view.name),
+      effect: 'shows no force-io-failures any more',
+    });
+  }
+  const nodes = leftOverVoters(subject);
+  return nodes.length === 0 ? steps : [...steps, { ...forgetStep(view.name, nodes), where }];
+}
+
+/** For hosts whose data have not diverged. Disks come before connections: a host without its disk refuses more. */
+export function harmlessSteps(view: ClusterView): readonly PlanStep[] {
+  const { hosts } = view;
+  const starts = hosts.flatMap((host) => [...start(view, host), ...restartClient(view, host)]);
+  const renewed = new Set(starts.map(({ where }) => where));
+  const steps = [
+    ...demotions(view),
+    ...hosts.flatMap(attach),
+    ...starts,
+    ...view.pairs.flatMap(([one, other]) => connect(view, one, other, renewed)),
+    ...hosts.flatMap((host) => resume(view, host)),
+  ];
+  return steps.filter(
+    (step, index) =>
+      step.first !== undefined ||
+      steps.findIndex((one) => one.where === step.where && one.command === step.command) === index,
+  );
+}

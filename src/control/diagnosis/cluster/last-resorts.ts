@@ -1,0 +1,154 @@
+/** What is left when every host is up and connected, or gone for good, and the resource still cannot be used or differs. */
+import { DiskState, ReplicationState } from '../../contract/states';
+import { drbdadm, drbdsetup, inTurn, onConnection } from '../commands';
+import { changedHere, listed } from '../finding';
+import { type HostState } from '../host-state';
+import {
+  type ClusterView,
+  connectionTo,
+  diskOf,
+  isPrimary,
+  isSuspended,
+  type PlanStep,
+} from './cluster-view';
+import { blankVolumes, demote } from './harmless-steps';
+
+/** Disks without meta-data. */
+export function initializeDisks(view: ClusterView): readonly PlanStep[] {
+  return view.hosts.flatMap((host) => {
+    const volumes = blankVolumes(host);
+    if (volumes.length === 0) return [];
+    // Without --force, so that create-md asks if it finds a file system.
+    const create = volumes.map((volume) => drbdadm('create-md', `${view.name}/${volume}`));
+    return [
+      {
+        where: host.host,
+        command: inTurn(...create, drbdadm('adjust', view.name)),
+        effect: 'makes the disk, which has no meta-data, a part of the resource',
+        loses: `whatever is on that disk of ${host.host}: make sure that it is the right one`,
+      },
+    ];
+  });
+}
+
+/** Of those that no other one is newer than; a consistent disk goes before a newer one that is not. */
+function bestCopy(view: ClusterView): HostState | undefined {
+  const isTarget = (host: HostState): boolean =>
+    view.volumes.some((volume) => view.sourceOf(host, volume) !== undefined);
+  const all = view.hosts.filter((host) => view.hasData(host));
+  const holders = all.every(isTarget) ? all : all.filter((host) => !isTarget(host));
+  const consistent = holders.filter((host) =>
+    view.volumes.every((volume) => view.data(host, volume)?.isConsistent),
+  );
+  const pool = consistent.length > 0 ? consistent : holders;
+  const state = (host: HostState): number =>
+    Math.min(...view.volumes.map((volume) => diskOf(host, volume) ?? 0));
+  // A Primary's disk has the writes that were still on their way to its peers.
+  const ranked = pool.toSorted((a, b) => state(b) - state(a) || Number(isPrimary(b)) - Number(isPrimary(a)));
+  return (
+    ranked.find((host) => pool.every((other) => view.volumesWhere(host, other, 'older').length === 0)) ??
+    ranked[0]
+  );
+}
+
+function force(view: ClusterView, source: HostState, gone: readonly string[]): readonly PlanStep[] {
+  const isDamaged = view.volumes.some((volume) => view.data(source, volume)?.isConsistent === false);
+  const others = view
+    .others(source)
+    .filter((host) => view.volumes.some((volume) => diskOf(host, volume) !== DiskState.Diskless));
+  const names = listed([...others.map(({ host }) => host), ...gone]);
+  return [
+    ...view.hosts.flatMap((host) => demote(host, 'it has no usable data')),
+    {
+      where: source.host,
+      command: inTurn(drbdadm('primary', '--force', view.name), drbdadm('secondary', view.name)),
+      effect: `declares the data of ${source.host} UpToDate`,
+      loses:
+        `all writes on ${names || 'other hosts'} that ${source.host} lacks` +
+        (isDamaged ? '. Its disk is Inconsistent: check the file system before it is used' : ''),
+    },
+  ];
+}
+
+const hasUpToDateDisks = (view: ClusterView): boolean =>
+  view.volumes.every((volume) => view.hosts.some((host) => diskOf(host, volume) === DiskState.UpToDate));
+
+/** Only hosts that are gone for good keep the others from working. */
+function goOnWithout(view: ClusterView, gone: readonly string[]): readonly PlanStep[] {
+  const loses = `all writes on ${listed(gone)} that the other hosts lack. If one of them is still running, this makes a split brain`;
+  const withoutQuorum = view.hosts.filter(({ resource }) =>
+    resource?.devices.some(({ info }) => !info.hasQuorum),
+  );
+  const fenced = view.hosts.filter((host) => isSuspended(host) && host.resource?.info.suspFencing);
+  return [
+    ...withoutQuorum.map(({ host }) => ({
+      where: host,
+      command: drbdsetup('resource-options', view.name, '--quorum=off'),
+      effect: "goes on without quorum, until the next 'adjust'",
+      loses,
+    })),
+    ...fenced.map(({ host }) => ({
+      where: host,
+      command: drbdadm('resume-io', view.name),
+      effect: 'goes on without fencing',
+      loses,
+    })),
+  ];
+}
+
+/** A new handshake starts the resync that is due. */
+function reconnect(view: ClusterView): readonly PlanStep[] {
+  const isGood = (host: HostState): boolean =>
+    view.volumes.every((volume) => diskOf(host, volume) === DiskState.UpToDate);
+  const hasDisk = (host: HostState): boolean =>
+    view.volumes.some((volume) => (diskOf(host, volume) ?? 0) >= DiskState.Inconsistent);
+  for (const source of view.hosts
+    .filter(isGood)
+    .toSorted((a, b) => Number(isPrimary(b)) - Number(isPrimary(a))))
+    for (const target of view.others(source)) {
+      const [there, back] = [connectionTo(source, target), connectionTo(target, source)];
+      if (there === undefined || back === undefined) continue;
+      const isMisjudged = back.peerDevices.some(({ info }) => info.disk !== DiskState.UpToDate);
+      const differs = isGood(target) && changedHere(there) + changedHere(back) > 0;
+      if (!isMisjudged && !differs && (isGood(target) || !hasDisk(target))) continue;
+      const command = inTurn(
+        onConnection(view.name, back, 'disconnect', '--force'),
+        onConnection(view.name, back, 'connect'),
+      );
+      const loses = `what ${target.host} or ${source.host} holds in the blocks that are out of sync; a Primary's are kept`;
+      return [
+        {
+          where: target.host,
+          command,
+          effect: `compares the disks of ${target.host} and ${source.host} again, and copies what differs`,
+          ...(differs && { loses }),
+        },
+      ];
+    }
+  return [];
+}
+
+const PAUSED: readonly number[] = [ReplicationState.PausedSyncS, ReplicationState.PausedSyncT];
+
+/** A paused resync ends by itself only if it has a source. */
+export function isCopying(view: ClusterView): boolean {
+  const states = view.hosts
+    .flatMap(({ resource }) => resource?.connections ?? [])
+    .flatMap(({ peerDevices }) => peerDevices.map(({ info }) => info.replication))
+    .filter((state) => state > ReplicationState.Established);
+  return states.some((state) => !PAUSED.includes(state) || hasUpToDateDisks(view));
+}
+
+/** `keeper`: the host whose data the user has chosen. */
+export function lastResorts(
+  view: ClusterView,
+  gone: readonly string[],
+  keeper: HostState | undefined,
+): readonly PlanStep[] {
+  if (!hasUpToDateDisks(view)) {
+    const source = keeper ?? bestCopy(view);
+    return source === undefined ? [] : force(view, source, gone);
+  }
+  const forced = gone.length === 0 ? [] : goOnWithout(view, gone);
+  return forced.length > 0 ? forced : reconnect(view);
+}

@@ -1,0 +1,103 @@
+/** What runs, compared with what is configured. */
+import { drbdadm, drbdsetup, inTurn } from './commands';
+import { type Case, type Finding, listed, peerName, type Step, Weight } from './finding';
+import { lastRequest } from './history';
+
+/** Peers and volumes that are configured and do not run. */
+export function missingParts({ resource, configured }: Case): readonly string[] {
+  if (configured === undefined) return [];
+  const peers = configured.peers.filter(({ nodeId }) =>
+    resource.connections.every(({ peerNodeId, paths }) => peerNodeId !== nodeId || paths.length === 0),
+  );
+  const volumes = configured.volumes.filter(({ volume }) =>
+    resource.devices.every((one) => one.volume !== volume),
+  );
+  return [
+    ...peers.map(({ name }) => `the connection to ${name}`),
+    ...volumes.map(({ volume }) => `volume ${volume}`),
+  ];
+}
+
+function incomplete(subject: Case): readonly Finding[] {
+  const missing = missingParts(subject);
+  if (missing.length === 0) return [];
+  const down = lastRequest(subject.events, ['down'], false);
+  const cause =
+    down === undefined ? '' : " A 'down' was refused half way, and what it had removed stays removed.";
+  return [
+    {
+      id: 'incomplete',
+      weight: Weight.Degraded,
+      title: `${listed(missing)} missing`,
+      since: down?.at,
+      meaning: `This is configured and does not run here: ${listed(missing)}.${cause}`,
+      data: 'Nothing is replicated for what is missing.',
+      steps: [{ command: drbdadm('adjust', subject.resource.name), effect: 'starts it; loses nothing' }],
+    },
+  ];
+}
+
+function unconfiguredPeers({ resource, configured }: Case): readonly Finding[] {
+  const extra = resource.connections.filter(
+    ({ peerNodeId }) => configured?.hosts.every(({ nodeId }) => nodeId !== peerNodeId) === true,
+  );
+  if (extra.length === 0) return [];
+  const names = listed(extra.map(peerName));
+  return [
+    {
+      id: 'not-configured',
+      weight: Weight.Note,
+      title: `${names} not configured`,
+      meaning: `The connection to ${names} runs and is not in the configuration. The next 'adjust' removes it.`,
+      steps: [{ command: drbdadm('plan', 'adjust', resource.name), effect: 'shows what that would change' }],
+    },
+  ];
+}
+
+function changedOptions({ resource, configured }: Case): readonly Finding[] {
+  const options = configured?.otherOptions ?? [];
+  if (options.length === 0) return [];
+  return [
+    {
+      id: 'other-options',
+      weight: Weight.Note,
+      title: 'options differ from the configuration',
+      meaning: `It runs with ${listed(options)}. The next 'adjust' or restart changes that.`,
+      steps: [{ command: drbdadm('plan', 'adjust', resource.name), effect: 'shows what that would change' }],
+    },
+  ];
+}
+
+/** Nodes that were removed from the configuration, and that the meta-data still count for quorum. */
+export function leftOverVoters({ resource, configured, facts }: Case): readonly number[] {
+  if (configured === undefined || (resource.options.quorum ?? 'off') === 'off') return [];
+  const nodes = new Set(facts?.volumes.flatMap(({ unconfiguredNodes }) => unconfiguredNodes));
+  return [...nodes].filter((node) => configured.hosts.every(({ nodeId }) => nodeId !== node));
+}
+
+export const forgetStep = (resource: string, nodes: readonly number[]): Step => ({
+  command: inTurn(...nodes.map((node) => drbdsetup('forget-peer', resource, node))),
+  effect: 'removes its vote and its bitmap slot; should it ever come back it needs a full sync',
+});
+
+function leftOverVotes(subject: Case): readonly Finding[] {
+  const nodes = leftOverVoters(subject);
+  if (nodes.length === 0) return [];
+  const names = listed(nodes.map((node) => `node-id ${node}`));
+  return [
+    {
+      id: 'removed-node-votes',
+      weight: Weight.Degraded,
+      title: `removed ${names} still votes`,
+      meaning: `The meta-data know ${names}, which is not configured any more. It counts as a missing host, so quorum is lost sooner than the configuration suggests.`,
+      steps: [{ ...forgetStep(subject.resource.name, nodes), where: 'every host with a disk' }],
+    },
+  ];
+}
+
+export const driftFindings = (subject: Case): readonly Finding[] => [
+  ...incomplete(subject),
+  ...unconfiguredPeers(subject),
+  ...changedOptions(subject),
+  ...leftOverVotes(subject),
+];

@@ -1,0 +1,54 @@
+/** All that one host says of one resource: the input of a plan for the cluster. Plain JSON, without secrets. */
+import { type Hex64 } from '../contract/snapshot';
+import { type Case } from './finding';
+
+export interface NamedNode {
+  readonly name: string;
+  readonly nodeId: number;
+}
+
+/** The generation identifiers of a disk. */
+export interface Generation {
+  readonly current: Hex64;
+  readonly bitmap: readonly Hex64[];
+  readonly history: readonly Hex64[];
+  readonly isConsistent: boolean;
+}
+
+export interface ConfiguredVolume {
+  readonly volume: number;
+  readonly hasDisk: boolean;
+  /** What the meta-data of a disk that is not attached say; absent if nobody has looked. */
+  readonly stored?: Generation | 'no-meta-data' | 'unreadable';
+}
+
+/** The resource in this host's drbd.conf. */
+export interface Configured {
+  readonly nodeId: number;
+  readonly hosts: readonly NamedNode[];
+  /** By the name of the connection. */
+  readonly peers: readonly NamedNode[];
+  readonly volumes: readonly ConfiguredVolume[];
+  /** Options of the resource and of its connections that run with another value: `quorum (off, not majority)`. */
+  readonly otherOptions?: readonly string[];
+}
+
+export interface HostState extends Omit<Case, 'resource'> {
+  readonly name: string;
+  /** Absent where it is not up. */
+  readonly resource?: Case['resource'] | undefined;
+}
+
+/** A host that could not be asked. */
+export interface SilentHost {
+  readonly host: string;
+  readonly problem: string;
+}
+
+export function caseOf(state: HostState): Case | undefined {
+  const { resource } = state;
+  return resource === undefined ? undefined : { ...state, resource };
+}
+
+export const nodeIdOf = ({ resource, configured }: HostState): number =>
+  resource?.nodeId ?? configured?.nodeId ?? -1;

@@ -1,0 +1,158 @@
+/** Words for every reason that the engine records. The switches are exhaustive: a new reason does not compile without them. */
+import { errorCodeText, stateCodeText } from '../contract/codes';
+import { type ConnectionRefusal, type DeviceRefusal } from '../contract/refusals';
+import { exactSizeText } from './quantities';
+
+export interface RefusalWords {
+  /** For a list, if more can be said than "refused". */
+  readonly title?: string;
+  readonly words: string;
+  /** What a person has to change before another attempt can succeed. */
+  readonly first?: string;
+}
+
+const tooSmall = (
+  whose: string,
+  { available, needed }: { available: number; needed: number },
+): RefusalWords => ({
+  title: `disk of ${whose} too small`,
+  words: `the disk of ${whose} is too small: it has room for ${exactSizeText(available)}, and the device's size is ${exactSizeText(needed)}`,
+  first: `make the disk of ${whose} larger by at least ${exactSizeText(needed - available)} and 1 MiB for the meta-data, with the resource down there`,
+});
+
+export function connectionRefusalWords(refusal: ConnectionRefusal, host: string, peer: string): RefusalWords {
+  const same = (what: string): string => `make ${what} the same in the configuration of ${host} and ${peer}`;
+  switch (refusal.kind) {
+    case 'cannot-listen':
+      return {
+        words: `${host} cannot use its own address (${refusal.text})`,
+        first: `give ${host} the configured address and free its port, or configure another one`,
+      };
+    case 'tls':
+      return {
+        words: `the hosts do not agree on encryption (${refusal.text})`,
+        first: `check the option tls and the certificates on ${host} and ${peer}`,
+      };
+    case 'protocol-version':
+      return {
+        words: `the hosts have no usable protocol version in common (${refusal.text})`,
+        first: `upgrade the older one of ${host} and ${peer}`,
+      };
+    case 'peer-node-id':
+      return {
+        words: `the node-id of the peer is another one than configured here (${refusal.presented}, not ${refusal.configured})`,
+        first: same('the node-ids'),
+      };
+    case 'own-node-id':
+      return {
+        words: `the peer has another node-id configured for this host (${refusal.expected}, not ${refusal.configured})`,
+        first: same('the node-ids'),
+      };
+    case 'wrong-secret':
+      return { words: 'the shared-secret is not the same on both hosts', first: same('shared-secret') };
+    case 'authentication-setup':
+      return {
+        words: 'only one of the hosts has cram-hmac-alg, or another one',
+        first: same('cram-hmac-alg'),
+      };
+    case 'setting':
+      return refusal.option === 'discard-my-data'
+        ? { words: 'both hosts were connected with --discard-my-data' }
+        : {
+            words: `the option ${refusal.option} is not the same on both hosts`,
+            first: same(refusal.option),
+          };
+    case 'no-bitmap-slot':
+      return {
+        title: `no bitmap slot for ${peer}`,
+        words: `the meta-data of volume ${refusal.volume} have ${refusal.available} free bitmap slots, and new peers need ${refusal.needed}`,
+        first: `free the slot of a removed host on ${host} (drbdsetup forget-peer), or give its meta-data a larger max-peers`,
+      };
+    case 'client-has-disk':
+      return {
+        words: `${peer} has a disk for volume ${refusal.volume}, and is configured as diskless here`,
+        first: same(`the disk of ${peer}`),
+      };
+    default:
+      return dataRefusalWords(refusal, host, peer);
+  }
+}
+
+type SetupKind =
+  | 'cannot-listen'
+  | 'tls'
+  | 'protocol-version'
+  | 'peer-node-id'
+  | 'own-node-id'
+  | 'wrong-secret'
+  | 'authentication-setup'
+  | 'setting'
+  | 'no-bitmap-slot'
+  | 'client-has-disk';
+
+/** The settings were agreed on. */
+function dataRefusalWords(
+  refusal: Exclude<ConnectionRefusal, { kind: SetupKind }>,
+  host: string,
+  peer: string,
+): RefusalWords {
+  switch (refusal.kind) {
+    case 'peer-disk-too-small':
+      return tooSmall(peer, refusal);
+    case 'own-disk-too-small':
+      return tooSmall(host, refusal);
+    case 'split-brain':
+      return {
+        title: `split brain with ${peer}`,
+        words: 'both were written to without the other one (split brain)',
+      };
+    case 'unrelated-data':
+      return { title: `other data than ${peer}`, words: 'their disks have no common past (unrelated data)' };
+    case 'primary-is-older':
+      return {
+        words: 'this host is Primary and would have to fetch data from the peer, which has newer data',
+      };
+    case 'not-exposed-data':
+      return {
+        words: `this host has no good disk, and the disk of ${peer} has other data than this host has used`,
+      };
+    case 'peer-lacks-writes':
+      return {
+        words: `${peer} was restarted and may lack writes that only the detached disk of this host has`,
+      };
+    case 'two-primaries':
+      return { words: 'that would connect two Primaries, and allow-two-primaries is not set' };
+    case 'dry-run':
+      return { words: 'the connection was only a test (connect --dry-run); the log has its result' };
+    case 'peer-fault':
+      return {
+        words: `the connection was dropped for what ${peer} sent or left unanswered (${refusal.text})`,
+      };
+    case 'state-refused':
+      return {
+        words: `the state that would follow is not allowed (${stateCodeText(refusal.code) ?? refusal.code})`,
+      };
+    case 'refused-by-peer':
+      return {
+        title: `refused by ${peer}`,
+        words: `${peer}, or a host connected to it, refused and knows why`,
+      };
+  }
+}
+
+export function deviceRefusalWords(refusal: DeviceRefusal): string {
+  switch (refusal.kind) {
+    case 'disk-error':
+      return `The disk gave an I/O error (in ${refusal.place}). The log of the system says more of the disk itself.`;
+    case 'attach-refused': {
+      const general = errorCodeText(refusal.code) ?? stateCodeText(refusal.code) ?? `error ${refusal.code}`;
+      return `The disk could not be attached: ${(refusal.text || general).replaceAll('\n', ' ')}`;
+    }
+    case 'resize-limited': {
+      const cause = refusal.absent
+        ? 'A host with a disk was not connected, so its size is not known.'
+        : "A peer's disk is not larger.";
+      return `'resize' left the size at ${exactSizeText(refusal.size)}, although the disk here has room for ${exactSizeText(refusal.possible)}. ${cause}`;
+    }
+  }
+}

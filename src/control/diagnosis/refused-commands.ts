@@ -1,0 +1,62 @@
+/** Commands that were refused or had no effect, as long as the cause is there. */
+import { StateCode } from '../contract/codes';
+import { Role } from '../contract/states';
+import { drbdadm } from './commands';
+import { isOpen, openerNames } from './demote';
+import { type Case, type Finding, ofVolume, volumeName, Weight } from './finding';
+import { lastRequest } from './history';
+import { deviceRefusalWords } from './refusal-words';
+import { deviceRefusal } from './refusals';
+
+function heldOpen(subject: Case): readonly Finding[] {
+  const { resource, events, openers = [] } = subject;
+  const refused = lastRequest(events, ['secondary', 'down'], false);
+  if (refused?.code !== StateCode.DeviceInUse || resource.info.role !== Role.Primary) return [];
+  if (!openers.some(({ since }) => since <= refused.at) || !isOpen(subject)) return [];
+  return [
+    {
+      id: 'held-open',
+      weight: Weight.Note,
+      title: `'${refused.command}' was refused`,
+      since: refused.at,
+      meaning: `The device is held open by ${openerNames(subject)}.`,
+      steps: [
+        {
+          first: 'stop that program, or unmount the file system',
+          command: drbdadm(refused.command, resource.name),
+          effect: 'tries again; loses nothing',
+        },
+      ],
+    },
+  ];
+}
+
+const notGrown = (subject: Case): readonly Finding[] =>
+  subject.resource.devices.flatMap((device) => {
+    const refusal = deviceRefusal(subject, device.volume);
+    if (refusal?.kind !== 'resize-limited') return [];
+    const first = refusal.absent
+      ? 'connect all hosts that have a disk, and make their disks larger'
+      : 'make the disks of all hosts larger';
+    return [
+      {
+        id: 'not-grown',
+        weight: Weight.Note,
+        title: `has not grown${ofVolume(subject, device.volume)}`,
+        since: lastRequest(subject.events, ['resize'], true)?.at,
+        meaning: deviceRefusalWords(refusal),
+        steps: [
+          {
+            first,
+            command: drbdadm('resize', volumeName(subject, device)),
+            effect: 'grows the device; loses nothing',
+          },
+        ],
+      },
+    ];
+  });
+
+export const refusedCommandFindings = (subject: Case): readonly Finding[] => [
+  ...heldOpen(subject),
+  ...notGrown(subject),
+];

@@ -1,0 +1,57 @@
+/** A gzipped tar archive of a few text files, made and read in memory: nothing in one ever reaches the file system. */
+import zlib from 'node:zlib';
+
+const BLOCK = 512;
+/** Bytes of an unpacked archive. */
+export const LARGEST_ARCHIVE = 256 * 1024 * 1024;
+const FOLDER = 'udrbd-report/';
+
+const padded = (length: number): number => Math.ceil(length / BLOCK) * BLOCK;
+const octal = (value: number, digits: number): string => value.toString(8).padStart(digits, '0');
+
+function header(name: string, size: number, time: number): Buffer {
+  const block = Buffer.alloc(BLOCK);
+  block.write(FOLDER + name, 0);
+  block.write(
+    [
+      '0000600',
+      '0000000',
+      '0000000',
+      octal(size, 11),
+      octal(Math.floor(time / 1000), 11),
+      ' '.repeat(8) + '0',
+    ].join('\0'),
+    100,
+  );
+  block.write('ustar\u000000', 257);
+  block.write(
+    `${octal(
+      block.reduce((sum, byte) => sum + byte, 0),
+      6,
+    )}\0`,
+    148,
+  );
+  return block;
+}
+
+export function packArchive(files: ReadonlyMap<string, string>, time: number): Buffer {
+  const parts = [...files].flatMap(([name, text]) => {
+    const bytes = Buffer.from(text);
+    return [header(name, bytes.length, time), bytes, Buffer.alloc(padded(bytes.length) - bytes.length)];
+  });
+  return zlib.gzipSync(Buffer.concat([...parts, Buffer.alloc(2 * BLOCK)]));
+}
+
+/** By the names of the files without their folders. Throws where it is not gzipped, or too large. */
+export function unpackArchive(archive: Buffer): ReadonlyMap<string, string> {
+  const bytes = zlib.gunzipSync(archive, { maxOutputLength: LARGEST_ARCHIVE });
+  const files = new Map<string, string>();
+  for (let at = 0; at + BLOCK <= bytes.length;) {
+    const size = Number.parseInt(bytes.toString('latin1', at + 124, at + 136), 8);
+    if (!(size >= 0)) break;
+    const [name = ''] = bytes.toString('utf8', at, at + 100).split('\0');
+    files.set(name.slice(name.lastIndexOf('/') + 1), bytes.toString('utf8', at + BLOCK, at + BLOCK + size));
+    at += BLOCK + padded(size);
+  }
+  return files;
+}

@@ -1,0 +1,112 @@
+/** `udrbd report`: one archive with the state of this host, from whichever tools are installed, without secrets. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { secretsRemoved } from '../../language/masked-secrets';
+import { hostName, logFilePath, runDirectoryPath } from '../../control/channel/run-directory';
+import { errorMessage } from '../../control/program/system-error';
+import { readStateDocument } from '../why/state-document';
+import { LARGEST_ARCHIVE, packArchive } from './archive';
+import { peerDevicesIn } from './kernel-status';
+import { type AboutReport, reportFiles } from './report-files';
+
+const PATIENCE = 60_000;
+
+class Collector {
+  readonly files = new Map<string, string>();
+  readonly problems: string[] = [];
+
+  constructor(private readonly env: NodeJS.ProcessEnv) {}
+
+  output(program: string, ...words: readonly string[]): string | undefined {
+    const { env } = this;
+    const { status, stdout, stderr, error } = spawnSync(program, words, {
+      env,
+      encoding: 'utf8',
+      timeout: PATIENCE,
+      maxBuffer: LARGEST_ARCHIVE / 8,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    if (status === 0) return stdout;
+    // No more than that: a complaint about the configuration may quote a secret.
+    const reason =
+      error?.message ?? (program === 'drbdadm' ? `exit code ${status}` : stderr.trim().split('\n')[0]);
+    this.problems.push(`${[path.basename(program), ...words].join(' ')}: ${reason}`);
+    return undefined;
+  }
+  keep(name: string, text: string | undefined): void {
+    if (text !== undefined) this.files.set(name, secretsRemoved(text));
+  }
+}
+
+function collectKernel(collector: Collector): void {
+  const lines = peerDevicesIn(collector.files.get(reportFiles.status) ?? '').flatMap((which) => {
+    const identifiers = collector.output('drbdsetup', 'get-gi', ...which);
+    return identifiers === undefined ? [] : [`${which.join(' ')} ${identifiers.trim()}\n`];
+  });
+  collector.keep(reportFiles.identifiers, lines.join(''));
+  const log = collector
+    .output('dmesg', '--raw')
+    ?.split('\n')
+    .filter((line) => line.includes('drbd'));
+  collector.keep(reportFiles.kernelLog, log && `${log.join('\n')}\n`);
+}
+
+export interface WrittenReport {
+  readonly file: string;
+  /** What could not be collected. */
+  readonly problems: readonly string[];
+}
+
+/** `ownTools`: the folder of our programs, which need not be those in PATH. Throws what the file system does. */
+export function writeReport(
+  given: string | undefined,
+  ownTools: string,
+  callers: NodeJS.ProcessEnv,
+): WrittenReport {
+  const logFile = logFilePath(runDirectoryPath(callers));
+  const isOurs = fs.existsSync(logFile);
+  const env = {
+    ...callers,
+    PATH: (isOurs ? [ownTools, callers.PATH] : [callers.PATH, ownTools]).join(path.delimiter),
+  };
+  const collector = new Collector(env);
+  const written = Date.now();
+  const about: AboutReport = {
+    host: hostName(env, os.hostname),
+    written,
+    booted: written - Math.round(os.uptime() * 1000),
+  };
+  collector.keep(reportFiles.about, `${JSON.stringify(about)}\n`);
+  collector.keep('versions.txt', collector.output('drbdadm', '--version'));
+  collector.keep('drbd.conf', collector.output('drbdadm', 'dump', 'all'));
+  collector.keep(
+    reportFiles.status,
+    collector.output('drbdsetup', 'status', '--verbose', '--statistics', '--json'),
+  );
+  collector.keep(reportFiles.show, collector.output('drbdsetup', 'show', '--json'));
+  collector.keep(
+    'events2.txt',
+    collector.output('drbdsetup', 'events2', '--now', '--timestamps', '--statistics', 'all'),
+  );
+  if (!isOurs && collector.files.get(reportFiles.status)?.includes('{') === true) collectKernel(collector);
+  else {
+    const state = collector.output(path.join(ownTools, 'drbdadm'), 'why', '--state');
+    // It has no secrets, and must stay as it is.
+    if (state !== undefined && readStateDocument(state) !== undefined)
+      collector.files.set(reportFiles.state, state);
+    else collectKernel(collector);
+  }
+  try {
+    if (isOurs) collector.keep('drbdd.log', fs.readFileSync(logFile, 'utf8'));
+  } catch (error) {
+    collector.problems.push(errorMessage(error));
+  }
+  const { problems } = collector;
+  if (problems.length > 0) collector.keep('problems.txt', `${problems.join('\n')}\n`);
+  const stamp = new Date(written).toISOString().replaceAll(/[-:]|\.\d+/g, '');
+  const file = given ?? `udrbd-report-${about.host.replaceAll(/[^\w.-]/g, '_')}-${stamp}.tar.gz`;
+  fs.writeFileSync(file, packArchive(collector.files, written), { mode: 0o600, flag: 'wx' });
+  return { file, problems };
+}

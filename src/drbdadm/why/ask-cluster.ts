@@ -1,0 +1,105 @@
+/** Asks the other hosts of some resources: those of a lab directly, all others over ssh. */
+import { spawn } from 'node:child_process';
+import { ControlError } from '../../control/channel/control-error';
+import { shellWord } from '../../control/diagnosis/commands';
+import { peerName } from '../../control/diagnosis/finding';
+import {
+  type HostState,
+  type NamedNode,
+  nodeIdOf,
+  type SilentHost,
+} from '../../control/diagnosis/host-state';
+import { askHost, type LocalHost } from './ask-host';
+import { readStateDocument } from './state-document';
+
+export interface ClusterAnswers {
+  readonly name: string;
+  readonly hosts: readonly HostState[];
+  readonly silent: readonly SilentHost[];
+}
+
+/** The states, or why there are none. */
+type Answer = readonly HostState[] | string;
+
+const PATIENCE = 60_000;
+const SSH = 'ssh -o BatchMode=yes -o ConnectTimeout=10';
+
+function overSsh(host: string, names: readonly string[], env: NodeJS.ProcessEnv): Promise<Answer> {
+  const remote = [env.UDRBD_REMOTE_DRBDADM || 'drbdadm', 'why', '--state', ...names.map(shellWord)].join(' ');
+  const script = `exec ${env.UDRBD_SSH || SSH} -- "$@"`;
+  const child = spawn('/bin/sh', ['-c', script, 'ssh', host, remote], {
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  let [output, complaint] = ['', ''];
+  child.stdout.setEncoding('utf8').on('data', (more: string) => (output += more));
+  child.stderr.setEncoding('utf8').on('data', (more: string) => (complaint += more));
+  return new Promise<Answer>((resolve) => {
+    const timer = setTimeout(() => {
+      child.kill();
+      resolve(`no answer within ${PATIENCE / 1000} s`);
+    }, PATIENCE);
+    child.on('error', (error) => resolve(error.message));
+    child.on('close', (code) => {
+      clearTimeout(timer);
+      const said = complaint.trim().split('\n').at(-1)?.slice(0, 200) || `ssh ended with exit code ${code}`;
+      resolve(
+        code === 0 ? (readStateDocument(output) ?? "its answer is not that of this release's drbdadm") : said,
+      );
+    });
+  });
+}
+
+async function inLab(host: LocalHost, names: readonly string[]): Promise<Answer> {
+  try {
+    return await askHost(host, names);
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return error.message;
+  }
+}
+
+/** Every node that this host knows of but itself. */
+export function otherNodes(state: HostState): readonly NamedNode[] {
+  const running = state.resource?.connections.map((one) => ({ name: peerName(one), nodeId: one.peerNodeId }));
+  return (state.configured?.hosts ?? running ?? []).filter(({ nodeId }) => nodeId !== nodeIdOf(state));
+}
+
+function sideBySide(own: HostState, answers: ReadonlyMap<string, Answer>): ClusterAnswers {
+  const hosts = [own];
+  const silent: SilentHost[] = [];
+  for (const { name: host, nodeId } of otherNodes(own)) {
+    const answer = answers.get(host) ?? 'it was declared gone';
+    const state = typeof answer === 'string' ? undefined : answer.find(({ name }) => name === own.name);
+    if (typeof answer === 'string') silent.push({ host, problem: answer });
+    else if (state === undefined)
+      silent.push({ host, problem: `${own.name} is neither configured nor running there` });
+    else if (nodeIdOf(state) !== nodeId && hosts.some((one) => nodeIdOf(one) === nodeIdOf(state)))
+      silent.push({ host, problem: `the host that answered has node-id ${nodeIdOf(state)}, not ${nodeId}` });
+    else hosts.push({ ...state, host });
+  }
+  return { name: own.name, hosts: hosts.sort((a, b) => nodeIdOf(a) - nodeIdOf(b)), silent };
+}
+
+interface Ways {
+  readonly env: NodeJS.ProcessEnv;
+  readonly labHosts: readonly LocalHost[];
+  readonly gone: readonly string[];
+}
+
+/** `names`: as the user gave them; none means all. */
+export async function askCluster(
+  own: readonly HostState[],
+  names: readonly string[],
+  ways: Ways,
+): Promise<readonly ClusterAnswers[]> {
+  const others = new Set(own.flatMap(otherNodes).map(({ name }) => name));
+  const ask = async (host: string): Promise<readonly [string, Answer]> => {
+    const local = ways.labHosts.find(({ name }) => name === host);
+    return [host, await (local === undefined ? overSsh(host, names, ways.env) : inLab(local, names))];
+  };
+  const answers = new Map(
+    await Promise.all([...others].filter((host) => !ways.gone.includes(host)).map(ask)),
+  );
+  return own.map((state) => sideBySide(state, answers));
+}

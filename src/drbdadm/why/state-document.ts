@@ -1,0 +1,75 @@
+/** The states of a host as JSON: what `why --state` prints for `why --cluster`, and what a report keeps. */
+import { decodeServerMessage } from '../../control/channel/message-codec';
+import { type HostState } from '../../control/diagnosis/host-state';
+
+const FORMAT = 1;
+
+export const stateDocument = (states: readonly HostState[]): string =>
+  `${JSON.stringify({ format: FORMAT, states })}\n`;
+
+type Check = (value: unknown) => boolean;
+const isText: Check = (value) => typeof value === 'string';
+const isFlag: Check = (value) => typeof value === 'boolean';
+const isUuid: Check = (value) => typeof value === 'string' && /^[0-9A-F]{16}$/i.test(value);
+const listOf =
+  (check: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.every(check);
+const optional =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value);
+const shape =
+  (fields: Readonly<Record<string, Check>>): Check =>
+  (value) =>
+    typeof value === 'object' &&
+    value !== null &&
+    Object.entries(fields).every(([name, check]) => check(Reflect.get(value, name)));
+/** Parts that the daemon has sent are checked as its messages are. Throws ControlError. */
+const sentAs =
+  (message: (value: unknown) => object): Check =>
+  (value) =>
+    decodeServerMessage(JSON.stringify({ id: 0, ...message(value) })).type !== 'closing';
+
+const isGeneration = shape({
+  current: isUuid,
+  bitmap: listOf(isUuid),
+  history: listOf(isUuid),
+  isConsistent: isFlag,
+});
+const isNode = shape({ name: isText, nodeId: Number.isInteger });
+const isVolume = shape({
+  volume: Number.isInteger,
+  hasDisk: isFlag,
+  stored: optional((value) => value === 'no-meta-data' || value === 'unreadable' || isGeneration(value)),
+});
+const isState = shape({
+  name: isText,
+  host: isText,
+  resource: optional(sentAs((snapshot) => ({ type: 'part', snapshot }))),
+  events: sentAs((entries) => ({ type: 'journal', entries })),
+  facts: optional(sentAs((facts) => ({ type: 'facts', facts: [facts] }))),
+  openers: optional(sentAs((openers) => ({ type: 'openers', openers }))),
+  configured: optional(
+    shape({
+      nodeId: Number.isInteger,
+      hosts: listOf(isNode),
+      peers: listOf(isNode),
+      volumes: listOf(isVolume),
+      otherOptions: optional(listOf(isText)),
+    }),
+  ),
+});
+const isDocument = shape({ format: (value) => value === FORMAT, states: listOf(isState) });
+
+/** Undefined: it is not such a document. A login script may have printed lines before it. */
+export function readStateDocument(text: string): readonly HostState[] | undefined {
+  try {
+    const document: unknown = JSON.parse(
+      text.split('\n').findLast((line) => line.startsWith('{"format"')) ?? '',
+    );
+    return isDocument(document) ? (document as { states: readonly HostState[] }).states : undefined;
+  } catch {
+    return undefined;
+  }
+}

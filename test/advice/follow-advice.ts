@@ -1,0 +1,148 @@
+/** An administrator who reads nothing but the text of `drbdadm why --cluster`, and does what it says. */
+import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { generationOf } from '../../src/control/diagnosis/cluster/generations';
+import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
+import { clusterText } from '../../src/drbdadm/why/cluster-text';
+import { TroubledCluster, type Write } from './bad-states';
+import { RESOURCE, type SimulatedNode } from './simulated-node';
+
+const ROUNDS = 10;
+const SETTLE = 20_000;
+
+interface PrintedStep {
+  readonly host: string;
+  readonly first: string;
+  readonly command: string;
+  readonly lost: string | undefined;
+}
+
+function stepsIn(text: string): readonly PrintedStep[] {
+  const steps = text.matchAll(
+    /^ +\d+\. on (\w+):\n(?: {4}First (.*)\n)? {4}\$ (.*)\n.*\n(?: +LOST: (.*)\n)?/gm,
+  );
+  return [...steps].map(([, host = '', first = '', command = '', lost]) => ({ host, first, command, lost }));
+}
+
+export interface Outcome {
+  /** The findings of all hosts at the beginning: what tells one bad state from another. */
+  readonly state: string;
+  readonly rounds: number;
+  /** Flushed writes that the advice gave up, saying so. */
+  readonly givenUp: number;
+}
+
+class Administrator {
+  private readonly gone: readonly string[];
+  private readonly nodes: readonly SimulatedNode[];
+  private readonly excused = new Set<Write>();
+
+  constructor(private readonly cluster: TroubledCluster) {
+    const stopped = cluster.nodes.filter(({ machine }) => !machine.alive);
+    const [lost] = stopped;
+    const hasOtherData = cluster.nodes.some((node) => node !== lost && this.isConsistent(node));
+    this.gone = lost !== undefined && hasOtherData && cluster.seed % 4 === 0 ? [lost.name] : [];
+    this.nodes = cluster.nodes.filter(({ name }) => !this.gone.includes(name));
+    if (this.gone.length > 0) cluster.story.push(`${lost?.name} is gone for good`);
+  }
+
+  private isConsistent(node: SimulatedNode, volumes = this.cluster.layout.volumes): boolean {
+    return volumes.every((volume) => {
+      const generation = node.machine.alive
+        ? generationOf(node.state, volume)
+        : node.hasDisk
+          ? node.stored(volume)
+          : 'none';
+      return typeof generation === 'object' && generation.isConsistent;
+    });
+  }
+
+  private read(): string {
+    const { nodes } = this.cluster;
+    const hosts = nodes.filter(({ machine }) => machine.alive).map(({ state }) => state);
+    const silent = nodes
+      .filter(({ machine }) => !machine.alive)
+      .map(({ name }) => ({ host: name, problem: 'no route to host' }));
+    const plan = planCluster(RESOURCE, hosts, silent, { gone: this.gone, keep: undefined });
+    const text = clusterText({ name: RESOURCE, hosts, silent }, plan, '', Infinity);
+    if (stepsIn(text).length !== plan.steps.length) throw new Error(`steps cannot be read from:\n${text}`);
+    this.cluster.story.push(text.replace(/\nHow it came about:.*/s, ''));
+    return text;
+  }
+
+  private prepare(node: SimulatedNode, first: string): void {
+    const { cluster } = this;
+    const unreached = /^repair the network.* does not reach (\w+)/.exec(first)?.[1];
+    if (unreached !== undefined) cluster.link(node, cluster.node(unreached), 'heal');
+    else if (/^repair (or replace )?the disk/.test(first)) cluster.mendDisks(node);
+    else if (/^start \w+, or make it reachable/.test(first)) node.boot();
+    else if (first.startsWith('stop ')) node.stopPrograms();
+    else if (!/^$|^make protocol the same|^make sure that all disks are empty/.test(first))
+      throw new Error(`nobody can: ${first}`);
+  }
+
+  private follow(steps: readonly PrintedStep[]): void {
+    const { cluster } = this;
+    const firstLoss = steps.findIndex(({ lost }) => lost !== undefined);
+    if (firstLoss >= 0 && steps.slice(firstLoss).some(({ lost }) => lost === undefined))
+      throw new Error('a harmless step comes after one that gives up data');
+    if (firstLoss >= 0 && this.nodes.some(({ machine }) => !machine.alive))
+      throw new Error('data is given up while a host is not known');
+    for (const { host, first, command, lost } of steps) {
+      const node = cluster.node(host);
+      this.prepare(node, first);
+      const keeper = /^all (?:writes|data) on .* that (\w+) lacks/.exec(lost ?? '')?.[1];
+      for (const write of cluster.flushed)
+        if (keeper !== undefined && !cluster.holds(cluster.node(keeper), write)) this.excused.add(write);
+      if (cluster.type(node, command) !== 0) return;
+    }
+  }
+
+  repair(): Outcome {
+    const { cluster, nodes } = this;
+    const state = nodes
+      .map((node) =>
+        node.machine.alive
+          ? diagnoseHost(node.state)
+              .map(({ title }) => title)
+              .join()
+          : 'off',
+      )
+      .join('; ');
+    // What the faults have destroyed, or left on Inconsistent disks only, no advice brings back.
+    const saved = cluster.flushed.filter((write) =>
+      nodes.some((node) => this.isConsistent(node, [write.volume]) && cluster.holds(node, write)),
+    );
+    const hadOnePrimary = !cluster.story.some((line) => /drbdadm primary (--force )?r0$/.test(line));
+    const before = cluster.flushed.length;
+    if (!nodes.some(({ machine }) => machine.alive)) nodes[0]?.boot();
+    let rounds = 0;
+    for (let steps = stepsIn(this.read()); steps.length > 0; steps = stepsIn(this.read())) {
+      if (++rounds > ROUNDS) throw new Error(`not healthy after ${ROUNDS} plans`);
+      this.follow(steps);
+      cluster.world.run(SETTLE);
+    }
+    if (!cluster.isHealthy(nodes)) throw new Error('no step is advised, and the cluster is not healthy');
+    const missing = [...saved, ...cluster.flushed.slice(before)].filter((write) =>
+      nodes.some((node) => node.hasDisk && !cluster.holds(node, write)),
+    );
+    const unannounced = missing.filter((write) => !this.excused.has(write));
+    if (unannounced.length > 0)
+      throw new Error(`flushed writes are lost unannounced: ${JSON.stringify(unannounced)}`);
+    if (hadOnePrimary && missing.length > 0)
+      throw new Error('flushed writes were given up, and there was no conflict');
+    return { state, rounds, givenUp: missing.length };
+  }
+}
+
+/** Throws, with the whole story, unless the cluster ends healthy with every flushed write that the advice did not give up. */
+export function followAdvice(seed: number): Outcome {
+  const cluster = new TroubledCluster(seed);
+  try {
+    cluster.makeTrouble();
+    cluster.world.run(SETTLE);
+    return new Administrator(cluster).repair();
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    throw new Error(`seed ${seed}: ${message}\n${cluster.story.join('\n')}`, { cause: error });
+  }
+}
