@@ -4,6 +4,7 @@
  * bounded; a client that does not read its answers is not read from.
  */
 import { type IoWaiter, type Opener } from '../../engine/application-io';
+import { giveBack, pooledMemory } from '../../engine/data/disk/buffer-pool';
 import { type Slab, type SlabPool } from '../network/receive-memory';
 import { type ByteReader } from './byte-reader';
 import { type Agreement } from './negotiation';
@@ -18,6 +19,8 @@ const MAX_BYTES = 16 * 1024 * 1024;
 const MAX_REQUESTS = 512;
 /** In one answer to a question for the block status; the client asks again for the rest. */
 const MOST_EXTENTS = 256;
+/** The stream copies fewer bytes than this in any case. */
+const COPIED = 16 * 1024;
 /** Of an answer without data. */
 const LITTLE = 64;
 
@@ -212,7 +215,7 @@ export class Transmission implements ReplyHolder {
           this.readInPieces(request);
           break;
         }
-        request.data = Buffer.allocUnsafe(request.length);
+        request.data = pooledMemory(request.length);
         this.bytesInFlight += request.length;
         this.bytesToRead += request.length;
         this.target.budget.take(request.length);
@@ -314,9 +317,19 @@ export class Transmission implements ReplyHolder {
     const known = request.command === Command.TRIM && error === NbdError.ENOTSUP ? 0 : nbdError(error);
     if (request.command === Command.READ && known === 0 && data !== undefined) {
       events.send(encoder.readHeader(cookieHigh, cookieLow, offset, data.length));
-      events.sendShared(data);
+      this.sendAndGiveBack(data);
     } else events.send(encoder.done(known, cookieHigh, cookieLow, offset));
     this.forget(request);
+  }
+  private sendAndGiveBack(data: Uint8Array): void {
+    if (data.length < COPIED) {
+      this.events.send(data);
+      giveBack(data);
+    } else {
+      this.events.sendShared(data);
+      // The stream has sent or copied it by the end of this turn.
+      setImmediate(giveBack, data);
+    }
   }
   private noteFlushed({ command, flags, covers }: Request): void {
     const { unflushed } = this.target;

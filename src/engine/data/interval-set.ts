@@ -4,7 +4,8 @@
  * so overlapping work runs in order of arrival and nobody waits in a circle.
  *
  * Held in buckets of 128 KiB: a usual request touches one or two of them. Buckets far from each other share a list,
- * which stays when it is empty: nothing is allocated for a request.
+ * which stays when it is empty: nothing is allocated for a request. Large discards and holes, which would be in every list,
+ * have one of their own.
  */
 export const IntervalKind = {
   /** Its local disk does not have it yet. */
@@ -37,6 +38,8 @@ export interface Interval {
 const BUCKET_SECTORS = 256;
 /** Lists; a power of two. */
 const LISTS = 256;
+/** 4 MiB. */
+const WIDE_SECTORS = 8192;
 const bucketOf = (sector: number): number => Math.floor(sector / BUCKET_SECTORS);
 const overlaps = (a: Interval, sector: number, sectors: number): boolean =>
   a.sector < sector + sectors && sector < a.sector + a.sectors;
@@ -46,6 +49,7 @@ const lastBucket = (sector: number, sectors: number): number =>
 
 export class IntervalSet {
   private readonly lists: Interval[][] = [];
+  private readonly wide: Interval[] = [];
   private lastSerial = 0;
   size = 0;
 
@@ -57,6 +61,7 @@ export class IntervalSet {
     interval.serial = ++this.lastSerial;
     if (this.lists.length === 0) for (let i = 0; i < LISTS; i++) this.lists.push([]);
     this.size++;
+    if (interval.sectors >= WIDE_SECTORS) return void this.wide.push(interval);
     const last = lastBucket(interval.sector, interval.sectors);
     for (let bucket = bucketOf(interval.sector); bucket <= last; bucket++)
       this.lists[bucket % LISTS]?.push(interval);
@@ -66,6 +71,7 @@ export class IntervalSet {
     if (interval.serial === 0) return;
     interval.serial = 0;
     this.size--;
+    if (interval.sectors >= WIDE_SECTORS) return void this.wide.splice(this.wide.indexOf(interval), 1);
     const last = lastBucket(interval.sector, interval.sectors);
     for (let bucket = bucketOf(interval.sector); bucket <= last; bucket++) {
       const list = this.lists[bucket % LISTS];
@@ -86,6 +92,9 @@ export class IntervalSet {
       for (const other of this.list(bucket))
         if (other.serial < serial && (other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
           return true;
+    for (const other of this.wide)
+      if (other.serial < serial && (other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
+        return true;
     return false;
   }
   /** Some interval of the kinds that overlaps the range. */
@@ -95,6 +104,8 @@ export class IntervalSet {
     for (let bucket = bucketOf(sector); bucket <= last; bucket++)
       for (const other of this.list(bucket))
         if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors)) return other;
+    for (const other of this.wide)
+      if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors)) return other;
     return undefined;
   }
   /** Calls `visit` for each interval of the kinds that overlaps the range, once. It may change the set. */
@@ -105,6 +116,9 @@ export class IntervalSet {
       for (const other of this.list(bucket))
         if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
           (found ??= new Set()).add(other);
+    for (const other of this.wide)
+      if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
+        (found ??= new Set()).add(other);
     if (found !== undefined) for (const interval of found) visit(interval);
   }
 }

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { type Interval, IntervalKind, IntervalSet } from '../../../src/engine/data/interval-set';
 
 const range = fc.record({
-  sector: fc.nat(3000),
-  sectors: fc.integer({ min: 1, max: 900 }),
+  sector: fc.oneof(fc.nat(3000), fc.nat(200_000)),
+  sectors: fc.oneof(fc.integer({ min: 1, max: 900 }), fc.integer({ min: 8000, max: 262_144 })),
   kind: fc.constantFrom(IntervalKind.AppWrite, IntervalKind.PeerWrite, IntervalKind.Verify),
   removes: fc.nat(10),
 });
