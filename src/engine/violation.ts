@@ -9,7 +9,7 @@ export function reportViolation(resource: Resource, invariant: string): void {
   if (settings.onViolation === undefined || resource.violation === invariant) return;
   resource.violation = invariant;
   const advice =
-    'This is a defect of udrbd: please report it with `drbdadm report`, then `drbdadm down` and `drbdadm up`.';
+    'This is a defect of udrbd: please report it with `udrbd report`, then `drbdadm down` and `drbdadm up`.';
   logLine(resource, 'alert', `Invariant violated: ${invariant}. Suspending I/O and disconnecting. ${advice}`);
   ports.scheduler.soon({ run: () => resource.host.peerActions.isolate(resource) });
 }
