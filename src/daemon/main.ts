@@ -20,6 +20,7 @@ import { enlargeThreadPool } from './disk/thread-share';
 import { DaemonLog } from './logs/daemon-log';
 import { readStopWait } from './exports/last-users';
 import { readNetworkSettings } from './nbd/network-settings';
+import { optimiseEarlyOnceDataFlows } from './process/optimise-early';
 import { ResidentTools } from './process/resident-tools';
 import { readResyncLimit } from './module-files/resync-limit';
 import { ServiceManager } from './process/service-manager';
@@ -66,6 +67,7 @@ async function serve(options: Options): Promise<void> {
   ensureRunDirectory(directory);
   process.title = `drbdd ${directory}`;
   process.umask(0o077);
+  optimiseEarlyOnceDataFlows();
   const log = new DaemonLog({
     file: logFilePath(directory),
     toStandardError: true,

@@ -1,3 +1,4 @@
+import os from 'node:os';
 import { InputQueue } from '../../src/daemon/network/input-queue';
 import { ipAddress, ipv6Bytes, readIpAddress } from '../../src/system/socket-address';
 import { isGreaterAddress } from '../../src/daemon/network/raw-address';
@@ -259,6 +260,23 @@ describe('connecting and listening', () => {
     expect(back('2001:0db8:0:0:0:0:0:1')).toEqual({ host: '2001:db8::1', port: 7788 });
     expect(back('::ffff:10.1.2.3')).toEqual({ host: '10.1.2.3', port: 7788 });
     expect(new Uint32Array(ipAddress('fe80::1%lo', 1).slice(24).buffer)[0]).toBe(1);
+  });
+  const hasIpv6 = Object.values(os.networkInterfaces()).some((all) =>
+    all?.some(({ address }) => address === '::1'),
+  );
+  (hasIpv6 ? test : test.skip)('a stream over IPv6', async () => {
+    const here: Endpoint = { family: 'ipv6', host: '::1', port: await freePort('::1') };
+    const incoming: ByteStream[] = [];
+    const listener = network.listen(here, {
+      onIncoming: (stream) => incoming.push(stream),
+      onListenFailed: (error) => throwing(new Error(`listen: ${error}`)),
+    });
+    const stream = await connect(here, here);
+    if (typeof stream === 'number') throw new Error(`connect: ${stream}`);
+    await until('somebody came', () => incoming.length > 0);
+    expect(incoming[0]?.remote).toMatchObject({ family: 'ipv6', host: '::1' });
+    for (const each of [stream, ...incoming]) each.destroy();
+    listener.close();
   });
   test('a port where nobody listens refuses', async () => {
     const port = await freePort('127.0.0.1');

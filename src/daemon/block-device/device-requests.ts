@@ -11,6 +11,7 @@ import {
   type OpenerIdentity,
 } from '../../engine/application-io';
 import { Errno, type ErrnoCode } from '../../engine/ports';
+import { dataFlows } from '../process/optimise-early';
 import { type InputQueue } from '../network/input-queue';
 import { type FileServer, type Transfer } from './fuse-session';
 import { findMounter, type Holder } from './openers';
@@ -89,6 +90,7 @@ export class DeviceRequests implements FileServer {
   }
 
   transfer(request: Transfer): void {
+    dataFlows();
     this.taken++;
     if (request.kind !== 'read') this.changes++;
     if (this.inInput) this.take(request);

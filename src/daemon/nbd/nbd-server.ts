@@ -9,6 +9,7 @@ import { boundTcpSocket, ListeningSocket, listenPrivately } from '../../system/l
 import { readIpAddress } from '../../system/socket-address';
 import { type Accepted } from '../../system/sockets';
 import { roomAfter } from '../process/descriptor-limit';
+import { dataFlows } from '../process/optimise-early';
 import { type InputQueue } from '../network/input-queue';
 import { slabPool } from '../network/receive-memory';
 import { TcpStream } from '../network/tcp-stream';
@@ -128,6 +129,7 @@ export class NbdServer {
     return !reserved;
   }
   private serve(open: () => ClientStream, clientFlags?: number, identity?: OpenerIdentity): void {
+    dataFlows();
     this.queue.input(() => {
       const stream = open();
       const onGone = (gone: NbdConnection): void => {

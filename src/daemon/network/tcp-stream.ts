@@ -4,6 +4,7 @@ import { giveBack as giveBackCopy, pooledCopy } from '../../engine/data/disk/buf
 import { type ByteStream, type Endpoint, type SocketOptions, type StreamReceiver } from '../../engine/ports';
 import { type InputQueue, type RoundEnd } from './input-queue';
 import { errnoOf } from '../os-error';
+import { dataFlows } from '../process/optimise-early';
 import { isGreaterAddress } from './raw-address';
 import { ReceiveMemory, type Slab, type SlabPool } from './receive-memory';
 import { setBuffers } from './socket-buffers';
@@ -23,6 +24,8 @@ const BULK = 128 * 1024;
 const EAGER = 32 * 1024;
 /** `onDrained` comes when the queue has shrunk to this many bytes. */
 const LOW_MARK = 64 * 1024;
+/** Packets of a handshake are smaller. */
+const BLOCK = 4096;
 const SPARE_PIECES = 32;
 /** Pieces in one system call (IOV_MAX is 1024). */
 const MOST_PIECES = 512;
@@ -108,6 +111,7 @@ export class TcpStream implements ByteStream, RoundEnd {
     const { memory, receiver } = this;
     const bytes = memory.filled(this.arrived);
     if (this.closed) return;
+    if (bytes.length >= BLOCK) dataFlows();
     receiver?.onBytes(bytes);
     // One that came meanwhile knows nothing of what the other has kept.
     memory.makeRoom(receiver === this.receiver ? receiver?.window : undefined);
