@@ -1,8 +1,8 @@
 /** The advice of `why --cluster`, typed as printed. test/slow/advice.test.ts does the same for several hundred bad states. */
 import { followAdvice } from './follow-advice';
 
-test('40 clusters with faults end healthy, with every flushed write that the advice did not give up', () => {
-  const outcomes = Array.from({ length: 40 }, (_, index) => followAdvice(index + 1));
-  expect(outcomes.filter(({ rounds }) => rounds > 0).length).toBeGreaterThan(25);
+test('24 clusters with faults end healthy, with every flushed write that the advice did not give up', () => {
+  const outcomes = Array.from({ length: 24 }, (_, index) => followAdvice(index + 1));
+  expect(outcomes.filter(({ rounds }) => rounds > 0).length).toBeGreaterThan(14);
   expect(outcomes.some(({ givenUp }) => givenUp > 0)).toBe(true);
 });

@@ -6,6 +6,7 @@ import { type HostState } from '../../src/control/diagnosis/host-state';
 import { whyText } from '../../src/drbdadm/why/why-text';
 import { TroubledCluster } from './bad-states';
 import { diskPath, type Layout, RESOURCE, type SimulatedNode } from './simulated-node';
+import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
 
 const SETTLE = 20_000;
 const FORCES = /primary --force|create-md|--quorum|resume-io|discard-my-data/;
@@ -178,4 +179,16 @@ test.each([
   expect(said(state()).includes('$ drbdsetup forget-peer r0 3')).toBe(votes);
   expect(alpha.ask({ command: 'forget-peer', resource: RESOURCE, peerNodeId: 3 })).toBe(0);
   expect(diagnoseHost(state())).toEqual([]);
+});
+
+test('a resource that the engine has stopped is restarted, never resumed', () => {
+  const cluster = clusterOf(2);
+  const [alpha, beta] = [cluster.node('alpha'), cluster.node('beta')];
+  for (const line of ['disconnect r0', 'suspend-io r0']) cluster.type(alpha, `drbdadm ${line}`);
+  const { facts, ...rest } = alpha.state;
+  const state = { ...rest, facts: facts && { ...facts, violation: 'a counter is below zero' } };
+  const wanted = ['udrbd report', 'drbdadm secondary --force r0', 'drbdadm down r0 && drbdadm up r0'];
+  expect(diagnoseHost(state).flatMap(({ steps }) => steps.map(({ command }) => command))).toEqual(wanted);
+  const plan = planCluster(RESOURCE, [state, beta.state], [], { gone: [], keep: undefined });
+  expect(plan.steps.map(({ command }) => command)).toEqual(wanted);
 });

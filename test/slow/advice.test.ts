@@ -4,7 +4,7 @@ import { followAdvice } from '../advice/follow-advice';
 const SEEDS = Number(process.env.UDRBD_RUNS ?? 500);
 
 test('clusters of two to four hosts end healthy, with every flushed write that the advice did not give up', () => {
-  const outcomes = Array.from({ length: SEEDS }, (_, index) => followAdvice(index + 41));
+  const outcomes = Array.from({ length: SEEDS }, (_, index) => followAdvice(index + 25));
   const bad = outcomes.filter(({ rounds }) => rounds > 0);
   const states = new Set(bad.map(({ state }) => state)).size;
   const lossy = bad.filter(({ givenUp }) => givenUp > 0).length;

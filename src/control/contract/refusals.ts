@@ -66,6 +66,8 @@ export interface VolumeFacts {
 /** Only reasons whose cause has not ended, as far as this node can tell. */
 export interface ResourceFacts {
   readonly name: string;
+  /** The engine has stopped the resource, because it found this invariant broken. */
+  readonly violation?: string;
   readonly volumes: readonly VolumeFacts[];
   readonly connections: readonly { readonly peerNodeId: number; readonly refusal: ConnectionRefusal }[];
 }

@@ -356,6 +356,7 @@ export const serverMessageSchema: Schema = {
     event: tagged('kind', events),
     resourceFacts: object({
       name: text,
+      'violation?': text,
       volumes: list(
         object({
           volume: count,

@@ -10,8 +10,12 @@ import { promotionFindings } from './promotion';
 import { refusedCommandFindings } from './refused-commands';
 import { resyncFindings } from './resyncs';
 import { suspensionFindings } from './suspended-io';
+import { engineDefect } from './engine-defect';
 
 export function diagnose(subject: Case): readonly Finding[] {
+  // All else follows from it, and the usual advice would undo what protects the data.
+  const defect = engineDefect(subject);
+  if (defect !== undefined) return [defect];
   return [
     ...suspensionFindings(subject),
     ...diskFindings(subject),

@@ -55,6 +55,7 @@ function volumeFacts(device: Device): VolumeFacts {
 
 export const resourceFacts = (resource: Resource): ResourceFacts => ({
   name: resource.name,
+  ...(resource.violation !== undefined && { violation: resource.violation }),
   volumes: resource.devices.map(volumeFacts),
   connections: resource.connections.flatMap(({ peerNodeId, refusal }) =>
     refusal !== undefined && stillHolds(resource, refusal) ? [{ peerNodeId, refusal }] : [],

@@ -6,7 +6,7 @@ import { ConnectionState } from '../../contract/states';
 import { drbdadm } from '../commands';
 import { diagnoseHost } from '../diagnose';
 import { listed, Weight } from '../finding';
-import { type HostState, type SilentHost } from '../host-state';
+import { caseOf, type HostState, type SilentHost } from '../host-state';
 import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluster-view';
 import {
   bringUpApart,
@@ -18,6 +18,7 @@ import {
 } from './end-divergence';
 import { harmlessSteps, networkRemedy } from './harmless-steps';
 import { initializeDisks, isCopying, lastResorts } from './last-resorts';
+import { restartSteps } from '../engine-defect';
 
 export interface Wishes {
   /** Hosts that will not come back; what only they have may be given up. */
@@ -102,6 +103,11 @@ function firstSource(view: ClusterView): ClusterPlan {
 
 function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): ClusterPlan {
   const keep = view.hosts.find(({ host }) => host === wishes.keep);
+  const restarts = view.hosts.flatMap((host) => {
+    const subject = host.facts?.violation === undefined ? undefined : caseOf(host);
+    return subject === undefined ? [] : restartSteps(subject).map((step) => ({ ...step, where: host.host }));
+  });
+  if (restarts.length > 0) return { notes: [], steps: restarts };
   if (view.hasDiverged) return divergencePlan(view, isComplete, keep);
   const only = (steps: readonly PlanStep[]): ClusterPlan => ({ notes: [], steps });
   const harmless = harmlessSteps(view);
