@@ -12,6 +12,7 @@ import {
 import { type ErrorNode } from '../language/tree';
 import { nearestWord } from './nearest-word';
 import { type Reading, lineOrigin } from './reading';
+import { wordTypes } from '../language/tokens';
 
 const SHOWN_LENGTH = 20;
 
@@ -91,6 +92,17 @@ export function reportSyntaxError(reading: Reading, node: ErrorNode): void {
   reading.report.fatal(id, origin, place + expectedText(node.expected, token, node.form), {
     token,
     expected,
-    suggestion: nearestWord(textOf(token), expected),
+    // The list of what is expected is the real tool's, which leaves keywords out.
+    suggestion: nearestWord(textOf(token), expected) ?? nearestKeyword(textOf(token)),
   });
+}
+
+/** Only where the two differ by a dash, or a word runs into the next: names and paths resemble keywords by chance. */
+function nearestKeyword(word: string): string | undefined {
+  if (wordTypes.has(word)) return undefined;
+  const keywords = [...wordTypes.keys()]
+    .filter((keyword) => keyword.length > 3)
+    .sort((a, b) => b.length - a.length);
+  const bare = word.replaceAll('-', '');
+  return keywords.find((keyword) => bare.startsWith(keyword.replaceAll('-', '')));
 }

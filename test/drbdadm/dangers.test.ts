@@ -6,6 +6,7 @@ import { folded } from '../../src/drbdadm/top/actions';
 import { shadowWarning } from '../../src/udrbd/shadowed-tools';
 import { scan } from '../../src/language/scanner';
 import { drbdadm } from './run-drbdadm';
+import { otherDriver } from '../../src/drbdadm/why/other-driver';
 
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-dangers-'));
 afterAll(() => fs.rmSync(directory, { recursive: true }));
@@ -86,6 +87,17 @@ describe('check', () => {
     expect(await ids(configuration(options))).toEqual(warns ? ['option-without-effect'] : []);
   });
 
+  test.each([
+    ['meta\u00addisk internal;', 'meta-disk'],
+    ['net { ping\u00adint 3; }', 'ping-int'],
+    ['net { protocol\u200bC; }', 'protocol'],
+    ['volume\u200b1 { }', 'volume'],
+  ])('%j, from which an invisible character is dropped, gets the nearest word', async (text, word) => {
+    expect((await drbdadm('alpha', ['check', configuration(text)], environment)).stdout).toContain(
+      `did you mean '${word}'?`,
+    );
+  });
+
   test('explain says it, too', async () => {
     const io = { ownDirectory: path.join(root, 'bin') };
     const { stdout } = await drbdadm(
@@ -144,4 +156,19 @@ test("the GitLab template's package is the one that npm pack makes", () => {
   expect(fs.readFileSync(path.join(root, 'templates/lab.yml'), 'utf8')).toContain(
     `UDRBD_PACKAGE: ${name}-${version}.tgz\n`,
   );
+});
+
+test.each([
+  ['a user beside the daemon of root', {}, 1000, '/run/udrbd', /Try again with sudo/],
+  [
+    'root beside the kernel module',
+    {},
+    0,
+    '/sys/module/drbd/initstate',
+    /runs the kernel module.*udrbd report/,
+  ],
+  ['root whose daemon has ended', {}, 0, '/run/udrbd', /^$/],
+  ['a user who has chosen a run directory', { UDRBD_RUN_DIR: '/x' }, 1000, '/run/udrbd', /^$/],
+])('why without a daemon: %s', (_, env, uid, present, wanted) => {
+  expect(otherDriver(env, uid, (file) => file === present) ?? '').toMatch(wanted);
 });

@@ -4,11 +4,15 @@ import fs from 'node:fs';
 const ROOT_DIRECTORY = '/run/udrbd';
 
 /** A sentence that says so; undefined where nothing suggests it. */
-export function otherDriver(env: NodeJS.ProcessEnv): string | undefined {
+export function otherDriver(
+  env: NodeJS.ProcessEnv,
+  uid = process.geteuid?.(),
+  exists: (file: string) => boolean = fs.existsSync,
+): string | undefined {
   if (env.UDRBD_RUN_DIR) return undefined;
-  if (process.geteuid?.() !== 0 && fs.existsSync(ROOT_DIRECTORY))
+  if (uid !== 0 && exists(ROOT_DIRECTORY))
     return `What runs on this host is unknown: its daemon (${ROOT_DIRECTORY}) answers only root, and you have none of your own. Try again with sudo.`;
-  if (fs.existsSync('/sys/module/drbd/initstate'))
+  if (exists('/sys/module/drbd/initstate'))
     return "This host runs the kernel module. As root, 'udrbd report' writes an archive of its state, and 'drbdadm why --from ARCHIVE' explains that.";
   return undefined;
 }

@@ -49,7 +49,7 @@ async function showStatus(name: string | undefined, options: StatusOptions): Pro
   if (options.check !== true) return;
   const wrong = complaints(status);
   if (wrong.length === 0) return;
-  for (const text of [...wrong, ...(await causes(lab))]) say(2, text);
+  for (const text of [...(await causes(lab)), ...wrong]) say(2, text);
   process.exitCode = 1;
 }
 
