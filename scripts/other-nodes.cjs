@@ -13,6 +13,9 @@ const TESTS = [
   'test/e2e/(bad-input|clean-end|daemon-start|demo|failures|kill-both|package|resident|stacked)',
   'test/drbdadm',
   'test/control',
+  // These depend on Node's sockets and on its OpenSSL.
+  'test/daemon/tcp-network',
+  'test/security/peer-encryption',
 ];
 const MINUTE = 60_000;
 
