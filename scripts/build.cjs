@@ -32,6 +32,8 @@ const programs = {
   drbdsetup: 'src/drbdsetup/main.ts',
   drbdmeta: 'src/drbdmeta/main.ts',
   drbdd: 'src/daemon/main.ts',
+  'udrbd-keeper': 'src/daemon/restart/keeper-main.ts',
+  'apply-logs': 'src/drbdmeta/apply-logs-main.ts',
   'proc-view': 'src/daemon/proc-view/main.ts',
   udrbd: 'src/udrbd/main.ts',
   'drbd-module': 'src/lab/kernel-module/main.ts',

@@ -24,6 +24,8 @@ import { type NetworkSettings } from './nbd/network-settings';
 import { type ResidentTools } from './process/resident-tools';
 import { serveResyncLimit } from './module-files/resync-limit';
 import { afterLastUsers, type Parting } from './exports/last-users';
+import { whyNotRestorable } from './restart/resource-record';
+import { type RestartSettings, Restarts } from './restart/restarts';
 import { StackedDisks } from './disk/stacked-disks';
 import { type OwnHelper } from './handlers/usermode-helpers';
 
@@ -46,12 +48,13 @@ export interface DaemonSettings {
   readonly debugDirectory?: string | undefined;
   /** Undefined: every command has a process of its own. */
   readonly residentTools?: ResidentTools | undefined;
+  readonly restart: RestartSettings;
   /** An input of the engine threw: its state cannot be trusted any more. */
   readonly onFault: (error: unknown) => void;
 }
 
-/** Milliseconds that taking down one resource may take at the end. */
-const DOWN_PATIENCE = 10_000;
+/** Milliseconds that a request of the daemon's own may take. */
+const PATIENCE = 10_000;
 
 export class Daemon {
   private constructor(
@@ -62,6 +65,7 @@ export class Daemon {
     private readonly control: ControlServer,
     private readonly blockDevices: BlockDevices | undefined,
     private readonly removeParameter: (() => Promise<void>) | undefined,
+    private readonly restarts: Restarts,
   ) {}
 
   /** Undefined if another daemon serves the run directory. Throws ControlError if that cannot be used. */
@@ -77,24 +81,29 @@ export class Daemon {
         queue,
         log,
         factsOf(() => host),
-        () => undefined,
+        (minor) => restarts.records?.update(host.minors.get(minor)?.resource.name ?? ''),
       );
     const exports = new DeviceExports(directory, queue, log, blockDevices);
     const faults = settings.faultDirectory ? new FaultParameters(settings.faultDirectory) : undefined;
     const lab = LabFailures.of(directory, queue);
     const nodeDirectory = settings.blockDevices?.deviceDirectory ?? '/dev';
+    let stackedOn: ReadonlySet<string> = new Set();
     const wrapDisks = (files: Disks): Disks => {
       const disks = new StackedDisks(
         lab?.wrapDisks(files) ?? files,
         exports.ownDevices(nodeDirectory),
         queue,
       );
+      stackedOn = disks.ownPaths;
       return faults
         ? new FaultyDisks(disks, faults, queue, log, (...place) => isMetaData(host, ...place))
         : disks;
     };
     const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
-      handle(host, queue, blockDevices, request, respond);
+      handle(host, queue, blockDevices, request, (reply) => {
+        restarts.records?.updateSoon(resourceOf(host, request));
+        respond(reply);
+      });
     const namespaces = new PathNamespaces(() => host, ask);
     const ports = enginePorts(queue, log, settings.helper, wrapDisks, namespaces.namespaceOf);
     const network = lab?.wrapNetwork(ports.network) ?? ports.network;
@@ -115,10 +124,13 @@ export class Daemon {
     const removeParameter = await setUpResyncLimit(settings, host, queue);
     let stopPublishing: (() => void) | undefined;
     const control: ControlServer | undefined = await ControlServer.listen(
-      { directory, nodeName, release },
+      { directory, nodeName, release, held: true, kept: settings.restart.inheritance?.control },
       {
-        onRequest: (request, respond, from) =>
-          request.command === 'new-path' ? namespaces.newPath(request, from, respond) : ask(request, respond),
+        onRequest: (request, respond, from) => {
+          restarts.onRequest(request);
+          if (request.command === 'new-path') namespaces.newPath(request, from, respond);
+          else ask(request, respond);
+        },
         snapshots: (scope) => {
           blockDevices?.putBackNodes();
           return longTurns.during('told the state of resources', () => host.snapshots(scope));
@@ -131,7 +143,11 @@ export class Daemon {
           stopPublishing = followed ? host.subscribe((event) => control?.publish(event)) : undefined;
         },
         beforeSending: () => log.written(),
-        onLeft: () => settings.residentTools?.onCommandEnded(),
+        reload: (command) => restarts.reload(command),
+        onLeft: () => {
+          settings.residentTools?.onCommandEnded();
+          restarts.onCommandEnded();
+        },
       },
     );
     if (control === undefined) {
@@ -140,10 +156,16 @@ export class Daemon {
     }
     ports.helpers.publish(directory);
     lab?.listen();
-    exports.removeStale();
+    const cannotRestore = (name: string): string | undefined =>
+      whyNotRestorable(host.resources.get(name), stackedOn, namespaces);
+    const parts = { directory, host, queue, log, exports, blockDevices, control, cannotRestore };
+    const restarts: Restarts = new Restarts(
+      { ...parts, ask: (request) => askPatiently(host, queue, blockDevices, request) },
+      settings.restart,
+    );
+    await restarts.begin();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
-    await blockDevices?.removeStale();
-    return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter);
+    return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter, restarts);
   }
 
   /**
@@ -155,7 +177,9 @@ export class Daemon {
       blockDevices: () => this.blockDevices?.uses() ?? [],
       unflushed: () => this.exports.unflushedDevices(),
     };
+    await this.restarts.beforeEnd();
     await afterLastUsers(devices, parting);
+    this.restarts.end();
     this.exports.closeAll();
     const stubborn: string[] = [];
     // What was made last may be stacked on what was made before.
@@ -177,15 +201,28 @@ export class Daemon {
     return second !== undefined && isSuccess(second.code);
   }
   private request(request: ControlRequest): Promise<ControlReply | undefined> {
-    return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(undefined), DOWN_PATIENCE);
-      handle(this.host, this.queue, this.blockDevices, request, (reply) => {
-        clearTimeout(timer);
-        resolve(reply);
-      });
-    });
+    return askPatiently(this.host, this.queue, this.blockDevices, request);
   }
 }
+
+/** Undefined if no answer comes in time. */
+function askPatiently(
+  host: Host,
+  queue: InputQueue,
+  blockDevices: BlockDevices | undefined,
+  request: ControlRequest,
+): Promise<ControlReply | undefined> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => resolve(undefined), PATIENCE);
+    handle(host, queue, blockDevices, request, (reply) => {
+      clearTimeout(timer);
+      resolve(reply);
+    });
+  });
+}
+
+const resourceOf = (host: Host, request: ControlRequest): string =>
+  'resource' in request ? request.resource : (host.minors.get(request.minor)?.resource.name ?? '');
 
 /** The parameter's file takes the rights that block devices take. It is there before anybody is told that the daemon runs. */
 async function setUpResyncLimit(
@@ -222,8 +259,7 @@ function handle(
   blockDevices.attend(request, respond, (answer) =>
     ask((reply) => {
       // Options change without an event, and the event of a change may come after the answer.
-      const name = 'resource' in request ? request.resource : host.minors.get(request.minor)?.resource.name;
-      followState(host, blockDevices, name ?? '');
+      followState(host, blockDevices, resourceOf(host, request));
       answer(reply);
     }),
   );

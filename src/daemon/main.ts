@@ -1,10 +1,11 @@
 /** The program drbdd. */
 import fs from 'node:fs';
 import os from 'node:os';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { connectToDaemon } from '../control/channel/client';
 import { ControlError } from '../control/channel/control-error';
-import { ANOTHER_SERVES } from '../control/channel/start-daemon';
+import { ANOTHER_SERVES, daemonCommand } from '../control/channel/start-daemon';
+import { isSuccess } from '../control/contract/codes';
 import { errorMessage } from '../control/program/system-error';
 import {
   ensureRunDirectory,
@@ -25,6 +26,9 @@ import { ResidentTools } from './process/resident-tools';
 import { readResyncLimit } from './module-files/resync-limit';
 import { ServiceManager } from './process/service-manager';
 import { standFor } from './process/stand-by';
+import { applyActivityLogs } from './restart/apply-logs';
+import { takeInheritance, TRIAL_ANSWER } from './restart/inheritance';
+import { readRestartWait } from './restart/restarts';
 import { ownHelper } from './handlers/usermode-helpers';
 
 declare const __UDRBD_VERSION__: string | undefined;
@@ -36,6 +40,8 @@ const EX_CONFIG = 78;
 
 interface Options {
   readonly detach?: boolean;
+  readonly reload?: boolean;
+  readonly trial?: boolean;
   readonly verbose?: boolean;
 }
 
@@ -62,6 +68,10 @@ function dieOf(log: DaemonLog, error: unknown): never {
 
 async function serve(options: Options): Promise<void> {
   enlargeThreadPool();
+  const inheritance = takeInheritance(process.env);
+  const startedByCommand = process.env.UDRBD_STARTED_BY === 'command';
+  delete process.env.UDRBD_STARTED_BY;
+  const environment = { ...process.env };
   const directory = runDirectoryPath(process.env);
   const nodeName = hostName(process.env, os.hostname);
   ensureRunDirectory(directory);
@@ -106,8 +116,17 @@ async function serve(options: Options): Promise<void> {
     faultDirectory: process.env.UDRBD_MODULE_PARAMETERS,
     debugDirectory: process.env.UDRBD_DEBUG_DIRECTORY,
     residentTools,
+    restart: {
+      wait: readRestartWait(process.env.UDRBD_RESTART_WAIT),
+      inheritance,
+      isService: serviceManager !== undefined,
+      startedByCommand,
+      options: options.verbose === true ? ['--verbose'] : [],
+      environment,
+    },
     onFault,
   });
+  if (options.trial === true) return endTrial();
   if (daemon === undefined) {
     const pid = runningPid(directory);
     if (serviceManager !== undefined && pid !== undefined) return standBy(serviceManager, pid);
@@ -149,6 +168,26 @@ async function standBy(serviceManager: ServiceManager, pid: number): Promise<voi
   process.exit(asked ? 0 : 1);
 }
 
+/** Started by a daemon that wants to know whether it can become this program. */
+async function endTrial(): Promise<never> {
+  const complaint = await applyActivityLogs([], LOG_PATIENCE * 4);
+  if (complaint === undefined) fs.writeSync(1, TRIAL_ANSWER);
+  else say(complaint);
+  process.exit(complaint === undefined ? 0 : EX_SOFTWARE);
+}
+
+async function reload(): Promise<void> {
+  const client = await connectToDaemon({ env: process.env, start: false });
+  const reply = await client.reload(daemonCommand(process.env)).catch((error: unknown) => {
+    if (!errorMessage(error).startsWith('invalid control message')) throw error;
+    const advice = 'Stop using its devices, then end it and start it again.';
+    return { code: 0, infoTexts: [`The running daemon is of a release that cannot be reloaded. ${advice}`] };
+  });
+  client.close();
+  for (const text of reply.infoTexts) say(`drbdd: ${text}`);
+  if (reply.infoTexts.length > 0 || !isSuccess(reply.code)) process.exitCode = 1;
+}
+
 async function detach(): Promise<void> {
   const client = await connectToDaemon({ env: process.env, start: true });
   client.close();
@@ -159,6 +198,8 @@ async function main(): Promise<void> {
     .description('The daemon of a udrbd host: does what the kernel module does for DRBD.')
     .version(release)
     .option('-d, --detach', 'run in the background; returns when the daemon listens')
+    .option('--reload', 'replace the running daemon by this program; devices stay in use')
+    .addOption(new Option('--trial').hideHelp())
     .option('-v, --verbose', 'log debug lines too')
     .addHelpText(
       'after',
@@ -169,13 +210,15 @@ async function main(): Promise<void> {
         'UDRBD_USERMODE_HELPER (handler program, default our own drbdadm, or "disabled"),\n' +
         'UDRBD_MAX_PARALLEL_RESYNCS (devices that sync at a time, default 0: all),\n' +
         'UDRBD_RESIDENT ("no": no process stays to do commands quicker).\n' +
+        'UDRBD_RESTART_WAIT (seconds that I/O waits for the next daemon after a crash, default 20).\n' +
         'UDRBD_STOP_WAIT (seconds that the end waits for users of the devices, default 60).\n' +
         'SIGTERM waits for them, takes all resources down in order and ends the daemon; a second one does not wait.',
     );
   program.parse();
   const options = program.opts<Options>();
   try {
-    await (options.detach === true ? detach() : serve(options));
+    if (options.reload === true) await reload();
+    else await (options.detach === true ? detach() : serve(options));
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;
     say(`drbdd: ${errorMessage(error)}`);

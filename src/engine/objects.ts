@@ -221,6 +221,8 @@ export class Device {
 
   // hidden flags, engine.md 1.4
   crashedPrimary = false;
+  /** Only the daemon has crashed, not the machine: the disk has every completed write, so it is the source of the resync. */
+  keptAllWrites = false;
   primaryLostQuorum = false;
   /** As Primary, since it was promoted. */
   hasWritten = false;

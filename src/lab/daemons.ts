@@ -57,21 +57,24 @@ export function markOff(host: LabHost, isOff: boolean): void {
   else fs.rmSync(offFile(host), { force: true });
 }
 
-function isOurProgram(pid: number): boolean {
+const PROGRAMS = /drbd(d|adm|setup|meta)\b/;
+const KEEPER = /udrbd-keeper/;
+
+function isOurProgram(pid: number, names: RegExp): boolean {
   try {
-    return /drbd(d|adm|setup|meta)\b/.test(fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1'));
+    return names.test(fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1'));
   } catch {
     return false;
   }
 }
 
 /** Our programs on that host: the daemon, one that is just starting, commands that may start one. */
-function programsOf(host: LabHost): readonly number[] {
+function programsOf(host: LabHost, names = PROGRAMS): readonly number[] {
   return fs
     .readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .map(Number)
-    .filter((pid) => pid !== process.pid && usesRunDirectory(pid, host) && isOurProgram(pid));
+    .filter((pid) => pid !== process.pid && usesRunDirectory(pid, host) && isOurProgram(pid, names));
 }
 
 function send(pids: readonly number[], signal: NodeJS.Signals): void {
@@ -92,6 +95,15 @@ export function signalHost(host: LabHost, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCO
 export async function killPrograms(host: LabHost): Promise<void> {
   while (programsOf(host).length > 0) {
     signalHost(host, 'SIGKILL');
+    await pause(1);
+  }
+}
+
+/** The keeper outlives a daemon, but not its host: I/O that waits for the next daemon fails. */
+export async function killKeeper(host: LabHost): Promise<void> {
+  if (!fs.existsSync(path.join(host.runDirectory, 'keeper.sock'))) return;
+  for (let keepers = programsOf(host, KEEPER); keepers.length > 0; keepers = programsOf(host, KEEPER)) {
+    send(keepers, 'SIGKILL');
     await pause(1);
   }
 }

@@ -1,5 +1,5 @@
 /** Hosts of a lab that crash, freeze, lose their power and come back. */
-import { hostState, killPrograms, markOff, signalHost } from './daemons';
+import { hostState, killKeeper, killPrograms, markOff, signalHost } from './daemons';
 import { askDaemon, drbdadm } from './in-this-process';
 import { type Lab, LabError } from './lab';
 import { type LabHost } from './lab-host';
@@ -28,6 +28,7 @@ export async function powerOff(lab: Lab, hosts: readonly LabHost[]): Promise<voi
       signalHost(host, 'SIGCONT');
       await told;
       await killPrograms(host);
+      await killKeeper(host);
     }),
   );
 }

@@ -29,16 +29,26 @@ function turnAway(listening: number): void {
 
 export class ListeningSocket {
   private watch: DescriptorWatch | undefined;
+  private closed = false;
 
   /** Takes over `fd`, which is bound. `file` is removed when it is closed. */
   constructor(
-    private readonly fd: number,
+    readonly fd: number,
     private readonly onAccepted: (connection: Accepted) => void,
     private readonly file?: string,
   ) {
     prepared(fd, () => listen(fd, BACKLOG));
     keepSpare();
-    this.watch = watchDescriptor(fd, () => this.acceptSome());
+    this.resume();
+  }
+
+  /** Clients wait in the backlog meanwhile. */
+  pause(): void {
+    this.watch?.close();
+    this.watch = undefined;
+  }
+  resume(): void {
+    if (!this.closed) this.watch ??= watchDescriptor(this.fd, () => this.acceptSome());
   }
 
   private acceptSome(): void {
@@ -52,9 +62,9 @@ export class ListeningSocket {
 
   /** Connections that were accepted stay. */
   close(): void {
-    if (this.watch === undefined) return;
-    this.watch.close();
-    this.watch = undefined;
+    if (this.closed) return;
+    this.closed = true;
+    this.pause();
     try {
       if (this.file !== undefined) fs.unlinkSync(this.file);
     } catch {

@@ -52,7 +52,9 @@ withPrograms('systemd-analyze')('systemd finds nothing wrong with the units', as
   const { stderr } = await execute('systemd-analyze', ['verify', '--man=no', ...names], {
     env: { ...process.env, SYSTEMD_UNIT_PATH: `${folder}:` },
   });
-  expect(stderr.split('\n').filter((line) => line.includes(folder) || /drbd/.test(line))).toEqual([]);
+  // systemd before 254 ignores that setting, and says so.
+  const lines = stderr.split('\n').filter((line) => !line.includes('RestartMode'));
+  expect(lines.filter((line) => line.includes(folder) || /drbd/.test(line))).toEqual([]);
 });
 
 const isRoot = process.getuid?.() === 0;

@@ -186,6 +186,18 @@ export class ControlClient {
     });
   }
 
+  /** Has the daemon hand over to the one that `command` starts. Throws as `journal` does. */
+  reload(command: readonly string[], timeoutMs = 300_000): Promise<ControlReply> {
+    return new Promise((resolve, reject) => {
+      const onAnswer = (message: ServerMessage): void => {
+        if (message.type === 'reply') resolve(message.reply);
+        else reject(unexpected());
+      };
+      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
+      if (id !== undefined) this.send(encodeMessage({ type: 'reload', id, command }));
+    });
+  }
+
   /** Who has devices open. Throws as `journal` does. */
   openers(timeoutMs = 120_000): Promise<readonly DeviceOpener[]> {
     return new Promise((resolve, reject) => {

@@ -10,6 +10,7 @@ import { formerHostName, isHeldByDaemon, takeFormerLock } from './former-lock';
 import { runningPid } from './run-directory';
 
 export interface HostLock {
+  readonly fd: number;
   release(): Promise<void>;
 }
 
@@ -32,8 +33,8 @@ export const noteEnd = (directory: string): void =>
   fs.writeFileSync(endedFile(directory), '', { mode: 0o600 });
 
 /** Takes the lock; undefined if another process holds it. Throws ControlError if that cannot be known. */
-export async function takeHostLock(directory: string): Promise<HostLock | undefined> {
-  const fd = fs.openSync(directory, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY);
+export async function takeHostLock(directory: string, inherited?: number): Promise<HostLock | undefined> {
+  const fd = inherited ?? fs.openSync(directory, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY);
   const outcome = await lockPatiently(fd);
   const former =
     outcome === 'locked' || outcome === 'unsupported' ? await takeFormerHostLock(directory) : 'held';
@@ -44,6 +45,7 @@ export async function takeHostLock(directory: string): Promise<HostLock | undefi
   }
   fs.rmSync(endedFile(directory), { force: true });
   return {
+    fd,
     release: async () => {
       await former?.release();
       fs.closeSync(fd);

@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import net from 'node:net';
-import { type ListeningSocket, listenPrivately } from '../../system/listening-socket';
+import { ListeningSocket, listenPrivately } from '../../system/listening-socket';
 import { errorMessage } from '../program/system-error';
 import { ControlError } from './control-error';
 import { noteEnd, takeHostLock, type HostLock } from './host-lock';
@@ -16,6 +16,12 @@ import { writeWhole } from './write-whole';
 const LOOK = 3000;
 
 const inodeOf = (file: string): number | undefined => fs.lstatSync(file, { throwIfNoEntry: false })?.ino;
+
+/** The descriptors that a daemon keeps across a reload, so that it is never missed. */
+export interface KeptPlace {
+  readonly lock: number;
+  readonly listener: number;
+}
 
 export class HostPlace {
   private server: ListeningSocket | undefined;
@@ -38,14 +44,15 @@ export class HostPlace {
     directory: string,
     release: string,
     onConnection: (socket: net.Socket, fd: number) => void,
+    kept?: KeptPlace,
   ): Promise<HostPlace | undefined> {
     ensureRunDirectory(directory);
     const socket = controlSocketPath(directory);
-    const lock = await takeHostLock(directory);
+    const lock = await takeHostLock(directory, kept?.lock);
     if (lock === undefined) return undefined;
     const place = new HostPlace(directory, release, onConnection, lock);
     try {
-      place.appear();
+      place.appear(kept?.listener);
     } catch (error) {
       await lock.release();
       throw new ControlError('run-directory', `Cannot listen on ${socket}: ${errorMessage(error)}`);
@@ -55,23 +62,37 @@ export class HostPlace {
   }
 
   /** Only who has the lock does so: it removes what a killed daemon has left. */
-  private appear(): void {
+  private appear(listener?: number): void {
     const { directory, release } = this;
     const socket = controlSocketPath(directory);
-    fs.rmSync(socket, { force: true });
-    this.server = listenPrivately(socket, ({ fd }) => this.accept(fd));
-    fs.chmodSync(socket, 0o600);
+    if (listener === undefined) {
+      fs.rmSync(socket, { force: true });
+      this.server = listenPrivately(socket, ({ fd }) => this.accept(fd));
+      fs.chmodSync(socket, 0o600);
+    } else this.server = new ListeningSocket(listener, ({ fd }) => this.accept(fd), socket);
     this.folderInode = inodeOf(directory);
     this.socketInode = inodeOf(socket);
     writeProcFile(directory, release);
     writeWhole(pidFilePath(directory), `${process.pid}\n`);
   }
 
+  describe(): KeptPlace {
+    return { lock: this.lock.fd, listener: this.server?.fd ?? -1 };
+  }
+  /** While it does not, clients wait for their greeting. */
+  accepts(accepting: boolean): void {
+    if (accepting) this.server?.resume();
+    else this.server?.pause();
+  }
   private accept(fd: number): void {
+    this.onConnection(this.socketOf(fd), fd);
+  }
+  /** `close` waits for its end. */
+  socketOf(fd: number): net.Socket {
     const socket = new net.Socket({ fd, readable: true, writable: true });
     this.connections.add(socket);
     socket.on('close', () => this.connections.delete(socket));
-    this.onConnection(socket, fd);
+    return socket;
   }
 
   private lookLater(): void {

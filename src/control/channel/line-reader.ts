@@ -9,6 +9,11 @@ export class LineReader {
     private readonly onLine: (line: string) => void,
   ) {}
 
+  /** The beginning of a line whose end has not come yet. */
+  get unfinished(): Buffer {
+    return Buffer.concat(this.parts);
+  }
+
   /** Feeds bytes; false if a line is too long (nothing more is to be fed then). */
   push(chunk: Buffer): boolean {
     let start = 0;

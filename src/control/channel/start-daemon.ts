@@ -33,7 +33,7 @@ function highestDescriptor(): number {
 function daemonEnvironment(env: Environment, directory: string): NodeJS.ProcessEnv {
   const unwanted = ['NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS', 'DRBD_RESOURCE', 'NOTIFY_SOCKET'];
   const kept = Object.entries(env).filter(([name]) => !unwanted.includes(name));
-  return { ...Object.fromEntries(kept), UDRBD_RUN_DIR: directory };
+  return { ...Object.fromEntries(kept), UDRBD_RUN_DIR: directory, UDRBD_STARTED_BY: 'command' };
 }
 
 /** Exit code of a daemon that found another one in its run directory (sysexits.h: EX_TEMPFAIL). */

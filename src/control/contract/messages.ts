@@ -55,6 +55,8 @@ export type ClientMessage =
   | { readonly type: 'journal'; readonly id: number; readonly resource: string }
   /** Reasons for refusals, of one resource or of all; answered with `facts`. */
   | { readonly type: 'facts'; readonly id: number; readonly resource?: string }
+  /** The daemon is to become the one that this command starts; answered with `reply`, by whichever serves afterwards. */
+  | { readonly type: 'reload'; readonly id: number; readonly command: readonly string[] }
   /** Who has devices open; answered with `openers`. */
   | { readonly type: 'openers'; readonly id: number }
   /**

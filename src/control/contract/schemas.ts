@@ -152,6 +152,7 @@ export const clientMessageSchema: Schema = {
     journal: { id: count, resource: text },
     facts: { id: count, 'resource?': text },
     openers: { id: count },
+    reload: { id: count, command: list(text) },
     events: { id: count, live: flag },
   }),
   definitions: { ...optionDefinitions, request: tagged('command', requests) },

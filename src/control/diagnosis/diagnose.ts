@@ -8,6 +8,7 @@ import { type Case, type Finding, Weight } from './finding';
 import { caseOf, type HostState } from './host-state';
 import { promotionFindings } from './promotion';
 import { refusedCommandFindings } from './refused-commands';
+import { refusedOpenFindings } from './refused-opens';
 import { resyncFindings } from './resyncs';
 import { suspensionFindings } from './suspended-io';
 import { engineDefect } from './engine-defect';
@@ -25,6 +26,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...resyncFindings(subject),
     ...promotionFindings(subject),
     ...refusedCommandFindings(subject),
+    ...refusedOpenFindings(subject),
   ].sort((a, b) => b.weight - a.weight);
 }
 

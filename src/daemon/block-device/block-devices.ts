@@ -37,6 +37,7 @@ export class BlockDevices implements ExportListener {
   private steps = 0;
   private cleaning = false;
   private held = false;
+  private toldOfOldKernel = false;
   private readonly stepWaiters: (() => void)[] = [];
 
   /** `onUseChanged`: a minor was opened or closed. */
@@ -194,7 +195,15 @@ export class BlockDevices implements ExportListener {
     const served = this.served.get(minor);
     const kept = served?.describe();
     const fd = served?.block.resendableFd;
-    return kept?.use === undefined || fd === undefined ? undefined : { ...kept, fd };
+    if (kept?.use === undefined) return undefined;
+    if (fd !== undefined) return { ...kept, fd };
+    if (!this.toldOfOldKernel)
+      this.context.log.write(
+        'notice',
+        'drbdd: block devices outlive a crash of the daemon only from Linux 6.9 on',
+      );
+    this.toldOfOldKernel = true;
+    return undefined;
   }
   /** No further request is read until `release` or `giveUp`. */
   async hold(): Promise<void> {
@@ -208,6 +217,7 @@ export class BlockDevices implements ExportListener {
     return [...this.served.values()].find(({ requests }) => !requests.isQuiet)?.device.minor;
   }
   release(): void {
+    if (!this.held) return;
     this.held = false;
     for (const served of this.served.values()) {
       served.block.hold(false);

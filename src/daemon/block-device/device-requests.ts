@@ -46,6 +46,7 @@ export class DeviceRequests implements FileServer {
   /** The engine keeps this object, and so names whom it names now. */
   private readonly identity = { command: 'kernel', pid: 0 };
   private refusal: { readonly pid: number; readonly at: number; readonly error: ErrnoCode } | undefined;
+  private inheritedUse: Use | undefined;
   private opening = false;
   private promoting = false;
   private readonly waiting: Transfer[] = [];
@@ -86,7 +87,8 @@ export class DeviceRequests implements FileServer {
     return this.inFlight === 0 && this.waiting.length === 0 && !this.isOpening;
   }
   get use(): Use | undefined {
-    return this.opener && { identity: this.identity, write: this.isWritable };
+    if (this.opener === undefined) return this.opening ? this.inheritedUse : undefined;
+    return { identity: this.identity, write: this.isWritable };
   }
 
   transfer(request: Transfer): void {
@@ -183,6 +185,7 @@ export class DeviceRequests implements FileServer {
     this.opening = false;
     if (this.gone) return;
     this.opener = opener;
+    this.inheritedUse = undefined;
     if (opener.writable) this.refusal = undefined;
     this.owner.onUseChanged();
     this.goOn();
@@ -214,7 +217,8 @@ export class DeviceRequests implements FileServer {
     const { identity } = this;
     if (isUdev(identity.command)) return;
     if (this.recentRefusal() === undefined) this.refusal = { pid: identity.pid, at: this.queue.now(), error };
-    this.owner.onRefused(identity, write);
+    // The loop driver itself flushes the file when it is attached.
+    if (write || identity.pid !== 0) this.owner.onRefused(identity, write);
   }
   private recentRefusal(): ErrnoCode | undefined {
     const { refusal } = this;
@@ -236,9 +240,10 @@ export class DeviceRequests implements FileServer {
     Object.assign(this.identity, { command, pid });
   }
   /** For whom an earlier daemon had it open. */
-  reopen({ identity, write }: Use): void {
-    this.nameOpener(identity);
-    this.openAs(write, false);
+  reopen(use: Use): void {
+    this.inheritedUse = use;
+    this.nameOpener(use.identity);
+    this.openAs(use.write, false);
   }
   /** Somebody has the device open, perhaps without having read or written: counts as an opener from now on. */
   noticeHolder(write: boolean): void {

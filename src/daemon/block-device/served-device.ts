@@ -153,7 +153,7 @@ export class ServedDevice {
     if (changed) this.requests.forgetRefusals();
     const flagged = block.setReadOnly(obstacle !== undefined && device.size > 0);
     if (flagged !== undefined) context.track(flagged.catch((error: unknown) => this.logError(error)));
-    const mayBeCached = this.requests.taken > 0 || this.names.size > 0;
+    const mayBeCached = this.requests.isOpen || this.names.size > 0;
     if (changed && obstacle !== undefined && mayBeCached)
       void Promise.resolve(block.flagSettled()).then(() => flushPageCache(loop));
   }
@@ -180,7 +180,8 @@ export class ServedDevice {
     // At once: a program whose write is refused is gone in a moment.
     const command = (opened ? commandOf(pid) : undefined) ?? names.get(pid) ?? 'a program';
     if (names.size >= MOST_NAMES) names.clear();
-    names.set(pid, command);
+    if (closed === undefined) names.set(pid, command);
+    else names.delete(pid);
     if (closed === 'writer' && this.obstacle !== undefined) this.logRefusal({ command, pid }, true);
     if (closed !== undefined && requests.isOpen) context.onNodeClosed();
     // As with DRBD, the open promotes: what is written may stay in the page cache for long.

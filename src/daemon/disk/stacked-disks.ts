@@ -146,6 +146,8 @@ class StackedDisk implements Disk {
 
 export class StackedDisks implements Disks {
   private readonly held = new Map<number, Held>();
+  /** Paths that named a device of this host when they were opened last. */
+  readonly ownPaths = new Set<string>();
 
   constructor(
     private readonly below: Disks,
@@ -156,6 +158,8 @@ export class StackedDisks implements Disks {
   open(file: string, claim: string, waiter: DiskOpenWaiter): void {
     void ownDeviceAt(file, this.own).then((device) =>
       this.queue.input(() => {
+        this.ownPaths.delete(file);
+        if (device !== undefined) this.ownPaths.add(file);
         if (device === undefined) this.below.open(file, claim, waiter);
         else this.openOwn(device, file, claim, waiter);
       }),

@@ -9,8 +9,9 @@ import { errorMessage } from '../../control/program/system-error';
 import { type ExportedDevice, type ExportListener } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
+import { type BlockDevices, type InheritedBlockDevice } from '../block-device/block-devices';
 import { AllDevices, SingleDevice } from '../nbd/device-directory';
-import { NbdServer } from '../nbd/nbd-server';
+import { type KeptSocket, NbdServer } from '../nbd/nbd-server';
 import { type NetworkSettings, warningOf } from '../nbd/network-settings';
 import { type OwnDevices } from '../disk/stacked-disks';
 
@@ -25,19 +26,29 @@ interface Export {
   readonly link: string;
 }
 
+/** What one daemon leaves to the next of its exports. */
+export interface KeptExports {
+  readonly sockets: readonly (KeptSocket & { readonly minor: number })[];
+  readonly blockDevices: readonly InheritedBlockDevice[];
+}
+
 export class DeviceExports implements ExportListener {
   private readonly exports = new Map<number, Export>();
+  /** Of an earlier daemon; their clients wait. `device`: the engine's, once it is there. */
+  private readonly inherited = new Map<number, { kept: KeptSocket; device?: ExportedDevice }>();
   private network: NbdServer | undefined;
+  private networkSettings: NetworkSettings | undefined;
 
   constructor(
     private readonly directory: string,
     private readonly queue: InputQueue,
     private readonly log: Log,
-    private readonly blockDevices?: ExportListener,
+    private readonly blockDevices?: BlockDevices,
   ) {}
 
   /** Serves all devices on a TCP address. */
   listenTcp(settings: NetworkSettings): void {
+    this.networkSettings = settings;
     const { host, port, readOnly, allowed, tls } = settings;
     const warning = warningOf(settings);
     if (warning !== undefined) this.log.write('warning', `drbd: ${warning}`);
@@ -59,27 +70,38 @@ export class DeviceExports implements ExportListener {
     };
   }
 
-  /** Removes what a killed daemon has left. */
-  removeStale(): void {
+  /** Removes what an earlier daemon has left, but for what was inherited. */
+  async removeStale(): Promise<void> {
     for (const name of fs.readdirSync(this.directory)) {
-      if (/^drbd\d+\.sock$/.test(name)) fs.rmSync(path.join(this.directory, name), { force: true });
+      const minor = /^drbd(\d+)\.sock$/.exec(name)?.[1];
+      if (minor !== undefined && !this.inherited.has(Number(minor)))
+        fs.rmSync(path.join(this.directory, name), { force: true });
     }
-    fs.rmSync(path.join(this.directory, 'by-res'), { recursive: true, force: true });
+    if (this.inherited.size === 0)
+      fs.rmSync(path.join(this.directory, 'by-res'), { recursive: true, force: true });
+    await this.blockDevices?.removeStale();
   }
 
   onDeviceAppeared(device: ExportedDevice): void {
     this.endExport(device);
     this.blockDevices?.onDeviceAppeared(device);
+    const inherited = this.inherited.get(device.minor);
+    if (inherited === undefined) this.serve(device);
+    else inherited.device = device;
+  }
+  private serve(device: ExportedDevice, kept?: KeptSocket): void {
     const name = exportSocketName(device.minor);
     const link = path.join(this.directory, linkName(device));
     const complain = (reason: string): void =>
       this.log.write('error', `drbd ${device.resourceName}: cannot export minor ${device.minor}: ${reason}`);
     const server = new NbdServer(this.queue, this.queue, new SingleDevice(device), complain);
     try {
-      server.listenUnix(socketPath(this.directory, name));
+      if (kept === undefined) server.listenUnix(socketPath(this.directory, name));
+      else server.adopt(socketPath(this.directory, name), kept);
       fs.mkdirSync(path.dirname(link), { recursive: true, mode: 0o700 });
-      if (fs.lstatSync(link, { throwIfNoEntry: false }) !== undefined) fs.rmSync(link, { force: true });
-      fs.symlinkSync(path.join('..', '..', name), link);
+      const isThere = fs.lstatSync(link, { throwIfNoEntry: false }) !== undefined;
+      if (isThere && kept === undefined) fs.rmSync(link, { force: true });
+      if (!isThere || kept === undefined) fs.symlinkSync(path.join('..', '..', name), link);
     } catch (error) {
       complain(errorMessage(error));
     }
@@ -90,6 +112,7 @@ export class DeviceExports implements ExportListener {
     this.blockDevices?.onDeviceResized(device);
   }
   onDeviceGone(device: ExportedDevice): void {
+    delete this.inherited.get(device.minor)?.device;
     this.endExport(device);
     this.blockDevices?.onDeviceGone(device);
   }
@@ -117,5 +140,68 @@ export class DeviceExports implements ExportListener {
   closeAll(): void {
     this.network?.close();
     for (const { device } of [...this.exports.values()]) this.endExport(device);
+  }
+
+  // --- from one daemon to the next
+
+  private get servers(): readonly NbdServer[] {
+    return [...this.exports.values()].map(({ server }) => server);
+  }
+  /** New clients wait in the kernel until `release`. */
+  stopAccepting(): void {
+    for (const server of this.servers) server.stopAccepting();
+  }
+  get isNegotiating(): boolean {
+    return this.servers.some((server) => server.isNegotiating);
+  }
+  /** No further request is begun. Clients over TCP cannot be handed over: they are disconnected. */
+  async hold(): Promise<void> {
+    await this.blockDevices?.hold();
+    for (const server of this.servers) server.hold();
+    this.network?.close();
+  }
+  whatIsBusy(): string | undefined {
+    const minor =
+      this.blockDevices?.busyMinor() ?? [...this.exports].find(([, { server }]) => !server.isAtRest)?.[0];
+    if (minor !== undefined) return `I/O on minor ${minor} does not complete`;
+    return (this.network?.users ?? 0) > 0 ? 'I/O of an NBD client over TCP does not complete' : undefined;
+  }
+  release(): void {
+    this.blockDevices?.release();
+    for (const server of this.servers) server.release();
+    if (this.network?.isClosed === true && this.networkSettings !== undefined)
+      this.listenTcp(this.networkSettings);
+  }
+  /** Of exports that are held and at rest. They count as inherited afterwards. */
+  giveUp(): KeptExports {
+    const sockets = [...this.exports].flatMap(([minor, { server, device }]) => {
+      const kept = server.giveUp();
+      if (kept !== undefined) this.inherited.set(minor, { kept, device });
+      return kept === undefined ? [] : [{ ...kept, minor }];
+    });
+    this.exports.clear();
+    return { sockets, blockDevices: this.blockDevices?.giveUp() ?? [] };
+  }
+  /** Before the engine has these minors. Each waits for `resume` or `abandon`. */
+  inherit({ sockets, blockDevices }: KeptExports): void {
+    for (const kept of sockets) this.inherited.set(kept.minor, { kept });
+    this.blockDevices?.inherit(blockDevices);
+  }
+  resume(minor: number): void {
+    const { kept, device } = this.inherited.get(minor) ?? {};
+    this.blockDevices?.resume(minor);
+    if (kept === undefined || device === undefined) return this.abandon(minor);
+    this.inherited.delete(minor);
+    this.serve(device, kept);
+  }
+  /** Its users get errors. */
+  abandon(minor: number): void {
+    const { kept, device } = this.inherited.get(minor) ?? {};
+    this.blockDevices?.abandon(minor);
+    if (kept === undefined) return;
+    this.inherited.delete(minor);
+    for (const fd of [kept.listener, ...kept.clients.map((client) => client.fd)]) fs.closeSync(fd);
+    fs.rmSync(path.join(this.directory, exportSocketName(minor)), { force: true });
+    if (device !== undefined) this.serve(device);
   }
 }

@@ -27,12 +27,23 @@ export interface ClientStream extends ByteStream {
   readonly stuckBytes: number;
 }
 
+/** A connection between two requests, as another daemon needs it. */
+export interface KeptConnection {
+  readonly exportName: string;
+  readonly agreement: Agreement;
+  readonly identity: OpenerIdentity;
+  readonly write: boolean;
+  /** What was read from the socket and not taken yet, in base64. */
+  readonly unread: string;
+}
+
 export class NbdConnection implements StreamReceiver {
   private readonly reader = new ByteReader();
   private readonly negotiation: Negotiation;
   private transmission: Transmission | undefined;
   private opener: Opener | undefined;
   private unflushed: UnflushedWrites | undefined;
+  private chosen: Pick<KeptConnection, 'exportName' | 'agreement'> | undefined;
   private isOpening = false;
   private paused = false;
   private advancing = false;
@@ -60,6 +71,30 @@ export class NbdConnection implements StreamReceiver {
     if (clientFlags === undefined) this.negotiation.start();
     else this.negotiation.resume(clientFlags);
     this.stream.setReceiver(this);
+  }
+  /** Instead of `start`: goes on where another daemon has stopped. */
+  resume({ exportName, agreement, write, unread }: KeptConnection): void {
+    this.reader.push(Buffer.from(unread, 'base64'));
+    const accept = (): void => this.stream.setReceiver(this);
+    this.choose(exportName, agreement, accept, () => this.end(), write);
+  }
+  /** While it is held, no further request is begun. */
+  hold(held: boolean): void {
+    if (this.transmission === undefined) return;
+    this.transmission.held = held;
+    this.advance();
+  }
+  get isAtRest(): boolean {
+    return !this.ending && this.transmission?.isAtRest === true && this.stream.queuedBytes === 0;
+  }
+  /** Of one that is held and at rest: closes stream and device without a word to the client. */
+  giveUp(): KeptConnection | undefined {
+    const { chosen, identity, reader } = this;
+    const unread = Buffer.from(reader.take(reader.available) ?? []).toString('base64');
+    const kept = chosen && { ...chosen, identity, write: this.opener?.writable === true, unread };
+    this.stream.destroy();
+    this.onClosed();
+    return kept;
   }
   /** True before the device is open. */
   get negotiating(): boolean {
@@ -120,6 +155,7 @@ export class NbdConnection implements StreamReceiver {
     agreement: Agreement,
     accept: () => void,
     refuse: (reason: string) => void,
+    write = false,
   ): void {
     const choice = this.devices.choose(name);
     if (choice === undefined) {
@@ -128,7 +164,8 @@ export class NbdConnection implements StreamReceiver {
     }
     const { device, readOnly } = choice;
     this.isOpening = true;
-    device.open(this.identity, false, false, {
+    this.chosen = { exportName: name, agreement };
+    device.open(this.identity, write, false, {
       onOpened: (opener) => {
         this.isOpening = false;
         if (this.ending) {

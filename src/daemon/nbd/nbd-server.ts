@@ -6,6 +6,7 @@ import { errorCode, errorText } from '../../control/program/system-error';
 import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
 import { type Endpoint, type Scheduler } from '../../engine/ports';
 import { boundTcpSocket, ListeningSocket, listenPrivately } from '../../system/listening-socket';
+import { duplicate } from '../../system/descriptors';
 import { readIpAddress } from '../../system/socket-address';
 import { type Accepted } from '../../system/sockets';
 import { roomAfter } from '../process/descriptor-limit';
@@ -16,7 +17,7 @@ import { TcpStream } from '../network/tcp-stream';
 import { TlsStream } from '../network/tls-stream';
 import { identityOf } from './client-identity';
 import { type DeviceDirectory } from './device-directory';
-import { type ClientStream, NbdConnection } from './nbd-connection';
+import { type ClientStream, type KeptConnection, NbdConnection } from './nbd-connection';
 import { isAllowed, type NetworkSettings } from './network-settings';
 import { replyBudget } from './reply-budget';
 import { TlsEntrance } from './tls-entrance';
@@ -35,12 +36,19 @@ export interface NetworkAccess extends Pick<NetworkSettings, 'allowed' | 'tls'> 
   onRefused(client: string, reason: string): void;
 }
 
+/** A unix socket and its clients, as another daemon needs them. */
+export interface KeptSocket {
+  readonly listener: number;
+  readonly clients: readonly (KeptConnection & { readonly fd: number })[];
+}
+
 const cannotListen = (where: string, error: unknown): string =>
   `listen ${errorCode(error)}: ${errorText(error)}: ${where}`;
 
 export class NbdServer {
   private server: ListeningSocket | undefined;
   private readonly connections = new Set<NbdConnection>();
+  private readonly descriptors = new WeakMap<NbdConnection, number>();
   /** Not encrypted yet. */
   private readonly arriving = new Set<net.Socket>();
   private access: NetworkAccess | undefined;
@@ -76,7 +84,11 @@ export class NbdServer {
     if (access?.tls !== undefined)
       this.entrance = new TlsEntrance(
         access.tls,
-        (socket, flags) => this.serve(() => new TlsStream(this.queue, socket, nowhere, nowhere), flags),
+        (socket, flags) =>
+          this.serve(
+            () => new TlsStream(this.queue, socket, nowhere, nowhere),
+            (connection) => connection.start(flags),
+          ),
         (client, reason) => access.onRefused(client, reason),
       );
     void this.keepTrying(host, port, false);
@@ -104,8 +116,7 @@ export class NbdServer {
     if (!isWelcome || this.connections.size + this.arriving.size >= MAX_CONNECTIONS || !this.hasRoom(fd))
       return fs.closeSync(fd);
     if (entrance === undefined) {
-      const identity = identityOf(client);
-      this.serve(() => new TcpStream(this.queue, fd, nowhere, nowhere, slabPool), undefined, identity);
+      this.servePlain(fd, identityOf(client), (connection) => connection.start());
       return;
     }
     const socket = new net.Socket({ fd, readable: true, writable: true });
@@ -128,7 +139,18 @@ export class NbdServer {
     }
     return !reserved;
   }
-  private serve(open: () => ClientStream, clientFlags?: number, identity?: OpenerIdentity): void {
+  private servePlain(fd: number, identity: OpenerIdentity, start: (connection: NbdConnection) => void): void {
+    const begin = (connection: NbdConnection): void => {
+      this.descriptors.set(connection, fd);
+      start(connection);
+    };
+    this.serve(() => new TcpStream(this.queue, fd, nowhere, nowhere, slabPool), begin, identity);
+  }
+  private serve(
+    open: () => ClientStream,
+    start: (connection: NbdConnection) => void,
+    identity?: OpenerIdentity,
+  ): void {
     dataFlows();
     this.queue.input(() => {
       const stream = open();
@@ -145,7 +167,7 @@ export class NbdServer {
       };
       let patience = this.scheduler.after(PATIENCE, look);
       this.connections.add(connection);
-      connection.start(clientFlags);
+      start(connection);
     });
   }
 
@@ -165,5 +187,56 @@ export class NbdServer {
     this.server?.close();
     for (const socket of this.arriving) socket.destroy();
     for (const connection of [...this.connections]) connection.end();
+  }
+  get isClosed(): boolean {
+    return this.closed;
+  }
+
+  // --- from one daemon to the next
+
+  /** Instead of `listenUnix`. */
+  adopt(path: string, { listener, clients }: KeptSocket): void {
+    this.server = new ListeningSocket(listener, (client) => this.accept(client), path);
+    for (const kept of clients)
+      this.servePlain(kept.fd, kept.identity, (connection) => connection.resume(kept));
+  }
+  stopAccepting(): void {
+    this.server?.pause();
+  }
+  get isNegotiating(): boolean {
+    return this.users < this.connections.size;
+  }
+  /** No further request is begun; who has not chosen an export yet is disconnected. */
+  hold(): void {
+    this.queue.input(() => {
+      for (const connection of [...this.connections]) {
+        if (connection.negotiating) connection.end();
+        else connection.hold(true);
+      }
+    });
+  }
+  get isAtRest(): boolean {
+    return [...this.connections].every(({ isAtRest }) => isAtRest);
+  }
+  release(): void {
+    this.server?.resume();
+    this.queue.input(() => this.connections.forEach((connection) => connection.hold(false)));
+  }
+  /** Outside of an input. The descriptors stay open, and are the caller's. */
+  giveUp(): KeptSocket | undefined {
+    const { server } = this;
+    server?.pause();
+    this.server = undefined;
+    this.closed = true;
+    const clients: KeptSocket['clients'][number][] = [];
+    this.queue.input(() => {
+      for (const connection of [...this.connections].filter(({ isAtRest }) => isAtRest)) {
+        const fd = duplicate(this.descriptors.get(connection) ?? -1);
+        const kept = connection.giveUp();
+        if (kept === undefined) fs.closeSync(fd);
+        else clients.push({ ...kept, fd });
+      }
+    });
+    return server && { listener: server.fd, clients };
   }
 }

@@ -72,6 +72,8 @@ class Request implements IoWaiter {
 
 export class Transmission implements ReplyHolder {
   inFlight = 0;
+  /** No further request is begun. */
+  held = false;
   private bytesInFlight = 0;
   private bytesToRead = 0;
   /** A large read that is answered bit by bit, and alone. */
@@ -106,8 +108,13 @@ export class Transmission implements ReplyHolder {
     return this.bytesToRead + this.events.unreadBytes() + (this.pieces === undefined ? 0 : 2 * PIECE);
   }
 
+  /** Every request of which anything was taken is answered. */
+  get isAtRest(): boolean {
+    return this.inFlight === 0 && !this.headerTaken;
+  }
   /** True while requests wait in the reader although more could not be taken. */
   get saturated(): boolean {
+    if (this.held && !this.headerTaken) return true;
     if (this.bytesInFlight >= MAX_BYTES || this.inFlight >= MAX_REQUESTS) return true;
     if (this.pieces !== undefined || (this.waitsToBeAlone && this.inFlight > 0)) return true;
     const { replyBytes } = this;

@@ -13,6 +13,8 @@ import { forgetWish } from './connect-wishes';
 
 export interface DisconnectOptions {
   readonly force: boolean;
+  /** The Secondary side becomes Outdated even without fencing or quorum. */
+  readonly outdate?: boolean;
   readonly tag: string;
 }
 /** Milliseconds that a successful disconnect waits for StandAlone. */
@@ -39,9 +41,10 @@ function setDisconnecting(connection: Connection, tag: string): number {
 }
 
 /** Whose disk becomes Outdated: that of the Secondary side, if anybody counts on it (engine.md 6.2). */
-function outdated(connection: Connection): 'own' | 'peer' | 'nobody' {
+function outdated(connection: Connection, { outdate = false }: DisconnectOptions): 'own' | 'peer' | 'nobody' {
   const { resource } = connection;
-  const matters = connection.options.fencing !== 'dont-care' || resource.options.quorum !== QUORUM_OFF;
+  const matters =
+    outdate || connection.options.fencing !== 'dont-care' || resource.options.quorum !== QUORUM_OFF;
   const self = resource.now.role === Role.Primary;
   const peer = connection.now.peerRole === Role.Primary;
   if (!matters || self === peer) return 'nobody';
@@ -59,7 +62,7 @@ function tryDisconnect(
   done: ChangeDone,
 ): void {
   const { resource } = connection;
-  const who = outdated(connection);
+  const who = outdated(connection, options);
   changeClusterWide(
     resource,
     {

@@ -77,6 +77,7 @@ function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigi
   const metaFlags = device.backing?.superblock.flags ?? 0;
   if (connection.discardMyData) flags |= UUID_FLAG.DISCARD_MY_DATA;
   if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;
+  if (device.crashedPrimary && device.keptAllWrites) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (device.mayLackWrites) flags |= UUID_FLAG.MAY_LACK_WRITES;
   if (peerDevice.inHandshake) flags |= UUID_FLAG.KEEPS_MARKS;
   if (peerDevice.inHandshake && predecessorOfUnused(device) !== undefined) flags |= UUID_FLAG.UNUSED_CURRENT;

@@ -1,0 +1,80 @@
+/** Unix sockets that keep the bounds of short messages, each of which may carry a descriptor. */
+import { machineWords } from './descriptors';
+import { cFunction, checked, ffi } from './libc';
+import { unixAddress } from './socket-address';
+import { bind, connect, Family, listen, prepared } from './sockets';
+
+const [SOCK_SEQPACKET, SOCK_CLOEXEC] = [5, 0x80000];
+const [MSG_DONTWAIT, MSG_NOSIGNAL, MSG_CMSG_CLOEXEC] = [0x40, 0x4000, 0x40000000];
+const [SOL_SOCKET, SCM_RIGHTS] = [1, 1];
+const [POLLIN, EINTR] = [1, 4];
+const LONGEST = 1024;
+
+const socket = cFunction<[number, number, number]>('int socket(int, int, int)');
+const accept4 = cFunction<[number, null, null, number]>('int accept4(int, void *, void *, int)');
+const sendmsg = cFunction<[number, ArrayBufferView, number]>('intptr_t sendmsg(int, void *, int)');
+const recvmsg = cFunction<[number, ArrayBufferView, number]>('intptr_t recvmsg(int, void *, int)');
+const poll = cFunction<[Int32Array, number, number]>('int poll(void *, unsigned long, int)');
+
+export interface Message {
+  readonly text: string;
+  readonly fd?: number | undefined;
+}
+
+const open = (): number => checked(socket(Family.unix, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), 'socket');
+
+export const listenForMessages = (file: string): number =>
+  prepared(open(), (fd) => {
+    bind(fd, unixAddress(file));
+    listen(fd, 16);
+  });
+export const connectForMessages = (file: string): number =>
+  prepared(open(), (fd) => connect(fd, unixAddress(file)));
+/** The connection, or a negative errno. */
+export const acceptForMessages = (listening: number): number => accept4(listening, null, null, SOCK_CLOEXEC);
+
+/** A struct msghdr at the beginning of one buffer, followed by what it points to: iovec, cmsghdr and text. */
+class Envelope {
+  private readonly word = machineWords([0]).byteLength;
+  private readonly control = 9 * this.word;
+  private readonly controlBytes = this.word + 12;
+  private readonly textAt = 16 * this.word;
+  readonly bytes = Buffer.alloc(this.textAt + LONGEST);
+  /** Level, type and descriptor. */
+  private readonly rights = new Int32Array(this.bytes.buffer, this.control + this.word, 3);
+
+  /** Without a message: to receive one. */
+  constructor(message?: Message) {
+    const { word, control, controlBytes, textAt, bytes } = this;
+    const at = (offset: number): bigint => ffi().address(bytes) + BigInt(offset);
+    const length = message === undefined ? LONGEST : bytes.write(message.text, textAt);
+    const hasRights = message === undefined || message.fd !== undefined;
+    const header = [0, 0, at(7 * word), 1, hasRights ? at(control) : 0, hasRights ? controlBytes : 0, 0];
+    bytes.set(new Uint8Array(machineWords([...header, at(textAt), length, controlBytes]).buffer));
+    if (message?.fd !== undefined) this.rights.set([SOL_SOCKET, SCM_RIGHTS, message.fd]);
+  }
+  received(length: number): Message {
+    const [, type, fd] = this.rights;
+    const text = this.bytes.toString('utf8', this.textAt, this.textAt + length);
+    return { text, fd: type === SCM_RIGHTS ? fd : undefined };
+  }
+}
+
+/** The length, or a negative errno. */
+export const sendMessage = (fd: number, message: Message, mode: 'wait' | 'now'): number =>
+  sendmsg(fd, new Envelope(message).bytes, MSG_NOSIGNAL | (mode === 'now' ? MSG_DONTWAIT : 0));
+
+/** Blocks until one is there. Undefined at the end of the connection. */
+export function receiveMessage(fd: number): Message | undefined {
+  for (;;) {
+    const envelope = new Envelope();
+    const length = recvmsg(fd, envelope.bytes, MSG_CMSG_CLOEXEC);
+    if (length !== -EINTR) return length > 0 ? envelope.received(length) : undefined;
+  }
+}
+
+/** Blocks for `milliseconds` at most. */
+export const isReadable = (fd: number, milliseconds: number): boolean =>
+  poll(Int32Array.of(fd, POLLIN), 1, milliseconds) > 0;
+export const becomesReadable = async (fd: number, milliseconds: number): Promise<boolean> =>
+  isReadable(fd, 0) || (await poll.onThread(Int32Array.of(fd, POLLIN), 1, milliseconds)) > 0;

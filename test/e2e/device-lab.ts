@@ -1,0 +1,105 @@
+/** A lab with block devices, driven by shell commands as its users do. Needs root, /dev/fuse and loop devices. */
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
+import { findProgram } from '../../src/daemon/block-device/run-program';
+import { until } from '../until';
+
+const bin = path.join(__dirname, '../../bin');
+/** `on` is `udrbd lab exec` without the start of another Node. */
+const FUNCTIONS = `
+lab() { udrbd lab "$@"; }
+on() {
+  __DRBD_NODE__=$1 UDRBD_RUN_DIR=$UDRBD_LAB/$1/run UDRBD_CONFIG=$UDRBD_LAB/drbd.conf \\
+    UDRBD_BLOCK_DEVICES=yes UDRBD_DEVICE_DIR=$UDRBD_LAB/$1/dev "\${@:2}"
+}`;
+
+/** `test`, or `test.skip` with a message where the machine lacks something. */
+export function testWith(what: string, programs: readonly string[], lacking?: string): typeof test {
+  const absent = programs.find((name) => findProgram(name) === undefined);
+  const missing = whatIsMissing() ?? (absent && `${absent} is not installed`) ?? lacking;
+  if (missing !== undefined) process.stderr.write(`SKIPPED: no test of ${what}: ${missing}\n`);
+  return missing === undefined ? test : test.skip;
+}
+
+/** FUSE sends requests again from Linux 6.9 on. */
+export function oldKernel(): string | undefined {
+  const [major = 0, minor = 0] = os.release().split('.').map(Number);
+  return major * 1000 + minor < 6009 ? 'Linux is older than 6.9' : undefined;
+}
+
+export interface Outcome {
+  readonly failed: boolean;
+  readonly output: string;
+}
+
+/** Scripts have `$A` and `$B`, the devices of alpha and beta, `on HOST COMMAND...`, `lab`, and an empty folder `mnt`. */
+export class DeviceLab {
+  readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-dev-'));
+
+  /** `options`: of `udrbd lab up`. `variables`: for the daemons. */
+  static async run(options: string, use: (lab: DeviceLab) => Promise<void>, variables = {}): Promise<void> {
+    const lab = new DeviceLab(variables);
+    try {
+      await lab.sh(`mkdir mnt && lab up --block-devices ${options}`);
+      // A command that starts a daemon may take long on a busy machine.
+      await lab.sh(
+        `sed -i 's/^global {/& cmd-timeout-short 120;/' lab/drbd.conf && grep -q cmd-timeout lab/drbd.conf`,
+      );
+      await use(lab);
+    } catch (error) {
+      process.stderr.write(
+        `${(await lab.attempt('tail -n 60 lab/*/run/drbdd.log')).output}${String(error)}\n`,
+      );
+      throw error;
+    } finally {
+      await lab.attempt('mountpoint -q mnt && umount -l mnt');
+      await lab.sh('lab down && cd / && rm -rf --one-file-system "$OLDPWD"');
+    }
+  }
+  private constructor(private readonly variables: Readonly<Record<string, string>>) {}
+
+  attempt(script: string): Promise<Outcome> {
+    const device = (host: string): string => `${this.folder}/lab/${host}/dev/drbd0`;
+    const own = { A: device('alpha'), B: device('beta'), UDRBD_LAB: `${this.folder}/lab` };
+    const env = { ...process.env, ...this.variables, ...own, PATH: `${bin}:${process.env.PATH}` };
+    return new Promise((resolve) =>
+      execFile(
+        'bash',
+        ['-c', `${FUNCTIONS}\n${script}`],
+        { cwd: this.folder, env },
+        (error, stdout, stderr) => resolve({ failed: error !== null, output: stdout + stderr }),
+      ),
+    );
+  }
+  /** The output of a script that must succeed. */
+  async sh(script: string): Promise<string> {
+    const { failed, output } = await this.attempt(script);
+    if (failed) throw new Error(`${script}\n${output}`);
+    return output.trim();
+  }
+  /** The output of a script that must fail. */
+  async refused(script: string): Promise<string> {
+    const { failed, output } = await this.attempt(script);
+    if (!failed) throw new Error(`did not fail: ${script}\n${output}`);
+    return output.trim();
+  }
+  untilSays(script: string, wanted: RegExp): Promise<void> {
+    let last = '';
+    return until(
+      () => `${script} says ${last}`,
+      async () => wanted.test((last = (await this.attempt(script)).output)),
+    );
+  }
+  log(host: string): string {
+    return fs.readFileSync(`${this.folder}/lab/${host}/run/drbdd.log`, 'utf8');
+  }
+  untilLogged(host: string, wanted: RegExp): Promise<void> {
+    return until(`${host} logs ${wanted}`, () => wanted.test(this.log(host)));
+  }
+  pid(host: string): number {
+    return Number(fs.readFileSync(`${this.folder}/lab/${host}/run/drbdd.pid`, 'utf8'));
+  }
+}
