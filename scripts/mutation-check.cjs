@@ -46,9 +46,9 @@ const mutations = [
   },
   {
     name: 'no-new-generation-for-a-lost-peer',
-    file: 'state/arm-new-uuid.ts',
-    find: 'isPrimary(change) && hasData) return true;',
-    replace: 'isPrimary(change) && hasData) return false;',
+    file: 'uuid/node-data.ts',
+    find: "return isOlder(bitmapUuid, superblock.currentUuid) ? 'older' : 'maybe-current';",
+    replace: "return 'older';",
   },
   {
     name: 'mark-cleared-before-the-bitmap',

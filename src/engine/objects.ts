@@ -438,6 +438,8 @@ export class PeerDevice {
   beforeResyncHandlerDone = false;
   rsSourceMissedEnd = false;
   rsPeerMissedEnd = false;
+  /** What the peer last said of its disk; `pdsk` may be less. */
+  reportedDisk: DiskState = DiskState.DUnknown;
   /** The peer announced quorum in its last state word. */
   peerQuorate = false;
   replicationNext = true;

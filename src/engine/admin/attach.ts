@@ -373,6 +373,8 @@ function negotiate(device: Device, answer: Answer): void {
       word: () => changeWord({ disk: DiskState.Negotiating }),
     },
     (code, infoTexts) => {
+      if (code === StateCode.InTransientState && isPeerNegotiating(device))
+        return negotiateLater(device, answer);
       device.attaching = false;
       const { backing } = device;
       if (!isSuccess(code) && backing !== undefined) {
@@ -389,6 +391,18 @@ function negotiate(device: Device, answer: Answer): void {
     },
   );
 }
+const isPeerNegotiating = ({ peerDevices, now }: Device): boolean =>
+  now.disk === DiskState.Attaching && peerDevices.some((peer) => peer.now.pdsk === DiskState.Negotiating);
+
+/** One disk of a volume negotiates at a time. */
+function negotiateLater(device: Device, answer: Answer): void {
+  whenStateChanges(device.resource, () => {
+    if (isPeerNegotiating(device)) return false;
+    negotiate(device, answer);
+    return true;
+  });
+}
+
 const isUndecided = (disk: DiskState): boolean =>
   disk === DiskState.Attaching || disk === DiskState.Negotiating || disk === DiskState.Detaching;
 

@@ -20,6 +20,7 @@ import { hasGoneOnFrom, hasLetGo, isOtherThanExposed } from '../state/data-trust
 import { isStartingSync, isSync, isSyncTarget } from '../state/derived';
 import { logLine } from '../state/object-log';
 import { changeState, refreshDerivedState } from '../state/transaction';
+import { wakeStateWaiters } from '../state/waiters';
 import { answerIfReady } from '../twopc/participant';
 import { asDiskState, asRole } from '../twopc/state-values';
 import { answerNewVolume } from './added-volume';
@@ -94,6 +95,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     return 'handled-drop';
   }
   peerDevice.peerQuorate = announced.quorum;
+  peerDevice.reportedDisk = announced.disk;
   if (finishedByPeer(peerDevice, state)) return 'ok';
   const staged = decide(peerDevice, announced, state, connecting);
   if (isStartingSync(peerDevice.lastReplState) && !isStartingSync(announced.conn))
@@ -289,6 +291,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   const code = changeState(resource, { tag: 'peer-state', verbose: true, hard, forceRecalc }, edit);
   if (isSuccess(code) || code === StateCode.NothingToDo) {
     refreshDerivedState(resource, 'peer-state');
+    wakeStateWaiters(resource);
     tellPeerOfResync(peerDevice, announced);
     return 'ok';
   }

@@ -58,7 +58,8 @@ export function disklessHandshake(
   if ((uuids.flags & UUID_FLAG.UNUSED_CURRENT) !== 0n) return 'retry';
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
   noteVolumeRefusal(peerDevice, 'not-exposed-data');
-  return 'disconnect';
+  // Our own disk may know that UUID when it is attached again.
+  return device.options.intentionalDiskless ? 'disconnect' : 'retry';
 }
 
 const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>

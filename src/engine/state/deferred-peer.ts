@@ -1,17 +1,25 @@
 /** Deferred actions of one peer device (engine.md 2.7 steps 2 and 4). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isOutdatedBesideAttached, whoLacksWrites } from './marks-within-generation';
 import { nodeBit } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { sameUuid } from '../uuid/lineage';
 import { hasRefusedWrites, settleOwedCurrentUuid } from '../uuid/new-current-uuid';
 import { announcedUuidsChanged } from '../uuid/own-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { currentUuidOf } from './data-trust';
-import { combinedDependency, isRunningSync, isStable, isSync, isSyncTarget, isVerify } from './derived';
+import {
+  combinedDependency,
+  hasAccessibleData,
+  isRunningSync,
+  isStable,
+  isSync,
+  isSyncTarget,
+  isVerify,
+} from './derived';
+import { isOutdatedBesideAttached, whoLacksWrites } from './marks-within-generation';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from './state-change';
-import { sameUuid } from '../uuid/lineage';
 
 const { Off, Established } = ReplicationState;
 
@@ -149,6 +157,16 @@ function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDevi
   // All peers learn that we are on the source's generation now.
   if (node.peers.some(resyncFinished)) return true;
   if (peer.old.repl === Off && announcedUuidsChanged(peer.peerDevice)) return true;
+  // We have taken back an unused UUID (uuid/unused-uuids.ts): it would keep the peer's disk from being UpToDate.
+  const { announced, device } = peer.peerDevice;
+  const isDemoted = change.old.role === Role.Primary && change.new.role === Role.Secondary;
+  if (
+    isDemoted &&
+    !hasAccessibleData(node, 'new') &&
+    !sameUuid(announced.currentUuid, device.exposedUuid) &&
+    device.backing === undefined
+  )
+    return true;
   return isStable(change, node, 'old') !== isStable(change, node, 'new');
 }
 

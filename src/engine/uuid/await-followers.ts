@@ -9,6 +9,7 @@ import { currentUuidOf } from '../state/data-trust';
 import { logLine } from '../state/object-log';
 import { whenStateChanges } from '../state/waiters';
 import { sameUuid } from './lineage';
+import { follows } from './node-data';
 import { noteUnconfirmed } from './note-node-data';
 
 /** A follower that has been silent for so long is pinged: it may be dead. */
@@ -18,8 +19,16 @@ const PING_AFTER_MILLISECONDS = 2000;
 const isOverdue = ({ options: { koCount, timeout } }: Connection, milliseconds: number): boolean =>
   koCount > 0 && milliseconds >= koCount * timeout * 100;
 
-const isFollower = ({ now }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Established && now.pdsk === DiskState.UpToDate;
+/** The target of a third node's resync may still count as UpToDate here (engine.md 5.6 step 6). It takes the UUID when that resync ends. */
+const isFollower = ({ now, reportedDisk }: PeerDevice): boolean =>
+  now.repl === ReplicationState.Established &&
+  now.pdsk === DiskState.UpToDate &&
+  reportedDisk !== DiskState.Inconsistent;
+/** It was to follow, and went while the UUID was being stored: no bitmap UUID names what it has. */
+const hasLeftMeanwhile = (peer: PeerDevice): boolean =>
+  !follows(peer) &&
+  peer.bitmapSlot >= 0 &&
+  peer.device.backing?.superblock.peers[peer.peerNodeId]?.bitmapUuid === 0n;
 const isAt = ({ uuids }: PeerDevice, uuid: bigint): boolean =>
   uuids === undefined || sameUuid(uuids.currentUuid, uuid);
 
@@ -31,11 +40,14 @@ export function whenFollowed(device: Device, former: bigint, done: () => void): 
   const { resource } = device;
   const current = device.backing?.superblock.currentUuid;
   if (current === undefined || sameUuid(current, former)) return done();
-  let awaited = device.peerDevices.filter((peer) => isFollower(peer) && !isAt(peer, current));
+  let awaited = device.peerDevices.filter(
+    (peer) => (isFollower(peer) && !isAt(peer, current)) || hasLeftMeanwhile(peer),
+  );
   const isSettled = (): boolean => {
     // Another Primary has created the next one, or our disk is gone: nobody will confirm this one.
     if (!sameUuid(currentUuidOf(device), current)) return true;
-    const silent = awaited.filter((peer) => !isAt(peer, current));
+    // A peer whose disk has failed names the UUID that it could not store.
+    const silent = awaited.filter((peer) => !isAt(peer, current) || !isFollower(peer));
     awaited = silent.filter(isFollower);
     for (const peer of silent) if (!awaited.includes(peer)) noteUnconfirmed(peer, former);
     return awaited.length === 0;

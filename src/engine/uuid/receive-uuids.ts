@@ -100,7 +100,12 @@ function learnNodes(device: Device, received: PeerUuids): void {
 function trustPeerAgain(peerDevice: PeerDevice): void {
   const { device, now, uuids, resource } = peerDevice;
   if (device.now.disk !== DiskState.Diskless || now.pdsk !== DiskState.Consistent) return;
-  if (now.repl <= ReplicationState.Off || uuids === undefined) return;
+  if (
+    now.repl <= ReplicationState.Off ||
+    uuids === undefined ||
+    peerDevice.reportedDisk !== DiskState.UpToDate
+  )
+    return;
   if (!sameUuid(uuids.currentUuid, device.exposedUuid)) return;
   logLine(peerDevice, 'info', 'Peer is on same UUID now');
   changeState(resource, { tag: 'receive-uuids', verbose: true }, () => {

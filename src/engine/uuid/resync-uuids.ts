@@ -1,5 +1,5 @@
 /** Identifiers at the start and the end of a resync (engine.md 4.7). */
-import { DiskState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
@@ -8,8 +8,8 @@ import { hasGoneOnFrom } from '../state/data-trust';
 import { peerMayLackWrites } from '../state/marks-within-generation';
 import {
   markDirty,
-  pushHistory,
   pushHistoryOf,
+  rememberCurrent,
   setBitmapUuid,
   setBitmapUuidWithHistory,
   setCurrentUuid,
@@ -81,9 +81,8 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   // What we wrote last as Primary, before a crash, belongs to a generation that we have left.
   if (!sameUuid(superblock.currentUuid, uuids.currentUuid) && !peerDevice.syncSourceCrashedPrimary)
     device.crashedPrimary = false;
-  const former = superblock.currentUuid;
+  if (isForgottenAncestor(peerDevice, superblock.currentUuid)) rememberCurrent(device);
   setCurrentUuid(device, uuids.currentUuid);
-  if (isForgottenAncestor(peerDevice, former)) pushHistory(device, former);
   // A resync that goes on from somebody else begins here: nodes that it leaves behind stay at this generation.
   for (const other of device.peerDevices)
     if (other !== peerDevice) other.rsStartUuid = superblock.currentUuid;
@@ -121,8 +120,12 @@ function isOnCurrent(peerDevice: PeerDevice, node: number): boolean {
 /** The source descends from it and none of our bitmap UUIDs names it: a third node that still has it would look like a split brain. */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const { device } = source;
-  const mayHaveIt = ({ peerNodeId }: PeerDevice): boolean =>
-    slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n;
-  if (!device.peerDevices.some(mayHaveIt) || remembers(lineageOf(superblockOf(device)), uuid)) return false;
+  const mayHaveIt = ({ peerNodeId, now, options }: PeerDevice): boolean =>
+    slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n ||
+    (options.bitmap && (now.repl === ReplicationState.Off || now.pdsk < DiskState.Inconsistent));
+  const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
+    sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
+  if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;
+  if (uuid === UUID_JUST_CREATED || sameUuid(uuid, source.uuids?.currentUuid ?? uuid)) return false;
   return hasGoneOnFrom(source, uuid) || sameUuid(uuid, device.exposedUuidPredecessor);
 }

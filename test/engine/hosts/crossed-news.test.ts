@@ -2,6 +2,7 @@
 import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
 import { onPeerDagtag } from '../../../src/engine/connection/reconcile';
+import { raiseDisk } from '../../../src/engine/state/raise-disk';
 import { setBitmapUuid } from '../../../src/engine/uuid/generation';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
@@ -38,7 +39,8 @@ test('the start of a full sync is told when it is over here: nothing is compared
   // bravo was faster.
   decideAlone(c, a, ({ next, device }) => {
     for (const peer of device.peerDevices) peer.next.repl = Established;
-    next.pdsk = device.next.disk = DiskState.UpToDate;
+    next.pdsk = DiskState.UpToDate;
+    raiseDisk(device, 'resync');
   });
   const since = c.log.length;
   const state = packState({ role: ROLE.Secondary, conn: CONN.StartingSyncS, disk: DISK.UpToDate });

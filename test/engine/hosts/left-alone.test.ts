@@ -28,7 +28,9 @@ test('a disk that was a source when the Primary went on without it compares agai
   expect(c.replication(b)).toBe(ReplicationState.PausedSyncS);
   decideAlone(c, a, ({ device }) => (device.next.disk = DiskState.Outdated));
   world.run(100);
+  const began = world.now();
   expect(a.write(opener, 0, block(7))).toBe(0);
+  expect(world.now() - began).toBeLessThan(1000);
   for (const host of [a, c]) host.must({ command: 'resume-sync', ...withB });
   world.run(90_000);
   expect([a.inSyncWith(b), a.inSyncWith(c), c.inSyncWith(b)]).toEqual([true, true, true]);

@@ -7,7 +7,7 @@ const disconnect = (from: TestHost, to: TestHost): void =>
   from.must({ command: 'disconnect', resource: 'r0', peerNodeId: to.nodeId, force: false });
 
 test('a third host gets a write that a slow disk had not done when its Primary was lost', () => {
-  const { world, a, b, c } = threeInSync(1);
+  const { world, a, b, c } = threeInSync(2);
   disconnect(c, a);
   disconnect(c, b);
   const opener = a.open(true);

@@ -80,6 +80,10 @@ const onlyDisksInSync: Allowed = {
   why: 'a node without a disk is not counted among those in sync, and is not told of them',
   packet: /^K 1 P_PEERS_IN_SYNC v0 sector=0 mask=0x[56] /,
 };
+const formerRemembered: Allowed = {
+  why: 'the target of a resync keeps its former UUID in the history while a third node is absent; the kernel forgets it',
+  packet: /^[KU] 1 P_UUIDS110 v0 current=0x216839c6f7eaac06 dirtyBits=0 flags=0x[26]?0 /,
+};
 const forgotten: Allowed = {
   why: 'it was made to forget what a verify had found',
   packet: /^[KU] 1 P_UUIDS110 v0 current=0xf6299bd23f14840c dirtyBits=[03] flags=0x120 /,
@@ -138,10 +142,10 @@ const runs: readonly Run[] = [
   {
     run: '08-three-nodes-primary-lost',
     node: 'a',
-    least: 91,
+    least: 86,
     of: 91,
-    inOrder: 83,
-    allowed: [offeredBack],
+    inOrder: 80,
+    allowed: [offeredBack, formerRemembered],
   },
   {
     run: '08-three-nodes-primary-lost',

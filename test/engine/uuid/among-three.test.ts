@@ -61,6 +61,7 @@ describe('a Primary with a disk', () => {
     const { world, device, b, c, relation } = host(UpToDate, SECOND, Role.Primary);
     sees(b, Established, UpToDate, SECOND).bitmapUuids[c.peerNodeId] = SECOND | 1n;
     setBitmapUuid(device, c.peerNodeId, SECOND | 1n);
+    world.bits.set(`0/${c.connection.name}`, 1);
     newCurrentUuid(device, false);
     world.settle();
     expect(relation(SECOND)).toBe('former');

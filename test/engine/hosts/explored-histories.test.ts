@@ -1,0 +1,23 @@
+/** The shortest histories in which two faults once lost a write, needed an operator or cost a full sync. */
+import { layouts } from '../../../src/simulation/explorer/layouts';
+import { parseHistory } from '../../../src/simulation/history/parse-history';
+import { playHistory } from '../../../src/simulation/history/play-history';
+
+test.each([
+  ['tiebreaker', 'unplug a b, until packet 4; unplug a c'],
+  ['tiebreaker', 'unplug a c, until packet 18; unplug a b; heal a b; heal a c'],
+  ['tiebreaker', 'isolate a,; fail a; mend a; heal a b'],
+  ['tiebreaker', 'power-off b; up b,; fail a; mend a'],
+  ['three-disks', 'power-off b, until packet 3; unplug a c; up b'],
+  ['three-disks', 'power-off b, until packet 5; fail a; mend a'],
+  ['three-disks', 'kill b, until packet 2; kill c; up b; up c'],
+  ['three-disks', 'unplug a b, until packet 1; fail c; heal a b; mend c'],
+  ['three-disks', 'isolate b; heal a b, until packet 12; unplug a b; heal b c'],
+  ['two-disks-client', 'unplug a c, until packet 6; fail b'],
+  ['two-disks-client', 'power-off a; up a, until packet 20; fail a; mend a'],
+  ['two-disks-client', 'power-off a; up a, until packet 22; kill b; up b'],
+  ['two-disks-client', 'fail a, until packet 2; fail b; mend a; mend b'],
+  ['two-disks-client-io-error', 'power-off a,; fail b; mend b; up a'],
+])('%s: %s', (layout, steps) => {
+  expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
+});
