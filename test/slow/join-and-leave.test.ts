@@ -1,3 +1,5 @@
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
 import { Machines, PORT } from '../udrbd/machines';
 
 let machines: Machines;
@@ -53,4 +55,34 @@ test('three nodes that join at once agree on one UUID', async () => {
     pairs.map(([host, peer]) => machines.must(host, 'drbdadm', 'get-gi', `r0:${peer}`)),
   );
   expect(new Set(uuids.map((text) => text.slice(0, 16))).size).toBe(1);
+});
+
+const asRoot = process.geteuid?.() === 0 && fs.existsSync('/dev/loop-control') ? test : test.skip;
+
+asRoot('a wrong address of this node, and one of a peer, are named', async () => {
+  const nodes = ['--node=a=192.0.2.1', '--node=b=192.0.2.2', `--disk=${machines.disk('a')}`];
+  await machines.must('a', 'udrbd', 'init', 'r0', ...nodes, '--size=16M');
+  const script =
+    'ip link set lo up; udrbd join r0.res; ip address add 192.0.2.1/32 dev lo; udrbd join r0.res';
+  const { status, output } = await machines.on('a', 'unshare', '--net', 'sh', '-c', script);
+  expect(status).toBe(1);
+  expect(output).toMatch(/192.0.2.1 is not an address of this machine[^]*b cannot be reached at 192.0.2.2:/);
+});
+
+asRoot('the file system on a block device is kept, and reaches the other node', async () => {
+  fs.mkdirSync(machines.file('files'));
+  fs.writeFileSync(machines.file('files/note'), 'kept');
+  await machines.must('a', 'truncate', '-s32M', machines.disk('a'), machines.disk('b'));
+  const loop = (await machines.must('a', 'losetup', '--find', '--show', machines.disk('a'))).trim();
+  try {
+    await machines.must('a', 'mkfs.ext4', '-q', '-d', 'files', loop, '30M');
+    const a = [`--node=a=${machines.address('a')}`, `--disk=a=${loop}`];
+    await machines.must('a', 'udrbd', 'init', 'r0', `--port=${PORT}`, ...a, ...machines.node('b'));
+    expect(await machines.refusal('a', 'r0.res')).toContain('(ext4)');
+    for (const host of 'ab') await machines.join(host, '--data-on=a', 'r0.res');
+    await machines.untilUpToDate('b', 2);
+    expect(await machines.must('b', 'debugfs', '-R', 'cat /note', machines.disk('b'))).toBe('kept');
+  } finally {
+    spawnSync('losetup', ['-d', loop]);
+  }
 });

@@ -85,7 +85,7 @@ test('files that differ between the nodes are named', async () => {
     "differs from the one that 'udrbd init' wrote",
   );
   expect(await machines.refusal('a', 'other.res')).toContain('another shared-secret');
-  expect(await machines.refusal('b', 'other.res')).toContain(
+  expect(await machines.refusal('b', '--wait=60', 'other.res')).toContain(
     'its file differs from this one: the shared-secret',
   );
 });

@@ -79,9 +79,12 @@ async function absenceOf(joining: Joining, node: ClusterNode): Promise<Absence |
   let peer = await settled(SHORT);
   if (peer?.isConnected === false && !peer.isStandAlone) {
     const code = await tryToConnect(joining.me.address, node.address, node.port);
-    peer = await settled(code === undefined ? LONG : 0);
-    if (code !== undefined && peer?.isConnected === false && !peer.isStandAlone)
-      return unreachable(joining, node, code);
+    if (code !== undefined) {
+      // A node closes its port as soon as it has sockets to all of its peers.
+      peer = await settled(SHORT / 4);
+      if (peer?.isReached === false && !peer.isStandAlone) return unreachable(joining, node, code);
+    }
+    peer = await settled(LONG);
   }
   return peer?.isConnected === true ? undefined : refused(joining, node);
 }

@@ -12,17 +12,17 @@ import { DiskState } from '../../control/contract/states';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
-import { looksUnused } from './disk-contents';
+import { makeFileSystemIfNone } from './file-system';
 import { installedFile } from './install-resource';
 import { deviceOf, type Joining } from './joining';
 import { loadResources } from './pacemaker';
-import { run } from './programs';
-import { pause, resourceState, type ResourceState, stateWhen } from './resource-state';
+import { insist, run } from './programs';
+import { startReactor } from './reactor';
+import { type ResourceState, stateWhen } from './resource-state';
 import { isMountedHere } from './services';
 
 /** Milliseconds for what takes a moment when all is well. */
 export const PATIENCE = 120_000;
-const ATTEMPTS = 20;
 
 const inRunDirectory = (name: string, suffix: string): string =>
   path.join(runDirectoryPath(process.env), `join-${name}.${suffix}`);
@@ -37,55 +37,13 @@ export const canBeginUse = (state: ResourceState): boolean => areAllDisksNew(sta
 export const hasPrimary = (state: ResourceState): boolean =>
   state.isPrimary || state.peers.some((peer) => peer.isPrimary);
 
-/** For what is refused while another node connects, or tries to promote. */
-async function insist(step: () => void): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return step();
-    } catch (error) {
-      if (attempt === ATTEMPTS) throw error;
-      await pause(500);
-    }
-  }
-}
-
-/** The new file system begins as a copy of the folder that it will hide. */
-function makeFileSystem(device: string, folder: string): void {
-  if (!fs.existsSync(device))
-    throw new SetupError(
-      `there is no ${device}: block devices take root, FUSE and loop devices; drbdd.log says which is missing`,
-    );
-  const { uid, gid, mode } = fs.statSync(folder);
-  const owner = uid + gid === 0 ? '' : `,root_owner=${uid}:${gid}`;
-  const copy = fs.readdirSync(folder).length === 0 ? [] : ['-d', folder];
-  run('mkfs.ext4', '-q', '-E', `nodiscard${owner}`, ...copy, device);
-  if ((mode & 0o7777) !== 0o755)
-    run('debugfs', '-w', '-R', `set_inode_field / mode 0${mode.toString(8)}`, device);
-}
-
-async function makeFileSystemIfNone(
-  { cluster, me }: Joining,
-  folder: string,
-  { bytes }: ResourceState,
-): Promise<void> {
-  const hasNone = (): boolean => looksUnused(me.disk ?? '', bytes);
-  if (!hasNone()) return;
-  await insist(() => run('drbdadm', 'primary', cluster.name));
-  try {
-    // Only now can nobody else write.
-    if (hasNone()) makeFileSystem(deviceOf(me), folder);
-  } finally {
-    await insist(() => run('drbdadm', 'secondary', cluster.name));
-  }
-}
-
 async function takeSteps(joining: Joining, patience: number): Promise<void> {
   const { cluster, me } = joining;
   const { name, mount, manager } = cluster;
   let state = await stateWhen(name, canBeginUse, patience);
   if (state !== undefined && areAllDisksNew(state)) {
     say(1, '# all disks are empty: there is nothing to copy');
-    await insist(() => run('drbdadm', 'new-current-uuid', '--clear-bitmap', `${name}/0`));
+    await insist('drbdadm', 'new-current-uuid', '--clear-bitmap', `${name}/0`);
     state = await stateWhen(name, isUsable, patience);
   }
   if (state === undefined || !isUsable(state))
@@ -99,9 +57,7 @@ async function takeSteps(joining: Joining, patience: number): Promise<void> {
     if (manager === undefined) run('mount', '-o', '_netdev', deviceOf(me), mount);
   }
   if (manager === 'pacemaker') await loadResources(cluster, patience);
-  // It waits 20 seconds after a start that has failed, as one does before there is a file system.
-  if (manager === 'reactor' && !hasPrimary((await resourceState(name)) ?? state))
-    run('systemctl', 'restart', 'drbd-reactor');
+  if (manager === 'reactor') startReactor(joining);
 }
 
 /** False if another process on this node has the lock, and so takes these steps. */

@@ -96,7 +96,7 @@ function whatIsNext(joining: Joining, state: ResourceState): string {
     state.peers.some((peer) => peer.id === id && peer.isPrimary),
   );
   if (isMountedHere(joining)) return `${name} is mounted on ${mount} here.`;
-  if (primary !== undefined) return `${name} is in use on ${primary.name}.`;
+  if (primary !== undefined && manager === undefined) return `${name} is in use on ${primary.name}.`;
   if (manager === 'pacemaker')
     return `Pacemaker mounts ${name} on ${mount} of one node; 'crm status' shows which.`;
   if (manager === 'reactor')

@@ -7,6 +7,7 @@ import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { shellWord } from '../shell-word';
+import { pause } from './resource-state';
 
 type CommandLine = readonly [program: string, ...words: string[]];
 
@@ -47,4 +48,15 @@ export function enableAndStart(...units: readonly string[]): void {
   const isStopped = (unit: string): boolean => ask('systemctl', 'is-active', unit) === undefined;
   if (units.some(isOff)) run('systemctl', 'enable', '--now', ...units);
   else if (units.some(isStopped)) run('systemctl', 'start', ...units);
+}
+
+/** For what is refused for a moment, while another node connects or its manager tries to promote it. */
+export async function insist(...command: CommandLine): Promise<void> {
+  for (const deadline = Date.now() + 60_000; ; await pause(500)) {
+    try {
+      return run(...command);
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+    }
+  }
 }

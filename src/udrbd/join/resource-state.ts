@@ -8,6 +8,8 @@ export interface PeerState {
   readonly id: number;
   readonly isDiskful: boolean;
   readonly isConnected: boolean;
+  /** Its sockets are there; the handshake may not be over. */
+  readonly isReached: boolean;
   readonly isStandAlone: boolean;
   readonly isPrimary: boolean;
   readonly disk: DiskState;
@@ -29,11 +31,12 @@ export interface ResourceState {
   readonly peers: readonly PeerState[];
 }
 
-function peerState({ peerNodeId, info, peerDevices: [device] }: ConnectionSnapshot): PeerState {
+function peerState({ peerNodeId, info, paths, peerDevices: [device] }: ConnectionSnapshot): PeerState {
   return {
     id: peerNodeId,
     isDiskful: device?.options.bitmap !== false,
     isConnected: device !== undefined && device.info.replication > ReplicationState.Off,
+    isReached: paths.some(({ established }) => established),
     isStandAlone: info.connection === ConnectionState.StandAlone,
     isPrimary: info.role === Role.Primary,
     disk: device?.info.disk ?? DiskState.DUnknown,

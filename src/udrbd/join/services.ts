@@ -1,15 +1,13 @@
 /** Who brings the resource up after a boot, and who mounts it: systemd's units, drbd-reactor or Pacemaker. */
 import fs from 'node:fs';
-import path from 'node:path';
 import { say } from '../../lab/say';
 import { listed, type Manager } from '../cluster';
 import { SetupError } from '../setup-error';
-import { mountUnit, resourceTarget } from '../systemd-names';
-import { companion } from './install-resource';
+import { resourceTarget } from '../systemd-names';
 import { deviceOf, hasUnits, type Joining } from './joining';
 import { planPacemaker } from './pacemaker';
 import { ask, enableAndStart, isInstalled, run } from './programs';
-import { putFile } from './put-file';
+import { planReactor } from './reactor';
 
 /** Programs, and the Debian packages that have them. */
 const NEEDED: Readonly<Record<Manager, Readonly<Record<string, string>>>> = {
@@ -66,20 +64,6 @@ function checkNeeds(joining: Joining): void {
 function enableResource(name: string): void {
   if (hasUnits() && hasUnit('drbd@.target')) enableAndStart(resourceTarget(name));
   else say(1, `# no systemd unit looks after this host: after a boot, run 'drbdadm up ${name}'`);
-}
-
-function planReactor(joining: Joining): () => void {
-  const { name, mount = '' } = joining.cluster;
-  const [promoter, unit] = [
-    `/etc/drbd-reactor.d/${name}.toml`,
-    path.join('/etc/systemd/system', mountUnit(mount)),
-  ];
-  const texts = [companion(joining, '.toml', promoter), companion(joining, '.mount', unit)] as const;
-  return () => {
-    if (putFile(unit, texts[1], 0o644)) run('systemctl', 'daemon-reload');
-    if (putFile(promoter, texts[0], 0o644)) run('systemctl', 'reload-or-restart', 'drbd-reactor');
-    enableAndStart('drbd-reactor');
-  };
 }
 
 /** The manager starts them from now on. Where the file system is mounted, it has done so. */

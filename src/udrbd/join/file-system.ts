@@ -1,0 +1,48 @@
+/** The file system on a resource that has never been used. */
+import fs from 'node:fs';
+import { besides } from '../cluster';
+import { SetupError } from '../setup-error';
+import { contentsOf, looksUnused } from './disk-contents';
+import { installedFile } from './install-resource';
+import { deviceOf, type Joining } from './joining';
+import { insist, run } from './programs';
+import { type ResourceState } from './resource-state';
+
+/** It begins as a copy of the folder that it will hide. */
+function makeFileSystem(device: string, folder: string): void {
+  const { uid, gid, mode } = fs.statSync(folder);
+  const owner = uid + gid === 0 ? '' : `,root_owner=${uid}:${gid}`;
+  const copy = fs.readdirSync(folder).length === 0 ? [] : ['-d', folder];
+  run('mkfs.ext4', '-q', '-E', `nodiscard${owner}`, ...copy, device);
+  if ((mode & 0o7777) !== 0o755)
+    run('debugfs', '-w', '-R', `set_inode_field / mode 0${mode.toString(8)}`, device);
+}
+
+export async function makeFileSystemIfNone(
+  { cluster: { name }, me }: Joining,
+  folder: string,
+  { bytes }: ResourceState,
+): Promise<void> {
+  const [disk, device] = [me.disk ?? '', deviceOf(me)];
+  // While this file exists, what is on the disk without a signature is left from our own mkfs, which writes that last.
+  const begun = besides(installedFile(name), '.mkfs-begun');
+  const hasNone = (): boolean =>
+    looksUnused(disk, bytes) || (fs.existsSync(begun) && contentsOf(disk)?.kind === undefined);
+  if (hasNone()) {
+    if (!fs.existsSync(device))
+      throw new SetupError(
+        `there is no ${device}: block devices take root, FUSE and loop devices; drbdd.log says which is missing`,
+      );
+    await insist('drbdadm', 'primary', name);
+    try {
+      // Only now can nobody else write.
+      if (hasNone()) {
+        fs.writeFileSync(begun, '');
+        makeFileSystem(device, folder);
+      }
+    } finally {
+      await insist('drbdadm', 'secondary', name);
+    }
+  }
+  fs.rmSync(begun, { force: true });
+}
