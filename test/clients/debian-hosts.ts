@@ -1,5 +1,5 @@
 /**
- * Debian 13 with drbd-utils, Pacemaker and monitoring from its own packages and ours (`npm run deb`), and hosts made of it
+ * Debian 13 with drbd-utils and Pacemaker from its own packages and ours (`npm run deb`), and hosts made of it
  * that boot systemd (hosts.sh). All of it lies in memory.
  */
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
@@ -14,8 +14,7 @@ import { until } from '../until';
 const execute = promisify(execFile);
 const SOURCES = path.resolve(__dirname, '../..');
 const packages =
-  'apt nodejs drbd-utils kmod systemd e2fsprogs iproute2 procps curl corosync pacemaker pacemaker-cli-utils crmsh resource-agents ' +
-  'prometheus-node-exporter monitoring-plugins-contrib';
+  'apt nodejs drbd-utils kmod systemd e2fsprogs iproute2 procps curl corosync pacemaker pacemaker-cli-utils crmsh resource-agents';
 
 /** Why this machine cannot have such hosts; undefined if it can. */
 export function whatIsMissingForHosts(): string | undefined {
@@ -44,14 +43,14 @@ export class DebianHosts {
     for (const each of [this.root, this.base]) fs.mkdirSync(each, { recursive: true });
   }
 
-  /** Debian with its packages, and ours as /udrbd.deb. */
-  async install(): Promise<void> {
-    const [made] = await Promise.all([this.makePackage(), this.installDebian()]);
+  /** Debian with its packages and `more` of them, and ours as /udrbd.deb. */
+  async install(more: string): Promise<void> {
+    const [made] = await Promise.all([this.makePackage(), this.installDebian(more)]);
     fs.copyFileSync(made, path.join(this.root, 'udrbd.deb'));
   }
-  private async installDebian(): Promise<void> {
+  private async installDebian(more: string): Promise<void> {
     if (ready !== undefined) return;
-    const options = ['--variant=essential', `--include=${packages}`, '--aptopt=Acquire::Retries "5"'];
+    const options = ['--variant=essential', `--include=${packages} ${more}`, '--aptopt=Acquire::Retries "5"'];
     await execute('mmdebstrap', [...options, 'trixie', this.root], { maxBuffer: 1 << 26 });
   }
   private async makePackage(): Promise<string> {

@@ -15,7 +15,7 @@ onMachine('Debian 13', () => {
   let hosts: DebianHosts;
   beforeAll(async () => {
     hosts = new DebianHosts();
-    await hosts.install();
+    await hosts.install('prometheus-node-exporter monitoring-plugins-contrib');
   });
   afterAll(() => hosts.destroy());
 

@@ -31,10 +31,12 @@ boot)
     ip netns add "$net"
     ip -n "$id" link add "$name" type veth peer name eth0 netns "$net"
     ip -n "$id" link set "$name" master br0 up
-    ip -n "$net" addr add "$address/24" dev eth0
     ip -n "$net" link set eth0 up
     ip -n "$net" link set lo up
   fi
+  # Addresses that a host has added do not survive its power.
+  ip -n "$net" addr flush dev eth0
+  ip -n "$net" addr add "$address/24" dev eth0
   mkdir -p "$cgroups/$net"
   nsenter "--net=/run/netns/$net" sh "$0" "$base" enter "$root" "$name" "$cgroups/$net" </dev/null >"$base/$name/console" 2>&1 &
   outer=$!
