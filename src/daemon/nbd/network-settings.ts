@@ -73,6 +73,6 @@ export function warningOf({ host, port, allowed, readOnly, tls }: NetworkSetting
   const who = allowed === undefined ? 'whoever reaches it' : 'who has an address of UDRBD_NBD_ALLOW';
   return (
     `NBD on ${host}:${port} lets ${who} read${readOnly ? '' : ' and write'} all devices, without encryption ` +
-    'or a question who it is: set UDRBD_NBD_TLS_CERTIFICATES or UDRBD_NBD_TLS_PSK'
+    'or authentication: set UDRBD_NBD_TLS_CERTIFICATES or UDRBD_NBD_TLS_PSK'
   );
 }

@@ -25,7 +25,7 @@ export function failureAdvice(
     const [, stored = '', configured = ''] = nodeIds;
     return (
       `the meta-data on this disk are valid, and those of node-id ${stored}: write 'node-id ${stored};' for this host ` +
-      `again,\n  or keep ${configured} and change it in them, too (drbdadm dump-md, drbdmeta restore-md): write 'node-id ${configured};' in\n  the dump, and swap the numbers of 'peer[${stored}]' and 'peer[${configured}]'`
+      `again,\n  or keep ${configured} and change the meta-data to match (drbdadm dump-md, drbdmeta restore-md): write 'node-id ${configured};' in\n  the dump, and swap the numbers of 'peer[${stored}]' and 'peer[${configured}]'`
     );
   }
   const own = /There is a bitmap for my own node id \((\d+)\)/.exec(complaint)?.[1];

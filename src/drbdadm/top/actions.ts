@@ -2,6 +2,7 @@
 import { type Step } from '../../control/diagnosis/finding';
 import { filled } from '../why/why-text';
 import { type Row } from './overview';
+import { styles } from './styles';
 import { drbdadm } from '../../control/diagnosis/commands';
 
 export interface Action extends Step {
@@ -50,7 +51,7 @@ export function actionLines(
     );
     const words = [first && `first ${first}`, effect, loses && `LOST: ${loses}`].filter(Boolean).join('. ');
     return [
-      ...lines.map((line) => (index === chosen ? `\x1b[7m${line}\x1b[0m` : line)),
+      ...lines.map((line) => (index === chosen ? styles.inverse(line) : line)),
       ...filled(words, '      ', columns).trimEnd().split('\n'),
     ];
   });

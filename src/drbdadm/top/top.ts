@@ -4,6 +4,7 @@ import { drawing } from './drawing';
 import { openerLines } from './openers';
 import { isMatch, marks, type Order, orders, type Row, sorted, tableOf } from './overview';
 import { type Key, plain } from './screen';
+import { isInverse, styles } from './styles';
 
 /** What the daemon of a host said last; a text: why it does not answer. */
 export interface HostView {
@@ -15,10 +16,10 @@ export interface HostView {
 export type Wish =
   { readonly kind: 'quit' } | { readonly kind: 'run'; readonly host: string; readonly command: string };
 
-const colors: Readonly<Record<string, string>> = {
-  '!!': '\x1b[1;31m',
-  ' !': '\x1b[33m',
-  ' ~': '\x1b[36m',
+const colors: Readonly<Record<string, (text: string) => string>> = {
+  '!!': styles.bold.red,
+  ' !': styles.yellow,
+  ' ~': styles.cyan,
 };
 
 const helpLines = [
@@ -195,9 +196,9 @@ export class Top {
 
   private fit(line: string, columns: number): string {
     const text = plain(line);
-    const isMarked = line.startsWith('\x1b[7m');
+    const isMarked = isInverse(line);
     if (text.length > columns)
-      return isMarked ? `\x1b[7m${text.slice(0, columns)}\x1b[0m` : text.slice(0, columns);
+      return isMarked ? styles.inverse(text.slice(0, columns)) : text.slice(0, columns);
     return this.hasColors || isMarked ? line : text;
   }
 
@@ -225,9 +226,9 @@ export class Top {
     const shown = this.visible.slice(this.first, this.first + height);
     const lines = shown.map((row, offset) => {
       const line = table.line(row);
-      if (this.first + offset === index) return `\x1b[7m${line.padEnd(columns)}\x1b[0m`;
+      if (this.first + offset === index) return styles.inverse(line.padEnd(columns));
       const color = colors[marks[row.weight] ?? ''];
-      return color === undefined ? line : `${color}${line}\x1b[0m`;
+      return color === undefined ? line : color(line);
     });
     return [table.head, ...lines];
   }
