@@ -38,6 +38,7 @@ function readLine(): string {
 }
 
 const runSetup: LiveIo['drbdsetup'] = (words, io) => inProcessTools().runDrbdsetup(words, io);
+const runMeta: LiveIo['drbdmeta'] = (words, io) => inProcessTools().runDrbdmeta(words, io);
 
 async function main(): Promise<number> {
   ignoreAgain();
@@ -53,7 +54,8 @@ async function main(): Promise<number> {
     columns: terminalColumns,
   };
   const live = findLiveCommand(words);
-  if (live !== undefined) return moreCommands().runLiveCommand(live, { ...io, drbdsetup: runSetup });
+  if (live !== undefined)
+    return moreCommands().runLiveCommand(live, { ...io, drbdsetup: runSetup, drbdmeta: runMeta });
   let status = '';
   const isShown = words.includes('status') && isTerminal(1) && isTerminal(2);
   const heard = (text: string): void => {

@@ -168,7 +168,8 @@ export class TroubledCluster {
         command('down r0 && drbdadm create-md --force r0 && drbdadm up r0 && drbdadm primary --force r0')();
       },
       'has another protocol': () => {
-        command(`disconnect r0:${peer.name}`)();
+        // A connection that runs with protocol A promises nothing of flushed writes.
+        if (command(`disconnect r0:${peer.name}`)() !== 0) return;
         node.ask({
           command: 'net-options',
           resource: RESOURCE,

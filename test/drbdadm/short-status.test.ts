@@ -10,6 +10,7 @@ import { runLiveCommand } from '../../src/drbdadm/own-commands/status-commands';
 import { runDrbdsetup } from '../../src/drbdsetup/run';
 import { sampleSnapshot } from '../control/sample-snapshot';
 import { type Answer } from './run-drbdadm';
+import { runDrbdmeta } from '../../src/drbdmeta/run';
 
 function withoutFirstPeer(name: string): ResourceSnapshot {
   const sample = sampleSnapshot(name);
@@ -50,6 +51,7 @@ async function status(
     programName: 'drbdadm',
     columns: () => columns,
     drbdsetup: runDrbdsetup,
+    drbdmeta: runDrbdmeta,
     stdout: (text) => void (stdout += text),
     stderr: (text) => void (stderr += text),
   });

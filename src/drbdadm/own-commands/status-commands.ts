@@ -15,6 +15,7 @@ import { addressFinder } from '../host/local-addresses';
 import { answerUsage } from '../help/command-help';
 import { type TextOutput } from '../text-output';
 import { type LocalHost } from '../why/ask-host';
+import { type runDrbdmeta } from '../../drbdmeta/run';
 
 export interface LiveIo extends TextOutput {
   readonly env: NodeJS.ProcessEnv;
@@ -23,6 +24,7 @@ export interface LiveIo extends TextOutput {
   columns(): number | undefined;
   /** In this process. */
   readonly drbdsetup: typeof runDrbdsetup;
+  readonly drbdmeta: typeof runDrbdmeta;
 }
 
 function load(
@@ -85,6 +87,7 @@ async function why(
   const { labDirectory, labHosts } = await import('../top/lab-hosts');
   const local = (host: { readonly name: string; readonly env: NodeJS.ProcessEnv }): LocalHost => ({
     ...host,
+    drbdmeta: io.drbdmeta,
     load: () => load(extra, host.env, Buffer.from(host.name, 'utf8').toString('latin1')),
   });
   const lab =

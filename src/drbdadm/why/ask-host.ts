@@ -6,12 +6,15 @@ import { ControlError } from '../../control/channel/control-error';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { type HostState } from '../../control/diagnosis/host-state';
 import { configuredOf, utf8 } from './configured';
+import { type runDrbdmeta } from '../../drbdmeta/run';
 
 export interface LocalHost {
   readonly name: string;
   readonly env: NodeJS.ProcessEnv;
   /** Absent: nothing is compared with the configuration. */
   readonly load?: () => LoadResult;
+  /** Reads the disks that are configured and not attached; needed with `load`. */
+  readonly drbdmeta?: typeof runDrbdmeta;
 }
 
 const PATIENCE = 20_000;
@@ -65,7 +68,7 @@ export class HostQuestions {
 
   /** Of the resources with these names that it knows, or of all; without their journals. Throws ControlError. */
   async states(names: readonly string[] = []): Promise<readonly HostState[]> {
-    const { env, name: host } = this.host;
+    const { env, name: host, drbdmeta } = this.host;
     if (this.client?.usable !== true) this.client = await reach(env);
     const running = new Map((await this.client?.dump(undefined, PATIENCE))?.map((one) => [one.name, one]));
     const facts = new Map((await this.ask((client) => client.facts()))?.map((one) => [one.name, one]));
@@ -84,7 +87,7 @@ export class HostQuestions {
         events: [],
         facts: facts.get(name),
         openers: openers.get(name),
-        configured: wanted && (await configuredOf(wanted, resource, env)),
+        configured: wanted && drbdmeta && (await configuredOf(wanted, resource, { env, drbdmeta })),
       });
     }
     return states;

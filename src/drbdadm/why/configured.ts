@@ -3,12 +3,17 @@ import { type Host, type OptionList, type Resource, type Volume } from '../../co
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { type Configured, type ConfiguredVolume } from '../../control/diagnosis/host-state';
 import { configuration } from '../bundles/configuration';
-import { inProcessTools } from '../bundles/other-bundles';
+import { type runDrbdmeta } from '../../drbdmeta/run';
 import { metaDataDevice, metaDataIndexForDrbdmeta } from '../planning/back-end-words';
 import { type OptionContext, optionsInContext } from '../../options/catalogue';
 import { parseConfigValue } from '../../options/value';
 
 export const utf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('utf8');
+
+interface MetaDataReader {
+  readonly env: NodeJS.ProcessEnv;
+  readonly drbdmeta: typeof runDrbdmeta;
+}
 
 interface DumpedSuperblock {
   readonly current_uuid: string;
@@ -21,11 +26,11 @@ const CONSISTENT = 1;
 
 async function stored(
   volume: Volume,
-  env: NodeJS.ProcessEnv,
+  { env, drbdmeta }: MetaDataReader,
 ): Promise<NonNullable<ConfiguredVolume['stored']>> {
   let text = '';
   const place = [String(volume.minor), 'v09', metaDataDevice(volume), metaDataIndexForDrbdmeta(volume)];
-  await inProcessTools().runDrbdmeta([...place, 'dump-superblock', '--output-format=json'], {
+  await drbdmeta([...place, 'dump-superblock', '--output-format=json'], {
     env,
     programName: 'drbdmeta',
     stdout: (more) => (text += more),
@@ -77,7 +82,7 @@ const hostName = ({ kind, names, address }: Host): string =>
 export async function configuredOf(
   resource: Resource,
   running: ResourceSnapshot | undefined,
-  env: NodeJS.ProcessEnv,
+  reader: MetaDataReader,
 ): Promise<Configured | undefined> {
   const { me } = resource;
   if (me?.nodeId === undefined || configuration().resolvePeers(resource).exitCode !== undefined)
@@ -88,7 +93,11 @@ export async function configuredOf(
     const isAttached =
       running?.devices.some((one) => one.volume === volume.vnr && one.disk !== undefined) === true;
     const isReadable = hasDisk && !isAttached && volume.metaDisk !== undefined;
-    volumes.push({ volume: volume.vnr, hasDisk, ...(isReadable && { stored: await stored(volume, env) }) });
+    volumes.push({
+      volume: volume.vnr,
+      hasDisk,
+      ...(isReadable && { stored: await stored(volume, reader) }),
+    });
   }
   return {
     nodeId: Number(me.nodeId),

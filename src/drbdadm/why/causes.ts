@@ -1,0 +1,23 @@
+/** What is wrong on a host, in a line for each resource. */
+import { ControlError } from '../../control/channel/control-error';
+import { diagnoseHost } from '../../control/diagnosis/diagnose';
+import { Weight } from '../../control/diagnosis/finding';
+import { HostQuestions, type LocalHost } from './ask-host';
+
+/** Empty where its daemon cannot be asked. */
+export async function causesOn(host: LocalHost): Promise<readonly string[]> {
+  const questions = new HostQuestions(host);
+  try {
+    return (await questions.states()).flatMap((state) => {
+      const titles = diagnoseHost(state).flatMap(({ weight, title }) =>
+        weight > Weight.Note ? [title] : [],
+      );
+      return titles.length === 0 ? [] : [`${host.name}: ${state.name}: ${titles.join('; ')}`];
+    });
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return [];
+  } finally {
+    questions.close();
+  }
+}
