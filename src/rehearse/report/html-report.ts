@@ -35,6 +35,7 @@ dt { font-weight: 600; overflow-wrap: normal; } dd { margin: 0; }
 .timeline { border-spacing: 2px; font-size: .8rem; }
 .timeline td, .timeline th { padding: .2rem .45rem; text-align: left; }
 .timeline td { border-radius: .25rem; white-space: nowrap; }
+.timeline tr:last-child td { white-space: normal; }
 .timeline th[scope=col] { border-left: 2px solid var(--text); vertical-align: bottom; }
 .timeline th[scope=row], .timeline .corner { background: var(--page); left: 0; position: sticky; }
 .timeline th[scope=row] { max-width: 32vw; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }

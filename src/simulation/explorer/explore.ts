@@ -33,6 +33,7 @@ export interface Exploration {
 export interface ExploreOptions {
   readonly faults: number;
   readonly placement: Placement;
+  readonly onFailure?: (failure: Failure) => void;
 }
 
 /** A history that is still to be played: `before` is shared with its siblings. */
@@ -67,8 +68,10 @@ class Explorer {
     for (const [faults, branches] of this.branches.entries())
       for (const branch of branches) {
         const failure = this.run(branch, faults);
-        if (failure !== undefined) this.failures.push(failure);
         runs++;
+        if (failure === undefined) continue;
+        this.failures.push(failure);
+        this.options.onFailure?.(failure);
       }
     const cost = ({ steps }: Failure): number =>
       steps.length + steps.filter(({ pause }) => pause !== 'settle').length / 100;

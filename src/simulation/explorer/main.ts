@@ -16,7 +16,7 @@ const usage = `usage: explore [--layout NAME]... [--faults N] [--placement P] [-
                  involved (default): also at each packet, those that hit its sender, receiver or link;
                  all: every fault at each packet, also in the aftermath of one placed so
   --known FILE   the histories in it may fail, in the way it says; --pin writes this run's failures there
-  --all          print every failure, not only the shortest of each sort
+  --all          print every failure when it is found, not only the shortest of each sort
   --play STEPS   one history; --trace prints all that happens
 `;
 const PLACEMENTS: readonly Placement[] = ['none', 'involved', 'all'];
@@ -32,10 +32,10 @@ const lineOf = (name: string, { kind, steps }: Failure): string =>
   `${name} | ${kind} | ${steps.map(printStep).join('; ')}`;
 
 /** Failures that differ only in hosts, numbers and moments are of one sort. */
-function printFailures(name: string, failures: readonly Failure[], all: boolean): void {
+function printFailures(name: string, failures: readonly Failure[]): void {
   const sorts = new Map<string, Failure[]>();
   for (const failure of failures) {
-    const sort = all ? lineOf(name, failure) : failure.text.replace(/\b[a-z]\b|\d+/g, '');
+    const sort = failure.text.replace(/\b[a-z]\b|\d+/g, '');
     sorts.set(sort, [...(sorts.get(sort) ?? []), failure]);
   }
   for (const [shortest, ...others] of sorts.values()) {
@@ -96,13 +96,16 @@ function main({
   for (const name of names) {
     const began = performance.now();
     const { settings, manager = 0 } = parseHistory(settingsOf(name));
-    const { runs, states, failures } = explore(layoutOf(settings, manager), { faults, placement });
+    const onFailure = (failure: Failure): void => {
+      if (all) printFailures(name, [failure]);
+    };
+    const { runs, states, failures } = explore(layoutOf(settings, manager), { faults, placement, onFailure });
     if (pin) {
       for (const line of pinned) if (line.startsWith(`${name} |`)) pinned.delete(line);
       for (const failure of failures) pinned.add(lineOf(name, failure));
     }
     const unknown = failures.filter((failure) => !pinned.has(lineOf(name, failure)));
-    printFailures(name, pin ? failures : unknown, all === true);
+    if (!all) printFailures(name, pin ? failures : unknown);
     failed += unknown.length;
     const counts = `${runs} histories, ${states} states, ${unknown.length} failed, ${failures.length - unknown.length} known failures`;
     print(`${name}: up to ${faults} faults: ${counts}, ${Math.round((performance.now() - began) / 1000)} s`);
