@@ -1,6 +1,6 @@
 /** Hosts of a lab that crash, freeze, lose their power and come back. */
 import { hostState, killKeeper, killPrograms, markOff, signalHost } from './daemons';
-import { askDaemon, drbdadm } from './in-this-process';
+import { askDaemon, drbdadm, startDaemons } from './in-this-process';
 import { type Lab, LabError } from './lab';
 import { type LabHost } from './lab-host';
 import { changePower } from './links';
@@ -54,6 +54,8 @@ export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   changePower(host, peers, false);
   await lookAgain(peers);
   markOff(host, false);
+  // On a busy machine the start of a daemon can take longer than drbdadm waits for its first command.
+  await startDaemons({ ...lab, hosts: [host] });
   const { exitCode, stdout, stderr } = await drbdadm(lab, host, 'up', 'all');
   if (exitCode !== 0)
     throw new LabError(

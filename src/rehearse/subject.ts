@@ -9,7 +9,7 @@ import { type Layout, type NodeLayout } from '../simulation/managed/layout';
 import { rehearsedOptions } from './rehearsed-options';
 import { RehearsalError } from './rehearsal-error';
 
-export interface SubjectNode {
+interface SubjectNode {
   /** A host's name, a floating address, or the name of the lower resource of a stacked section. */
   readonly name: string;
   readonly kind: Host['kind'];

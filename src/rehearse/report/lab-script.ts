@@ -102,15 +102,23 @@ class ScriptWriter {
       before[node]?.role === 'Primary' &&
       this.losesWrites &&
       isAsynchronous(this.subject.layout)
-    ) {
-      const peers = before[node].peers
-        .filter(({ link }) => link === 'Established')
-        .map(({ peer }) => this.nameOf(peer));
-      this.lines.push(comment('A write is acknowledged, and has not reached the peers yet.'));
-      this.lines.push(...peers.map((peer) => command('lab', 'cut', name, peer)));
-      this.io('write', node);
-      this.lines.push(lab, ...peers.map((peer) => command('lab', 'heal', name, peer)));
-    } else this.lines.push(lab);
+    )
+      this.loseWriteOnItsWay(node, before[node], lab);
+    else this.lines.push(lab);
+  }
+  /** The links are cut for a moment, which the Primary must not notice before `powerOff`. */
+  private loseWriteOnItsWay(node: number, status: NodeStatus, powerOff: string): void {
+    const { resource, layout } = this.subject;
+    const name = this.nameOf(node);
+    const peers = status.peers.filter(({ link }) => link === 'Established').map(({ peer }) => peer);
+    this.lines.push(comment('A write is acknowledged, and has not reached the peers yet.'));
+    for (const peer of peers) {
+      const id = String(layout.nodes[peer]?.nodeId);
+      this.lines.push(command('insist', name, 'drbdsetup', 'net-options', resource, id, '--ping-timeout=300'));
+      this.lines.push(command('lab', 'cut', name, this.nameOf(peer)));
+    }
+    this.io('write', node);
+    this.lines.push(powerOff, ...peers.map((peer) => command('lab', 'heal', name, this.nameOf(peer))));
   }
   private operate(commands: readonly OperatorCommand[]): void {
     for (const { node, command: words } of commands) {

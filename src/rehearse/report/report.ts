@@ -31,7 +31,7 @@ export interface ReportedCase {
   readonly synced: SyncAmount;
   readonly prevention: Advice | null;
 }
-export interface Trial {
+interface Trial {
   readonly changes: readonly string[];
   /** Without them. */
   readonly verdict: Verdict;
@@ -51,7 +51,7 @@ export interface Report {
   readonly limits: readonly string[];
 }
 
-export function commandText({ resource, nodes }: Subject, { node, command }: OperatorCommand): string {
+function commandText({ resource, nodes }: Subject, { node, command }: OperatorCommand): string {
   return `drbdadm ${nodes[node]?.kind === 'stacked' ? '--stacked ' : ''}${command} ${resource}`;
 }
 

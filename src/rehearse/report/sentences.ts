@@ -54,7 +54,7 @@ export function stallText({ stallSeconds }: ReportedCase): string {
   if (stallSeconds === null) return 'until a fault ends';
   return stallSeconds === 0 ? 'under 0.1 s' : `up to ${stallSeconds} s`;
 }
-export function preventionText({ prevention, problems }: ReportedCase): string | undefined {
+function preventionText({ prevention, problems }: ReportedCase): string | undefined {
   if (prevention === null) return problems.length === 0 ? undefined : 'none of the options that were tried';
   return (
     prevention.change +

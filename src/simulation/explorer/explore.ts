@@ -24,13 +24,13 @@ export type Placement = 'none' | 'involved' | 'all';
 export interface Failure extends Finding {
   readonly steps: readonly Step[];
 }
-export interface Exploration {
+interface Exploration {
   readonly runs: number;
   readonly states: number;
   /** Shortest first. Nothing is explored beyond a failure. */
   readonly failures: readonly Failure[];
 }
-export interface ExploreOptions {
+interface ExploreOptions {
   readonly faults: number;
   readonly placement: Placement;
   readonly onFailure?: (failure: Failure) => void;

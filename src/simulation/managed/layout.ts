@@ -9,7 +9,7 @@ import {
 } from '../../options/option-values';
 import { type ClusterSettings } from '../cluster/cluster-settings';
 
-export interface ConnectionLayout {
+interface ConnectionLayout {
   /** Index into `Layout.nodes`. */
   readonly peer: number;
   readonly net: NetOptions;

@@ -8,7 +8,7 @@ import {
 import { type PeerDevice } from '../../engine/objects';
 import { type ManagedNode } from './managed-node';
 
-export interface PeerStatus {
+interface PeerStatus {
   readonly peer: number;
   /** StandAlone, Connecting (for all that passes on the way), or the replication state. */
   readonly link: string;
