@@ -114,7 +114,9 @@ class ScriptWriter {
     this.lines.push(comment('A write is acknowledged, and has not reached the peers yet.'));
     for (const peer of peers) {
       const id = String(layout.nodes[peer]?.nodeId);
-      this.lines.push(command('insist', name, 'drbdsetup', 'net-options', resource, id, '--ping-timeout=300'));
+      this.lines.push(
+        command('insist', name, 'drbdsetup', 'net-options', resource, id, '--ping-timeout=300'),
+      );
       this.lines.push(command('lab', 'cut', name, this.nameOf(peer)));
     }
     this.io('write', node);

@@ -36,7 +36,8 @@ function linkLook(nodes: readonly NodeStatus[], one: number, two: number, stage:
   const views = [view(one, two), view(two, one)];
   const isCut = stage?.cut.some(([from, to]) => from === one && to === two) === true;
   if (views.includes('StandAlone')) return ['StandAlone', 'bad'];
-  if (isCut) return views.every((link) => link === 'Established') ? ['cut, unnoticed', 'busy'] : ['cut', 'bad'];
+  if (isCut)
+    return views.every((link) => link === 'Established') ? ['cut, unnoticed', 'busy'] : ['cut', 'bad'];
   if (views.some((link) => link === undefined || link === 'Connecting')) return ['not connected', 'off'];
   return views.every((link) => link === 'Established') ? ['Established', 'good'] : ['resync', 'busy'];
 }
