@@ -176,7 +176,11 @@ function overwrite(
   keeper: HostState,
   sources: readonly HostState[],
 ): PlanStep {
-  const unrelated = view.volumesWhere(loser, keeper, 'unrelated');
+  // The handshake calls more data unrelated than the UUIDs suggest: it looks for a common past in fewer places.
+  const refused = [refusalBetween(loser, keeper), refusalBetween(keeper, loser)].flatMap((refusal) =>
+    refusal?.kind === 'unrelated-data' ? [refusal.volume] : [],
+  );
+  const unrelated = [...new Set([...view.volumesWhere(loser, keeper, 'unrelated'), ...refused])];
   const common = { where: loser.host, effect: `overwrites ${loser.host} with the data of ${keeper.host}` };
   if (unrelated.length > 0)
     return {

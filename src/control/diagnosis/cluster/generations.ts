@@ -26,7 +26,6 @@ export function relationOf(one: Generation, other: Generation): Relation {
     const [isOlder, isNewer] = [isAmong(one.current, other[list]), isAmong(other.current, one[list])];
     if (isOlder !== isNewer) return isOlder ? 'older' : 'newer';
   }
-  // Only these two let --discard-my-data end it; all else the handshake calls unrelated.
   const hasCommonPast = (['bitmap', 'history'] as const).some((list) =>
     one[list].some((uuid) => isAmong(uuid, other[list])),
   );
