@@ -84,28 +84,15 @@ export class Daemon {
         (minor) => restarts.records?.update(host.minors.get(minor)?.resource.name ?? ''),
       );
     const exports = new DeviceExports(directory, queue, log, blockDevices);
-    const faults = settings.faultDirectory ? new FaultParameters(settings.faultDirectory) : undefined;
     const lab = LabFailures.of(directory, queue);
-    const nodeDirectory = settings.blockDevices?.deviceDirectory ?? '/dev';
-    let stackedOn: ReadonlySet<string> = new Set();
-    const wrapDisks = (files: Disks): Disks => {
-      const disks = new StackedDisks(
-        lab?.wrapDisks(files) ?? files,
-        exports.ownDevices(nodeDirectory),
-        queue,
-      );
-      stackedOn = disks.ownPaths;
-      return faults
-        ? new FaultyDisks(disks, faults, queue, log, (...place) => isMetaData(host, ...place))
-        : disks;
-    };
+    const layers = new DiskLayers(settings, queue, exports, lab, () => host);
     const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
       handle(host, queue, blockDevices, request, (reply) => {
         restarts.records?.updateSoon(resourceOf(host, request));
         respond(reply);
       });
     const namespaces = new PathNamespaces(() => host, ask);
-    const ports = enginePorts(queue, log, settings.helper, wrapDisks, namespaces.namespaceOf);
+    const ports = enginePorts(queue, log, settings.helper, layers.wrap, namespaces.namespaceOf);
     const network = lab?.wrapNetwork(ports.network) ?? ports.network;
     const host: Host = createHost(
       { ...ports, network },
@@ -157,7 +144,7 @@ export class Daemon {
     ports.helpers.publish(directory);
     lab?.listen();
     const cannotRestore = (name: string): string | undefined =>
-      whyNotRestorable(host.resources.get(name), stackedOn, namespaces);
+      whyNotRestorable(host.resources.get(name), layers.stackedOn, namespaces);
     const parts = { directory, host, queue, log, exports, blockDevices, control, cannotRestore };
     const restarts: Restarts = new Restarts(
       { ...parts, ask: (request) => askPatiently(host, queue, blockDevices, request) },
@@ -203,6 +190,32 @@ export class Daemon {
   private request(request: ControlRequest): Promise<ControlReply | undefined> {
     return askPatiently(this.host, this.queue, this.blockDevices, request);
   }
+}
+
+/** What lies between the engine and the machine's disks. */
+class DiskLayers {
+  /** Paths of disks that are devices of this host. */
+  stackedOn: ReadonlySet<string> = new Set();
+
+  constructor(
+    private readonly settings: DaemonSettings,
+    private readonly queue: InputQueue,
+    private readonly exports: DeviceExports,
+    private readonly lab: LabFailures | undefined,
+    private readonly host: () => Host,
+  ) {}
+
+  readonly wrap = (files: Disks): Disks => {
+    const { queue, exports, lab } = this;
+    const { blockDevices, faultDirectory, log } = this.settings;
+    const own = exports.ownDevices(blockDevices?.deviceDirectory ?? '/dev');
+    const disks = new StackedDisks(lab?.wrapDisks(files) ?? files, own, queue);
+    this.stackedOn = disks.ownPaths;
+    if (!faultDirectory) return disks;
+    return new FaultyDisks(disks, new FaultParameters(faultDirectory), queue, log, (...place) =>
+      isMetaData(this.host(), ...place),
+    );
+  };
 }
 
 /** Undefined if no answer comes in time. */

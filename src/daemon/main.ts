@@ -136,6 +136,11 @@ async function serve(options: Options): Promise<void> {
   }
   log.write('info', `drbdd ${release} serves ${nodeName} in ${directory}, pid ${process.pid}`);
   serviceManager?.ready();
+  endOnSignals(daemon, wait, log, serviceManager);
+}
+
+/** `wait`: milliseconds, for users of the devices. */
+function endOnSignals(daemon: Daemon, wait: number, log: DaemonLog, serviceManager?: ServiceManager): void {
   const hurry = new AbortController();
   let stopping = false;
   const stop = (signal: string): void => {
