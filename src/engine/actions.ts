@@ -47,6 +47,8 @@ export interface PeerActions {
   failConnection(connection: Connection, reason: ConnectionState): void;
   /** StandAlone: trying again would end the same way. */
   giveUpConnection(connection: Connection): void;
+  /** `on-suspended-primary-outdated force-secondary`, if that is set. */
+  yieldToPrimary(connection: Connection): void;
   /** Suspends I/O as `suspend-io` does, and goes StandAlone. */
   isolate(resource: Resource): void;
   /** Counterpart of `connection.link.pauseData()`: goes on with the packets of the data stream. */
@@ -95,6 +97,8 @@ export interface WriteActions {
   cancelRequests(connection: Connection): void;
   /** The peer is about to be deleted: writes that were retained for it start afresh. */
   releaseRetainedWrites(connection: Connection): void;
+  /** Writes that have not completed, or are durable nowhere, start afresh. */
+  restartAllWrites(resource: Resource): void;
   /** *In commit.* No longer suspended: postponed requests start again, withheld completions are released. */
   restartSuspendedRequests(resource: Resource): void;
   /** *In commit.* Withheld completions are released although still suspended (2.6 step 12). */

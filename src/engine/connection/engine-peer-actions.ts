@@ -1,7 +1,8 @@
 /** `PeerActions` on real connections: the meeting point of receiver, announcements, pings and transactions. */
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PeerActions } from '../actions';
+import { yieldToNewerData } from '../handshake/force-secondary';
 import { tryToGetResync } from '../handshake/get-resync';
 import { seekSource } from '../handshake/seek-source';
 import { type Host } from '../host';
@@ -118,6 +119,9 @@ export class EnginePeerActions implements PeerActions {
   }
   giveUpConnection(connection: Connection): void {
     this.receiver?.giveUp(connection);
+  }
+  yieldToPrimary({ peerDevices: [peerDevice], resource }: Connection): void {
+    if (peerDevice !== undefined && resource.now.role === Role.Primary) yieldToNewerData(peerDevice);
   }
   isolate(resource: Resource): void {
     changeState(resource, { tag: 'invariant', hard: true }, () => {

@@ -354,6 +354,14 @@ function validate(remote: RemoteTransaction): Vote {
     { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
     () => editRemoteChange(remote.edit, 'prepare', undefined),
   );
+  // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
+  if (
+    code === StateCode.TwoPrimaries &&
+    remote.isConnect &&
+    affected !== undefined &&
+    resource.now.suspQuorum
+  )
+    resource.host.peerActions.yieldToPrimary(affected);
   return vote(remote, code);
 }
 const isFarPromotion = (remote: RemoteTransaction): boolean =>

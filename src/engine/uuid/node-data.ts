@@ -96,9 +96,11 @@ export const servesData = ({ now }: PeerDevice): boolean =>
 function isNeededWithoutDisk(device: Device): boolean {
   const { peerDevices, resource, options } = device;
   if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
-  // What the peers have reported is of the UUID before.
-  if (device.exposedGenerationUnconfirmed && resource.options.onNoQuorum === 'suspend-io') return false;
   const servers = peerDevices.filter(servesData);
+  // Until a server has confirmed the exposed UUID, its report is of the one before, and no absent node can have got it from there.
+  const isUnconfirmed =
+    device.exposedGenerationUnconfirmed && servers.every((peer) => peer.currentUuidUnconfirmed);
+  if (isUnconfirmed && resource.options.onNoQuorum === 'suspend-io') return false;
   const reports = servers.flatMap(({ uuids }) => uuids ?? []);
   const data = peerDevices.map((peer) => dataByReports(peer, reports));
   if (data.includes('maybe-current')) return true;

@@ -51,6 +51,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   setExposedUuid(device, uuid);
   device.exposedUuidPredecessor = 0n;
   oweNewCurrentUuid(device);
+  device.resource.host.dataActions.restartAllWrites(device.resource);
 }
 
 /** A demoted node goes back to the UUID that its last write completed under: every successor of that is known as one. */

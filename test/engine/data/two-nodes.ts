@@ -134,6 +134,7 @@ export class Node {
       sendSyncParameters: nothing,
       giveUpConnection: nothing,
       isolate: nothing,
+      yieldToPrimary: nothing,
       resumeReading: nothing,
       checkPeers: (_resource, done) => soon(done),
       fencePeers: (_resource, _tag, done) => soon(() => done(true)),

@@ -17,6 +17,9 @@ test.each([
   ['two-disks-client', 'power-off a; up a, until packet 20; fail a; mend a'],
   ['two-disks-client', 'power-off a; up a, until packet 22; kill b; up b'],
   ['two-disks-client', 'fail a, until packet 2; fail b; mend a; mend b'],
+  ['two-disks-client', 'unplug a c, until packet 9; power-off b; up b; heal a c'],
+  ['two-disks-client', 'isolate a, until packet 6; kill b; heal a c; up b'],
+  ['two-disks-client', 'unplug a c, until packet 22; unplug b c; heal a c; heal b c'],
   ['two-disks-client-io-error', 'power-off a,; fail b; mend b; up a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();

@@ -18,10 +18,7 @@ export function reviewRetainedWrites(resource: Resource): void {
   const areToFail =
     resource.now.role !== Role.Primary || resource.devices.every(({ cachedErrIo }) => cachedErrIo);
   if (!areToFail && !holdUpResync(resource)) return;
-  restartWrites(
-    resource,
-    resource.connections.filter((connection) => !isConnected(connection)),
-  );
+  restartAllWrites(resource);
 }
 
 /** Quorum returns when a resync ends, and that waits for every write in the transfer log. */
@@ -36,6 +33,14 @@ const holdUpResync = ({ now, options, devices }: Resource): boolean =>
           isSync(repl) || (repl === ReplicationState.Established && pdsk === DiskState.Inconsistent),
       ),
   );
+
+/** A peer that was given up counts as UpToDate again: it has to get every write that has not completed. */
+export function restartAllWrites(resource: Resource): void {
+  restartWrites(
+    resource,
+    resource.connections.filter((connection) => !isConnected(connection)),
+  );
+}
 
 /** The peer is about to be deleted. */
 export function releaseRetainedWrites(connection: Connection): void {

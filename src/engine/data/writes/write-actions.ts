@@ -12,7 +12,7 @@ import { followFlushes } from './flush-requests';
 import { hasUnansweredWrites, hasWritesInLog, loseRequests, markUnackedOutOfSync } from './lost-peer-writes';
 import { announceDagtag, drainConnection, markUnackedForTarget } from './receive-writes';
 import { mayLackAcknowledged, resendRequests } from './resend-writes';
-import { releaseRetainedWrites, reviewRetainedWrites } from './retained-writes';
+import { releaseRetainedWrites, restartAllWrites, reviewRetainedWrites } from './retained-writes';
 import { flushPeerAck, startNewEpoch } from './transfer-log';
 import { hasUnsent } from './undurable-writes';
 import { lookAtFlushes } from './waiting-flushes';
@@ -72,6 +72,7 @@ export const writeActions: WriteActions = {
   resendRequests: (connection) => void (connection.io.resendDue = true),
   cancelRequests: (connection) => void (connection.io.cancelDue = true),
   releaseRetainedWrites,
+  restartAllWrites,
   // What waits is looked at after every commit.
   restartSuspendedRequests: () => undefined,
   releaseSuspendedCompletions: (resource) =>
