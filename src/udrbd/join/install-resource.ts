@@ -11,7 +11,7 @@ import { SetupError } from '../setup-error';
 import { type Joining } from './joining';
 import { putFile, readIfThere } from './put-file';
 
-export interface Installation {
+interface Installation {
   readonly target: string;
   /** Contents by the place where they belong. */
   readonly files: ReadonlyMap<string, string | Buffer>;

@@ -11,7 +11,7 @@ import { type Joining } from './joining';
 import { run } from './programs';
 import { type ResourceState } from './resource-state';
 
-export type DiskStep = 'make-file' | 'set-size' | 'wipe' | 'create-md' | 'stamp' | 'declare-good';
+type DiskStep = 'make-file' | 'set-size' | 'wipe' | 'create-md' | 'stamp' | 'declare-good';
 
 /** File systems whose size drbdmeta checks before it takes the end of the disk. */
 const MEASURED = ['ext2', 'ext3', 'ext4', 'xfs', 'jfs', 'reiserfs'];
