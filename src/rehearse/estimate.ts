@@ -1,4 +1,4 @@
-/** How long a rehearsal will take, roughly: the constants are fitted to runs with two to five nodes. */
+/** How long a rehearsal will take, as an order of magnitude: from the number of histories and of links. */
 import { type Layout } from '../simulation/managed/layout';
 import { distinctPrimaries } from './rehearse';
 
