@@ -358,8 +358,3 @@ export function insertVolume(holder: VolumeHolder, volume: VolumeDraft): VolumeD
   list.splice(at, 0, volume);
   return volume;
 }
-
-/** The text form of an address in messages: `ipv4:10.0.0.1:7789`. */
-export function addressText(address: Address): string {
-  return `${address.family}:${address.address}:${address.port}`;
-}

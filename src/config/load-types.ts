@@ -1,6 +1,6 @@
 import { type Diagnostic } from '../language/diagnostic';
 import { type FileReader } from '../language/file-reader';
-import { type Address, type Config, type Resource } from './model';
+import { type Address, type Config } from './model';
 
 /** The interface of this room in types; load.ts has the functions. */
 export interface LoadOptions {
@@ -52,9 +52,3 @@ export interface ValidateOptions {
   /** Standard input and output are terminals: an unknown `resync-after` is an error then. */
   readonly terminal?: boolean;
 }
-
-export type LoadConfig = (options: LoadOptions) => LoadResult;
-export type LoadShowOutput = (text: string, name: string) => LoadResult;
-export type ValidateResources = (config: Config, options: ValidateOptions) => Outcome;
-export type ResolvePeers = (resource: Resource) => Outcome;
-export type VerifyAddresses = (resource: Resource, isLocalAddress: (address: Address) => boolean) => Outcome;

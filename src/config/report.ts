@@ -1,5 +1,5 @@
 import { type Diagnostic } from '../language/diagnostic';
-import { endOf, lineOf, type Token } from '../language/tokens';
+import { endOf, type Token } from '../language/tokens';
 import { type Origin } from './model';
 
 /** A file while it is being read. */
@@ -90,9 +90,4 @@ export class Reporter {
     this.add('error', id, { file: origin?.file, line: origin?.line ?? 0 }, text, details);
     if (!this.reportAll) throw new StopLoading(exitCode);
   }
-}
-
-/** The place of a token, for messages printed while scanning. */
-export function originOf(source: SourceFile, token: Token): Origin {
-  return { file: source.file, display: source.display, line: lineOf(token) };
 }

@@ -30,6 +30,7 @@ import { applyActivityLogs } from './restart/apply-logs';
 import { takeInheritance, TRIAL_ANSWER } from './restart/inheritance';
 import { readRestartWait } from './restart/restarts';
 import { ownHelper } from './handlers/usermode-helpers';
+import { ENVIRONMENT_HELP } from './process/environment-help';
 
 declare const __UDRBD_VERSION__: string | undefined;
 const release = typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown';
@@ -206,19 +207,7 @@ async function main(): Promise<void> {
     .option('--reload', 'replace the running daemon by this program; devices stay in use')
     .addOption(new Option('--trial').hideHelp())
     .option('-v, --verbose', 'log debug lines too')
-    .addHelpText(
-      'after',
-      '\nEnvironment: UDRBD_RUN_DIR (run directory), __DRBD_NODE__ (name of this host),\n' +
-        'UDRBD_BLOCK_DEVICES (yes or no: /dev/drbdN, needs root), UDRBD_DEVICE_DIR (instead of /dev),\n' +
-        'UDRBD_NBD_LISTEN (HOST:PORT: all devices over NBD), UDRBD_NBD_ALLOW (for these addresses and networks),\n' +
-        'UDRBD_NBD_READ_ONLY (yes), UDRBD_NBD_TLS_CERTIFICATES (a folder) or UDRBD_NBD_TLS_PSK (a file): encrypted,\n' +
-        'UDRBD_USERMODE_HELPER (handler program, default our own drbdadm, or "disabled"),\n' +
-        'UDRBD_MAX_PARALLEL_RESYNCS (devices that sync at a time, default 0: all),\n' +
-        'UDRBD_RESIDENT ("no": no process stays to do commands quicker).\n' +
-        'UDRBD_RESTART_WAIT (seconds that I/O waits for the next daemon after a crash, default 20).\n' +
-        'UDRBD_STOP_WAIT (seconds that the end waits for users of the devices, default 60).\n' +
-        'SIGTERM waits for them, takes all resources down in order and ends the daemon; a second one does not wait.',
-    );
+    .addHelpText('after', ENVIRONMENT_HELP);
   program.parse();
   const options = program.opts<Options>();
   try {

@@ -13,7 +13,7 @@ import { isAddressForm } from './address-form';
 import { CommandExit, type DrbdsetupIo } from './io';
 import { parseOptions } from './option-arguments';
 
-export type { ControlConnection, ControlConnections, DrbdsetupIo } from './io';
+export type { ControlConnection, DrbdsetupIo } from './io';
 
 type Loader = () => Promise<Command>;
 const display = (): Promise<typeof import('./display-commands')> => import('./display-commands');

@@ -3,7 +3,6 @@
  */
 import { type DeviceOpener } from '../control/contract/openers';
 import { type ResourceFacts } from '../control/contract/refusals';
-import { type ControlRequest, type ControlReply } from '../control/contract/requests';
 import { type ResourceSnapshot } from '../control/contract/snapshot';
 import { type DataActions, type PeerActions } from './actions';
 import { type ExportedDevice, type ExportListener } from './application-io';
@@ -79,9 +78,3 @@ export class Host {
     this.settings.exportListener?.onDeviceResized(this.exported(device));
   }
 }
-
-export type RequestHandler = (
-  host: Host,
-  request: ControlRequest,
-  answer: (reply: ControlReply) => void,
-) => void;

@@ -6,8 +6,6 @@ export type * from './option-spec';
 
 /** Names of the ordered option lists in `contexts`: what a section or a command accepts. */
 export type OptionContext = keyof typeof json.contexts;
-/** Names of the drbdsetup commands the catalogue knows. */
-export type DrbdsetupCommandName = keyof typeof json.drbdsetupCommandArguments;
 
 let document: typeof json | undefined;
 
@@ -128,11 +126,6 @@ export function drbdsetupCommandNames(): readonly string[] {
 export function drbdsetupCommand(name: string): DrbdsetupCommandSpec | undefined {
   const raw = commands().get(name);
   return raw === undefined ? undefined : readCommand(name, raw);
-}
-
-/** The option context of a drbdadm command; `*` means the text is handed on unchecked. */
-export function drbdadmCommandContext(command: string): string | undefined {
-  return new Map<string, string>(Object.entries(catalogue().drbdadmCommandContexts)).get(command);
 }
 
 /** Why the option with this id does nothing in the daemon; undefined: it acts. */

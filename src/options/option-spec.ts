@@ -117,7 +117,6 @@ export type OptionSpec =
   | PassthroughOption
   | PluginListOption
   | IgnoredLegacyOption;
-export type OptionKind = OptionSpec['kind'];
 
 /** One entry of grammar/options.json as TypeScript sees it: the union of all keys, unchecked. */
 export interface RawOption {

@@ -3,8 +3,6 @@
  * follow from them (wire-protocol 7.1, 16).
  */
 
-/** Lowest protocol any DRBD still speaks; the version assumed before the feature packets crossed. */
-export const PROTOCOL_MIN = 86;
 /** Highest protocol of the 8.4 family. */
 export const PROTOCOL_84_MAX = 101;
 /** Lowest protocol of the DRBD 9 family that current kernels accept. */

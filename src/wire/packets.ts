@@ -57,11 +57,8 @@ export type BlockAckName =
   | 'P_RS_NEG_ACK'
   | 'P_RS_DEALLOCATED_ID';
 
-export type SizesPacket = PacketOf<'P_SIZES'>;
-export type QueueLimits = NonNullable<SizesPacket['limits']>;
 export type Uuids110Packet = PacketOf<'P_UUIDS110'>;
 export type TwopcPreparePacket = PacketOf<'P_TWOPC_PREPARE'>;
-export type TwopcResizePacket = PacketOf<'P_TWOPC_PREP_RSZ'>;
 export type TwopcVerdictPacket = PacketOf<'P_TWOPC_COMMIT'> | PacketOf<'P_TWOPC_ABORT'>;
 export type TwopcReplyPacket = PacketOf<'P_TWOPC_YES'> | PacketOf<'P_TWOPC_NO'> | PacketOf<'P_TWOPC_RETRY'>;
 

@@ -37,7 +37,6 @@ export const OWN_UUID_FLAGS =
 
 /** A bitmap UUID that says: not in sync with that peer, although its bitmap UUID is 0. */
 export const UUID_NOT_IN_SYNC = 0xffff_ffff_ffff_ffffn;
-export const UUID_JUST_CREATED = 4n;
 /** History UUIDs the kernel sends. */
 export const HISTORY_UUIDS = 32;
 

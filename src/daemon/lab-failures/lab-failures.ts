@@ -69,5 +69,4 @@ function die(): never {
   for (;;);
 }
 
-export const LOOK = 'look';
 export const POWER_OFF = 'power-off';

@@ -8,7 +8,7 @@ import { packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110'
 import { largestRequest, logicalBlockSize } from '../size/device-limits';
 import { peerDeviceOptions } from '../apply-options';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
+import { type Connection, type PeerDevice } from '../objects';
 import { isInDoubt } from '../state/data-trust';
 import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../state/derived';
 import { hasMoreThanIdentifiersSay } from '../state/marks-within-generation';
@@ -230,12 +230,4 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   sendUuids(peerDevice, 0n, primary ? weakNodes(committedDevice(device), 'old') : undefined);
   sendState(peerDevice);
   peerDevice.initialStateSent = true;
-}
-
-/** Tells all established peers of one device, in creation order of the connections. */
-export function establishedPeers(resource: Resource, device: Device): PeerDevice[] {
-  return resource.connections
-    .map((connection) => connection.peerDevice(device.vnr))
-    .filter((peer) => peer !== undefined)
-    .filter((peer) => peer.now.repl >= ReplicationState.Established);
 }

@@ -2,11 +2,11 @@
  * The life of a connection's streams: establishing, agreeing, receiving, cleaning up, again (engine.md 5.1-5.3, 6.1).
  */
 import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState } from '../../control/contract/states';
 import { PACKET_NAMES, type PacketName, packetSpec } from '../../wire/packet-table';
 import { describeFault } from '../../wire/fault';
 import { type PacketReader } from '../../wire/reader';
-import { type Connection, type PeerDevice } from '../objects';
+import { type Connection } from '../objects';
 import { peerFault, type PeerFault } from '../peer-fault';
 import { type ErrnoCode } from '../ports';
 import { type Host } from '../host';
@@ -456,10 +456,3 @@ export class Receiver {
     this.fail(connection, reason);
   }
 }
-
-/** Highest disk state that the peer has shown for any volume. */
-export const highestPeerDisk = (peers: readonly PeerDevice[]): DiskState =>
-  peers.reduce<DiskState>(
-    (highest, peer) => (peer.now.pdsk > highest ? peer.now.pdsk : highest),
-    DiskState.Diskless,
-  );

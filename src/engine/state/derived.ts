@@ -1,7 +1,7 @@
 /** Values derived from state (engine.md 1.5). `side` picks the old or the new half of a change. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type DeviceState, type LinkState, type PeerDeviceState, type ResourceState } from '../objects';
+import { type DeviceState, type PeerDeviceState } from '../objects';
 import { sameUuid } from '../uuid/lineage';
 import { awaitsPrecedence } from './far-primaries';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from './state-change';
@@ -151,13 +151,3 @@ export function shouldReplicate(state: Readonly<PeerDeviceState>): boolean {
     (state.repl >= ReplicationState.WFBitMapT && state.repl < ReplicationState.Ahead)
   );
 }
-
-/** The number in the `conn` field of a state word (engine.md 1.2). */
-export const combinedConnectionState = (
-  link: Readonly<LinkState>,
-  state: Readonly<PeerDeviceState>,
-): number => (state.repl > ReplicationState.Off ? state.repl : link.cstate);
-
-/** Reasons in the order the tools print them; the fencing reason is the connections' own. */
-export const resourceSuspendReasons = (state: Readonly<ResourceState>): boolean =>
-  state.suspUser || state.suspNoData || state.suspQuorum || state.suspUuid;

@@ -106,15 +106,6 @@ export function rememberCurrent(device: Device): void {
   markDirty(device);
 }
 
-/** Takes the newest entry out of history. */
-export function pullHistory(device: Device): bigint {
-  const { historyUuids } = superblockOf(device);
-  const newest = historyUuids.shift() ?? 0n;
-  historyUuids.push(0n);
-  markDirty(device);
-  return newest;
-}
-
 /** The next write waits until node-data.ts has been asked, and the new current UUID created if one is needed. */
 export function oweNewCurrentUuid(device: Device): void {
   device.newCurrentUuidOwed = true;

@@ -18,7 +18,7 @@ import { giveUpHangingDisk, handleDiskError, patienceWithDisk } from './disk-err
 import { WhenDone } from './meta-data-target';
 import { type AttachWaiter, openBacking } from './open-backing';
 
-export type { AttachFailure, AttachWaiter } from './open-backing';
+export type { AttachWaiter } from './open-backing';
 
 /** `device.diskOptions` must be set. */
 export function openBackingFor(device: Device, request: Attach, waiter: AttachWaiter): void {

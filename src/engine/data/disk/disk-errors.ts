@@ -5,17 +5,6 @@ import { Errno, type ErrnoCode } from '../../ports';
 import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
 
-/** The function that the kernel's log line names. */
-export type ErrorPlace =
-  | 'drbd_endio_read_sec_final'
-  | 'drbd_endio_write_sec_final'
-  | 'drbd_request_endio'
-  | 'drbd_md_write'
-  | '__al_write_transaction'
-  | 'bm_rw_range'
-  | 'one_flush_endio'
-  | 'request_timer_fn';
-
 /** `data`: a read or write of data, which the policy pass_on lets live; meta-data errors always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
   const policy = device.diskOptions?.onIoError ?? 'detach';
