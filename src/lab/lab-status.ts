@@ -36,7 +36,8 @@ async function resourcesOf(lab: Lab, host: LabHost): Promise<readonly Json[]> {
   // The host has gone down in this moment.
   if (exitCode !== 0) return [];
   const resources = JSON.parse(stdout) as Json;
-  if (!Array.isArray(resources)) throw new LabError(`${host.name}: drbdsetup status --json shows no list`);
+  if (!Array.isArray(resources))
+    throw new LabError(`${host.name}: drbdsetup status --json did not print a list of resources`);
   return resources as readonly Json[];
 }
 

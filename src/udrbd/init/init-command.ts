@@ -103,7 +103,7 @@ export function initCommand(): Command {
     .addOption(new Option('--manager <name>', 'who moves it when a node fails').choices(MANAGERS))
     .addOption(repeated('--service <unit>', 'a systemd service that moves with it'))
     .option('--tls', 'encrypt replication; makes an authority and certificates')
-    .option('--minor <number>', 'N of /dev/drbdN (default: the first free one)')
+    .option('--minor <number>', 'minor number, the N of /dev/drbdN (default: the first free one)')
     .option('--port <number>', 'TCP port (default: the first free one from 7789)')
     .option('--from <file>', 'change this file of an earlier init: add or remove nodes, or raise the size')
     .addOption(repeated('--remove <host>', 'with --from: a node that is gone for good'))
