@@ -20,6 +20,8 @@ test.each([
   ['two-disks-client', 'unplug a c, until packet 9; power-off b; up b; heal a c'],
   ['two-disks-client', 'isolate a, until packet 6; kill b; heal a c; up b'],
   ['two-disks-client', 'unplug a c, until packet 22; unplug b c; heal a c; heal b c'],
+  ['three-disks-client', 'unplug a d; unplug b d; heal a d'],
+  ['three-disks-client', 'isolate a; heal a b,; unplug b d; heal a d'],
   ['two-disks-client-io-error', 'power-off a,; fail b; mend b; up a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();

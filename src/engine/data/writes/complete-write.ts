@@ -118,11 +118,20 @@ function isOnDisk(request: WriteRequest): boolean {
   );
 }
 
+/** No resync brings a diskless Primary's write to a disk that has returned with the same current UUID while the write was waiting. */
+const missesReturnedDisk = ({ device, backing, sentMask, okMask }: WriteRequest): boolean =>
+  backing === undefined &&
+  device.peerDevices.some(
+    ({ now, peerNodeId }) =>
+      now.pdsk === DiskState.UpToDate && ((sentMask | okMask) & bitOf(peerNodeId)) === 0,
+  );
+
 /** The last look at a write that has succeeded. False: it starts afresh. */
 function mayComplete(request: WriteRequest): boolean {
   const { device, okMask } = request;
   const { resource } = device;
   if (device.cachedErrIo) return true;
+  if (missesReturnedDisk(request)) return false;
   if (!device.now.haveQuorum && !resource.now.suspQuorum)
     reportViolation(resource, 'no write completes without quorum');
   for (const peer of device.peerDevices) {
