@@ -31,4 +31,6 @@ module.exports = {
   setupFilesAfterEnv: ['<rootDir>/test/fixed-seed.ts'],
   testTimeout: 240000,
   maxWorkers: 2,
+  // A worker grows with every test file, and starting a program takes longer the larger it is.
+  workerIdleMemoryLimit: '300MB',
 };

@@ -183,9 +183,6 @@ async function loseBoth(lab: QuickLab, fill: number, loss: Loss): Promise<string
   if (restarts) {
     await lab.on('beta', 'down', 'r0');
     await lab.drbdadm('beta', 'up', 'r0');
-    await lab.until('alpha.beta.replication=SyncSource');
-    // The resync waits for the write, which waits for an up-to-date peer.
-    await lab.on('alpha', 'resource-options', 'r0', '--quorum=1', '--quorum-minimum-redundancy=1');
   } else await lab.peer(comesFirst, 'connect', 'alpha');
   if (comesFirst === 'gamma') {
     await lab.until('alpha.gamma.connection=Connected');
@@ -195,7 +192,6 @@ async function loseBoth(lab: QuickLab, fill: number, loss: Loss): Promise<string
   await lab.until('alpha.beta.replication=Established');
   const log = lab.log('alpha');
   await client.close();
-  await lab.on('alpha', 'resource-options', 'r0', '--quorum=2', '--quorum-minimum-redundancy=2');
   for (const host of hosts) await lab.drbdadm(host, 'adjust', 'r0');
   await lab.until(...well);
   for (const host of hosts) expect(lab.onDisk(host, 2)).toEqual([fill, fill]);

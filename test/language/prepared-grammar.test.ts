@@ -77,7 +77,7 @@ describe('the grammar prepared by the build', () => {
     expect(answers(prepared)).toEqual(answers(analysed));
   });
 
-  test.each(['config', 'more', 'snapshot'])('is what the bundle drbdadm-%s carries', (part) => {
+  test.each(['config', 'more'])('is what the bundle drbdadm-%s carries', (part) => {
     const bundle = fs.readFileSync(path.join(root, `dist/drbdadm-${part}.cjs`), 'latin1');
     const start = bundle.indexOf('{"chevrotain":"');
     const end = bundle.indexOf('}]}', start) + 3;

@@ -26,6 +26,7 @@ export function factsOf(host: () => Host): DeviceFacts {
     backing: (minor) => device(minor)?.backing?.dataDisk.path ?? '',
     canDiscard: (minor) => device(minor)?.backing?.dataDisk.canDiscard ?? true,
     openCount: (minor) => device(minor)?.openCount ?? 0,
+    resyncedSectors: (minor) => device(minor)?.io.resyncWrittenSectors ?? 0,
     obstacle: (minor) => {
       const resource = device(minor)?.resource;
       return resource && writeObstacle(resource);

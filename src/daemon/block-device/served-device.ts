@@ -20,6 +20,8 @@ export interface DeviceFacts {
   backing(minor: number): string;
   canDiscard(minor: number): boolean;
   openCount(minor: number): number;
+  /** Changes when a resync has written to the disk. */
+  resyncedSectors(minor: number): number;
   /** Why it may not be written; undefined if it may. */
   obstacle(minor: number): string | undefined;
 }
@@ -55,6 +57,7 @@ export class ServedDevice {
   takenAtLastLook = 0;
   private gone = false;
   private obstacle: string | undefined;
+  private resyncedSectors = 0;
   private readonly names = new Map<number, string>();
   private lastRefusal = '';
   private stopWatching = (): void => undefined;
@@ -142,6 +145,7 @@ export class ServedDevice {
   /**
    * The loop device is read-only while the resource cannot be promoted, or buffered writes would seem to succeed and could
    * reach the disk later. What the page cache holds by then is dropped: a peer is about to write, or has written.
+   * So it is after a resync, during which the resource may have been promotable all the time.
    */
   followState(): void {
     const { block, context, device } = this;
@@ -154,8 +158,11 @@ export class ServedDevice {
     const flagged = block.setReadOnly(obstacle !== undefined && device.size > 0);
     if (flagged !== undefined) context.track(flagged.catch((error: unknown) => this.logError(error)));
     const mayBeCached = this.requests.isOpen || this.names.size > 0;
-    if (changed && obstacle !== undefined && mayBeCached)
-      void Promise.resolve(block.flagSettled()).then(() => flushPageCache(loop));
+    const resynced = context.facts.resyncedSectors(device.minor);
+    const isStale =
+      (changed && obstacle !== undefined) || (resynced !== this.resyncedSectors && !this.requests.isWritable);
+    this.resyncedSectors = resynced;
+    if (isStale && mayBeCached) void Promise.resolve(block.flagSettled()).then(() => flushPageCache(loop));
   }
 
   /** A node that somebody has removed is there again afterwards. */
