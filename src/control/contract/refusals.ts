@@ -61,6 +61,15 @@ export interface VolumeFacts {
   readonly bitmapUuids: readonly Hex64[];
   /** Node ids that the meta-data count as voters, and that no connection is configured for. */
   readonly unconfiguredNodes: readonly number[];
+  /** Out-of-sync bits towards a connected peer, for which a resync is about to start by itself. */
+  readonly isResyncDue?: boolean;
+}
+
+/** A `connect` with one of these flags, whose handshake has not ended yet. */
+export interface ConnectAttemptFacts {
+  readonly peerNodeId: number;
+  readonly tentative: boolean;
+  readonly discardMyData: boolean;
 }
 
 /** Only reasons whose cause has not ended, as far as this node can tell. */
@@ -70,4 +79,5 @@ export interface ResourceFacts {
   readonly violation?: string;
   readonly volumes: readonly VolumeFacts[];
   readonly connections: readonly { readonly peerNodeId: number; readonly refusal: ConnectionRefusal }[];
+  readonly attempts?: readonly ConnectAttemptFacts[];
 }

@@ -364,9 +364,11 @@ export const serverMessageSchema: Schema = {
           'refusal?': refusalSchema(deviceRefusals),
           bitmapUuids: list(hex64),
           unconfiguredNodes: list(count),
+          'isResyncDue?': flag,
         }),
       ),
       connections: list(object({ peerNodeId: count, refusal: refusalSchema(connectionRefusals) })),
+      'attempts?': list(object({ peerNodeId: count, tentative: flag, discardMyData: flag })),
     }),
     deviceOpener: object({
       resource: text,

@@ -1,14 +1,15 @@
 /** What `drbdadm why` asks beyond the status: the reasons that still hold, and the slots of the meta-data. */
 import {
+  type ConnectAttemptFacts,
   type ConnectionRefusal,
   type DeviceRefusal,
   type ResourceFacts,
   type VolumeFacts,
 } from '../../control/contract/refusals';
 import { fromHex64, toHex64 } from '../../control/contract/snapshot';
-import { DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { type Device, type Resource } from '../objects';
+import { type Connection, type Device, type Resource } from '../objects';
 
 const VOTER = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -50,7 +51,13 @@ function volumeFacts(device: Device): VolumeFacts {
     unconfiguredNodes: slots.flatMap(({ flags }, node) =>
       (flags & VOTER) !== 0 && isUnconfigured(node) ? [node] : [],
     ),
+    isResyncDue: device.peerDevices.some(({ passOnTimers }) => passOnTimers > 0),
   };
+}
+
+function attemptOf({ peerNodeId, now, dryRun, discardMyData }: Connection): readonly ConnectAttemptFacts[] {
+  const isOver = now.cstate === ConnectionState.StandAlone || now.cstate === ConnectionState.Connected;
+  return isOver || !(dryRun || discardMyData) ? [] : [{ peerNodeId, tentative: dryRun, discardMyData }];
 }
 
 export const resourceFacts = (resource: Resource): ResourceFacts => ({
@@ -60,4 +67,5 @@ export const resourceFacts = (resource: Resource): ResourceFacts => ({
   connections: resource.connections.flatMap(({ peerNodeId, refusal }) =>
     refusal !== undefined && stillHolds(resource, refusal) ? [{ peerNodeId, refusal }] : [],
   ),
+  attempts: resource.connections.flatMap(attemptOf),
 });

@@ -1,4 +1,5 @@
 /** Split brain and unrelated data: one side's data is kept, and the hosts of the other sides are overwritten. */
+import { type ConnectAttemptFacts } from '../../contract/refusals';
 import { ConnectionState } from '../../contract/states';
 import { drbdadm, inTurn, onConnection } from '../commands';
 import { startAnew } from '../diverged-data';
@@ -70,6 +71,29 @@ function haveMet(one: HostState, other: HostState): boolean {
   return isLogged && !(isTrying(one, other) && isTrying(other, one));
 }
 
+const attemptOf = (host: HostState, peer: HostState): ConnectAttemptFacts | undefined =>
+  host.facts?.attempts?.find(({ peerNodeId }) => peerNodeId === nodeIdOf(peer));
+
+/**
+ * The handshake that an earlier plan has started, if it has not ended yet. It can take as long as connect-int, and a plan
+ * that began it anew would keep it from ever ending for a user who asks sooner.
+ */
+function handshakeUnderWay(keeper: HostState, loser: HostState): 'test' | 'overwrite' | undefined {
+  if (!isTrying(keeper, loser) || !isTrying(loser, keeper) || remedyBetween(keeper, loser) !== undefined)
+    return undefined;
+  const [there, back] = [attemptOf(keeper, loser), attemptOf(loser, keeper)];
+  if (there?.discardMyData === true) return undefined;
+  if (there?.tentative === true || back?.tentative === true) return 'test';
+  return back?.discardMyData === true ? 'overwrite' : undefined;
+}
+
+const waitStep = (view: ClusterView, keeper: HostState, loser: HostState, until: string): PlanStep => ({
+  where: loser.host,
+  first: networkRemedy(loser, keeper),
+  command: drbdadm('status', view.name),
+  effect: `shows when ${until}, which is under way`,
+});
+
 /**
  * --discard-my-data stays in force until the hosts meet, and would then act on whatever their data are by that time. So a
  * handshake that changes nothing comes first.
@@ -78,6 +102,10 @@ export function testHandshakes(view: ClusterView, keeper: HostState): readonly P
   return losersTo(view, keeper)
     .filter((loser) => !haveMet(keeper, loser))
     .flatMap((loser) => {
+      const underWay = handshakeUnderWay(keeper, loser);
+      if (underWay === 'overwrite') return [];
+      if (underWay === 'test')
+        return [waitStep(view, keeper, loser, `${keeper.host} and ${loser.host} have compared their data`)];
       const [there, back] = [connectionTo(keeper, loser), connectionTo(loser, keeper)];
       if (there === undefined || back === undefined) return [];
       const ends = [[keeper.host, there] as const, [loser.host, back] as const];
@@ -169,6 +197,9 @@ export const losersTo = (view: ClusterView, keeper: HostState): readonly HostSta
     .others(keeper)
     .filter((host) => view.haveDiverged(host, keeper) || view.volumesWhere(host, keeper, 'newer').length > 0);
 
+const lostWrites = (loser: HostState, keeper: HostState): string =>
+  `all writes on ${loser.host} that ${keeper.host} lacks (${sizeText(changedOn(loser, keeper))} are out of sync)`;
+
 /** It connects to all that have the keeper's data: the flag would reverse a resync to a host that is merely older. */
 function overwrite(
   view: ClusterView,
@@ -194,12 +225,19 @@ function overwrite(
     command: inTurn(
       ...connections.map((one) => onConnection(view.name, one, 'connect', '--discard-my-data')),
     ),
-    loses: `all writes on ${loser.host} that ${keeper.host} lacks (${sizeText(changedOn(loser, keeper))} are out of sync)`,
+    loses: lostWrites(loser, keeper),
   };
 }
 
 export function endDivergence(view: ClusterView, keeper: HostState): readonly PlanStep[] {
   const losers = losersTo(view, keeper);
+  const waits = losers
+    .filter((loser) => handshakeUnderWay(keeper, loser) === 'overwrite')
+    .map((loser) => ({
+      ...waitStep(view, keeper, loser, `${loser.host} has taken the data of ${keeper.host}`),
+      loses: lostWrites(loser, keeper),
+    }));
+  if (waits.length > 0) return waits;
   const isEqual = (host: HostState): boolean =>
     view.volumes.every((volume) => view.relation(host, keeper, volume) === 'same') &&
     detachedVolumes(host).length === 0;

@@ -130,8 +130,9 @@ function reconnect(view: ClusterView): readonly PlanStep[] {
 
 const PAUSED: readonly number[] = [ReplicationState.PausedSyncS, ReplicationState.PausedSyncT];
 
-/** A paused resync ends by itself only if it has a source. */
+/** A paused resync ends by itself only if it has a source. One that is due counts: a reconnect would put it off again. */
 export function isCopying(view: ClusterView): boolean {
+  if (view.hosts.some(({ facts }) => facts?.volumes.some(({ isResyncDue }) => isResyncDue))) return true;
   const states = view.hosts
     .flatMap(({ resource }) => resource?.connections ?? [])
     .flatMap(({ peerDevices }) => peerDevices.map(({ info }) => info.replication))

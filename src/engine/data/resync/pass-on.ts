@@ -23,8 +23,10 @@ export function passOnLater(peerDevice: PeerDevice, waited = 0): void {
   const { connection, device, resource, bitmapSlot } = peerDevice;
   const { life } = connection.io;
   const before = device.backing?.bitmap.count(bitmapSlot) ?? 0;
+  peerDevice.passOnTimers++;
   resource.host.ports.scheduler.after(PATIENCE_MILLISECONDS, {
     onTimer: () => {
+      peerDevice.passOnTimers--;
       if (life !== connection.io.life) return;
       if (!owes(peerDevice)) return raiseWithoutMarks(peerDevice);
       if (isAboutToGet(peerDevice)) return passOnLater(peerDevice, waited);

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { deviceSocket } from '../../src/lab/lab-host';
 import { NbdClient } from '../../src/lab/nbd-client';
 import { until } from '../until';
-import { Cluster } from './cluster';
+import { Cluster } from '../e2e/cluster';
 
 const MiB = 1024 * 1024;
 const NAMES = ['alpha', 'beta', 'gamma'];
