@@ -34,6 +34,7 @@ const layouts = [
     '--hosts 3 --option quorum=majority --option on-no-quorum=io-error',
     ['beta', 'gamma'],
   ],
+  ['two hosts with fencing', '--option fencing=resource-and-stonith', ['beta']],
 ] as const;
 for (const [name, options, peers] of layouts)
   reloads(`${name}: a reload keeps process, configuration, role and followers, and no peer may promote`, () =>
@@ -52,6 +53,7 @@ for (const [name, options, peers] of layouts)
       for (const events of others)
         expect(events.split('may_promote:yes')[0]).toContain('promotion_score:0\n');
       expect([lab.pid('alpha'), await lab.sh(SHOW)]).toEqual([pid, shown]);
+      expect(lab.log('alpha').split('hands over')[1]).not.toMatch(/ fence-peer/);
       // It was promoted by the open, and still knows that.
       await lab.sh('umount mnt');
       await lab.untilSays('on alpha drbdadm role r0', /Secondary/);

@@ -62,7 +62,7 @@ export class Restore {
       all.map(async (resumption) => {
         const { name, record } = resumption;
         await ask(name, diskRequests(record.snapshot));
-        if (after === 'reload') await resumption.promote();
+        if (after === 'reload') await resumption.promoteAfterReload();
         await ask(name, connectRequests(record.snapshot));
       }),
     );

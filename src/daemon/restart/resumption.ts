@@ -2,6 +2,7 @@
 import { isSuccess } from '../../control/contract/codes';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { DiskState, Role } from '../../control/contract/states';
+import { recallOutdatedPeers } from '../../engine/connection/fencing';
 import { QUORUM_OFF } from '../../engine/options';
 import { type Parts } from './parts';
 import { isInUse, type ResourceRecord } from './resource-record';
@@ -55,8 +56,15 @@ export class Resumption {
       device.keptAllWrites = claims;
   }
 
+  /** The previous daemon has outdated the peers. A fence-peer handler might power them off for nothing. */
+  async promoteAfterReload(): Promise<void> {
+    const { host, queue } = this.parts;
+    const resource = host.resources.get(this.name);
+    if (this.wasPrimary && resource !== undefined) queue.input(() => recallOutdatedPeers(resource, 'reload'));
+    await this.promote();
+  }
   /** Does nothing unless it was Primary and can be again on the same data. */
-  async promote(): Promise<void> {
+  private async promote(): Promise<void> {
     const now = this.look();
     if (!this.wasPrimary || now?.info.role !== Role.Secondary) return;
     const isFit = now.devices.every(({ info }) => info.disk === DiskState.UpToDate && info.hasQuorum);
