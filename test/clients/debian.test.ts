@@ -11,6 +11,25 @@ const onMachine = areInstalled('mmdebstrap', 'ip') && missing === undefined ? de
 const MINUTE = 60_000;
 jest.setTimeout(15 * MINUTE);
 
+const IN_SYNC = 'drbdadm dstate r0 | grep -x UpToDate/UpToDate';
+const UNFENCED = '! crm configure show | grep drbd-fence-by-handler';
+
+/** A file that is open on n1 outlives `systemctl reload` and an upgrade of the package, and n2 has all of it. */
+async function reloadAndUpgrade(hosts: DebianHosts): Promise<void> {
+  const reloads = await hosts.run(
+    'n1',
+    `drbdadm primary r0; mount /dev/drbd0 /mnt; exec 3>/mnt/log; pid=$(systemctl show -P MainPID drbdd)
+    echo before >&3; systemctl reload drbdd; echo reloaded >&3; sync /mnt/log
+    drbdadm wait-sync r0; dpkg -i /udrbd.deb >&2 3>&-; echo upgraded >&3; sync /mnt/log
+    test "$(systemctl show -P MainPID drbdd)" = "$pid"
+    exec 3>&-; umount /mnt; drbdadm wait-sync r0; drbdadm secondary r0
+    journalctl --sync; journalctl -u drbdd -o cat | grep -Eo 'hands over|is not reloaded.*'`,
+  );
+  expect(reloads).toBe('hands over\nhands over\n');
+  const read = 'drbdadm primary r0; mount /dev/drbd0 /mnt; cat /mnt/log; umount /mnt; drbdadm secondary r0';
+  expect(await hosts.run('n2', read)).toBe('before\nreloaded\nupgraded\n');
+}
+
 onMachine('Debian 13', () => {
   let hosts: DebianHosts;
   beforeAll(async () => {
@@ -51,6 +70,7 @@ onMachine('Debian 13', () => {
     expect(await hosts.run('n1', 'with-proc-drbd /usr/lib/nagios/plugins/check_drbd -d All')).toBe(
       'DRBD OK: Device 0 Connected UpToDate\n',
     );
+    await reloadAndUpgrade(hosts);
     // The daemon that modprobe starts is not the one that the cluster begins with.
     const loaded = await cluster.both(
       `drbdadm down r0; systemctl stop drbdd
@@ -66,10 +86,15 @@ onMachine('Debian 13', () => {
       first,
       'pid=$(cat /run/udrbd/drbdd.pid); kill -9 $pid; while kill -0 $pid 2>/dev/null; do sleep 0.1; done',
     );
-    const active = await cluster.serving('the file system is served again');
+    // The next daemon takes over the mounted file system. If a monitor has met the gap, Pacemaker restarts it all the same.
+    await cluster.serving('the file system is served again');
+    await cluster.became('the hosts are in sync', other(first), IN_SYNC);
+    await cluster.became('no host is fenced', other(first), UNFENCED);
+    await hosts.run(first, 'crm_resource --wait');
+    const active = await cluster.serving('Pacemaker has settled');
     await cluster.checkData(active);
     const left = other(active);
-    await cluster.became('the hosts are in sync', left, 'drbdadm dstate r0 | grep -x UpToDate/UpToDate');
+    await cluster.became('the hosts are still in sync', left, IN_SYNC);
 
     await hosts.kill(active);
     await cluster.serving('the other host has the file system', [left]);
@@ -85,11 +110,7 @@ onMachine('Debian 13', () => {
 
     await cluster.boot(active);
     await hosts.run(active, 'systemctl start corosync pacemaker');
-    await cluster.became(
-      'the host is back and in sync',
-      left,
-      'drbdadm dstate r0 | grep -x UpToDate/UpToDate',
-    );
-    await cluster.became('the fence is gone', left, '! crm configure show | grep drbd-fence-by-handler');
+    await cluster.became('the host is back and in sync', left, IN_SYNC);
+    await cluster.became('the fence is gone', left, UNFENCED);
   });
 });
