@@ -35,6 +35,8 @@ resource r0 {
     await host.sh('systemctl start drbdd-files');
     expect(await own('drbdadm dstate r0')).toBe('Inconsistent/DUnknown\n');
     await own('drbdadm primary --force r0');
+    await host.sh('systemctl reload drbdd-files');
+    expect(await own('drbdadm role r0')).toBe('Primary\n');
     await host.sh('systemctl restart drbdd-files');
     expect(await own('drbdadm dstate r0')).toBe('UpToDate/DUnknown\n');
     const status = await host.sh('cat /proc/$(systemctl show -P MainPID drbdd-files)/status');
