@@ -7,6 +7,7 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const esbuild = require('esbuild');
+const { readRules } = require('./engine-rules.cjs');
 
 const root = path.dirname(__dirname);
 const SEEDS = 2000;
@@ -61,6 +62,7 @@ const mutations = [
     file: 'data/reads/read-request.ts',
     find: 'return stale ? undefined : backing;',
     replace: 'return stale && device.minor < 0 ? undefined : backing;',
+    history: 'hosts 2; primary a; pause-sync a b; detach a; write a 1; attach a; read a 1; resume-sync a b',
   },
   {
     name: 'bitmap-of-a-crash-ignored',
@@ -73,8 +75,7 @@ const mutations = [
     file: 'data/marks/peers-in-sync.ts',
     find: 'const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.tookOtherData || isAhead(peerDevice);',
     replace: 'const isElsewhere = (_: PeerDevice): boolean => false;',
-    mix: 'basic',
-    hosts: 5,
+    history: readRules().find(({ name }) => name === 'marks/target-follows-all-ones').history,
   },
   {
     name: 'detach-without-waiting',
@@ -138,11 +139,16 @@ function mutate({ name, file, find, replace }) {
   };
 }
 
-async function build(mutation, outfile) {
+const PLAYER = {
+  contents: "export * from './parse-history'; export * from './play-history';",
+  resolveDir: path.join(root, 'src/simulation/history'),
+};
+
+async function build(mutation, outfile, asPlayer = false) {
   const { plugin, wasDone } = mutation ? mutate(mutation) : { plugin: undefined, wasDone: () => true };
   await esbuild.build({
     absWorkingDir: root,
-    entryPoints: ['src/simulation/main.ts'],
+    ...(asPlayer ? { stdin: PLAYER } : { entryPoints: ['src/simulation/main.ts'] }),
     outfile,
     bundle: true,
     platform: 'node',
@@ -173,6 +179,7 @@ function firstFailure(program, from, seeds, { mix = 'full', hosts = 2 }) {
 
 /** Seeds that fail without the mutation too are no finding. */
 async function find(program, sound, mutation) {
+  await build(mutation, program);
   for (let from = 1; from <= SEEDS;) {
     const found = await firstFailure(program, from, SEEDS - from + 1, mutation);
     if (found === undefined) return undefined;
@@ -180,6 +187,20 @@ async function find(program, sound, mutation) {
     from = found.seed + 1;
   }
   return undefined;
+}
+
+/** For a bug that random runs reach too rarely: its written history must pass without it, and fail the same checker with it. */
+async function findByHistory(program, mutation) {
+  const play = async (engine, file) => {
+    await build(engine, file, true);
+    const { parseHistory, playHistory } = require(file);
+    return playHistory(parseHistory(mutation.history));
+  };
+  const unmutated = await play(undefined, `${program}.sound.cjs`);
+  if (unmutated !== undefined)
+    throw new Error(`${mutation.name}: its history fails without it: ${unmutated}`);
+  const failure = await play(mutation, program);
+  return failure === undefined ? undefined : { failure };
 }
 
 async function main() {
@@ -193,13 +214,15 @@ async function main() {
   const worker = async () => {
     for (let mutation = queue.shift(); mutation; mutation = queue.shift()) {
       const program = path.join(directory, `${mutation.name}.cjs`);
-      await build(mutation, program);
-      const found = await find(program, sound, mutation);
-      if (found) console.log(`${mutation.name}: found by seed ${found.seed}: ${found.failure.slice(0, 110)}`);
+      const found = await (mutation.history
+        ? findByHistory(program, mutation)
+        : find(program, sound, mutation));
+      const how = mutation.history ? 'its history' : `seed ${found?.seed}`;
+      if (found) console.log(`${mutation.name}: found by ${how}: ${found.failure.slice(0, 110)}`);
       else {
         missed++;
         console.log(
-          `${mutation.name}: NOT FOUND in ${SEEDS} seeds or ${MINUTES} minutes, whichever ended first`,
+          `${mutation.name}: NOT FOUND ${mutation.history ? 'by its history' : `in ${SEEDS} seeds or ${MINUTES} minutes`}`,
         );
       }
     }
