@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { InputQueue } from '../../src/daemon/network/input-queue';
-import { LongTurns } from '../../src/daemon/process/long-turns';
+import { LongTurns, threadClock } from '../../src/daemon/process/long-turns';
 
 const lines: string[] = [];
 const queue = new InputQueue(
@@ -14,9 +14,11 @@ beforeEach(() => {
   lines.length = 0;
 });
 
+/** Processor time, of which a busy machine gives little in each second. */
+const used = threadClock() ?? ((): number => performance.now());
 function compute(milliseconds: number): void {
-  const end = performance.now() + milliseconds;
-  while (performance.now() < end);
+  const end = used() + milliseconds;
+  while (used() < end);
 }
 
 test('a turn that computes for long is named', async () => {
