@@ -123,7 +123,7 @@ const missesReturnedDisk = ({ device, backing, sentMask, okMask }: WriteRequest)
   backing === undefined &&
   device.peerDevices.some(
     ({ now, peerNodeId }) =>
-      now.pdsk === DiskState.UpToDate && ((sentMask | okMask) & bitOf(peerNodeId)) === 0,
+      now.pdsk >= DiskState.UpToDate && ((sentMask | okMask) & bitOf(peerNodeId)) === 0,
   );
 
 /** The last look at a write that has succeeded. False: it starts afresh. */
