@@ -172,7 +172,7 @@ export class DeviceExports implements ExportListener {
     if (this.network?.isClosed === true && this.networkSettings !== undefined)
       this.listenTcp(this.networkSettings);
   }
-  /** Of exports that are held and at rest. They count as inherited afterwards. */
+  /** Of exports that are held and have no I/O in flight. They count as inherited afterwards. */
   giveUp(): KeptExports {
     const sockets = [...this.exports].flatMap(([minor, { server, device }]) => {
       const kept = server.giveUp();

@@ -87,7 +87,7 @@ export class NbdConnection implements StreamReceiver {
   get isAtRest(): boolean {
     return !this.ending && this.transmission?.isAtRest === true && this.stream.queuedBytes === 0;
   }
-  /** Of one that is held and at rest: closes stream and device without a word to the client. */
+  /** Of one that is held and idle: closes stream and device without a word to the client. */
   giveUp(): KeptConnection | undefined {
     const { chosen, identity, reader } = this;
     const unread = Buffer.from(reader.take(reader.available) ?? []).toString('base64');
