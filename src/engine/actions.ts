@@ -219,6 +219,8 @@ export interface ResyncActions {
   startFullSync(peerDevice: PeerDevice): void;
   /** Sync was entered: `Began resync as ...`; on a target requests are scheduled (2.7 step 4o). */
   beginResync(peerDevice: PeerDevice): void;
+  /** We are Behind, and the peer has become SyncSource (10.9). `done`: its writes may be taken again. */
+  catchUpFromBehind(peerDevice: PeerDevice, done: () => void): void;
   /** The target announced the end of the resync we are source of, with its disk state from now on (5.6 step 3, 12.6). */
   peerFinishedResync(peerDevice: PeerDevice, peerDisk: DiskState): void;
   /** The VerifyS side announced the end of a verify (5.6 step 4). */

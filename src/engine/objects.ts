@@ -435,8 +435,6 @@ export class PeerDevice {
   lacksRefused = false;
   /** One of those has completed without it. */
   lacksCompleted = false;
-  aheadToSyncSource = false;
-  syncTargetToBehind = false;
   beforeResyncHandlerDone = false;
   rsSourceMissedEnd = false;
   rsPeerMissedEnd = false;

@@ -19,7 +19,8 @@ const usage = `usage: simulate [--seed N | --from N --seeds K] [--hosts H] [--st
               peers; quorum: also quorum, hosts without disks, operators who rely on it;
               copies: quorum with a majority of the disks UpToDate; grow: wide, and disks grow;
               reopen: wide, and roles follow who has the device open; large: basic on disks of terabytes;
-              fenced: several volumes, fencing, two Primaries, resync by checksum
+              fenced: several volumes, fencing, two Primaries, resync by checksum;
+              slow: wide under protocol A with on-congestion, on narrow and long links
   --trace     everything that happens, with the packets that hosts receive
   --watch B   in the trace also: what each disk has of the block of 4 KiB number B, and who has marked it for whom
   --first     end with the first run that fails

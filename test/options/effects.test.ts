@@ -7,7 +7,7 @@ const source = path.join(__dirname, '../../src');
 /** They only carry options from a request into the engine and back into a report. */
 const CARRIERS = /engine\/(apply-options|options|notify\/snapshot)\.ts$/;
 /** These act by what is refused, or under another name. */
-const OTHERWISE = ['net.transport', 'net.on-congestion', 'device.diskless'];
+const OTHERWISE = ['net.transport', 'device.diskless'];
 
 test('each option of the engine is read somewhere, or is listed as having no effect', () => {
   const code = ['engine', 'daemon']

@@ -58,12 +58,8 @@ export function netOptionRefusals(options: NetOptions, digests: KnownDigests): r
     found.push({ option: 'allow-two-primaries', code: ErrorCode.NotProtocolC });
   if (protocol === 'A' && options.fencing === 'resource-and-stonith')
     found.push({ option: 'fencing', code: ErrorCode.StonithAndProtocolA });
-  if (onCongestion !== 'block')
-    found.push(
-      protocol === 'A'
-        ? invalid('on-congestion', 'on-congestion other than block is not supported by this engine yet')
-        : { option: 'on-congestion', code: ErrorCode.CongestionNotProtocolA },
-    );
+  if (onCongestion !== 'block' && protocol !== 'A')
+    found.push({ option: 'on-congestion', code: ErrorCode.CongestionNotProtocolA });
   if (hmac !== '' && !digests.hasHmac(hmac))
     found.push({
       option: 'cram-hmac-alg',

@@ -30,6 +30,8 @@ export const connectionRefusals = {
   'peer-fault': { text: 'text' },
   'state-refused': { code: 'number' },
   'refused-by-peer': {},
+  /** on-congestion disconnect. */
+  congestion: {},
 } as const;
 
 export const deviceRefusals = {

@@ -34,6 +34,7 @@ const isFetching = (subject: Case, volume: number): boolean =>
       replication === ReplicationState.SyncTarget ||
       replication === ReplicationState.PausedSyncT ||
       replication === ReplicationState.WFBitMapT ||
+      replication === ReplicationState.Behind ||
       replication === ReplicationState.StartingSyncT ||
       replication === ReplicationState.WFSyncUUID,
   );

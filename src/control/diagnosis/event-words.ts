@@ -21,6 +21,8 @@ const changes: Readonly<Record<string, Words>> = {
   repl: (from, to, peer) => {
     if (to === 'SyncTarget') return `fetches from ${peer} what differs`;
     if (to === 'SyncSource') return `sends to ${peer} what differs`;
+    if (to === 'Ahead') return `the link is congested: writes are not sent to ${peer}`;
+    if (to === 'Behind') return `the link is congested: ${peer} does not send its writes`;
     if (to.startsWith('PausedSync')) return `resync with ${peer} paused`;
     return to === 'Established' && from.includes('Sync') ? `resync with ${peer} ended` : undefined;
   },

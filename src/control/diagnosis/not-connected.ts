@@ -92,6 +92,15 @@ function refused(subject: Case, connection: ConnectionSnapshot, refusal: Connect
   };
   const since = (text: RegExp): number | undefined =>
     lastLine(subject.events, text, { peer: connection.name })?.at;
+  if (refusal.kind === 'congestion')
+    return {
+      ...common,
+      id: 'congested',
+      title: `disconnected from ${peer} by congestion`,
+      since: since(LOST),
+      meaning: `This host ended the connection: ${words}. It does not try again (StandAlone).`,
+      steps: [connectStep(subject, connection)],
+    };
   if (connection.info.connection !== ConnectionState.StandAlone)
     return {
       ...common,

@@ -128,6 +128,10 @@ function dataRefusalWords(
       return {
         words: `the connection was dropped for what ${peer} sent or left unanswered (${refusal.text})`,
       };
+    case 'congestion':
+      return {
+        words: `the link to ${peer} did not keep up with the writes, and on-congestion is disconnect`,
+      };
     case 'state-refused':
       return {
         words: `the state that would follow is not allowed (${stateCodeText(refusal.code) ?? refusal.code})`,

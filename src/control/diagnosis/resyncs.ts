@@ -94,12 +94,34 @@ function verify({ subject, peer, peerDevice }: Place): Finding {
   };
 }
 
+function aheadOrBehind({ subject, peer, peerDevice }: Place): Finding {
+  const { info, statistics, volume } = peerDevice;
+  const isAhead = info.replication === ReplicationState.Ahead;
+  const [writer, other] = isAhead ? [subject.host, peer] : [peer, subject.host];
+  const own = subject.resource.devices.find((device) => device.volume === volume)?.info.disk;
+  const isConsistent = (isAhead ? info.disk : own) !== DiskState.Inconsistent;
+  return {
+    id: isAhead ? 'ahead' : 'behind',
+    weight: Weight.Degraded,
+    title: isAhead ? `ahead of ${peer}` : `behind ${peer}`,
+    since: lastLine(subject.events, /repl\( .* -> (Ahead|Behind) \)/, { peer, volume })?.at,
+    meaning:
+      `The link did not keep up, so ${writer} writes without sending the data to ${other} (on-congestion pull-ahead): ` +
+      `${sizeText(statistics?.outOfSync ?? 0)} are out of sync${ofVolume(subject, volume)}. A resync starts by itself when the writes slow down, unless it is paused.`,
+    data: isConsistent
+      ? `${other} has consistent, older data. The newer writes would be lost with ${writer}.`
+      : `${other} is Inconsistent, because its last resync did not finish. It cannot take over.`,
+    steps: [],
+  };
+}
+
 function examine(subject: Case, connection: ConnectionSnapshot): readonly Finding[] {
   return connection.peerDevices.flatMap((peerDevice) => {
     const { info, statistics, volume } = peerDevice;
     const isTarget = fetching.includes(info.replication);
     const place = { subject, peer: peerName(connection), peerDevice, isTarget };
     if (syncing.includes(info.replication)) return [resync(place)];
+    if (info.replication >= ReplicationState.Ahead) return [aheadOrBehind(place)];
     if (verifying.includes(info.replication)) return [verify(place)];
     const own = subject.resource.devices.find((device) => device.volume === volume)?.info.disk;
     const bothGood = own === DiskState.UpToDate && info.disk === DiskState.UpToDate;

@@ -1,5 +1,5 @@
 /** `PeerActions` on real connections: the meeting point of receiver, announcements, pings and transactions. */
-import { ConnectionState, Role } from '../../control/contract/states';
+import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PeerActions } from '../actions';
 import { yieldToNewerData } from '../handshake/force-secondary';
@@ -102,7 +102,7 @@ export class EnginePeerActions implements PeerActions {
   }
   checkPeers(resource: Resource, done: () => void): void {
     const peers = resource.connections.filter(
-      (connection) => connection.now.cstate === ConnectionState.Connected,
+      (connection) => connection.now.cstate === ConnectionState.Connected && !isLeftBehind(connection),
     );
     let open = peers.length + 1;
     const answered = (): void => {
@@ -241,3 +241,8 @@ export class EnginePeerActions implements PeerActions {
     runHelper('disconnected', connection, done);
   }
 }
+
+/** Its answer would come over a congested link, and only quorum depends on it. */
+const isLeftBehind = ({ resource, peerDevices }: Connection): boolean =>
+  resource.options.quorum === QUORUM_OFF &&
+  peerDevices.some(({ now }) => now.repl === ReplicationState.Ahead);

@@ -23,6 +23,7 @@ import { changeState, refreshDerivedState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
 import { answerIfReady } from '../twopc/participant';
 import { asDiskState, asRole } from '../twopc/state-values';
+import { followFromBehind } from './follow-from-behind';
 import { answerNewVolume } from './added-volume';
 import { type HandlerResult } from './packet-handler';
 
@@ -181,7 +182,8 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     }
   }
   if (repl === ReplicationState.Off) repl = ReplicationState.Established;
-  if (announced.conn === ReplicationState.Ahead) repl = ReplicationState.Behind;
+  if (announced.conn === ReplicationState.Ahead && device.now.disk >= DiskState.Inconsistent)
+    repl = ReplicationState.Behind;
   const bothHaveDisks =
     peerDevice.uuidsReceived &&
     announced.disk >= DiskState.Negotiating &&
@@ -292,6 +294,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   if (isSuccess(code) || code === StateCode.NothingToDo) {
     refreshDerivedState(resource, 'peer-state');
     wakeStateWaiters(resource);
+    if (peerDevice.now.repl === ReplicationState.Behind) return followFromBehind(peerDevice, announced.conn);
     tellPeerOfResync(peerDevice, announced);
     return 'ok';
   }

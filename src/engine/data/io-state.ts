@@ -73,6 +73,15 @@ export class ConnectionIo {
   /** Sectors of writes, and of resync data, sent and not acknowledged. */
   appInFlight = 0;
   resyncInFlight = 0;
+  /** Sectors of data in `sentWrites`. */
+  unconfirmedSectors = 0;
+
+  // --- on-congestion (congestion/)
+  congestionDue = false;
+  /** Scheduler times of the last barrier ack, and of the last start of a resync under a busy writer. */
+  confirmedAt = 0;
+  leftAheadAt = -Infinity;
+  relapses = 0;
 
   // --- receiving
   /** Oldest first; the last one is open. */
@@ -170,6 +179,8 @@ export class PeerDeviceIo {
   undurableOf = 0n;
   /** The peer has told us of blocks out of sync, which may not be on disk yet. */
   newMarks = false;
+  /** Position in the stream of writes when replication last stopped: a write before it may yet clear bits on both sides. */
+  replicatedUpTo = -1;
   /** Our current UUID when it was decided that we are the target. */
   handshakeUuid = 0n;
   verify: VerifyRun | undefined;

@@ -10,6 +10,7 @@ import { expectBitmap } from '../connection/expect-bitmap';
 import { settledByUpToDatePeer } from '../connection/reconcile';
 import { type PeerDevice } from '../objects';
 import { mayReturnToUpToDate } from '../state/data-trust';
+import { isAheadOrBehind } from '../state/derived';
 import { logLine } from '../state/object-log';
 import { adoptDiskState } from '../state/raise-disk';
 import { committedDevice } from '../state/state-change';
@@ -19,6 +20,8 @@ import { compareWhileConnected } from './sync-handshake';
 export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boolean): void {
   const { device, now, resource } = peerDevice;
   if (device.now.disk < DiskState.Inconsistent || now.pdsk < DiskState.Inconsistent) return;
+  // The resync that follows brings all that differs.
+  if (isAheadOrBehind(now.repl)) return;
   const repl = compareWhileConnected(peerDevice, disklessPrimary);
   if (repl === undefined) return;
   if (repl === ReplicationState.Established) {

@@ -66,7 +66,8 @@ export const connectionInfo = (
 });
 export const connectionStatistics = (connection: Connection): ConnectionStatistics => ({
   congested: connection.congested,
-  apInFlight: connection.io.appInFlight,
+  apInFlight:
+    connection.options.protocol === 'A' ? connection.io.unconfirmedSectors : connection.io.appInFlight,
   rsInFlight: connection.io.resyncInFlight,
 });
 

@@ -12,6 +12,7 @@ import { currentUuidOf } from './data-trust';
 import {
   combinedDependency,
   hasAccessibleData,
+  isAheadOrBehind,
   isRunningSync,
   isStable,
   isSync,
@@ -178,7 +179,7 @@ function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceCha
   if (syncsOrVerifies(to) && !syncsOrVerifies(from)) return true;
   if (resyncFinished(peer)) return true;
   if (from < Established && to >= Established) return true;
-  if (to === ReplicationState.Ahead && from !== to) return true;
+  if (isAheadOrBehind(to) && from !== to) return true;
   const pauseChanged =
     combinedDependency(peer.old, node.old) !== combinedDependency(peer.new, node.new) ||
     peer.old.resyncSuspUser !== peer.new.resyncSuspUser ||

@@ -64,7 +64,11 @@ export function isUnstableForIo(node: DeviceChange, side: Side): boolean {
     const { repl, pdsk } = peer[side];
     const attaching = pdsk === DiskState.Negotiating || peer.peerDevice.peerAttaching;
     if (attaching && repl === ReplicationState.Established) return true;
-    return repl === ReplicationState.WFBitMapT || repl === ReplicationState.WFSyncUUID;
+    return (
+      repl === ReplicationState.WFBitMapT ||
+      repl === ReplicationState.WFSyncUUID ||
+      repl === ReplicationState.Behind
+    );
   });
 }
 
@@ -108,7 +112,8 @@ export function weakNodes(node: DeviceChange, side: Side): NodeMask {
   const { resource } = node.device;
   let strong = node[side].disk === DiskState.UpToDate ? nodeBit(resource.nodeId) : NO_NODES;
   for (const peer of node.peers) {
-    const { pdsk } = peer[side];
+    const { pdsk, repl } = peer[side];
+    if (repl === ReplicationState.Ahead) continue;
     // Whoever is Consistent does not follow into another generation until it is known to be UpToDate.
     const getsWrites = pdsk === DiskState.UpToDate || pdsk === DiskState.Inconsistent;
     if (!getsWrites && pdsk !== DiskState.Negotiating) continue;
@@ -128,9 +133,14 @@ export const isStartingSync = (repl: number): boolean =>
   repl === ReplicationState.StartingSyncS || repl === ReplicationState.StartingSyncT;
 /** The peer has our bitmap, or is getting it: it has to be told of bits that are set from now on. */
 export const isOrBecomesSyncTarget = (repl: ReplicationState): boolean =>
-  isSyncTarget(repl) || repl === ReplicationState.StartingSyncT || repl === ReplicationState.WFBitMapT;
+  isSyncTarget(repl) ||
+  repl === ReplicationState.StartingSyncT ||
+  repl === ReplicationState.WFBitMapT ||
+  repl === ReplicationState.Behind;
 export const isOrBecomesSyncSource = (repl: ReplicationState): boolean =>
-  isSyncSource(repl) || repl === ReplicationState.WFBitMapS;
+  isSyncSource(repl) || repl === ReplicationState.WFBitMapS || repl === ReplicationState.Ahead;
+/** Congestion has stopped replication, and a resync is to follow. */
+export const isAheadOrBehind = (repl: ReplicationState): boolean => repl >= ReplicationState.Ahead;
 /** SyncSource..PausedSyncT without the verify states: a resync, running or paused. */
 export const isSync = (repl: ReplicationState): boolean => isSyncTarget(repl) || isSyncSource(repl);
 export const isVerify = (repl: ReplicationState): boolean =>

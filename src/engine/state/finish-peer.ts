@@ -4,6 +4,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { noteResyncStart } from '../uuid/resync-uuids';
 import {
+  isAheadOrBehind,
   isPausedSync,
   isRunningSync,
   isStartingSync,
@@ -40,14 +41,13 @@ export function finishReplication(peer: PeerDeviceChange, notes: FinishNotes): v
   const entersBitmap =
     from !== to && (to === ReplicationState.WFBitMapS || to === ReplicationState.WFBitMapT);
   if (entersBitmap || (isSync(to) && !isSync(from))) peerDevice.beforeResyncHandlerDone = false;
-  if (entersBitmap || (from !== to && isStartingSync(to))) {
+  if (entersBitmap || (from !== to && (isStartingSync(to) || isAheadOrBehind(to)))) {
     peerDevice.resyncsDecided++;
     peerDevice.wasMixture = peer.new.pdsk === DiskState.Inconsistent;
     peerDevice.wasEqualTo = sharedOurGenerationWith(peerDevice);
   }
   if (entersBitmap || (from !== to && to === ReplicationState.StartingSyncS))
     peerDevice.resyncFinishedPdsk = DiskState.DUnknown;
-  if (isSync(to) && !isSync(from)) peerDevice.syncTargetToBehind = false;
 }
 
 /** Nodes that it says to be in sync with at our generation. What it says of an older one is of no use now. */

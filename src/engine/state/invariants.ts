@@ -3,7 +3,7 @@ import { ConnectionState, DiskState, ReplicationState } from '../../control/cont
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { type Device } from '../objects';
 import { reportViolation } from '../violation';
-import { isSync, isSyncTarget } from './derived';
+import { isSync, isSyncTarget, shouldReplicate } from './derived';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from './state-change';
 
 type Invariant<T> = readonly [text: string, holds: (subject: T) => boolean];
@@ -20,6 +20,11 @@ const ofDevices: readonly Invariant<DeviceChange>[] = [
     'the target of a resync is at best Outdated',
     ({ new: now, peers }) =>
       now.disk <= DiskState.Outdated || !peers.some((peer) => isSyncTarget(peer.new.repl)),
+  ],
+  [
+    'a disk that is Behind is at best Outdated',
+    ({ new: now, peers }) =>
+      now.disk <= DiskState.Outdated || !peers.some((peer) => peer.new.repl === ReplicationState.Behind),
   ],
   [
     'the meta-data call a disk no better than its state does',
@@ -59,6 +64,11 @@ const ofPeers: readonly Invariant<PeerDeviceChange>[] = [
     ({ new: now }) => now.repl !== ReplicationState.Off || now.pdsk <= DiskState.DUnknown,
   ],
   [
+    'a node that is Ahead neither replicates to that peer nor trusts its disk',
+    ({ peerDevice, new: now }) =>
+      now.repl !== ReplicationState.Ahead || (!shouldReplicate(now) && peerDevice.bitmapSlot >= 0),
+  ],
+  [
     'a resync has a bitmap slot',
     ({ peerDevice, new: now }) =>
       !isSync(now.repl) || peerDevice.bitmapSlot >= 0 || goesWithoutSlots(peerDevice.device),
@@ -73,7 +83,13 @@ const ofPeers: readonly Invariant<PeerDeviceChange>[] = [
   [
     'no counter of a peer is negative',
     ({ peerDevice: { io, connection } }) =>
-      Math.min(io.pending, io.unacked, connection.io.appInFlight, connection.io.resyncInFlight) >= 0,
+      Math.min(
+        io.pending,
+        io.unacked,
+        connection.io.appInFlight,
+        connection.io.resyncInFlight,
+        connection.io.unconfirmedSectors,
+      ) >= 0,
   ],
 ];
 

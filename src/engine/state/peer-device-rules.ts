@@ -3,7 +3,7 @@ import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_NODES } from '../node-mask';
 import { wantsBitmap } from '../objects';
-import { isSyncSource, isSyncTarget, isVerify } from './derived';
+import { isAheadOrBehind, isSyncSource, isSyncTarget, isVerify } from './derived';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from './state-change';
 
 const OK = StateCode.Success;
@@ -97,6 +97,8 @@ function replicationRules(peer: PeerDeviceChange): StateCode {
   }
   if (isSyncSource(from) && to === ReplicationState.WFBitMapS) return StateCode.ResyncRunning;
   if (isSyncTarget(from) && to === WFBitMapT) return StateCode.ResyncRunning;
+  if (isAheadOrBehind(from) && (to === ReplicationState.WFBitMapS || to === WFBitMapT))
+    return StateCode.ResyncRunning;
   const starts = to === ReplicationState.StartingSyncS || to === ReplicationState.StartingSyncT;
   if (starts && to !== from && from > Established) return StateCode.ResyncRunning;
   if (isVerify(to) && from < Established) return StateCode.NeedConnection;

@@ -56,8 +56,8 @@ function dataByOwnDisk(device: Device, node: number): NodeData {
 }
 
 /** It takes a new current UUID when it is sent one. */
-export const follows = ({ now: { pdsk } }: PeerDevice): boolean =>
-  pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating;
+export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
+  repl !== ReplicationState.Ahead && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
 
 /** A bitmap UUID may be the current one: that node had it when a Primary sent it to us, with the Primary's lowest bit (engine.md 4.6). */
 export const isOlder = (uuid: bigint, present: bigint): boolean => uuid !== 0n && !sameUuid(uuid, present);

@@ -21,12 +21,19 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
     // The handshake has told.
     if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off)
       device.mayBeOnCurrent &= ~bit;
-    if (mayHaveBecomeUpToDate(peer) || mayWorkOnOurData(node, peer)) device.mayBeOnCurrent |= bit;
+    if (mayHaveBecomeUpToDate(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
+      device.mayBeOnCurrent |= bit;
   }
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.lostDiskUuid =
       old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
 }
+
+/** Its resync may end, with our current UUID, before it hears that we are Ahead. */
+const isTargetLeftBehind = ({ old, new: now }: PeerDeviceChange): boolean =>
+  old.pdsk === DiskState.Inconsistent &&
+  old.repl !== ReplicationState.Ahead &&
+  now.repl === ReplicationState.Ahead;
 
 /**
  * A Primary without data of its own has the UUID of the disks that it works on, whatever its bitmap UUID says. Frozen somewhere, it would

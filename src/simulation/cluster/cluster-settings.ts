@@ -37,7 +37,7 @@ export interface ClusterSettings {
  * disks: what only one disk holds may be lost with that, and another host be promoted (engine.md 3.2). `copies`: `quorum`
  * with a majority of the disks that hold every write. `grow`: `wide` with disks that grow. `reopen`: `wide`, and roles
  * follow who has the device open. `large`: `basic` on disks of terabytes, written here and there. `fenced`: see
- * ../fenced.
+ * ../fenced. `slow`: `wide` under protocol A with on-congestion, on links that turn narrow and long.
  */
 export const mixes = [
   'basic',
@@ -49,6 +49,7 @@ export const mixes = [
   'reopen',
   'large',
   'fenced',
+  'slow',
 ] as const;
 export type Mix = (typeof mixes)[number];
 
@@ -83,6 +84,7 @@ export function randomSettings(random: RandomStream, hosts: number, mix: Mix): C
 function settingsOf(random: RandomStream, hosts: number, mix: Mix): ClusterSettings {
   const plain = plainSettings(random, hosts);
   if (mix === 'fenced') return withFencing(plain, random.split('fencing'));
+  if (mix === 'slow') return withCongestion(plain, random.split('congestion'));
   if (mix === 'grow') return { ...plain, grows: true };
   if (mix === 'large') return ofTerabytes(plain, random.split('large'));
   if (mix === 'reopen') return { ...plain, resource: { 'auto-promote': true }, reopens: true };
@@ -100,6 +102,16 @@ function ofTerabytes(plain: ClusterSettings, random: RandomStream): ClusterSetti
     dataSectors,
     hotSectors: [...hotSectors(random, dataSectors), lastBlock],
   };
+}
+function withCongestion(plain: ClusterSettings, random: RandomStream): ClusterSettings {
+  const net: NetOptions = {
+    ...plain.net,
+    protocol: 'A',
+    'on-congestion': random.chance(0.9) ? 'pull-ahead' : 'disconnect',
+    'congestion-fill': random.pick([8, 32, 128]),
+    ...(random.chance(0.3) && { 'csums-alg': 'crc32c' }),
+  };
+  return { ...plain, net };
 }
 /** DRBD's guide allows two Primaries among two hosts, with protocol C and stonith. */
 function withFencing(plain: ClusterSettings, random: RandomStream): ClusterSettings {

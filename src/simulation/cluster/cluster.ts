@@ -33,6 +33,7 @@ export class Cluster {
   private readonly primaries = new Set<string>();
   /** Were Primary in this life and are not any more. */
   private readonly demoted = new Set<string>();
+  private wentAhead = false;
   private readonly rivals = new RivalPrimaries();
   /** Who is the target of whom, and in which of its lives. */
   private readonly syncedBy = new Map<
@@ -286,6 +287,10 @@ export class Cluster {
   private observeCounters(node: ClusterNode): void {
     for (const peer of this.nodes) {
       const view = peer === node ? undefined : node.viewOf(peer);
+      if (view?.repl === ReplicationState.Ahead && !this.wentAhead) {
+        this.wentAhead = true;
+        this.histogram.count('runs in which a node went Ahead');
+      }
       if (view !== undefined && view.leastUnderWay < 0)
         throw new Violation(`${node.name} counts ${view.leastUnderWay} under way with ${peer.name}`);
     }

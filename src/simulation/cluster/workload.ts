@@ -55,6 +55,7 @@ export class Workload {
     const isPlain = mix === 'basic' || mix === 'large';
     if (!isPlain) this.deeds.push(...this.rareDeeds());
     if (mix === 'grow') this.deeds.push([2, () => this.rare().grow()], [1, () => this.rare().growOne()]);
+    if (mix === 'slow') this.deeds.push(...this.slowDeeds());
     if (mix === 'reopen') this.deeds.push([8, () => this.reopen()]);
     if (!isPlain && mix !== 'full') this.deeds.push(...this.widerDeeds());
     if (cluster.settings.quorum) this.deeds.push(...this.quorumDeeds());
@@ -89,6 +90,17 @@ export class Workload {
       [9, () => this.connect()],
       [20, () => this.write()],
       [5, () => this.burst()],
+    ];
+  }
+  /** What is lost comes back soon: only a connected peer can be left behind. */
+  private slowDeeds(): (readonly [weight: number, deed: Deed])[] {
+    return [
+      [4, () => this.narrowLink()],
+      [20, () => this.burst()],
+      [16, () => this.restart()],
+      [12, () => this.heal()],
+      [9, () => this.connect()],
+      [8, () => this.idle()],
     ];
   }
   private widerDeeds(): (readonly [weight: number, deed: Deed])[] {
@@ -281,6 +293,19 @@ export class Workload {
     const [one, two] = this.twoNodes();
     this.cluster.world.network.resetStreams(one.address, two.address);
     return 'reset streams';
+  }
+  private narrowLink(): string | undefined {
+    const [one, two] = this.twoNodes();
+    const link = this.cluster.world.network.link(one.address, two.address);
+    link.rate = this.random.pick([250, 2500, Infinity]);
+    link.latency = this.random.pick([0.1, 10, 50]);
+    return 'narrow link';
+  }
+  /** About as long as a node stays Ahead: the next step meets the start of its resync. */
+  private idle(): string | undefined {
+    if (this.openApplication() === undefined) return undefined;
+    this.cluster.letPass(this.random.between(900, 2200));
+    return 'idle';
   }
   private slowLink(): string | undefined {
     const [one, two] = this.twoNodes();

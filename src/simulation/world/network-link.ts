@@ -11,6 +11,8 @@ export class NetworkLink {
   loss = 0;
   /** Bytes per millisecond. */
   bandwidth = 200000;
+  /** Bytes per millisecond that one stream can send: unlike with `bandwidth`, a packet waits for those before it. */
+  rate = Infinity;
   /** Milliseconds more on one of DRBD's two streams: the other one overtakes it. */
   readonly lag = { data: 0, control: 0 };
 

@@ -57,6 +57,7 @@ export class Pipe implements TurnEnd {
   private inTurn = false;
   private arrival: Arrival | undefined;
   private lastArrival = 0;
+  private busyUntil = 0;
   private readonly capacity: number;
 
   constructor(
@@ -147,7 +148,8 @@ export class Pipe implements TurnEnd {
   private send(bytes: Content): void {
     const now = this.world.now();
     const delay = this.link.delay(contentLength(bytes)) + this.link.lag[this.source.purpose ?? 'data'];
-    this.lastArrival = Math.max(this.lastArrival, now + delay);
+    this.busyUntil = Math.max(this.busyUntil, now) + contentLength(bytes) / this.link.rate;
+    this.lastArrival = Math.max(this.lastArrival, this.busyUntil + delay);
     this.flight.push({ bytes, arrives: this.lastArrival });
     this.scheduleArrival(this.lastArrival);
   }

@@ -19,6 +19,19 @@ export function markedByPeer(peerDevice: PeerDevice, sector: number, sectors: nu
     if (other !== peerDevice && isOrBecomesSyncTarget(other.now.repl)) markFor(other, sector, sectors);
 }
 
+/** No bitmaps are exchanged before the resync that ends Ahead: the peer is told of the bits that were set before. */
+export function announceAllMarks(peerDevice: PeerDevice): void {
+  const { bitmapSlot, device } = peerDevice;
+  const bitmap = device.backing?.bitmap;
+  if (bitmap === undefined) return;
+  for (let bit = bitmap.findNext(bitmapSlot, 0); bit >= 0;) {
+    const end = Math.min(bitmap.findNextClear(bitmapSlot, bit), bit + MOST_SECTORS / bitmap.blockSectors);
+    const sector = bitmap.sectorOfBit(bit);
+    sendOutOfSync(peerDevice, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
+    bit = bitmap.findNext(bitmapSlot, end);
+  }
+}
+
 /** The peer has our bitmap, or says itself that it waits to be synced by us: a bit that we set now it would never hear of. */
 export const takesOurMarks = ({ now, connection, lastReplState }: PeerDevice): boolean =>
   isOrBecomesSyncSource(now.repl) || (isConnected(connection) && isSyncTarget(lastReplState));

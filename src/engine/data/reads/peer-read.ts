@@ -307,5 +307,7 @@ export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
     (repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS)
   )
     sendBlockAck(peerDevice, 'P_RS_CANCEL', sector, idHigh, idLow, sectors * 512);
+  else if (purpose !== 'application' && repl === ReplicationState.Ahead)
+    sendBlockAck(peerDevice, 'P_RS_CANCEL_AHEAD', sector, idHigh, idLow, sectors * 512);
   else new PeerRead(peerDevice, block).start();
 }

@@ -127,6 +127,12 @@ function received(peerDevice: PeerDevice): void {
     const state = replicationStateName(now.repl);
     logLine(peerDevice, 'info', `unexpected repl_state (${state}) in receive_bitmap`);
     if (now.repl === ReplicationState.Established) compareAgainIfItWaits(peerDevice);
+    // A kernel module leaves Ahead this way, too.
+    if (now.repl === ReplicationState.Behind)
+      peerDevice.resource.host.peerActions.failConnection(
+        peerDevice.connection,
+        ConnectionState.NetworkFailure,
+      );
   }
 }
 

@@ -15,6 +15,7 @@ import { finishResyncAsSource } from './resync-end';
 import { changeState } from '../../state/transaction';
 import { resyncGrownArea, syncNewStorage } from './new-storage';
 import { reconsiderResyncLimit } from './parallel-resyncs';
+import { catchUpFromBehind } from '../congestion/behind';
 import { reconsiderResyncAfter } from './resync-after';
 
 function prepareVerifyRun(peerDevice: PeerDevice): void {
@@ -62,6 +63,7 @@ function resyncPaused(peerDevice: PeerDevice): void {
 function resyncStopped(peerDevice: PeerDevice): void {
   const { io, now } = peerDevice;
   if (!isSync(now.repl)) io.resync?.stop();
+  if (now.repl === ReplicationState.Behind && io.resync) giveUpTurn(io.resync);
   if (!isVerify(now.repl)) io.verify?.cancel();
 }
 
@@ -81,6 +83,7 @@ export const resyncActions: ResyncActions = {
   sendBitmap,
   startFullSync,
   beginResync,
+  catchUpFromBehind,
   peerFinishedResync: finishResyncAsSource,
   peerFinishedVerify: (peerDevice) => {
     peerDevice.io.verify?.peerFinished(() =>

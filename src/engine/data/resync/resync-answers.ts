@@ -265,7 +265,8 @@ function markInSync(run: ResyncRun, request: ResyncRequest): void {
 export function giveUpTurn(run: ResyncRun): void {
   const { peerDevice } = run;
   const { repl, resyncActive } = peerDevice.now;
-  if (repl !== ReplicationState.PausedSyncT || !resyncActive || run.inFlight > 0 || run.working > 0) return;
+  const rests = repl === ReplicationState.PausedSyncT || repl === ReplicationState.Behind;
+  if (!rests || !resyncActive || run.inFlight > 0 || run.working > 0) return;
   changeState(peerDevice.resource, { tag: 'resync-inactive' }, () => {
     peerDevice.next.resyncActive = false;
   });

@@ -30,15 +30,28 @@ export function watchDecision(peerDevice: PeerDevice): () => boolean {
 
 /** Runs the before-resync helper, then enters the resync unless the connection has gone on without us. */
 export function startResync(peerDevice: PeerDevice, side: 'source' | 'target'): void {
-  const { connection } = peerDevice;
-  const stands = watchDecision(peerDevice);
   if (peerDevice.beforeResyncHandlerDone) {
     enter(peerDevice, side);
     return;
   }
+  runBeforeResyncHelper(peerDevice, side, () => {
+    peerDevice.beforeResyncHandlerDone = true;
+    enter(peerDevice, side);
+  });
+}
+
+/** A handler that fails ends the connection. `overtaken`: another resync was decided while it ran. */
+export function runBeforeResyncHelper(
+  peerDevice: PeerDevice,
+  side: 'source' | 'target',
+  goOn: () => void,
+  overtaken?: () => void,
+): void {
+  const { connection } = peerDevice;
+  const stands = watchDecision(peerDevice);
   const helper = side === 'target' ? 'before-resync-target' : 'before-resync-source';
   connection.resource.host.peerActions.runHelper(helper, peerDevice, (exitCode) => {
-    if (!stands()) return;
+    if (!stands()) return overtaken?.();
     if (exitCode > 0 && side === 'source' && exitCode === 3)
       logLine(peerDevice, 'info', `${helper} handler returned ${exitCode}, ignoring. Old userland tools?`);
     else if (exitCode > 0) {
@@ -48,8 +61,7 @@ export function startResync(peerDevice: PeerDevice, side: 'source' | 'target'): 
       });
       return;
     }
-    peerDevice.beforeResyncHandlerDone = true;
-    enter(peerDevice, side);
+    goOn();
   });
 }
 

@@ -10,6 +10,7 @@ import { APP_WRITES, IntervalKind } from '../interval-set';
 import { writeOwedCurrentUuid } from '../../uuid/new-current-uuid';
 import { localDone, submit } from './submit-write';
 import { wakeConflicts } from '../conflicts';
+import { watchCongestion } from '../congestion/detect-congestion';
 import { giveUpUnsafe } from './unsafe-writes';
 
 /** The data is UpToDate on some disk: what a write needs. */
@@ -49,6 +50,7 @@ function awaitNetwork(request: WriteRequest): void {
   device.io.sendBufferTimer ??= ports.scheduler.after(LOOK_AT_SEND_BUFFER, {
     onTimer: () => {
       device.io.sendBufferTimer = undefined;
+      device.peerDevices.forEach(watchCongestion);
       dataActions.requestsMayGoOn(device);
     },
   });

@@ -14,7 +14,7 @@ export function loseRequests(connection: Connection): void {
   io.openEpoch = -1;
   const lost = io.sentWrites.all();
   io.sentWrites.clear();
-  io.appInFlight = 0;
+  io.appInFlight = io.unconfirmedSectors = 0;
   for (const request of lost) losePart(connection, request, bit);
   for (const request of lost) settle(request);
   retire(resource);

@@ -1,6 +1,6 @@
 /** May requests of a device go on, and does its disk take writes? */
-import { type Device } from '../../objects';
-import { ConnectionState, DiskState } from '../../../control/contract/states';
+import { type Connection, type Device, type PeerDevice } from '../../objects';
+import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
 
 /** New requests of this device have to wait (engine.md 1.5, "blocked:upper"). */
 export const isBlocked = (device: Device): boolean =>
@@ -15,13 +15,24 @@ export const writableBacking = (device: Device) =>
 /** Bytes that may wait for the network, unless sndbuf-size is more. */
 const SEND_BUFFER = 4 << 20;
 
+/** Writes that may wait in the transfer log for a slow link, each a few hundred bytes of memory. */
+const MOST_IN_LOG = 1 << 19;
+
+const sendBuffer = ({ options }: Connection): number => Math.max(SEND_BUFFER, options.sndbufSize);
+
+export const isQueueFull = (connection: Connection): boolean =>
+  connection.link.queuedDataBytes > sendBuffer(connection);
+
 /** Under protocol A no ack holds a writer back: full buffers do, ours and the peer's, or a slow link or disk would fill the memory. */
-export function isSendBufferFull({ resource }: Device): boolean {
-  for (const { options, link, now, io } of resource.connections) {
-    if (options.protocol !== 'A' || now.cstate !== ConnectionState.Connected) continue;
-    const room = Math.max(SEND_BUFFER, options.sndbufSize);
-    const unconfirmed = (resource.dagtag - (io.sentWrites.first()?.dagtag ?? resource.dagtag)) * 512;
-    if (link.queuedDataBytes > room || unconfirmed > room + options.maxBuffers * 4096) return true;
-  }
-  return false;
+export const isSendBufferFull = ({ peerDevices }: Device): boolean => peerDevices.some(holdsWriterBack);
+
+function holdsWriterBack({ connection, now, resource }: PeerDevice): boolean {
+  const { options, link, io } = connection;
+  if (options.protocol !== 'A' || connection.now.cstate !== ConnectionState.Connected) return false;
+  if (resource.io.logLength > MOST_IN_LOG) return true;
+  const room = sendBuffer(connection) + options.maxBuffers * 4096;
+  // Only P_OUT_OF_SYNC is added to what was queued before, and to the data of a resync.
+  if (now.repl === ReplicationState.Ahead || !now.replication) return link.queuedDataBytes > 4 * room;
+  const allowed = options.onCongestion === 'block' ? room : Math.max(room, options.congestionFill * 512);
+  return isQueueFull(connection) || io.unconfirmedSectors * 512 > allowed;
 }

@@ -42,7 +42,10 @@ export function barrierAcked(connection: Connection, barrier: number, setSize: n
   for (let next = io.sentWrites.first(); next?.epoch === barrier; next = io.sentWrites.first()) {
     writes.push(next);
     io.sentWrites.shift();
+    io.unconfirmedSectors -= next.payloadSectors;
   }
+  if (connection.options.onCongestion !== 'block')
+    io.confirmedAt = connection.resource.host.ports.scheduler.now();
   if (writes.length !== setSize)
     return `BAD! BarrierAck #${barrier} received with n_writes=${setSize}, expected n_writes=${writes.length}!`;
   for (const request of writes) stableOnPeer(connection, request);
@@ -64,6 +67,7 @@ export function stableConfirmed(
   for (let i = 0; i < count; i++) {
     const request = io.sentWrites.shift();
     if (request === undefined) break;
+    io.unconfirmedSectors -= request.payloadSectors;
     if (io.openEpochWrites > 0 && request.epoch === io.openEpoch) io.openEpochWrites--;
     stableOnPeer(connection, request);
   }

@@ -3,7 +3,7 @@
  * for the end of the previous epoch, goes to disk, is acknowledged, and is kept until the peer ack.
  */
 import { clearByWitness, clearWritten } from '../marks/clear-marks';
-import { DiskState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { type Connection, type PeerDevice } from '../../objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Retained } from '../../ports';
 import { type ExtentWaiter } from '../disk/activity-log';
@@ -222,6 +222,8 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
   }
   private clearsBits(): boolean {
     const { now, bitmapSlot } = this.peerDevice;
+    // Its source has gone Ahead since, and may have told of a newer write there.
+    if (now.repl === ReplicationState.Behind) return false;
     return (this.flags & DP.MAY_SET_IN_SYNC) !== 0 && bitmapSlot >= 0 && now.pdsk >= DiskState.Inconsistent;
   }
 

@@ -18,7 +18,7 @@ export function resendRequests(connection: Connection): void {
   const bit = bitOf(connection.peerNodeId);
   const kept = io.sentWrites.all();
   io.sentWrites.clear();
-  io.appInFlight = 0;
+  io.appInFlight = io.unconfirmedSectors = 0;
   for (const request of kept) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
     if (peerDevice === undefined || (request.completed && !request.keeps)) {

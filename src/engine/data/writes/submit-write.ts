@@ -5,7 +5,7 @@ import { bitOf, type WriteRequest, WriteStage } from './write-request';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { appendToLog, closeSentEpoch, noteSent, startNewEpoch } from './transfer-log';
 import { isConnected, sendDagtagIfNeeded, sendOutOfSync, sendWrite, writeFlags } from '../packet-sender';
-import { shouldReplicate } from '../../state/derived';
+import { isSyncSource, shouldReplicate } from '../../state/derived';
 import { watchRequests } from './request-timer';
 import { writeLocally } from '../disk/local-write';
 import { IntervalKind } from '../interval-set';
@@ -14,6 +14,7 @@ import { settle } from './complete-write';
 import { DP } from '../../../wire/packets';
 import { type ErrnoCode } from '../../ports';
 import { handleDiskError } from '../disk/disk-errors';
+import { watchCongestion } from '../congestion/detect-congestion';
 import { sameUuid } from '../../uuid/lineage';
 
 const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
@@ -83,17 +84,25 @@ export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, settle
   }
   // Under protocol A nothing but the loss of the connection says that the peer has not got it. An ack that comes all
   // the same (MAY_SET_IN_SYNC) does not hold up the completion.
-  if (connection.options.protocol === 'A') request.okMask |= bit;
+  if (connection.options.protocol !== 'A') return;
+  request.okMask |= bit;
+  watchCongestion(peerDevice);
 }
 function tellOutOfSync(peerDevice: PeerDevice, request: WriteRequest): void {
   const bitmap = request.backing?.bitmap;
   const slot = peerDevice.bitmapSlot;
   const isKnown = bitmap && slot >= 0 && bitmap.setRange(slot, request.sector, request.sectors) === 0;
-  // Before a full sync everything is marked, and yet another source may have brought it already.
-  if (isKnown && peerDevice.now.repl !== ReplicationState.StartingSyncS) return;
+  if (isKnown && hasOurBits(peerDevice)) return;
   sendOutOfSync(peerDevice, request.sector, request.sectors);
   // Asked for this block, another source is to have got the write.
   if (request.device.peerDevices.length > 1) sendDagtagIfNeeded(peerDevice.connection, request.dagtag);
+}
+/** A bit that is set here is set at the peer too, and stays so. */
+function hasOurBits({ now: { repl }, io, device, resource }: PeerDevice): boolean {
+  // Before a full sync everything is marked, and yet another source may have brought it already.
+  if (repl === ReplicationState.StartingSyncS) return false;
+  if (repl !== ReplicationState.Ahead && !isSyncSource(repl)) return true;
+  return device.peerDevices.length === 1 && (resource.io.logHead?.dagtag ?? Infinity) > io.replicatedUpTo;
 }
 
 /**

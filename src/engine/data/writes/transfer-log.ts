@@ -80,6 +80,7 @@ export function noteSent(connection: Connection, request: WriteRequest): void {
   io.openEpoch = request.epoch;
   io.openEpochWrites++;
   io.sentWrites.push(request);
+  io.unconfirmedSectors += request.payloadSectors;
 }
 
 // --- the end of requests, in order of the log

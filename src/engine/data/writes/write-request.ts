@@ -100,6 +100,10 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   get bytes(): number {
     return this.sectors * 512;
   }
+  /** What it puts on the network. */
+  get payloadSectors(): number {
+    return this.operation === 'write' ? this.sectors : 0;
+  }
   onExtentsActive(error: ErrnoCode): void {
     this.flow.extentsActive(this, error);
   }
@@ -108,6 +112,8 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   }
   /** As a task: answers the application. */
   run(): void {
+    // It may stay in the transfer log for as long as a slow link takes.
+    if (!this.keeps) this.data = NO_DATA;
     this.waiter.onIoDone(this.error);
   }
 }

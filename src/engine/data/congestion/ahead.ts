@@ -1,0 +1,114 @@
+/** The congested side of pull-ahead, from entering Ahead until it becomes SyncSource (engine.md 10.9, wire-protocol.md 8.7). */
+import { ReplicationState, Role } from '../../../control/contract/states';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { type Connection, type PeerDevice, type Resource } from '../../objects';
+import { type TimerWaiter } from '../../ports';
+import { isSyncSource, resyncSuspended } from '../../state/derived';
+import { afterDeferred, changeState } from '../../state/transaction';
+import { announceAllMarks } from '../marks/peer-marks';
+import { exceedsResyncLimit } from '../resync/parallel-resyncs';
+import { runBeforeResyncHelper } from '../resync/resync-start';
+import { isTimeToCatchUp, LOOK_INTERVAL } from './catch-up-policy';
+
+/** Congestion within so many milliseconds of leaving Ahead is a relapse, unless that resync has ended and the writer had paused. */
+const RELAPSE_WITHIN = 60_000;
+
+/** All volumes of a connection go Ahead together, so that the peer keeps one point in time of them all. */
+export function pullAhead(connection: Connection, volumes: readonly PeerDevice[], edit: () => void): void {
+  const { resource, io } = connection;
+  const { scheduler } = resource.host.ports;
+  const unannounced = volumes.filter(({ now }) => !isSyncSource(now.repl));
+  const isRelapse = unannounced.length < volumes.length || scheduler.now() - io.leftAheadAt < RELAPSE_WITHIN;
+  io.relapses = isRelapse ? io.relapses + 1 : 0;
+  changeInOrder(resource, 'congestion', edit);
+  for (const peerDevice of volumes) {
+    peerDevice.io.replicatedUpTo = resource.dagtag;
+    peerDevice.lastReplState = ReplicationState.Established;
+  }
+  afterDeferred(resource, () => unannounced.filter(isAhead).forEach(announceAllMarks));
+  new AheadWatch(connection, volumes).lookLater();
+}
+
+/** Writes wait until the peer has been sent the new state: it has to know what they mean. */
+function changeInOrder(resource: Resource, tag: string, edit: () => void): void {
+  const devices = [...resource.devices];
+  for (const { io } of devices) io.suspendCount++;
+  changeState(resource, { hard: true, verbose: true, tag }, edit);
+  afterDeferred(resource, () => {
+    for (const device of devices) {
+      device.io.suspendCount--;
+      resource.host.dataActions.requestsMayGoOn(device);
+    }
+  });
+}
+
+const isAhead = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.Ahead;
+
+/** Runs on a timer. The kernel module looks only when a write is done, and stays Ahead if the writer stops before the queue has drained. */
+class AheadWatch implements TimerWaiter {
+  private readonly since: number;
+  /** Position in the stream of writes, and the sectors that the peer had yet to confirm there. */
+  private readonly dagtag: number;
+  private readonly backlog: number;
+  private readonly decisions: readonly number[];
+  private lookedAt: { readonly time: number; readonly dagtag: number };
+
+  constructor(
+    private readonly connection: Connection,
+    private readonly volumes: readonly PeerDevice[],
+  ) {
+    const { resource, io } = connection;
+    this.since = resource.host.ports.scheduler.now();
+    this.dagtag = resource.dagtag;
+    this.backlog = io.unconfirmedSectors;
+    this.decisions = volumes.map(({ resyncsDecided }) => resyncsDecided);
+    this.lookedAt = { time: this.since, dagtag: this.dagtag };
+  }
+  lookLater(): void {
+    this.connection.resource.host.ports.scheduler.after(LOOK_INTERVAL, this);
+  }
+  onTimer(): void {
+    const { connection } = this;
+    const { resource, io, options } = connection;
+    const waiting = this.volumes.filter((one, i) => isAhead(one) && one.resyncsDecided === this.decisions[i]);
+    if (waiting.length === 0) return;
+    const time = resource.host.ports.scheduler.now();
+    const writeRate = (resource.dagtag - this.lookedAt.dagtag) / Math.max(1, time - this.lookedAt.time);
+    this.lookedAt = { time, dagtag: resource.dagtag };
+    this.lookLater();
+    if ((io.sentWrites.first()?.dagtag ?? Infinity) <= this.dagtag) return;
+    const linkRate = this.backlog / Math.max(1, io.confirmedAt - this.since);
+    const facts = { elapsed: time - this.since, writeRate, linkRate, relapses: io.relapses };
+    if (options.onCongestion !== 'pull-ahead' || isTimeToCatchUp(facts))
+      for (const peerDevice of waiting) if (isReady(peerDevice)) catchUp(peerDevice, writeRate === 0);
+  }
+}
+
+function isReady(peerDevice: PeerDevice): boolean {
+  const { io, now, device, connection, resource } = peerDevice;
+  if (io.repliesOut.size > 0 || io.unacked > 0 || !hasFollowed(peerDevice)) return false;
+  if (resource.twopc.local !== undefined || resource.twopc.remoteActive || device.writingNewCurrentUuid)
+    return false;
+  // A paused resync would make the peer Inconsistent for nothing. One that was promoted waits for it with its I/O.
+  const wouldPause = resyncSuspended(now, device.now) || exceedsResyncLimit(device);
+  return !wouldPause || connection.now.peerRole === Role.Primary;
+}
+
+/** What it said before it was Behind has all arrived. A kernel module that was Inconsistent already does not tell. */
+const hasFollowed = ({ lastReplState, uuids }: PeerDevice): boolean =>
+  lastReplState === ReplicationState.Behind || ((uuids?.flags ?? 0n) & UUID_FLAG.KNOWS_HOLES) === 0n;
+
+/** No bitmaps are exchanged: the peer has been told of every block. */
+function catchUp(peerDevice: PeerDevice, isIdle: boolean): void {
+  const { connection, device, resource } = peerDevice;
+  // The watch lets go of it while the handler runs.
+  peerDevice.resyncsDecided++;
+  runBeforeResyncHelper(peerDevice, 'source', () => {
+    if (!isAhead(peerDevice)) return;
+    connection.io.leftAheadAt = isIdle ? -Infinity : resource.host.ports.scheduler.now();
+    changeInOrder(resource, 'postponed-resync', () => {
+      peerDevice.next.repl = ReplicationState.SyncSource;
+      peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
+    });
+  });
+}

@@ -1,0 +1,44 @@
+/** The other side of pull-ahead: from Behind to SyncTarget (engine.md 10.9). */
+import { ReplicationState } from '../../../control/contract/states';
+import { type PeerDevice } from '../../objects';
+import { afterDeferred, changeState } from '../../state/transaction';
+import { adoptInitialUuid } from '../../uuid/resync-uuids';
+import { WhenDone } from '../disk/meta-data-target';
+import { markAllForOthers } from '../marks/peer-marks';
+import { exceedsResyncLimit } from '../resync/parallel-resyncs';
+import { runBeforeResyncHelper } from '../resync/resync-start';
+
+const BUSY_MILLISECONDS = 10;
+
+/**
+ * The peer has become SyncSource, and its next packets may be writes. They are not read until before-resync-target has seen the consistent
+ * disk, and the meta-data say Inconsistent. `done` is called in any case, unless the connection ends.
+ */
+export function catchUpFromBehind(peerDevice: PeerDevice, done: () => void): void {
+  const { device, resource, connection } = peerDevice;
+  const { life } = connection.io;
+  const step = (next: () => void) => (): void => {
+    if (life !== connection.io.life) return;
+    if (peerDevice.now.repl === ReplicationState.Behind && device.backing !== undefined) next();
+    else done();
+  };
+  const awaitOldWrites = step(() => {
+    if (connection.io.activeDiskIo > 0)
+      resource.host.ports.scheduler.after(BUSY_MILLISECONDS, { onTimer: awaitOldWrites });
+    else runBeforeResyncHelper(peerDevice, 'target', storeBitmap, done);
+  });
+  const storeBitmap = step(() => {
+    if (device.backing === undefined) return;
+    markAllForOthers(peerDevice, device.backing.bitmap);
+    device.backing.writeAll(new WhenDone(becomeTarget));
+  });
+  const becomeTarget = step(() => {
+    adoptInitialUuid(peerDevice);
+    changeState(resource, { hard: true, verbose: true, tag: 'postponed-resync' }, () => {
+      peerDevice.next.repl = ReplicationState.SyncTarget;
+      peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
+    });
+    afterDeferred(resource, () => resource.host.dataActions.syncMetadata(device, () => done()));
+  });
+  awaitOldWrites();
+}

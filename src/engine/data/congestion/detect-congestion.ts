@@ -1,0 +1,78 @@
+/** on-congestion: a link that does not keep up with the writer is left behind or dropped (engine.md 10.9). */
+import { StateCode } from '../../../control/contract/codes';
+import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../../objects';
+import { noteRefusal } from '../../refusals';
+import { isSyncSource, isVerify, shouldReplicate } from '../../state/derived';
+import { logLine } from '../../state/object-log';
+import { changeState } from '../../state/transaction';
+import { isConnected } from '../packet-sender';
+import { isQueueFull } from '../writes/may-write';
+import { pullAhead } from './ahead';
+
+/** A write was sent to this peer, or has to wait for room. The state changes in a task, since a commit may be what let the write go on. */
+export function watchCongestion({ connection, device }: PeerDevice): void {
+  const { io, options, resource } = connection;
+  if (options.onCongestion === 'block' || io.congestionDue || !thresholdReached(connection, device)) return;
+  io.congestionDue = true;
+  resource.host.ports.scheduler.soon({
+    run: () => {
+      io.congestionDue = false;
+      handleCongestion(connection, device);
+    },
+  });
+}
+
+/**
+ * Resync data count only when they fill the send buffer. The kernel module always counts them, so that any write can end a resync that
+ * uses the link well.
+ */
+function thresholdReached(connection: Connection, { backing }: Device): string | undefined {
+  const { io, options } = connection;
+  const { congestionFill, congestionExtents } = options;
+  const fill = io.unconfirmedSectors + (isQueueFull(connection) ? io.resyncInFlight : 0);
+  if (congestionFill > 0 && fill >= congestionFill)
+    return `Congestion-fill threshold reached (${fill} >= ${congestionFill})`;
+  const extents = backing?.activityLog.referenced ?? 0;
+  if (extents < congestionExtents || io.sentWrites.length === 0) return undefined;
+  return `Congestion-extents threshold reached (${extents} >= ${congestionExtents})`;
+}
+
+function handleCongestion(connection: Connection, device: Device): void {
+  const { resource, options } = connection;
+  const text = thresholdReached(connection, device);
+  if (text === undefined || options.onCongestion === 'block' || !isConnected(connection)) return;
+  const disconnects = options.onCongestion === 'disconnect';
+  const volumes = connection.peerDevices.filter(disconnects ? hasOwnCopy : mayGoAhead);
+  // A two-phase commit may be about to set another replication state.
+  if (volumes.length === 0 || (!disconnects && isCommitting(resource))) return;
+  const edit = (): void => {
+    if (disconnects) connection.next.cstate = ConnectionState.Disconnecting;
+    else for (const { next } of volumes) next.repl = ReplicationState.Ahead;
+  };
+  // A slow writer is better than one that is suspended or gets errors.
+  const verdict = changeState(resource, { prepare: true }, edit);
+  if (verdict === StateCode.NoQuorum || verdict === StateCode.NoUpToDateDisk) return;
+  logLine(device, 'info', text);
+  if (!disconnects) return pullAhead(connection, volumes, edit);
+  noteRefusal(connection, { kind: 'congestion' });
+  changeState(resource, { hard: true, verbose: true, tag: 'congestion' }, edit);
+}
+
+const isCommitting = ({ twopc }: Resource): boolean => twopc.local !== undefined || twopc.remoteActive;
+
+const hasOwnCopy = ({ device, now }: PeerDevice): boolean =>
+  device.now.disk === DiskState.UpToDate && shouldReplicate(now);
+
+function mayGoAhead(peerDevice: PeerDevice): boolean {
+  const { repl } = peerDevice.now;
+  if (!hasOwnCopy(peerDevice) || peerDevice.bitmapSlot < 0) return false;
+  if (repl === ReplicationState.SyncSource) return !isAboutToFinish(peerDevice);
+  return repl === ReplicationState.Established || isSyncSource(repl) || isVerify(repl);
+}
+
+/** All that the target lacks is on its way. One more round trip gives it a consistent disk, so that is waited for. */
+function isAboutToFinish(peerDevice: PeerDevice): boolean {
+  const { connection, resource } = peerDevice;
+  return resource.host.dataActions.outOfSyncBits(peerDevice) * 8 <= connection.io.resyncInFlight;
+}
