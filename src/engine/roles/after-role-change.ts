@@ -1,6 +1,7 @@
 /** What follows a committed change of the own role, before the command is answered (engine.md 8.1). */
 import { ConnectionState } from '../../control/contract/states';
 import { type Resource } from '../objects';
+import { clearOwedUuid } from '../state/arm-new-uuid';
 import { newCurrentUuid } from '../uuid/new-current-uuid';
 import { withoutPrimaryBit } from '../uuid/lineage';
 
@@ -36,7 +37,7 @@ export function afterPromotion(resource: Resource, forced: boolean, done: () => 
     if (device.backing === undefined) continue;
     open++;
     newCurrentUuid(device, true, () => {
-      device.newCurrentUuidOwed = false;
+      clearOwedUuid(device);
       resource.host.dataActions.newCurrentUuidSettled(device);
       oneDone();
     });

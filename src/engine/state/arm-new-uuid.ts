@@ -4,7 +4,7 @@
  * Whether one is needed then is decided in uuid/node-data.ts.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type Resource } from '../objects';
+import { type Device, type Resource } from '../objects';
 import { oweNewCurrentUuid } from '../uuid/generation';
 import { isAbsentAndInSync, isLostDiskCurrent } from '../uuid/node-data';
 import { hasAccessibleData } from './derived';
@@ -61,4 +61,10 @@ export function oweUuidToAbsentDisks({ now, devices }: Resource): void {
   if (now.role !== Role.Primary) return;
   for (const device of devices)
     if (!device.newCurrentUuidOwed && device.peerDevices.some(isAbsentAndInSync)) oweNewCurrentUuid(device);
+}
+
+/** The owed UUID has been created, or is not needed. A report that came meanwhile may have made the next one necessary. */
+export function clearOwedUuid(device: Device): void {
+  device.newCurrentUuidOwed = false;
+  oweUuidToAbsentDisks(device.resource);
 }

@@ -114,8 +114,9 @@ export function weakNodes(node: DeviceChange, side: Side): NodeMask {
   for (const peer of node.peers) {
     const { pdsk, repl } = peer[side];
     if (repl === ReplicationState.Ahead) continue;
-    // Whoever is Consistent does not follow into another generation until it is known to be UpToDate.
-    const getsWrites = pdsk === DiskState.UpToDate || pdsk === DiskState.Inconsistent;
+    // A Consistent peer takes no new UUID until it is known to be UpToDate. An Inconsistent one keeps that state while it is absent.
+    const getsWrites =
+      pdsk === DiskState.UpToDate || (pdsk === DiskState.Inconsistent && repl !== ReplicationState.Off);
     if (!getsWrites && pdsk !== DiskState.Negotiating) continue;
     strong |= nodeBit(peer.peerDevice.peerNodeId);
   }

@@ -2,6 +2,7 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type Connection } from '../objects';
 import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
+import { clearOwedUuid } from './arm-new-uuid';
 import { type ChangeState } from './deferred';
 
 export function resumeAfterFencing(connection: Connection, changeState: ChangeState): void {
@@ -25,7 +26,7 @@ export function resumeAfterFencing(connection: Connection, changeState: ChangeSt
     for (const { device, now } of peerDevices) {
       // A volume that does not get the next write stays behind, though its host is back.
       if (now.pdsk <= DiskState.Outdated) continue;
-      device.newCurrentUuidOwed = false;
+      clearOwedUuid(device);
       resource.host.dataActions.newCurrentUuidSettled(device);
     }
     clear();

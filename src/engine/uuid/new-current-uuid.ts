@@ -4,6 +4,7 @@ import { copySuperblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
+import { clearOwedUuid } from '../state/arm-new-uuid';
 import { weakNodes } from '../state/derived';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
@@ -250,7 +251,7 @@ function makeOwedNow(device: Device, done: Done): void {
     // Another peer was lost meanwhile, and shares this generation, maybe.
     if (settled && device.newCurrentUuidReasons !== reasons) return makeOwed(device, done);
     if (device.now.haveQuorum && beginToUse(device, () => ended(settled))) return;
-    if (settled) device.newCurrentUuidOwed = false;
+    if (settled) clearOwedUuid(device);
     device.writingNewCurrentUuid = false;
     device.resource.host.dataActions.newCurrentUuidSettled(device);
     const waiting = waitingForOwed.get(device) ?? [];

@@ -58,6 +58,11 @@ const ofOperators: Record<string, Deed> = {
     isIdle(node) &&
     cluster.peersOf(node).some((peer) => canReplace(peer, node)) &&
     ask(node, requests.invalidateRequest, cluster.invalidates(node)),
+  'invalidate-remote': (node, words) => {
+    const peer = words.host();
+    const request = requests.peerDeviceRequest('invalidate-remote', peer);
+    return node.isPrimary && node.diskIsUpToDate && ask(node, request, words.cluster.invalidates(peer));
+  },
   resize: (node, { cluster }) => {
     for (const each of cluster.nodes) each.growDisk(GROWTH);
     return ask(node, requests.resizeRequest);

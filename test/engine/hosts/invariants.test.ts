@@ -45,3 +45,17 @@ test('in the daemon that resource stops and says so; the write completes when th
   a.must({ command: 'resume-io', minor: 0 });
   cluster.expectDone(write);
 });
+
+test('a bitmap UUID that is cleared while the new current UUID is being stored is no violation: another one follows', () => {
+  const cluster = new QuorumCluster({ disks: 3 });
+  const [a, , c] = cluster.named;
+  cluster.promote(a);
+  cluster.kill(c);
+  const write = cluster.beginWrite(a, 0, 1);
+  cluster.untilLogged(a, 'new current UUID');
+  const slot = peerOf(a, c).device.backing?.superblock.peers[c.nodeId];
+  Object.assign(slot ?? {}, { bitmapUuid: 0n });
+  cluster.settle();
+  cluster.expectDone(write);
+  expect(slot?.bitmapUuid).not.toBe(0n);
+});
