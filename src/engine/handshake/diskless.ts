@@ -25,7 +25,8 @@ export function disklessHandshake(
     // Stricter than the kernel module: they are on the disk that this Primary has lost, if anywhere.
     logLine(peerDevice, 'error', 'Peer was restarted and may lack writes that it acknowledged.');
     noteVolumeRefusal(peerDevice, 'peer-lacks-writes');
-    return 'disconnect';
+    // An attach or a demotion ends this.
+    return 'retry';
   }
   if (uuids !== undefined && peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
     if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
