@@ -91,12 +91,24 @@ function send(pids: readonly number[], signal: NodeJS.Signals): void {
 export function signalHost(host: LabHost, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void {
   send(programsOf(host), signal);
 }
-/** Ends what runs on that host, at once. */
+/** A dying process loses its environment first. Its sockets and locks go with its last thread. */
+function holdsFiles(pid: number): boolean {
+  const status = statusOf(pid);
+  return status !== '' && !/^State:\s*Z[^]*^Threads:\s*1$/m.test(status);
+}
+
+/** Ends what runs on that host, at once. A daemon can be started there as soon as this returns. */
 export async function killPrograms(host: LabHost): Promise<void> {
-  while (programsOf(host).length > 0) {
-    signalHost(host, 'SIGKILL');
+  const killed = new Set<number>();
+  for (let running = programsOf(host); running.length > 0; running = programsOf(host)) {
+    send(running, 'SIGKILL');
+    for (const pid of running) killed.add(pid);
     await pause(1);
   }
+  const deadline = Date.now() + PATIENCE;
+  while ([...killed].some(holdsFiles) && Date.now() < deadline) await pause(1);
+  // This process must see its own connections to the daemon close.
+  await pause(1);
 }
 
 /** The keeper outlives a daemon, but not its host: I/O that waits for the next daemon fails. */

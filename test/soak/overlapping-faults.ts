@@ -19,7 +19,7 @@ interface Fault {
   end(): Promise<unknown>;
 }
 
-function faultsOf({ lab }: Surroundings): Fault[] {
+function faultsOf({ lab, log }: Surroundings): Fault[] {
   const link = async (one: LabHost, two: LabHost, change: Change): Promise<void> => {
     for (const direction of between([one], [two])) changeDirection(direction, change);
     await lookAgain([one, two]);
@@ -31,7 +31,11 @@ function faultsOf({ lab }: Surroundings): Fault[] {
   return lab.hosts.flatMap((host, index): Fault[] => {
     const { name } = host;
     // With a disk that fails, `up` ends before it connects.
-    const end = (): Promise<unknown> => startHost(lab, host).catch(() => drbdadm(lab, host, 'connect', 'r0'));
+    const end = (): Promise<unknown> =>
+      startHost(lab, host).catch((error: unknown) => {
+        log(String(error));
+        return drbdadm(lab, host, 'connect', 'r0');
+      });
     const mend = async (): Promise<void> => {
       await disk(host, 'mend');
       if (hostState(host) === 'up') await drbdadm(lab, host, 'attach', 'r0');
