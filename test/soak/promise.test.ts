@@ -5,7 +5,7 @@
  */
 import fs from 'node:fs';
 import { complaints } from '../../src/lab/conditions';
-import { drbdadm } from '../../src/lab/in-this-process';
+import { drbdadm, startDaemons } from '../../src/lab/in-this-process';
 import { labConfiguration } from '../../src/lab/lab-configuration';
 import { disksOf } from '../../src/lab/lab-host';
 import { labStatus } from '../../src/lab/lab-status';
@@ -86,6 +86,7 @@ test.each(chosen)(
         ),
     );
     try {
+      await startDaemons(lab);
       await makeReady(lab);
       let faults = 0;
       for (const end = Date.now() + SECONDS * 1000; Date.now() < end;) {
