@@ -119,7 +119,10 @@ kernel.test(
     expect(ownFlags() & DeviceFlag.MAY_LACK_WRITES).not.toBe(0);
     await trio.untilStatus(0, /disk:UpToDate[^]*node2 role:Secondary\s+peer-disk:UpToDate/);
     await trio.kernel(1).boot();
-    await trio.kernelUp(1);
+    // If the kernels meet while one of them resyncs us, the other may start its resync twice and go StandAlone.
+    await trio.kernelUp(1, [], [0]);
+    await trio.untilOursInSync();
+    await trio.kernel(1).sh('drbdsetup connect r0 2');
     await trio.untilAllUpToDate();
     expect(await trio.difference()).toBeUndefined();
   },

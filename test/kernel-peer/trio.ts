@@ -60,7 +60,7 @@ export class Trio {
     await this.ours.setup('new-current-uuid', '--clear-bitmap', '0');
     await this.untilAllUpToDate();
   }
-  async kernelUp(id: number, options: readonly string[] = []): Promise<void> {
+  async kernelUp(id: number, options: readonly string[] = [], connectsTo = others(id)): Promise<void> {
     const peers = others(id).map(
       (peer) => `drbdsetup new-peer r0 ${peer} --_name=node${peer} --protocol=C --connect-int=2 --ping-int=3
         drbdsetup new-path r0 ${peer} ipv4:10.0.2.15:${port(id, peer)} ipv4:10.0.2.2:${port(peer, id)}`,
@@ -70,9 +70,7 @@ export class Trio {
       ${peers.join('\n')}
       drbdmeta 0 v09 /dev/vda internal apply-al
       drbdsetup attach 0 /dev/vda /dev/vda internal
-      ${others(id)
-        .map((peer) => `drbdsetup connect r0 ${peer}`)
-        .join('\n')}`);
+      ${connectsTo.map((peer) => `drbdsetup connect r0 ${peer}`).join('\n')}`);
   }
   async oursUp(options: readonly string[] = []): Promise<void> {
     await this.ours.setup('new-resource', 'r0', '0', ...options);
@@ -111,9 +109,12 @@ export class Trio {
       .map((log, id) => `--- node${id}\n${log.trimEnd().split('\n').slice(-60).join('\n')}`)
       .join('\n');
   }
-  /** And nothing is marked: the last write of a crashed Primary is passed on a second after all have called themselves UpToDate. */
   async untilAllUpToDate(): Promise<void> {
     for (const id of [0, 1, 2]) await this.untilStatus(id, /disk:UpToDate[^]*(peer-disk:UpToDate[^]*){2}/);
+    await this.untilOursInSync();
+  }
+  /** The last write of a crashed Primary is passed on a second after all have called themselves UpToDate. */
+  async untilOursInSync(): Promise<void> {
     const settled = /(peer-disk:UpToDate.*\s+received:\d+ sent:\d+ out-of-sync:0 [^]*){2}/;
     let last = '';
     await until(
