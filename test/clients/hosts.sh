@@ -13,7 +13,10 @@ cut_power() {
   kill -9 "$pid"
   while [ -e "/proc/$pid" ]; do sleep 0.1; done
   rm "$base/$1/init"
-  for minor in $loops; do losetup -d "/dev/loop$((0x$minor))" || :; done
+  for minor in $loops; do
+    # A Secondary's read-only flag would stay for the next user of the loop device.
+    blockdev --setrw "/dev/loop$((0x$minor))" && losetup -d "/dev/loop$((0x$minor))" || :
+  done
 }
 cgroups=$(awk '$4 == "/" && / - cgroup2 / { print $5; exit }' /proc/self/mountinfo)
 case $command in

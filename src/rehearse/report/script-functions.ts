@@ -50,15 +50,23 @@ io() {
   shift
   on "$host" sh -c 'socket=$UDRBD_RUN_DIR/drbd$0.sock; exec qemu-io -f raw "$@" "nbd+unix:///?socket=$socket"' "$@"
 }
-# Begins to write and flush a block of its own. It is noted when it is acknowledged.
+# Writes and flushes a block of its own, which is noted when it is acknowledged.
+write_block() {
+  io "$1" "$2" -c "write -P $block $((block * 4))k 4k" -c flush >"$work/write-$block" 2>&1 && echo "$block" >>"$work/flushed"
+}
 begin_write() {
   block=$((block + 1))
-  { io "$1" "$2" -c "write -P $block $((block * 4))k 4k" -c flush >/dev/null 2>&1 && echo "$block" >>"$work/flushed"; } &
+  write_block "$@" &
   writer=$!
 }
+# Tries until the device can be opened: quorum may be on its way back.
 write() {
-  begin_write "$@"
-  wait "$writer" || differs "a write on $1 failed"
+  end=$(($(date +%s) + patience))
+  block=$((block + 1))
+  until write_block "$@"; do
+    [ "$(date +%s)" -lt "$end" ] || differs "a write on $1 failed: $(cat "$work/write-$block")"
+    sleep 0.2
+  done
 }
 # Sets $lost to yes if the device lacks a write that was acknowledged.
 check_writes() {
