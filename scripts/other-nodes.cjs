@@ -9,14 +9,14 @@ const path = require('node:path');
 
 const root = path.dirname(__dirname);
 const majors = process.argv.length > 2 ? process.argv.slice(2) : ['22', '24', '26'];
+/** What depends on Node's processes, sockets and OpenSSL, and on koffi's prebuilt library. */
 const TESTS = [
-  'test/e2e/(bad-input|clean-end|daemon-start|demo|failures|kill-both|package|resident|stacked)',
-  'test/drbdadm',
-  'test/control',
-  // These depend on Node's sockets and on its OpenSSL.
+  'test/e2e/(clean-end|daemon-start|demo|package|resident)',
+  'test/control/channel',
   'test/daemon/tcp-network',
   'test/security/peer-encryption',
 ];
+const MORE_WITH_NEWEST = ['test/e2e/(bad-input|failures|kill-both|stacked)', 'test/drbdadm', 'test/control'];
 const MINUTE = 60_000;
 
 function fetchNode(major, folder) {
@@ -28,10 +28,10 @@ function fetchNode(major, folder) {
   return status === 0 && fs.existsSync(program) ? program : undefined;
 }
 
-function runTests(program) {
+function runTests(program, tests) {
   const env = { ...process.env, PATH: `${path.dirname(program)}:${process.env.PATH}` };
   const jest = path.join(root, 'node_modules/jest/bin/jest.js');
-  const { status } = spawnSync(program, [jest, ...TESTS], {
+  const { status } = spawnSync(program, [jest, ...tests], {
     cwd: root,
     env,
     stdio: 'inherit',
@@ -52,7 +52,7 @@ function tryMajor(major) {
     }
     const { stdout } = spawnSync(program, ['--version'], { encoding: 'latin1' });
     process.stdout.write(`Node ${stdout.trim()}\n`);
-    return runTests(program);
+    return runTests(program, major === majors.at(-1) ? [...TESTS, ...MORE_WITH_NEWEST] : TESTS);
   } finally {
     fs.rmSync(folder, { recursive: true, force: true });
   }

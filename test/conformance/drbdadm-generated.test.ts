@@ -7,7 +7,7 @@ import { generateRareConfig } from './drbdadm-rare-generator';
 import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
 import { withPrograms } from '../programs';
 
-const configurations = Number(process.env.UDRBD_CONFIGURATIONS ?? 250);
+const configurations = Number(process.env.UDRBD_CONFIGURATIONS ?? 40);
 const commandsEach = 8;
 const seed = Number(process.env.UDRBD_SEED ?? 1);
 

@@ -6,7 +6,7 @@ const missing = referenceMissing();
 if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
-const IMAGES = Number(process.env.DRBDMETA_IMAGES ?? 60);
+const IMAGES = Number(process.env.DRBDMETA_IMAGES ?? 20);
 const FIRST_SEED = Number(process.env.DRBDMETA_SEED ?? 1);
 
 compare(

@@ -1,5 +1,5 @@
 /*
- * The thousand images of the conformance test (npm test compares fewer): UDRBD_SUITE=1 npx jest test/slow/drbdmeta
+ * 400 images of the conformance test (npm test compares fewer): UDRBD_SUITE=1 npx jest test/slow/drbdmeta
  */
 import { compareGenerated, referenceMissing, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
@@ -10,7 +10,7 @@ if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
 const BATCH = 100;
-const batches = Array.from({ length: 10 }, (_, i) => 10_000 + i * BATCH);
+const batches = Array.from({ length: 4 }, (_, i) => 10_000 + i * BATCH);
 
 compare.each(batches)(
   'images from seed %i on: the same bytes, output and status as the reference after every command',

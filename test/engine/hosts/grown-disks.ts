@@ -24,8 +24,10 @@ export const sizeOf = (host: TestHost): number => host.engine.minors.get(0)?.siz
 export const grow = (hosts: readonly TestHost[], bytes: number): void => {
   for (const host of hosts) host.machine.medium(DISK).size += bytes;
 };
-export const pattern = (seed: number): Uint8Array =>
-  Uint8Array.from({ length: 65536 }, (_, i) => (i * seed) & 255);
+export function pattern(seed: number): Uint8Array {
+  const period = Uint8Array.from({ length: 256 }, (_, i) => i * seed);
+  return new Uint8Array(Buffer.alloc(65536, period));
+}
 
 export function inSync(seed: number): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoHosts(seed);

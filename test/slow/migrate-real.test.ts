@@ -5,7 +5,7 @@ import path from 'node:path';
 import { migrateText } from '../../src/config/migrate/migrate';
 import { goldenConfigurations } from '../config/golden-configurations';
 import { drbdadm } from '../drbdadm/run-drbdadm';
-import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
+import { realDrbdadm, runReal, withoutNewCommands } from '../conformance/drbdadm-real';
 import { withPrograms } from '../programs';
 
 const withRealTool = withPrograms(realDrbdadm);
