@@ -76,5 +76,5 @@ export function whenFollowed(device: Device, former: bigint, done: () => void): 
 
 function giveUp(connection: Connection): void {
   logLine(connection, 'error', 'The peer has not confirmed the new current UUID, connecting again.');
-  connection.resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+  connection.resource.host.peerActions.failConnection(connection, ConnectionState.Timeout);
 }

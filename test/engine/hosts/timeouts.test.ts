@@ -1,6 +1,8 @@
 /** Peers and disks that stop answering (engine.md 6.3, 10.12). */
 import { ErrorCode } from '../../../src/control/contract/codes';
 import { ConnectionState, DiskState } from '../../../src/control/contract/states';
+import { parseHistory } from '../../../src/simulation/history/parse-history';
+import { playHistory } from '../../../src/simulation/history/play-history';
 import { type TestHost, twoInSync } from './two-hosts';
 
 const DISK = '/dev/sda';
@@ -32,6 +34,13 @@ test('a peer that does not finish a write within ko-count * timeout is dropped',
     'Remote failed to finish a request within 3000ms > ko-count (3) * timeout (10 * 0.1s)',
   );
   expect(a.kernelLog()).toContain('conn( Connected -> Timeout ) peer( Secondary -> Unknown ) [timeout]');
+});
+
+test('a peer that does not store a new current UUID within that time ends in Timeout too', () => {
+  const history = `hosts 3; primary a; write a 1; slow-disk b 100000; cut a c
+    write a 2, 40000 ms; wait, until a: has not confirmed the new current UUID
+    expect a connection b Timeout; mend b`;
+  expect(playHistory(parseHistory(history))).toBeUndefined();
 });
 
 test('with ko-count 0 the peer may take as long as it likes', () => {
