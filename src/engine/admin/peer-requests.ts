@@ -104,7 +104,11 @@ export function changeNetOptions(host: Host, request: ChangeNetOptions, answer: 
   if ('reply' in lookup) return answer(lookup.reply);
   const connection = lookup.found;
   const base = request.setDefaults ? undefined : connection.options;
-  const given: GivenNetOptions = { ...request.options, transport: connection.options.transport };
+  const given: GivenNetOptions = {
+    ...request.options,
+    transport: connection.options.transport,
+    'load-balance-paths': connection.options.loadBalancePaths,
+  };
   const options = netOptions(given, base);
   const wrong = checkNetOptions(host, options, connection) ?? checkRunning(connection, options);
   if (wrong !== undefined) return answer(refusal(wrong));
@@ -171,11 +175,13 @@ export function changePath(host: Host, request: ChangePath, answer: Answer): voi
       return answer(refuse(ErrorCode.InvalidRequest, 'Can not delete last path, use disconnect first!'));
     }
     destroyPath(connection, existing);
+    connection.link.balanced?.followPaths();
     return answer(OK);
   }
   const wrong = checkPath(host, connection, local, remote);
   if (wrong !== undefined) return answer(refusal(wrong));
   createPath(connection, { local, remote, established: false });
+  connection.link.balanced?.followPaths();
   answer(OK);
 }
 function checkPath(

@@ -8,7 +8,7 @@ import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
 import { logLine } from '../state/object-log';
 import { packetSpec } from '../../wire/packet-table';
-import { OFFER } from './offer';
+import { offerTo } from './offer';
 import { noteRefusal } from '../refusals';
 
 /** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
@@ -23,19 +23,22 @@ const SHARED_FEATURE_NAMES: readonly (readonly [number, string])[] = [
 ];
 
 export function sendFeatures(connection: Connection): void {
+  const offer = (connection.link.offer = offerTo(connection));
+  for (const peerDevice of connection.peerDevices)
+    peerDevice.replicationNext = peerDevice.peerReplicationNext = true;
   connection.link.sendData({
     type: 'P_CONNECTION_FEATURES',
     volume: 0,
-    protocolMin: OFFER.protocolMin,
-    features: OFFER.features,
-    protocolMax: OFFER.protocolMax,
+    protocolMin: offer.protocolMin,
+    features: offer.features,
+    protocolMax: offer.protocolMax,
     senderNodeId: connection.resource.nodeId,
     receiverNodeId: connection.peerNodeId,
   });
 }
 
 export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATURES'>): AgreeStep {
-  const agreement = agreeOnProtocol(OFFER, packet);
+  const agreement = agreeOnProtocol(connection.link.offer, packet);
   if (!agreement.agreed) {
     logLine(connection, 'error', agreement.reason);
     noteRefusal(connection, { kind: 'protocol-version', text: agreement.reason });

@@ -3,6 +3,7 @@
  * once: one that says nothing holds up nobody, and goes when there are too many or after a while.
  */
 import { type ByteStream, type Scheduler, type TimerHandle } from '../ports';
+import { CHUNK_HEADER_BYTES, writeChunkHeader } from '../../wire/chunks';
 import { type Path } from '../objects';
 import { HeldStream } from './held-stream';
 
@@ -14,13 +15,18 @@ const MAGIC_80 = 0x83740267;
 const INITIAL_META = 0xfff1;
 const INITIAL_DATA = 0xfff2;
 
-export function initialPacket(kind: StreamKind): Uint8Array {
-  const packet = new Uint8Array(8);
+/** `balanced`: as chunk number 0 (wire-protocol.md 4.6). */
+export function initialPacket(kind: StreamKind, balanced: boolean): Uint8Array {
+  const at = balanced ? CHUNK_HEADER_BYTES : 0;
+  const packet = new Uint8Array(at + 8);
   const view = new DataView(packet.buffer);
-  view.setUint32(0, MAGIC_80);
-  view.setUint16(4, kind === 'data' ? INITIAL_DATA : INITIAL_META);
+  if (balanced) writeChunkHeader(view, 0, 8);
+  view.setUint32(at, MAGIC_80);
+  view.setUint16(at + 4, kind === 'data' ? INITIAL_DATA : INITIAL_META);
   return packet;
 }
+const isInitialChunkHeader = (bytes: Uint8Array): boolean =>
+  bytes.every((byte, i) => byte === (i === 7 ? 8 : 0));
 function kindOfInitialPacket(packet: Uint8Array): StreamKind | undefined {
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength);
   if (view.getUint32(0) !== MAGIC_80 || view.getUint16(6) !== 0) return undefined;
@@ -38,6 +44,8 @@ export interface ArrivalWaiter {
   onArrived(): void;
   /** One was closed before it said what it is, or is not DRBD's. */
   onNotArrived(): void;
+  /** One is DRBD's, but with another value of load-balance-paths. `onNotArrived` follows. */
+  onOtherFraming(): void;
 }
 
 export class ArrivingStreams {
@@ -50,6 +58,7 @@ export class ArrivingStreams {
     private readonly scheduler: Scheduler,
     private readonly patience: number,
     private readonly waiter: ArrivalWaiter,
+    private readonly balanced: boolean,
   ) {}
 
   add(stream: ByteStream, path: Path): void {
@@ -57,9 +66,9 @@ export class ArrivingStreams {
       stream.destroy();
       return;
     }
-    const held = new HeldStream(stream, path, true);
+    const held = new HeldStream(stream, path, true, this.balanced);
     this.silent.set(held, this.scheduler.after(this.patience, { onTimer: () => this.drop(held) }));
-    held.awaitFirstPacket((first) => this.onFirstPacket(held, first));
+    held.awaitFirstPacket((first) => this.onFirstBytes(held, first));
   }
   take(): ArrivedStream | undefined {
     return this.arrived.shift();
@@ -69,6 +78,13 @@ export class ArrivingStreams {
     for (const { held } of this.arrived.splice(0)) held.destroy();
   }
 
+  private onFirstBytes(held: HeldStream, first: Uint8Array | 'failed'): void {
+    if (first === 'failed') return this.onFirstPacket(held, first);
+    const isChunk = isInitialChunkHeader(first);
+    if (isChunk && this.balanced) return held.awaitFirstPacket((packet) => this.onFirstPacket(held, packet));
+    if (isChunk || (this.balanced && kindOfInitialPacket(first) !== undefined)) this.waiter.onOtherFraming();
+    this.onFirstPacket(held, this.balanced ? 'failed' : first);
+  }
   private onFirstPacket(held: HeldStream, first: Uint8Array | 'failed'): void {
     const kind = first === 'failed' ? undefined : kindOfInitialPacket(first);
     if (kind === undefined) {

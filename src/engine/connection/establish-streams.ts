@@ -11,7 +11,8 @@ import {
   type TimerHandle,
 } from '../ports';
 import { type Connection, type Path } from '../objects';
-import { ArrivingStreams, initialPacket, type StreamKind } from './arriving-streams';
+import { noteRefusal } from '../refusals';
+import { type ArrivalWaiter, ArrivingStreams, initialPacket, type StreamKind } from './arriving-streams';
 import { HeldStream } from './held-stream';
 import { type IncomingInterest, type IncomingStreams } from './incoming-streams';
 
@@ -25,6 +26,8 @@ export interface EstablishWaiter {
   /** Nothing to connect to, or an error that no waiting mends: the connection goes StandAlone. */
   onCannotEstablish(reason: string): void;
 }
+
+export type TransportLog = (level: 'error' | 'warning' | 'info', text: string) => void;
 
 export class EstablishStreams implements ConnectWaiter {
   private readonly held: Partial<Record<StreamKind, HeldStream>> = {};
@@ -42,24 +45,39 @@ export class EstablishStreams implements ConnectWaiter {
     private readonly connection: Connection,
     private readonly incoming: IncomingStreams,
     private readonly waiter: EstablishWaiter,
-    private readonly logLine: (level: 'error' | 'warning' | 'info', text: string) => void,
+    private readonly logLine: TransportLog,
+    /** With load-balance-paths each path is established by itself. */
+    private readonly balancedPath?: Path,
   ) {
     const { scheduler } = connection.resource.host.ports;
-    this.arriving = new ArrivingStreams(scheduler, connection.options.pingTimeout * 4 * 100, {
+    const arrivals: ArrivalWaiter = {
       onArrived: () => this.acceptNext(),
       onNotArrived: () => {
         if (this.accepting) this.acceptFailed();
       },
-    });
+      onOtherFraming: () => this.refuseFraming(),
+    };
+    this.arriving = new ArrivingStreams(
+      scheduler,
+      connection.options.pingTimeout * 4 * 100,
+      arrivals,
+      this.isBalanced,
+    );
+  }
+  private get isBalanced(): boolean {
+    return this.balancedPath !== undefined;
+  }
+  private get paths(): readonly Path[] {
+    return this.balancedPath === undefined ? this.connection.paths : [this.balancedPath];
   }
 
   start(): void {
-    if (this.connection.paths.length === 0) {
+    if (this.paths.length === 0) {
       this.finish();
       this.waiter.onCannotEstablish('no path');
       return;
     }
-    this.interests = this.connection.paths.map((path) => ({
+    this.interests = this.paths.map((path) => ({
       path,
       options: this.connection.options,
       onIncoming: (stream: ByteStream) => this.arriving.add(stream, path),
@@ -99,10 +117,10 @@ export class EstablishStreams implements ConnectWaiter {
     let kind: StreamKind = stream.localIsGreater ? 'data' : 'control';
     if (data !== undefined) kind = 'control';
     else if (control !== undefined) kind = 'data';
-    if (kind === 'control') this.connection.resolveConflicts = false;
-    stream.write(initialPacket(kind));
+    if (kind === 'control' && !this.isBalanced) this.connection.resolveConflicts = false;
+    stream.write(initialPacket(kind, this.isBalanced));
     this.held[kind]?.destroy();
-    this.held[kind] = new HeldStream(stream, path);
+    this.held[kind] = new HeldStream(stream, path, false, this.isBalanced);
     this.afterStep();
   }
   onConnectFailed(error: ErrnoCode): void {
@@ -122,7 +140,7 @@ export class EstablishStreams implements ConnectWaiter {
   // --- steps
 
   private currentPath(): Path | undefined {
-    const { paths } = this.connection;
+    const { paths } = this;
     return paths[this.pathIndex % Math.max(1, paths.length)];
   }
   private tryConnect(): void {
@@ -182,8 +200,8 @@ export class EstablishStreams implements ConnectWaiter {
       this.logLine('info', 'initial paths crossed P - fail over');
       this.dropBoth();
     }
-    this.pathIndex = Math.max(0, this.connection.paths.indexOf(held.path));
-    if (kind === 'control') this.connection.resolveConflicts = true;
+    this.pathIndex = Math.max(0, this.paths.indexOf(held.path));
+    if (kind === 'control' && !this.isBalanced) this.connection.resolveConflicts = true;
     const older = this.held[kind];
     this.held[kind] = held;
     if (older !== undefined) {
@@ -202,6 +220,11 @@ export class EstablishStreams implements ConnectWaiter {
     this.warnedAboutStranger = true;
     if (this.coin()) this.acceptNext();
     else this.leaveAccept();
+  }
+  private refuseFraming(): void {
+    if (!this.warnedAboutStranger) this.logLine('error', 'load-balance-paths is not the same on both hosts');
+    this.warnedAboutStranger = true;
+    noteRefusal(this.connection, { kind: 'setting', option: 'load-balance-paths' });
   }
   private leaveAccept(): void {
     this.timer?.cancel();

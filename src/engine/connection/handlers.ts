@@ -128,6 +128,15 @@ function receiveReplicationNext(
   return 'ok';
 }
 
+function receiveReplication(peerDevice: PeerDevice, packet: PacketOf<'P_ENABLE_REPLICATION'>): HandlerResult {
+  const { resource, io } = peerDevice;
+  if (packet.enable === 0) io.replicatedUpTo = resource.dagtag;
+  changeState(resource, { tag: 'enable-replication', hard: true, verbose: true }, () => {
+    peerDevice.next.replication = packet.enable !== 0;
+  });
+  return 'ok';
+}
+
 const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_PROTOCOL', receiveProtocol),
   onConnection('P_PROTOCOL_UPDATE', always(onProtocolUpdate)),
@@ -158,6 +167,7 @@ const volumeHandlers: readonly [PacketName, VolumeHandler][] = [
   onVolume('P_UUIDS110', onUuids),
   onVolume('P_CURRENT_UUID', onCurrentUuid),
   onVolume('P_ENABLE_REPLICATION_NEXT', receiveReplicationNext),
+  onVolume('P_ENABLE_REPLICATION', receiveReplication),
 ];
 
 /** The replication state a bitmap is for becomes visible when the disk is attached for good: until then it waits. */

@@ -23,6 +23,8 @@ export class HeldStream implements StreamReceiver {
     readonly path: Path,
     /** The peer opened it. */
     readonly accepted = false,
+    /** It may join a connection that is running, so that the peer sends data before we take it over. */
+    private readonly mayCarryData = false,
   ) {
     stream.setReceiver(this);
   }
@@ -45,7 +47,9 @@ export class HeldStream implements StreamReceiver {
   }
 
   onBytes(bytes: Uint8Array): void {
-    if (this.held + bytes.length > MAX_HELD_BYTES) {
+    const isFull = this.held + bytes.length > MAX_HELD_BYTES;
+    if (isFull && this.mayCarryData) this.stream.pauseReading();
+    else if (isFull) {
       this.destroy();
       this.onClosed(0);
       return;

@@ -55,6 +55,7 @@ const now = (connection: Connection): number => connection.resource.host.ports.s
 
 function sendPing(connection: Connection): void {
   const { link } = connection;
+  link.balanced?.beforePing();
   link.sendControl({ type: 'P_PING', volume: NO_VOLUME });
   link.pingPending = true;
   link.controlDeadline = now(connection) + pingPatience(connection);

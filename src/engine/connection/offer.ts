@@ -1,4 +1,5 @@
-import { FEATURE } from '../../wire/features';
+import { FEATURE, type ProtocolOffer } from '../../wire/features';
+import { type Connection } from '../objects';
 
 /** What this engine speaks: every flag named here works. */
 export const OFFER = {
@@ -12,3 +13,13 @@ export const OFFER = {
     FEATURE.RESYNC_DAGTAG |
     FEATURE.TWOPC_V2,
 } as const;
+
+/**
+ * A resync without replication saves bandwidth on a long link, so it is offered under protocol A. With a third node the target would
+ * have to agree with several peers on when replication is back, and there it is not offered.
+ */
+export function offerTo({ options, peerDevices, resource }: Connection): ProtocolOffer {
+  const isWanted = peerDevices.some((peerDevice) => peerDevice.options.resyncWithoutReplication);
+  if (!isWanted || options.protocol !== 'A' || resource.connections.length > 1) return OFFER;
+  return { ...OFFER, features: OFFER.features | FEATURE.RESYNC_WITHOUT_REPLICATION };
+}

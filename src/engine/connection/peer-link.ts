@@ -3,7 +3,7 @@
  * What the packets mean is the business of receiver.ts and the handlers it calls.
  */
 import { encodePacket, packetSize } from '../../wire/encode';
-import { BEFORE_FEATURES, type WireContext } from '../../wire/features';
+import { BEFORE_FEATURES, type ProtocolOffer, type WireContext } from '../../wire/features';
 import { type Packet } from '../../wire/packets';
 import { PacketReader } from '../../wire/reader';
 import {
@@ -14,9 +14,11 @@ import {
   type StreamReceiver,
   type TimerHandle,
 } from '../ports';
+import { type BalancedPaths } from './balanced-paths';
 import { type EstablishStreams } from './establish-streams';
 import { type HandshakeTurn } from './handshake-turns';
 import { type HeldStream } from './held-stream';
+import { OFFER } from './offer';
 
 /** Where the life of the streams stands (engine.md 5.1-5.3). */
 export type LinkPhase =
@@ -52,11 +54,13 @@ export class PeerLink {
   phase: LinkPhase = 'down';
   context: WireContext = BEFORE_FEATURES;
   establishing: EstablishStreams | undefined;
+  balanced: BalancedPaths | undefined;
   turn: HandshakeTurn | undefined;
   dataReader = new PacketReader('data');
   controlReader = new PacketReader('control');
 
   // handshake, engine.md 5.3-5.4
+  offer: ProtocolOffer = OFFER;
   myChallenge: Uint8Array | undefined;
   handshakeReady = false;
   handshakeRetry = false;

@@ -6,7 +6,7 @@ import { ConnectionState } from '../../control/contract/states';
 import { PACKET_NAMES, type PacketName, packetSpec } from '../../wire/packet-table';
 import { describeFault } from '../../wire/fault';
 import { type PacketReader } from '../../wire/reader';
-import { type Connection } from '../objects';
+import { type Connection, type Path } from '../objects';
 import { peerFault, type PeerFault } from '../peer-fault';
 import { type ErrnoCode } from '../ports';
 import { type Host } from '../host';
@@ -24,9 +24,10 @@ import {
   sendFeatures,
   sendProtocol,
 } from './agree';
+import { BalancedPaths, type BalancedWaiter } from './balanced-paths';
 import { tuneStreams } from './tune-streams';
 import { encryptStreams } from './encrypt-streams';
-import { EstablishStreams, type EstablishedStreams } from './establish-streams';
+import { EstablishStreams, type EstablishedStreams, type TransportLog } from './establish-streams';
 import { HandshakeTurns } from './handshake-turns';
 import { IncomingStreams } from './incoming-streams';
 import { controlActivity, releasePingWaiters, startKeepAlive } from './keep-alive';
@@ -111,23 +112,28 @@ export class Receiver {
   private establish(connection: Connection): void {
     const { link } = connection;
     if (link.phase !== 'establishing') return;
-    link.establishing = new EstablishStreams(
-      connection,
-      this.incoming,
-      {
-        onEstablished: (streams) => this.awaitTurn(connection, streams),
-        onCannotEstablish: (reason) => {
-          logLine(connection, 'error', `Failed to initiate connection: ${reason}`);
-          noteRefusal(connection, { kind: 'cannot-listen', text: reason });
-          this.giveUp(connection);
-        },
+    const log: TransportLog = (level, text) => this.logTransport(connection, level, text);
+    const waiter: BalancedWaiter = {
+      onEstablished: (streams) => this.awaitTurn(connection, streams),
+      onCannotEstablish: (reason) => {
+        logLine(connection, 'error', `Failed to initiate connection: ${reason}`);
+        noteRefusal(connection, { kind: 'cannot-listen', text: reason });
+        this.giveUp(connection);
       },
-      (level, text) => this.logTransport(connection, level, text),
-    );
-    link.establishing.start();
+      onPathJoined: (path) => this.pathUp(connection, path),
+      onNotEncrypted: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
+    };
+    if (connection.options.loadBalancePaths) {
+      link.balanced = new BalancedPaths(connection, this.incoming, waiter, log);
+      link.balanced.followPaths();
+    } else {
+      link.establishing = new EstablishStreams(connection, this.incoming, waiter, log);
+      link.establishing.start();
+    }
   }
   private logTransport(connection: Connection, level: 'error' | 'warning' | 'info', text: string): void {
-    const line = `drbd ${connection.resource.name} tcp:${connection.name}: ${text}`;
+    const transport = connection.options.loadBalancePaths ? 'lb-tcp' : 'tcp';
+    const line = `drbd ${connection.resource.name} ${transport}:${connection.name}: ${text}`;
     this.host.ports.log.write(level, line);
   }
 
@@ -145,6 +151,8 @@ export class Receiver {
     connection.congested = false;
     link.establishing?.stop();
     link.establishing = undefined;
+    link.balanced?.stop();
+    link.balanced = undefined;
     link.endTurn();
     if (connection.now.cstate === ConnectionState.Disconnecting) link.closeGently();
     else link.close();
@@ -164,6 +172,10 @@ export class Receiver {
         this.events.onCleanup(connection, () => this.afterCleanup(connection));
       });
     });
+  }
+  private pathUp(connection: Connection, path: Path): void {
+    path.established = true;
+    this.events.onPathChanged(connection, path);
   }
   private pathsDown(connection: Connection): void {
     for (const path of connection.paths) {
@@ -248,7 +260,7 @@ export class Receiver {
     link.establishing = undefined;
     lookAtDisks(connection, () => {
       if (link.attempt === attempt && link.phase === 'establishing') {
-        if (connection.options.tls) this.encryptFirst(connection, streams);
+        if (connection.options.tls && link.balanced === undefined) this.encryptFirst(connection, streams);
         else this.onEstablished(connection, streams);
         return;
       }
@@ -263,19 +275,19 @@ export class Receiver {
     encryptStreams(connection, streams, {
       isWanted,
       onEncrypted: (encrypted) => this.onEstablished(connection, encrypted),
-      onFailed: (reason, lasting) => {
-        logLine(connection, 'error', `TLS handshake failed: ${reason}`);
-        noteRefusal(connection, { kind: 'tls', text: reason });
-        if (lasting) this.giveUp(connection);
-        else this.retry(connection);
-      },
+      onFailed: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
     });
+  }
+  private onNotEncrypted(connection: Connection, reason: string, lasting: boolean): void {
+    logLine(connection, 'error', `TLS handshake failed: ${reason}`);
+    noteRefusal(connection, { kind: 'tls', text: reason });
+    if (lasting) this.giveUp(connection);
+    else this.retry(connection);
   }
   private onEstablished(connection: Connection, streams: EstablishedStreams): void {
     const { link } = connection;
     link.phase = 'features';
-    streams.path.established = true;
-    this.events.onPathChanged(connection, streams.path);
+    this.pathUp(connection, streams.path);
     this.limitDataWait(connection, connection.options.pingTimeout * 4 * 100, () => {
       if (link.phase === 'features') logLine(connection, 'error', 'timeout while waiting for feature packet');
       this.retry(connection);

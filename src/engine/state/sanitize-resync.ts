@@ -1,7 +1,7 @@
 /** Sanitize: which peer may run its resync now, and its consequences (engine.md 2.3, S11-S14, S24). */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isSyncSource, isSyncTarget, resyncSuspended } from './derived';
-import { type OpenDeviceChange, type OpenPeerDeviceChange, type Side } from './state-change';
+import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange, type Side } from './state-change';
 
 /** A running target keeps its place unless another needs this many bits (1 MiB) less. */
 const BITS_WORTH_A_SWITCH = 256;
@@ -78,7 +78,11 @@ export function pauseOtherPeers(node: OpenDeviceChange, peer: OpenPeerDeviceChan
 }
 
 /** S24: is replication to and from an Inconsistent side on? */
-export function settleReplication(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
+export function settleReplication(
+  change: OpenChange,
+  node: OpenDeviceChange,
+  peer: OpenPeerDeviceChange,
+): void {
   const connected = (side: Side): boolean => peer.link[side].cstate === ConnectionState.Connected;
   const weAre = (side: Side): boolean => node[side].disk === DiskState.Inconsistent && connected(side);
   const peerIs = (side: Side): boolean => peer[side].pdsk === DiskState.Inconsistent && connected(side);
@@ -89,7 +93,10 @@ export function settleReplication(node: OpenDeviceChange, peer: OpenPeerDeviceCh
   if ((peerIs('new') && !peerIs('old')) || (isSyncSource(peer.new.repl) && !isSyncSource(peer.old.repl))) {
     peer.new.replication = peerDevice.replicationNext;
   }
-  if (peer.old.pdsk === DiskState.Inconsistent && peer.new.pdsk !== DiskState.Inconsistent) {
+  // The target asks a Secondary for no flush: it may be about to finish, and would miss the first writes.
+  const promotes =
+    change.old.role !== Role.Primary && change.new.role === Role.Primary && isSyncSource(peer.old.repl);
+  if (promotes || (peer.old.pdsk === DiskState.Inconsistent && peer.new.pdsk !== DiskState.Inconsistent)) {
     peer.new.replication = true;
   }
 }

@@ -112,7 +112,7 @@ function sanitizeDevice(
     consumeGotStable(peer, notes);
     compareWithDisklessPrimary(node, peer, notes);
     distrustPeerDisk(change, node, peer, goodPeer);
-    settleReplication(node, peer);
+    settleReplication(change, node, peer);
   }
   for (const peer of node.peers) distrustOlderPeer(change, node, peer);
   settleQuorum(node, notes);

@@ -111,7 +111,8 @@ function withCongestion(plain: ClusterSettings, random: RandomStream): ClusterSe
     'congestion-fill': random.pick([8, 32, 128]),
     ...(random.chance(0.3) && { 'csums-alg': 'crc32c' }),
   };
-  return { ...plain, net };
+  const peerDevice = { ...plain.peerDevice, 'resync-without-replication': random.chance(0.7) };
+  return { ...plain, net: { ...net, 'load-balance-paths': random.chance(0.2) }, peerDevice };
 }
 /** DRBD's guide allows two Primaries among two hosts, with protocol C and stonith. */
 function withFencing(plain: ClusterSettings, random: RandomStream): ClusterSettings {
@@ -176,7 +177,7 @@ function plainSettings(random: RandomStream, hosts: number): ClusterSettings {
       ...(random.chance(0.3) ? { 'cram-hmac-alg': 'sha1', 'shared-secret': 'secret' } : {}),
     },
     disk: { 'al-extents': 67, ...(random.chance(0.2) ? { 'md-flushes': true } : {}) },
-    peerDevice: { 'resync-rate': 20000, 'c-min-rate': 0 },
+    peerDevice: { 'resync-rate': 20000, 'c-min-rate': 0, 'resync-without-replication': false },
     diskless: new Set(),
     quorum: false,
     copies: false,

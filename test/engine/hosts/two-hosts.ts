@@ -13,6 +13,9 @@ import { World } from '../../../src/simulation/world/world';
 export const DATA_SECTORS = 32768;
 const DISK = '/dev/sda';
 
+/** Each host has one in another network, for a second path. */
+export const secondAddress = (address: string): string => address.replace('10.0.0.', '10.0.1.');
+
 export class TestHost {
   host: Host | undefined;
   device: ExportedDevice | undefined;
@@ -32,7 +35,7 @@ export class TestHost {
     bitmapBlockSize = 4096,
     sectors = DATA_SECTORS,
   ) {
-    const machine = world.addHost(name, [address]);
+    const machine = world.addHost(name, [address, secondAddress(address)]);
     machine.addDisk(DISK, diskSizeFor(sectors, slots));
     createMetadata({ medium: machine.medium(DISK), index: INDEX_INTERNAL }, slots, bitmapBlockSize);
   }

@@ -61,8 +61,8 @@ function markFor(peerDevice: PeerDevice, sector: number, sectors: number): void 
       if (interval instanceof ResyncInterval && interval.source === peerDevice)
         interval.marked.push({ sector, sectors });
     });
-  // A running scan may have passed the place already.
-  if (io.resync && now.repl === ReplicationState.SyncTarget)
+  // A running scan may have passed the place already. Without replication that is for the next pass, or this one would never end.
+  if (io.resync && now.repl === ReplicationState.SyncTarget && now.peerReplication)
     io.resync.nextBit = Math.min(io.resync.nextBit, Math.floor(sector / 8));
 }
 

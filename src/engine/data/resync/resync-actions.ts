@@ -16,6 +16,7 @@ import { changeState } from '../../state/transaction';
 import { resyncGrownArea, syncNewStorage } from './new-storage';
 import { reconsiderResyncLimit } from './parallel-resyncs';
 import { catchUpFromBehind } from '../congestion/behind';
+import { announcePeerReplication } from './without-replication';
 import { reconsiderResyncAfter } from './resync-after';
 
 function prepareVerifyRun(peerDevice: PeerDevice): void {
@@ -105,6 +106,5 @@ export const resyncActions: ResyncActions = {
     reconsiderResyncAfter(device);
     reconsiderResyncLimit(device.resource.host);
   },
-  // Writes are always replicated to a target: RESYNC_WITHOUT_REPLICATION is not offered.
-  announcePeerReplication: () => undefined,
+  announcePeerReplication,
 };

@@ -17,6 +17,7 @@ import { decideRate, leastRequest, paceOf } from './rate-controller';
 import { judgeSource, passEnded } from './resync-end';
 import { rateSettings, ResyncRequest, type ResyncRun } from './resync-run';
 import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';
+import { enableReplication, isWorthAnotherPass, lacksReplication } from './without-replication';
 
 const TICK = 100;
 /** Blocks of 4 KiB in the largest request. */
@@ -268,6 +269,10 @@ export function checkPassEnd(run: ResyncRun): boolean {
   if (run.againFrom < Infinity && left > 0) return false;
   if (awaitsFlush(device.resource) || sourcePrepares(run.peerDevice)) return false;
   if (bitmap.findNext(bitmapSlot, run.nextBit) >= 0) return false;
+  if (lacksReplication(device) && !isWorthAnotherPass(run, left)) {
+    enableReplication(run, () => scheduleTick(run, 0));
+    return true;
+  }
   if (left > 0 && run.failed === 0) {
     run.lastPassBits = left;
     run.nextBit = 0;
@@ -289,13 +294,26 @@ function markBeforePass(run: ResyncRun): boolean {
   peerDevice.io.newMarks = false;
   if (markAllForOthers(peerDevice, backing.bitmap) === 0 && !newMarks) return false;
   run.persisting++;
+  // Without replication new bits come all the time: they wait, or the bitmap would never be on disk when blocks are to be requested.
+  const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice);
   backing.writeAll(
     new WhenDone((error) => {
       run.persisting--;
-      if (error === 0 && isRunning(run)) scheduleTick(run, 0);
+      if (error === 0 && readOn) tick(run);
+      else if (error === 0 && isRunning(run)) scheduleTick(run, 0);
+      readOn?.();
     }),
   );
   return true;
+}
+/** Returns what ends the pause. */
+function pauseReading({ connection, resource }: PeerDevice): () => void {
+  const { link } = connection;
+  const { generation } = link;
+  link.pauseData();
+  return () => {
+    if (generation === link.generation) resource.host.peerActions.resumeReading(connection);
+  };
 }
 /** *In commit.* The target's turn has come, or come again. */
 export function continueAsTarget(run: ResyncRun): void {

@@ -7,7 +7,7 @@ import { DiskState, ReplicationState, Role } from '../../../control/contract/sta
 import { NO_VOLUME } from '../../../wire/features';
 import { type Connection, type Resource } from '../../objects';
 import { isSyncTarget } from '../../state/derived';
-import { type StateChange } from '../../state/state-change';
+import { type PeerDeviceChange, type Side, type StateChange } from '../../state/state-change';
 import { isConnected } from '../packet-sender';
 import { type ResyncRun } from '../resync/resync-run';
 import { flushPeerAck, startNewEpoch } from './transfer-log';
@@ -28,16 +28,16 @@ const takesPart = (connection: Connection): boolean =>
 /** Answers are awaited: the pass does not end. */
 export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
-/** Deferred (engine.md 2.7 step 6): a resync began, or whoever owed an answer is gone. */
+/** Deferred (engine.md 2.7 step 6): a resync began or got replication, or whoever owed an answer is gone. */
 export function followFlushes(change: StateChange): void {
   const { resource } = change;
   cancelLost(resource);
-  const begins = change.devices.some(({ peers }) =>
-    peers.some(
-      ({ old: before, new: after }) =>
-        !isSyncTarget(before.repl) && isSyncTarget(after.repl) && after.peerReplication,
-    ),
-  );
+  const begins = change.devices.some(({ peers }) => {
+    const syncsWithReplication = (peer: PeerDeviceChange, side: Side): boolean =>
+      isSyncTarget(peer[side].repl) &&
+      peers.every((one) => one[side].peerReplication || one[side].repl === ReplicationState.Off);
+    return peers.some((peer) => !syncsWithReplication(peer, 'old') && syncsWithReplication(peer, 'new'));
+  });
   if (begins) askPrimaries(resource);
 }
 

@@ -1,0 +1,35 @@
+/**
+ * resync-without-replication, on the target (engine.md 12.5): its source only tells which blocks are written, so a block that is written
+ * often crosses the link once in each pass. The last pass needs replication, or it would never end.
+ */
+import { FEATURE } from '../../../wire/features';
+import { type Device, type PeerDevice } from '../../objects';
+import { afterDeferred, changeState } from '../../state/transaction';
+import { isConnected } from '../packet-sender';
+import { type ResyncRun } from './resync-run';
+
+/** Some peer does not send us its writes. */
+export const lacksReplication = ({ peerDevices }: Device): boolean =>
+  peerDevices.some(({ now, connection }) => !now.peerReplication && isConnected(connection));
+
+/** The pass that has left so many bits has halved them. */
+export const isWorthAnotherPass = ({ failed, lastPassBits }: ResyncRun, left: number): boolean =>
+  failed === 0 && left > 0 && left < lastPassBits / 2;
+
+/** `goOn` is called when the peers were told, and a Primary was asked for the flush that proves that we know of all its earlier writes. */
+export function enableReplication(run: ResyncRun, goOn: () => void): void {
+  const { device, resource } = run.peerDevice;
+  run.persisting++;
+  changeState(resource, { tag: 'enable-peer-replication', hard: true, verbose: true }, () => {
+    for (const { next } of device.peerDevices) next.peerReplication = true;
+  });
+  afterDeferred(resource, () => {
+    run.persisting--;
+    goOn();
+  });
+}
+
+export function announcePeerReplication({ connection, device }: PeerDevice): void {
+  if (isConnected(connection) && (connection.agreedFeatures & FEATURE.RESYNC_WITHOUT_REPLICATION) !== 0)
+    connection.link.sendData({ type: 'P_ENABLE_REPLICATION', volume: device.vnr, enable: 1 });
+}
