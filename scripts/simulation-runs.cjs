@@ -18,6 +18,8 @@ const RUNS = [
   { mix: 'large', hosts: 2, from: 1, seeds: 10 },
   { mix: 'reopen', hosts: 2, from: 1, seeds: 100 },
   { mix: 'reopen', hosts: 3, from: 1, seeds: 100 },
+  { mix: 'slow', hosts: 2, from: 1, seeds: 40 },
+  { mix: 'slow', hosts: 3, from: 1, seeds: 20 },
   { mix: 'fenced', from: 1, seeds: 200 },
 ];
 

@@ -1,5 +1,7 @@
 /** A real kernel DRBD 9 in a virtual machine that a command given by the environment boots. */
 import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
 import { promisify } from 'node:util';
 
 const execute = promisify(execFile);
@@ -23,6 +25,10 @@ export function onKernel(suite: string): { readonly lab: KernelLab | undefined; 
   );
   return { lab: undefined, test: test.skip };
 }
+
+const LB_TCP = 'drbd_transport_lb-tcp';
+export const hasBalancingTransport = ({ modules }: KernelLab): boolean =>
+  fs.existsSync(path.join(modules, `${LB_TCP}.ko`));
 
 export class KernelHost {
   private constructor(
@@ -55,6 +61,7 @@ export class KernelHost {
     ];
     for (const port of ports) words.push('--forward', `${port}:${port}`);
     words.push('--load', 'drbd_transport_tcp');
+    if (hasBalancingTransport(lab)) words.push('--load', LB_TCP);
     const host = new KernelHost(lab, name, disk, words);
     await host.boot();
     return host;

@@ -10,7 +10,6 @@ export const MEGABYTES = 16;
 /** Bytes of the volume's data: what precedes internal meta-data on a disk of 16 MiB. */
 export const DATA_BYTES = 16344 * 1024;
 const GUEST_PORT = 17788;
-const OUR_PORT = 17789;
 
 export interface PairOptions {
   readonly net?: readonly string[];
@@ -24,15 +23,17 @@ export class Pair {
     readonly directory: string,
     readonly kernel: KernelHost,
     readonly ours: DaemonHost,
+    /** The kernel's first port. Ours is the next one, and the two after that are for a second path. */
+    readonly port: number,
   ) {}
 
   /** Boots the kernel host. */
-  static async start(lab: KernelLab): Promise<Pair> {
+  static async start(lab: KernelLab, port = GUEST_PORT): Promise<Pair> {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-kernel-'));
     const disk = path.join(directory, 'kernel.img');
     const name = `udrbd-${process.pid}`;
-    const kernel = await KernelHost.start(lab, name, disk, MEGABYTES, [GUEST_PORT]);
-    return new Pair(directory, kernel, new DaemonHost(directory, 'ours'));
+    const kernel = await KernelHost.start(lab, name, disk, MEGABYTES, [port, port + 2]);
+    return new Pair(directory, kernel, new DaemonHost(directory, 'ours'), port);
   }
   async end(): Promise<void> {
     await this.ours.stop();
@@ -61,7 +62,7 @@ export class Pair {
       drbdsetup new-minor r0 0 0${options.diskless === 'kernel' ? ' --diskless' : ''}
       drbdsetup new-peer r0 0 --_name=ours ${net}
       ${(options.peerDevice ?? []).length === 0 ? '' : `drbdsetup peer-device-options r0 0 0 ${options.peerDevice?.join(' ')}`}
-      drbdsetup new-path r0 0 ipv4:10.0.2.15:${GUEST_PORT} ipv4:10.0.2.2:${OUR_PORT}
+      drbdsetup new-path r0 0 ipv4:10.0.2.15:${this.port} ipv4:10.0.2.2:${this.port + 1}
       ${options.diskless === 'kernel' ? '' : 'drbdsetup attach 0 /dev/vda /dev/vda internal'}
       drbdsetup connect r0 0`);
   }
@@ -88,8 +89,8 @@ export class Pair {
       'new-path',
       'r0',
       '1',
-      `ipv4:127.0.0.1:${OUR_PORT}`,
-      `ipv4:127.0.0.1:${GUEST_PORT}`,
+      `ipv4:127.0.0.1:${this.port + 1}`,
+      `ipv4:127.0.0.1:${this.port}`,
     );
     if (options.diskless !== 'ours') await this.oursAttach();
     await this.ours.setup('connect', 'r0', '1');

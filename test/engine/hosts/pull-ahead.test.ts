@@ -1,13 +1,15 @@
 /** on-congestion: a writer is not held back by a slow link, and the peer catches up afterwards. */
 import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
+import { INDEX_INTERNAL } from '../../../src/metadata/layout';
+import { createMetadata, diskSizeFor } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';
 import { peerOf } from './inside';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
 
 const KIB = 1024;
 const MIB = KIB * KIB;
-const PULL_AHEAD = { protocol: 'A', 'on-congestion': 'pull-ahead', 'congestion-fill': 512 };
+const PULL_AHEAD = { protocol: 'A', 'on-congestion': 'pull-ahead', 'congestion-fill': 512 } as const;
 
 /** 20 Mbit/s, and 50 ms there and back. */
 function slowDown(world: World, from: TestHost, to: TestHost): void {
@@ -140,4 +142,65 @@ test('the writer waits for the link if going Ahead would cost quorum', () => {
   burst(a, file, 2 * MIB, 1);
   expect(timesAhead(a)).toBe(0);
   expectToCatchUp(world, a, b);
+});
+
+test('before-resync-target sees the consistent disk, although the source replicates again', () => {
+  const { world, a, b } = twoInSync(1);
+  // Not agreed at the connect, so that the resync runs with replication.
+  a.must({
+    command: 'net-options',
+    resource: 'r0',
+    peerNodeId: b.nodeId,
+    options: PULL_AHEAD,
+    setDefaults: false,
+  });
+  slowDown(world, a, b);
+  const file = a.open(true);
+  b.machine.helperScript = ({ command }) =>
+    command === 'before-resync-target' ? { exitCode: 0, takes: 2000 } : undefined;
+  burst(a, file, 2 * MIB, 1);
+  world.runUntil(() => a.replication(b) === ReplicationState.SyncSource, 10_000);
+  const before = b.contents();
+  burst(a, file, 64 * KIB, 2);
+  world.run(1500);
+  expect([b.disk, Buffer.compare(before, b.contents())]).toEqual([DiskState.Outdated, 0]);
+  expectToCatchUp(world, a, b);
+});
+
+test('a node that is promoted while Behind reads the newest data, and catches up', () => {
+  const { world, a, b, file } = congestedPair();
+  burst(a, file, 2 * MIB, 1);
+  a.machine.input(() => file.close());
+  world.run(300);
+  a.secondary();
+  expect(b.replication(a)).toBe(ReplicationState.Behind);
+  b.primary();
+  const there = b.open(true);
+  expect(b.read(there, 2 * MIB - 4 * KIB, 4 * KIB)[0]).toBe(1);
+  expect(b.write(there, MIB, new Uint8Array(4 * KIB).fill(2))).toBe(0);
+  expectToCatchUp(world, a, b);
+  expect(a.contents()[MIB]).toBe(2);
+});
+
+test('all volumes go Ahead together, and come back', () => {
+  const { world, a, b, file } = congestedPair();
+  const disk = { backingDevice: '/dev/sdb', metaDevice: '/dev/sdb', metaIndex: INDEX_INTERNAL };
+  for (const host of [a, b]) {
+    host.machine.addDisk('/dev/sdb', diskSizeFor(2048, 1));
+    createMetadata({ medium: host.machine.medium('/dev/sdb'), index: INDEX_INTERNAL }, 1);
+    host.must({ command: 'new-minor', resource: 'r0', minor: 1, volume: 1, options: {} });
+    host.must({ command: 'attach', minor: 1, ...disk, options: {} });
+    world.run(1000);
+  }
+  a.must({ command: 'new-current-uuid', minor: 1, clearBitmap: true, forceResync: false });
+  world.run(1000);
+  const states = (): ReplicationState[] => peerOf(b, a).connection.peerDevices.map(({ now }) => now.repl);
+  burst(a, file, 2 * MIB, 1);
+  burst(a, a.open(true), 64 * KIB, 2);
+  world.run(300);
+  expect(states()).toEqual([ReplicationState.Behind, ReplicationState.Behind]);
+  expect(b.machine.medium('/dev/sdb').readNow(0, 1)[0]).not.toBe(2);
+  expectToCatchUp(world, a, b);
+  expect(states()).toEqual([ReplicationState.Established, ReplicationState.Established]);
+  expect(b.machine.medium('/dev/sdb').readNow(0, 1)[0]).toBe(2);
 });

@@ -9,7 +9,7 @@ const OURS = UUID_FLAG.KEEPS_MARKS | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS
 
 /**
  * Left out on both sides: pings follow the clock, P_UNPLUG_REMOTE is a hint of the block layer, and the others belong
- * to RESYNC_WITHOUT_REPLICATION, which is not offered.
+ * to RESYNC_WITHOUT_REPLICATION, which is not offered under protocol C.
  */
 const DROPPED: readonly Packet['type'][] = [
   'P_PING',

@@ -6,7 +6,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { type ControlRequest } from '../../../src/control/contract/requests';
-import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
+import {
+  ConnectionState,
+  DiskState,
+  ReplicationState,
+  replicationStateName,
+} from '../../../src/control/contract/states';
 import { type Device, type PeerDevice } from '../../../src/engine/objects';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
@@ -67,8 +72,17 @@ class Player {
       if (words[0] === 'drbdsetup') this.drbdsetup(host, words.slice(1), step.exit);
       else if (words[0] === 'ev') this.wait(host, part);
       else if (words[0] === 'wr') this.write(host, words);
+      else if (words[0] === 'relay') this.relay(host, words);
     }
     this.world.run(300);
+  }
+
+  /** `relay stop|resume|cut PEER`: the recording's relay held back what this host sent, or closed the streams. */
+  private relay(host: TestHost, [, action, peer = '']: readonly string[]): void {
+    const { network } = this.world;
+    if (action === 'stop') network.blackhole(host.address, this.host(peer).address);
+    else if (action === 'cut') network.resetStreams(host.address, this.host(peer).address);
+    else network.heal(host.address, this.host(peer).address);
   }
 
   private drbdsetup(host: TestHost, words: readonly string[], exit: number): void {
@@ -130,6 +144,9 @@ class Player {
         return { command: verb, minor: 0, clearBitmap: options['clear-bitmap'] === true, forceResync: false };
       case 'invalidate-remote':
         return { command: verb, ...peer, volume: 0, resetBitmap: options['reset-bitmap'] !== false };
+      case 'pause-sync':
+      case 'resume-sync':
+        return { command: verb, ...peer, volume: 0 };
       case 'disk-options':
         return { command: verb, minor: 0, ...change };
       case 'detach':
@@ -153,6 +170,8 @@ class Player {
     } else if (text.includes('replication:Established peer-disk:UpToDate')) {
       reached = () =>
         peer()?.now.repl === ReplicationState.Established && peer()?.now.pdsk === DiskState.UpToDate;
+    } else if (text.includes("'replication:")) {
+      reached = () => text.includes(`:${replicationStateName(peer()?.now.repl ?? ReplicationState.Off)}'`);
     } else if (text.includes('disk:UpToDate')) {
       reached = () => device()?.now.disk === DiskState.UpToDate;
     } else if (text.includes('disk:Diskless')) {
@@ -181,7 +200,7 @@ class Player {
 }
 
 const COMPARED =
-  /role\(|conn\(|peer\(|disk\(|pdsk\(|repl\(|susp|quorum\(|UUID|uuid_compare|persisting|cleared|Resync done|Began|Resumed|missed|Cluster is now|State change failed|Failed: |strategy/;
+  /role\(|conn\(|peer\(|disk\(|pdsk\(|repl\(|susp|quorum\(|UUID|uuid_compare|persisting|cleared|Resync done|Began|Resumed|missed|Cluster is now|State change failed|Failed: |strategy|Congestion/;
 const LEFT_OUT = /Preparing|primary_nodes|weak_nodes=|Committing|exposed UUID|peer's current UUID/;
 
 /** Without numbers, identifiers and what depends on features that only one side has. */

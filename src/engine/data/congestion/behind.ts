@@ -1,5 +1,5 @@
 /** The other side of pull-ahead: from Behind to SyncTarget (engine.md 10.9). */
-import { ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { type PeerDevice } from '../../objects';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { adoptInitialUuid } from '../../uuid/resync-uuids';
@@ -34,6 +34,9 @@ export function catchUpFromBehind(peerDevice: PeerDevice, done: () => void): voi
   });
   const becomeTarget = step(() => {
     adoptInitialUuid(peerDevice);
+    changeState(resource, { hard: true, verbose: true, tag: 'resync-after-behind' }, () => {
+      device.next.disk = DiskState.Inconsistent;
+    });
     changeState(resource, { hard: true, verbose: true, tag: 'postponed-resync' }, () => {
       peerDevice.next.repl = ReplicationState.SyncTarget;
       peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
