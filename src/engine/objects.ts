@@ -382,6 +382,11 @@ export class PeerDevice {
   rsStartUuid = 0n;
   /** The generation that it was being synced to by us when the connection was lost; 0 when there is no such doubt. */
   mayHaveReached = 0n;
+  /** The current UUID that it last reported for its disk, and the one before. */
+  reportedUuid = { uuid: 0n, former: 0n, since: 0 };
+  /** It was lost when we `assumed` a UUID that it may not have stored (uuid/unstored-uuid.ts). */
+  unstoredUuid:
+    { readonly assumed: bigint; readonly stored: bigint; readonly isInconsistent: boolean } | undefined;
   resyncFinishedPdsk: DiskState = DiskState.DUnknown;
 
   /** Replaced whole, and by nobody but connection/announce.ts. */

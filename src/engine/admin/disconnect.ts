@@ -4,7 +4,7 @@ import { ConnectionState, DiskState, Role } from '../../control/contract/states'
 import { NO_VOLUME } from '../../wire/features';
 import { type Connection } from '../objects';
 import { QUORUM_OFF } from '../options';
-import { noteFarPrimaries } from '../state/far-primaries';
+import { noteFarPrimaries } from '../state/note-far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
 import { whenStateChanges } from '../state/waiters';
 import { changeWord } from '../twopc/change-words';

@@ -3,7 +3,7 @@ import { stateCodeText, isSuccess, StateCode } from '../../control/contract/code
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type Connection } from '../objects';
-import { noteFarPrimaries } from '../state/far-primaries';
+import { noteFarPrimaries } from '../state/note-far-primaries';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
 import { changeWord } from '../twopc/change-words';

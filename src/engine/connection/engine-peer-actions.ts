@@ -9,7 +9,7 @@ import { type Host } from '../host';
 import { type NodeMask, hasNode } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
 import { QUORUM_OFF } from '../options';
-import { noteFarPrimaries } from '../state/far-primaries';
+import { noteFarPrimaries } from '../state/note-far-primaries';
 import { changeState, refreshDerivedState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
 import { EMPTY_CHANGE } from '../twopc/change-words';

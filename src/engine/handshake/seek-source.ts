@@ -40,7 +40,7 @@ export function seekSource(device: Device, looks = 1): void {
 
 /** Outdated or Consistent. A later generation is found by comparing; within ours the marks of both sides say what differs. */
 function catchUp(device: Device, sources: readonly PeerDevice[]): void {
-  if (device.resource.now.role === Role.Primary || hasReconcileHold(device)) return;
+  if (hasReconcileHold(device)) return;
   const current = currentUuidOf(device);
   const ahead = sources.find((source) => hasGoneOnFrom(source, current));
   if (ahead !== undefined) {
@@ -48,6 +48,7 @@ function catchUp(device: Device, sources: readonly PeerDevice[]): void {
     resyncAfterUnstable(ahead, false);
     return;
   }
+  if (device.resource.now.role === Role.Primary) return;
   const source = sources.find((peer) => isEqualButForMarks(peer));
   if (source === undefined) return;
   const stillWanted = (): boolean => isLeftAlone(committedDevice(device)) && isEqualButForMarks(source);

@@ -17,6 +17,7 @@ import { overrideByDisks } from './override-by-disks';
 import { type Decision, isSource, isSplitBrain, type Strategy, strategyName } from './strategy';
 import { applyPolicies } from './sync-policies';
 import { afterUnheardEnd } from './unheard-end';
+import { afterUnstoredUuid } from './unstored-uuid-resync';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
 export type HandshakeResult =
@@ -83,10 +84,12 @@ export function compareWhileConnected(
 /** The kernel says nothing of this comparison. */
 function decideConnected(view: View, byDisks: boolean): Strategy {
   const decision = compare(view);
-  if (!byDisks) return decision.strategy;
   const disks = { own: view.ownDisk, peer: view.peerDisk };
   const { agreedProtocol } = view.peerDevice.connection;
-  return overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol) ?? decision.strategy;
+  const demanded = byDisks
+    ? overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol)
+    : undefined;
+  return afterUnstoredUuid(view, decision.rule, demanded ?? decision.strategy);
 }
 /** What a comparison with this connected peer would lead to; nothing is done about it. */
 export function strategyWhileConnected(peerDevice: PeerDevice): Strategy | undefined {

@@ -3,7 +3,6 @@
  * marks for it still count from the generation before, and tell all that it lacks: no full sync is needed, although neither side finds the
  * target's generation among the source's bitmap identifiers.
  */
-import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../objects';
 import { sameUuid } from '../uuid/lineage';
 import { readBitmapUuid } from '../uuid/peer-uuids';
@@ -20,14 +19,7 @@ export function afterUnheardEnd(
   if (rule === 'history-self' && mayHaveReached !== 0n && sameUuid(peer.current, mayHaveReached))
     return { kind: 'source', how: 'use-bitmap' };
   const countsFrom = peer.bitmap[self.nodeId] ?? 0n;
-  // After a restart we do not know where the resync began. A source of ours does, and sets all bits if it has to.
-  const sourceDecides =
-    (peer.flags & UUID_FLAG.KEEPS_MARKS) !== 0n && (self.flags & UUID_FLAG.RECONNECT) === 0n;
-  if (
-    rule === 'history-peer' &&
-    readBitmapUuid(countsFrom) === 'behind' &&
-    (sourceDecides || sameUuid(countsFrom, rsStartUuid))
-  )
+  if (rule === 'history-peer' && readBitmapUuid(countsFrom) === 'behind' && sameUuid(countsFrom, rsStartUuid))
     return { kind: 'target', how: 'use-bitmap' };
   return undefined;
 }

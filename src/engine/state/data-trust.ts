@@ -40,7 +40,7 @@ const isOther = (device: Device, uuid: bigint): boolean =>
   uuid !== 0n && !sameUuid(uuid, currentUuidOf(device));
 
 /** A generation that a disk was never at. */
-function isUnknownTo({ backing }: Device, uuid: bigint): boolean {
+export function isUnknownTo({ backing }: Device, uuid: bigint): boolean {
   if (backing === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
   const { currentUuid } = backing.superblock;
   if (currentUuid === 0n || currentUuid === UUID_JUST_CREATED) return false;

@@ -1,5 +1,6 @@
 /** Deferred actions: what follows a committed change outside of its transaction, in order (engine.md 2.7). */
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { outdateBehindDisklessPeer } from './behind-diskless-peer';
 import { type ChangeOptions } from './change-options';
 import { clearAfterConnectWithoutResync, deferPeerDevice, type PeerOutlook } from './deferred-peer';
 import { deferDevice } from './deferred-device';
@@ -25,6 +26,7 @@ export function runDeferred(change: StateChange, changeState: ChangeState): void
     for (const peer of node.peers) deferPeerDevice(change, node, peer, outlook);
   }
   for (const node of change.devices) deferDevice(change, node);
+  for (const node of change.devices) outdateBehindDisklessPeer(node, changeState);
   deferRoles(change);
   resource.host.dataActions.followFlushes(change);
   for (const link of change.links) deferLink(change, link, changeState);

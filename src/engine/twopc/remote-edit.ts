@@ -5,7 +5,7 @@ import { type PacketOf } from '../../wire/packets';
 import { hasNode, NO_NODES } from '../node-mask';
 import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../objects';
 import { hasLetGo } from '../state/data-trust';
-import { noteFarPrimaries } from '../state/far-primaries';
+import { noteFarPrimaries } from '../state/note-far-primaries';
 import { votesNeeded } from '../state/quorum';
 import { raiseDisk } from '../state/raise-disk';
 import { sameUuid } from '../uuid/lineage';

@@ -46,7 +46,7 @@ export function whenFollowed(device: Device, former: bigint, done: () => void): 
   const isSettled = (): boolean => {
     // Another Primary has created the next one, or our disk is gone: nobody will confirm this one.
     if (!sameUuid(currentUuidOf(device), current)) return true;
-    // A peer whose disk has failed names the UUID that it could not store.
+    // A peer whose disk has failed may name the UUID that it could not store.
     const silent = awaited.filter((peer) => !isAt(peer, current) || !isFollower(peer));
     awaited = silent.filter(isFollower);
     for (const peer of silent) if (!awaited.includes(peer)) noteUnconfirmed(peer, former);

@@ -55,6 +55,20 @@ function dataByOwnDisk(device: Device, node: number): NodeData {
   return isOlder(bitmapUuid, superblock.currentUuid) ? 'older' : 'maybe-current';
 }
 
+/** Within a transaction: every other disk is known to be behind ours. */
+export function isOnlyCurrentDisk(device: Device): boolean {
+  if (!hasOwnData(device)) return false;
+  const superblock = superblockOf(device);
+  return otherNodes(device).every((node) => {
+    const peer = device.peerDeviceOf(node);
+    const { flags, bitmapUuid } = slotOf(superblock, node);
+    if ((flags & PeerFlag.HAVE_BITMAP) === 0 && (peer === undefined || !wantsBitmap(peer))) return true;
+    if (peer === undefined || !isOlder(bitmapUuid, superblock.currentUuid)) return false;
+    if (peer.next.repl === ReplicationState.WFBitMapS) return true;
+    return !hasNode(device.mayBeOnCurrent, node) && device.resource.host.dataActions.outOfSyncBits(peer) > 0;
+  });
+}
+
 /** It takes a new current UUID when it is sent one. */
 export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
   repl !== ReplicationState.Ahead && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);

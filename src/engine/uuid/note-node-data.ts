@@ -11,6 +11,7 @@ import { currentUuidOf } from '../state/data-trust';
 import { mayHaveBecomeUpToDate } from '../state/lost-target';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../state/state-change';
 import { setBitmapUuid } from './generation';
+import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
 
 /** Part of every commit. */
@@ -23,6 +24,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       device.mayBeOnCurrent &= ~bit;
     if (mayHaveBecomeUpToDate(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
       device.mayBeOnCurrent |= bit;
+    noteUnstoredUuid(peer);
   }
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.lostDiskUuid =

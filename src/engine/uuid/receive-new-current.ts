@@ -81,7 +81,9 @@ export const isLeftBehind = ({ device, now }: PeerDevice, weak: NodeMask): boole
 function announce(from: PeerDevice, got: NodeMask): void {
   const { device } = from;
   const { peerActions, dataActions } = device.resource.host;
-  dataActions.syncMetadata(device, () => {
+  dataActions.syncMetadata(device, (error) => {
+    // Peers take this for a confirmation. They hear of the failed disk instead.
+    if (error !== 0) return;
     for (const peerDevice of device.peerDevices) {
       const { repl, pdsk } = peerDevice.now;
       const follows =

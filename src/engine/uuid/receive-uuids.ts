@@ -17,6 +17,7 @@ import { markDirty, setBitmapUuid, setCurrentUuid, superblockOf, UUID_JUST_CREAT
 import { sameUuid } from './lineage';
 import { type PeerUuids } from './peer-uuids';
 import { isLeftBehind, receiveNewCurrent } from './receive-new-current';
+import { noteReportedUuid } from './unstored-uuid';
 import { noteUsed, skippedUuids } from './unused-uuids';
 import { logOwnUuids } from './uuid-log';
 
@@ -30,6 +31,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     if (skippedUuids(device).length === 0) noteUsed(device);
     host.dataActions.generationStored(peerDevice);
   }
+  noteReportedUuid(peerDevice, received);
   if (crossedOurGeneration(peerDevice, received)) received.currentUuid = device.exposedUuid;
   const lackedWrites = peerMayLackWrites(peerDevice);
   peerDevice.uuids = received;

@@ -5,7 +5,7 @@
  * first possible return for as long as it meets new states; every other choice on its way becomes a history of its own.
  */
 import { type Step } from '../history/parse-history';
-import { type Finding } from '../managed/finding';
+import { type Finding, isPassing, worstOf } from '../managed/finding';
 import { type Layout, symmetryClasses } from '../managed/layout';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { possibleFaults, possibleReturns, stepOf } from '../managed/open-faults';
@@ -27,7 +27,7 @@ export interface Failure extends Finding {
 interface Exploration {
   readonly runs: number;
   readonly states: number;
-  /** Shortest first. Nothing is explored beyond a failure. */
+  /** Shortest first. Only a stale read and a full sync are explored beyond. */
   readonly failures: readonly Failure[];
 }
 interface ExploreOptions {
@@ -67,11 +67,8 @@ class Explorer {
     let runs = 0;
     for (const [faults, branches] of this.branches.entries())
       for (const branch of branches) {
-        const failure = this.run(branch, faults);
+        this.run(branch, faults);
         runs++;
-        if (failure === undefined) continue;
-        this.failures.push(failure);
-        this.options.onFailure?.(failure);
       }
     const cost = ({ steps }: Failure): number =>
       steps.length + steps.filter(({ pause }) => pause !== 'settle').length / 100;
@@ -86,18 +83,29 @@ class Explorer {
     return stateKey(cluster, this.classes, this.options.placement === 'all');
   }
 
-  private run(branch: Branch, faults: number): Failure | undefined {
+  private run(branch: Branch, faults: number): void {
     const steps = [...branch.before];
     const { findings } = withCluster(this.layout, (cluster) => {
       for (const step of steps) playStep(cluster, step);
+      // The run that had these steps as its own has reported them.
+      cluster.findings.length = 0;
       let { origin } = branch;
       for (let step: Step | undefined = branch.step; step !== undefined;) {
         steps.push(step);
         origin = this.advance(cluster, steps, origin, faults);
-        step = cluster.findings.length > 0 ? undefined : this.visit(cluster, [...steps], origin, faults);
+        if (!cluster.findings.every(isPassing)) return;
+        for (const finding of cluster.findings.splice(0)) this.fail(finding, steps);
+        step = this.visit(cluster, [...steps], origin, faults);
       }
     });
-    return findings[0] && { ...findings[0], steps };
+    const worst = worstOf(findings);
+    if (worst !== undefined) this.fail(worst, steps);
+  }
+
+  private fail(finding: Finding, steps: readonly Step[]): void {
+    const failure = { ...finding, steps: [...steps] };
+    this.failures.push(failure);
+    this.options.onFailure?.(failure);
   }
 
   /** Plays the last of the steps, and notes the faults that can interrupt it. Returns the state in which it ends. */

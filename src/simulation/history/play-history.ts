@@ -10,6 +10,7 @@ import { comeToRest } from '../cluster/come-to-rest';
 import { drbdEngine } from '../cluster/drbd-engine';
 import { judgeAtRest } from '../cluster/judge-at-rest';
 import { failureOf, Violation } from '../cluster/violation';
+import { worstOf } from '../managed/finding';
 import { layoutOf } from '../managed/layout';
 import { playManaged } from '../managed/play-managed';
 import { EvenStream } from '../world/random-stream';
@@ -29,7 +30,7 @@ export function playHistory(
   try {
     if (manager !== undefined) {
       const sink = traceSink && ((line: string): void => traceSink(withLetters(line)));
-      return playManaged(layoutOf(settings, manager), steps, sink).findings[0]?.text;
+      return worstOf(playManaged(layoutOf(settings, manager), steps, sink).findings)?.text;
     }
     const cluster = beginHistory(settings, traceSink);
     for (const step of steps) playStep(cluster, step);

@@ -18,3 +18,10 @@ export interface Finding {
   /** With hosts named a, b, c, ... */
   readonly text: string;
 }
+
+/** The cluster is sound after it, so worse may follow. */
+export const isPassing = ({ kind }: Finding): boolean => kind === 'stale-read' || kind === 'full-sync';
+
+/** The first that is not passing, or else the first. */
+export const worstOf = (findings: readonly Finding[]): Finding | undefined =>
+  findings.find((finding) => !isPassing(finding)) ?? findings[0];

@@ -1,4 +1,4 @@
-/** The shortest histories in which two faults once lost a write, needed an operator or cost a full sync. */
+/** The shortest histories in which two or three faults once lost a write, needed an operator or cost a full sync. */
 import { layouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
@@ -8,6 +8,9 @@ test.each([
   ['tiebreaker', 'unplug a c, until packet 18; unplug a b; heal a b; heal a c'],
   ['tiebreaker', 'isolate a,; fail a; mend a; heal a b'],
   ['tiebreaker', 'power-off b; up b,; fail a; mend a'],
+  ['tiebreaker', 'fail a,; fail b; mend a; mend b'],
+  ['tiebreaker', 'isolate a; power-off b; heal a b; heal a c; up b,; fail b'],
+  ['three-disks', 'power-off a; up a, until packet 25; power-off a; up a'],
   ['three-disks', 'power-off b, until packet 3; unplug a c; up b'],
   ['three-disks', 'power-off b, until packet 5; fail a; mend a'],
   ['three-disks', 'kill b, until packet 2; kill c; up b; up c'],

@@ -4,7 +4,7 @@
  * `settle` answers when our disk has it, peers under protocol C have written it and those under B have received it; those under A
  * are not waited for. A new generation has to be stored first (uuid/await-followers.ts; without a disk confirm-generation.ts).
  */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState, Role } from '../../../control/contract/states';
 import { type Device, type Resource } from '../../objects';
 import { Errno, type ErrnoCode } from '../../ports';
 import { whenStateChanges } from '../../state/waiters';
@@ -198,6 +198,8 @@ function finishWrite(request: WriteRequest): void {
     // It may fail when it is tried again, and has changed our disk all the same.
     if (request.localOk) applyBits(request);
     releaseExtents(request);
+    // No second attempt follows: the peers that have it must set out-of-sync bits for those that do not.
+    if (isToFail(device)) notePeerAck(request);
     device.io.waiting.push(renewed(request));
     if (!isBlocked(device)) device.resource.host.dataActions.requestsMayGoOn(device);
     return;
@@ -207,6 +209,9 @@ function finishWrite(request: WriteRequest): void {
   releaseExtents(request);
   notePeerAck(request);
 }
+const isToFail = ({ resource, cachedErrIo }: Device): boolean =>
+  cachedErrIo || resource.now.role !== Role.Primary;
+
 function renewed(request: WriteRequest): WriteRequest {
   request.stage = WriteStage.Waiting;
   request.completed = false;

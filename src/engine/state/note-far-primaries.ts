@@ -1,0 +1,47 @@
+/** What a two-phase commit says of far Primaries (far-primaries.ts): who outdates its disk, and which Primary yields. */
+import { DiskState, Role } from '../../control/contract/states';
+import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
+import { type Device, type Resource, wantsBitmap } from '../objects';
+import { QUORUM_OFF } from '../options';
+import { isOnlyCurrentDisk } from '../uuid/node-data';
+import { neighbours } from './far-primaries';
+
+/** Part of the edit that commits a two-phase commit. `areIncapable`: no Primary has data to write to. */
+export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areIncapable: boolean): void {
+  const far = areIncapable ? NO_NODES : primaries & complement(neighbours(resource));
+  resource.next.farPrimaries = far;
+  if (resource.next.role === Role.Primary) {
+    for (const node of nodesIn(far))
+      if (hasPrecedence(resource, node)) resource.next.yieldsTo |= nodeBit(node);
+    return;
+  }
+  if (far === NO_NODES) return;
+  for (const device of resource.devices)
+    if (device.next.disk > DiskState.Outdated && !mayBeItsOnlyDisk(device, far) && !keepsOnlyCopy(device))
+      device.next.disk = DiskState.Outdated;
+}
+
+/** Two diskless Primaries need no link between them. With resource-and-stonith the fence-peer handler picks the survivor. */
+function hasPrecedence(resource: Resource, node: number): boolean {
+  const connection = resource.connectionTo(node);
+  if (resource.options.quorum === QUORUM_OFF || node > resource.nodeId || connection === undefined)
+    return false;
+  if (connection.options.fencing === 'resource-and-stonith') return false;
+  return connection.peerDevices.some((peer) => wantsBitmap(peer) || !peer.device.options.intentionalDiskless);
+}
+
+/** The Primary has voted before it noticed that it lost us. Our own two-phase commit, which is waiting its turn, tells it and decides. */
+function mayBeItsOnlyDisk({ resource, now, peerDevices }: Device, far: NodeMask): boolean {
+  const { twopc } = resource;
+  if (now.disk !== DiskState.UpToDate || !twopc.remoteActive || !twopc.asksAboutLostPeer) return false;
+  return peerDevices.every(({ now: { pdsk }, connection, peerNodeId }) =>
+    hasNode(far, peerNodeId) ? connection.lastPeerRole === Role.Primary : pdsk !== DiskState.UpToDate,
+  );
+}
+
+/**
+ * Under quorum no Primary has gone on without the only disk that has the current UUID: this one is suspended with older data. Outdated, the
+ * disk would leave the cluster without an UpToDate one.
+ */
+const keepsOnlyCopy = (device: Device): boolean =>
+  device.resource.options.quorum !== QUORUM_OFF && isOnlyCurrentDisk(device);
