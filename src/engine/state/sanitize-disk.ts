@@ -139,7 +139,7 @@ export function distrustPeerDisk(
 }
 
 /**
- * Without a disk we hold together peers that may not see each other: whom another one has gone on without calls itself UpToDate because it
+ * Without data of our own we hold together peers that may not see each other: whom another one has gone on without calls itself UpToDate because it
  * does not know. As Primary we would read old blocks there, and begin a split brain.
  */
 export function distrustOlderPeer(
@@ -148,7 +148,7 @@ export function distrustOlderPeer(
   peer: OpenPeerDeviceChange,
 ): void {
   const isPrimary = change.old.role === Role.Primary;
-  if (isPrimary || !hasLetGo(node.new.disk) || peer.new.pdsk !== DiskState.UpToDate) return;
+  if (isPrimary || !reliesOnPeer(node, peer) || peer.new.pdsk !== DiskState.UpToDate) return;
   const { uuids, peerNodeId } = peer.peerDevice;
   if (uuids === undefined || uuids.currentUuid === 0n) return;
   // One that has marked blocks for it in their common generation has not gone on.
@@ -159,6 +159,12 @@ export function distrustOlderPeer(
     sameUuid(others.bitmapUuids[peerNodeId] ?? 0n, uuids.currentUuid);
   if (node.peers.some(isLeftBy)) peer.new.pdsk = DiskState.Outdated;
 }
+
+/** A disk that is not UpToDate is as good as none. A resync that runs with this peer has compared the UUIDs itself. */
+const reliesOnPeer = ({ new: { disk } }: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean =>
+  hasLetGo(disk) || (isBehindPeers(disk) && peer.new.repl === ReplicationState.Established);
+const isBehindPeers = (disk: DiskState): boolean =>
+  disk === DiskState.Inconsistent || disk === DiskState.Outdated;
 
 /** S21, its end: the announcement "I became stable" is consumed. */
 export function consumeGotStable(peer: OpenPeerDeviceChange, notes: TransactionNotes): void {
