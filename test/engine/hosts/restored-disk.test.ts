@@ -1,9 +1,9 @@
 /** A disk that was set back to a snapshot of an older UUID lacks blocks that no bitmap names. */
 import { DiskState } from '../../../src/control/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
-import { placeOf } from './grown-disks';
+import { DISK, placeOf } from './grown-disks';
 import { QuorumCluster } from './quorum-cluster';
-import { DISK, type TestHost } from './two-hosts';
+import { type TestHost } from './two-hosts';
 
 function snapshotOf({ machine }: TestHost): () => void {
   const medium = machine.medium(DISK);

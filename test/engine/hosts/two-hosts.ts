@@ -11,7 +11,7 @@ import { applyActivityLog, createMetadata, diskSizeFor } from '../../../src/simu
 import { World } from '../../../src/simulation/world/world';
 
 export const DATA_SECTORS = 32768;
-export const DISK = '/dev/sda';
+const DISK = '/dev/sda';
 
 /** Each host has one in another network, for a second path. */
 export const secondAddress = (address: string): string => address.replace('10.0.0.', '10.0.1.');
