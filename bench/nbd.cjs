@@ -351,7 +351,8 @@ function pgbench(server, runtime) {
       stdio: 'pipe',
     }).toString();
   if (!fs.existsSync(data)) {
-    for (const open of [folder, server.mounted]) fs.chmodSync(open, 0o777);
+    fs.chmodSync(folder, 0o755);
+    fs.chmodSync(server.mounted, 0o777);
     run('initdb', data);
     run('pg_ctl', 'start', '-w', '-D', data, '-l', `${data}/log`, '-o', `-k ${data} -c listen_addresses=`);
     undo.push(() => run('pg_ctl', 'stop', '-D', data, '-m', 'immediate'));

@@ -1,6 +1,7 @@
 /** Runs the jobs of a rehearsal on all processors. */
 import os from 'node:os';
 import path from 'node:path';
+import v8 from 'node:v8';
 import threads, { type Worker } from 'node:worker_threads';
 import { type Jobs } from './play/jobs';
 
@@ -31,6 +32,8 @@ export class ThreadPool {
     const idle = this.idle.pop();
     if (idle !== undefined) return idle;
     if (this.workers.length >= this.size) return new Promise((resolve) => this.waiting.push(resolve));
+    // A rehearsal is too short to earn back the compiler's time for inlining: a third of all its processor time.
+    v8.setFlagsFromString('--no-turbo-inlining');
     // Nearly all that a run allocates dies with it.
     const resourceLimits = { maxYoungGenerationSizeMb: 96 };
     const worker = new threads.Worker(path.join(__dirname, 'rehearse-worker.cjs'), { resourceLimits });
