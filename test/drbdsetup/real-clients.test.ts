@@ -7,6 +7,9 @@ import path from 'node:path';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer } from './two-hosts';
 import { reportMissing, withPrograms } from '../programs';
+import { copiesMounts } from '../mount-turns';
+
+copiesMounts();
 
 if (!TwoHosts.possible) reportMissing('/usr/sbin/drbdadm');
 

@@ -11,6 +11,9 @@ import { until } from '../until';
 import { hosts, TwoHosts, type Answer, type Host } from './two-hosts';
 import { withPrograms } from '../programs';
 import { withKoffi } from '../with-koffi';
+import { copiesMounts } from '../mount-turns';
+
+copiesMounts();
 
 const completion = '/usr/share/bash-completion/completions/drbdadm';
 const functions = '/usr/share/bash-completion/bash_completion';

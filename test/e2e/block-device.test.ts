@@ -9,6 +9,9 @@ import { makeReady } from '../../src/lab/ready-cluster';
 import { pause, until } from '../until';
 import { Cluster } from './cluster';
 import { withPrograms } from '../programs';
+import { mountsFileSystems } from '../mount-turns';
+
+mountsFileSystems();
 
 const tools = ['mkfs.ext4', 'e2fsck', 'fio', 'blockdev', 'blkdiscard', 'lsblk', 'sqlite3', 'fallocate'];
 const missing = whatIsMissing();

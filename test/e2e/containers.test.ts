@@ -5,6 +5,9 @@ import os from 'node:os';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
 import { until } from '../until';
+import { copiesMounts } from '../mount-turns';
+
+copiesMounts();
 
 const missing = whatIsMissing();
 if (missing !== undefined) process.stderr.write(`SKIPPED: no test of containers: ${missing}\n`);

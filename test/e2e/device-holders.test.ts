@@ -1,6 +1,9 @@
 /** A Secondary refuses writers, and whoever holds a block device keeps its host Primary. */
 import fs from 'node:fs';
 import { DeviceLab, testWith } from './device-lab';
+import { mountsFileSystems } from '../mount-turns';
+
+mountsFileSystems();
 
 const onMachine = testWith('holders of block devices', ['mkfs.ext4', 'mkfs.btrfs', 'addpart', 'losetup']);
 

@@ -3,6 +3,9 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { copiesMounts } from '../mount-turns';
+
+copiesMounts();
 
 const programs = path.resolve(__dirname, '../../bin');
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-drbdmon-'));

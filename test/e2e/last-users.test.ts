@@ -8,6 +8,9 @@ import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { until } from '../until';
 import { Cluster, daemonsBelow } from './cluster';
+import { mountsFileSystems } from '../mount-turns';
+
+mountsFileSystems();
 
 const missing = whatIsMissing();
 if (missing !== undefined) process.stderr.write(`SKIPPED: no test of the end under a mount: ${missing}\n`);

@@ -3,6 +3,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { labConfiguration } from '../../src/lab/lab-configuration';
 import { until } from '../until';
 import { Cluster } from './cluster';
+import { copiesMounts } from '../mount-turns';
+
+copiesMounts();
 
 const NAME = `udrbd-test-${process.pid}`;
 const INSIDE = ['nsenter', `--net=/run/netns/${NAME}`];

@@ -7,6 +7,9 @@ import path from 'node:path';
 import { textLines } from '../../src/drbdadm/resident/answer-lines';
 import { pause, until } from '../until';
 import { withPrograms } from '../programs';
+import { copiesMounts } from '../mount-turns';
+
+copiesMounts();
 
 const root = path.resolve(__dirname, '../..');
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-resident-'));

@@ -9,6 +9,9 @@ import { NbdClient } from '../../src/lab/nbd-client';
 import { until } from '../until';
 import { Cluster } from './cluster';
 import { withPrograms } from '../programs';
+import { copiesMounts } from '../mount-turns';
+
+copiesMounts();
 
 const MiB = 1024 * 1024;
 

@@ -10,6 +10,9 @@ import { type Disk, Errno } from '../../../src/engine/ports';
 import { asRoot, Storage } from '../../storage';
 import { until } from '../../until';
 import { diskDone, mustOpen, throwing } from '../port-waiters';
+import { mountsFileSystems } from '../../mount-turns';
+
+mountsFileSystems();
 
 const MiB = 1024 * 1024;
 const storage = new Storage();
