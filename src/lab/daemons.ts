@@ -92,7 +92,7 @@ export function signalHost(host: LabHost, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCO
   send(programsOf(host), signal);
 }
 /** A dying process loses its environment first. Its sockets and locks go with its last thread. */
-function holdsFiles(pid: number): boolean {
+export function holdsFiles(pid: number): boolean {
   const status = statusOf(pid);
   return status !== '' && !/^State:\s*Z[^]*^Threads:\s*1$/m.test(status);
 }

@@ -136,9 +136,7 @@ test('garbage on the port of a peer, also while the peers are reconnecting', asy
 });
 
 test('a daemon that was killed: status says that nothing is configured, adjust brings all back', async () => {
-  const pid = cluster.daemon(0);
-  process.kill(pid, 'SIGKILL');
-  await until('it is gone', () => !fs.existsSync(`/proc/${pid}/environ`));
+  await cluster.kill(0);
   const status = await cluster.ask(0, 'drbdadm', 'status', 'r0');
   expect(all(status)).toMatch(/^10\n.*r0: No such resource/s);
   await cluster.run(0, 'drbdadm', 'up', 'r0');

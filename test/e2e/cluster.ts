@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { daemonOf } from '../../src/lab/daemons';
+import { daemonOf, holdsFiles } from '../../src/lab/daemons';
 import { createLab, destroyLab, type Lab } from '../../src/lab/lab';
 import { hostNames, labConfiguration } from '../../src/lab/lab-configuration';
 import { type LabHost } from '../../src/lab/lab-host';
@@ -11,6 +11,15 @@ import { ask, type Answer } from '../../src/lab/run-on-host';
 import { until } from '../until';
 
 const MiB = 1024 * 1024;
+/** Milliseconds: DRBD's default. The daemon warns of shorter turns, too, but a virtual machine that is held up makes those. */
+const PING_TIMEOUT = 500;
+
+/** Resolves when their sockets and locks are free. */
+async function killDaemons(pids: readonly number[]): Promise<void> {
+  for (const pid of pids) process.kill(pid, 'SIGKILL');
+  await until('the daemons are gone', () => !pids.some(holdsFiles));
+}
+
 export class Cluster {
   private constructor(readonly lab: Lab) {}
 
@@ -88,8 +97,10 @@ export class Cluster {
     const daemons = this.lab.hosts.map((_, index) => this.daemon(index));
     for (const pid of daemons) process.kill(pid, 'SIGSTOP');
     meanwhile();
-    for (const pid of daemonsBelow(this.lab.directory)) process.kill(pid, 'SIGKILL');
-    await until('the daemons are gone', () => daemonsBelow(this.lab.directory).length === 0);
+    await killDaemons(daemonsBelow(this.lab.directory));
+  }
+  kill(...indexes: readonly number[]): Promise<void> {
+    return killDaemons(indexes.map((index) => this.daemon(index)));
   }
   /** The last `lines` lines of every daemon. */
   logs(lines = 30): string {
@@ -102,9 +113,11 @@ export class Cluster {
       .join('');
   }
   async destroy(): Promise<void> {
-    const slow = this.logs(1000).match(/^.*drbdd was busy for.*$/gm);
+    const slow = [...this.logs(1000).matchAll(/^.*drbdd was busy for (\d+) ms.*$/gm)]
+      .filter(([, milliseconds]) => Number(milliseconds) >= PING_TIMEOUT)
+      .map(([line]) => line);
     await destroyLab(this.lab);
-    if (slow !== null) throw new Error(`Peers that ping had no answer meanwhile:\n${slow.join('\n')}`);
+    if (slow.length > 0) throw new Error(`Peers that ping had no answer meanwhile:\n${slow.join('\n')}`);
   }
 }
 

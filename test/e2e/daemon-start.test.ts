@@ -45,7 +45,7 @@ test('what a killed daemon has left does not stop the next one', async () => {
   await cluster.run(0, 'drbdsetup', 'new-resource', 'r0', '0');
   await cluster.run(0, 'drbdsetup', 'new-minor', 'r0', '0', '0');
   const killed = cluster.daemon(0);
-  process.kill(killed, 'SIGKILL');
+  await cluster.kill(0);
   const { runDirectory } = cluster.host(0);
   expect(fs.existsSync(path.join(runDirectory, 'control.sock'))).toBe(true);
   const status = await cluster.ask(0, 'drbdsetup', 'status');

@@ -29,7 +29,7 @@ function sameDisks(): boolean {
 test('a Primary goes on when its peer is killed; the peer gets what it missed', async () => {
   await cluster.run(0, 'drbdadm', 'primary', 'r0');
   await write(0, 0, 1);
-  process.kill(cluster.daemon(1), 'SIGKILL');
+  await cluster.kill(1);
   await until('the loss is seen', async () =>
     /Connecting/.test(await cluster.run(0, 'drbdadm', 'cstate', 'r0')),
   );

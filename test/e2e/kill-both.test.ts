@@ -56,7 +56,7 @@ test('acknowledged writes survive kill -9 of both daemons', async () => {
       await pause(700);
       // A busy machine takes longer for a few writes.
       await until('a few writes', () => ledger.written > 20);
-      for (const pid of [cluster.daemon(0), cluster.daemon(1)]) process.kill(pid, 'SIGKILL');
+      await cluster.kill(0, 1);
       await writing;
       for (const index of [0, 1]) await cluster.run(index, 'drbdadm', 'up', 'r0');
       await cluster.untilDisks(0, 'UpToDate/UpToDate');

@@ -116,7 +116,7 @@ inTerminal('a fail-over', () => {
     type('Enter');
     await shown(/\| alpha +\|=+ Connected =+\| beta [^]*\/dev\/drbd0 is open: \S+ \(pid \d+\) writes, since/);
     type('Escape');
-    process.kill(cluster.daemon(0), 'SIGKILL');
+    await cluster.kill(0);
     await client.close().catch(() => undefined);
     await shown(/no daemon on alpha[^]* ! beta r0 +Secondary +UpToDate +0\/1 .*waits for alpha/);
   });

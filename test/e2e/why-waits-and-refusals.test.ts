@@ -195,9 +195,9 @@ test('a promotion that fencing forbids; after a power cut, whole data of which n
   await drbdadm(0, 'connect', 'fenced');
   await drbdadm(0, 'wait-connect', 'fenced');
   await drbdadm(0, 'primary', 'first');
-  process.kill(cluster.daemon(1), 'SIGKILL');
+  await cluster.kill(1);
   await untilWhy(0, 'first', /no quorum, since .*: beta missing.*Reads and writes end in errors/);
-  process.kill(cluster.daemon(0), 'SIGKILL');
+  await cluster.kill(0);
   // What does commands for launchers ends with the daemon.
   const resident = path.join(cluster.host(1).runDirectory, 'resident');
   await until('the resident process has ended', () => !fs.existsSync(resident));

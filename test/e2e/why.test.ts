@@ -244,7 +244,7 @@ async function restart(index: number): Promise<void> {
 
 test('a host is lost: too few are left, or its fencing failed', async () => {
   for (const name of ['r1', 'r2']) await drbdadm(0, 'primary', name);
-  process.kill(cluster.daemon(1), 'SIGKILL');
+  await cluster.kill(1);
   await untilWhy(0, 'r1', /I\/O suspended: no quorum, since .*: beta missing.*on beta: \$ drbdadm adjust r1/);
   await untilWhy(0, 'r2', /I\/O suspended: fencing, since .*fence-peer.*\$ drbdadm why --cluster r2/);
   await keep(0, 'r1', 'DrbdOutOfSync', 'DrbdPeerGone', 'DrbdQuorumLost');
@@ -254,7 +254,7 @@ test('a host is lost: too few are left, or its fencing failed', async () => {
 
 test('no good disk is within reach', async () => {
   await drbdadm(0, 'detach', 'r2');
-  process.kill(cluster.daemon(1), 'SIGKILL');
+  await cluster.kill(1);
   await untilWhy(0, 'r2', /I\/O suspended: no data, since .*\$ drbdadm attach r2/);
   await restart(1);
   await drbdadm(0, 'attach', 'r2');
