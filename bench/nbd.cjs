@@ -1,7 +1,7 @@
 'use strict';
 /*
  * Clients of our devices and of C programs, in turn:
- *   node bench/nbd.cjs [--rounds 3] [--seconds 2] [--warm-up 5] [--only LETTERS] [--against FOLDER] [--disk FOLDER]
+ *   node bench/nbd.cjs [--rounds 3] [--seconds 2] [--warm-up 5] [--only LETTERS] [--against FOLDER] [--disk FOLDER] [--profile]
  * D: one host of ours over NBD against nbdkit's file plugin; cold: an activity log so small that most writes miss it.
  * R: two hosts of ours under protocol C against QEMU's quorum over nbdkit. F: the same with flushes, as databases and file systems commit.
  * G: the same against a volume of GlusterFS with two replicas (root). B: our block device against QEMU's FUSE export under the same kind of loop device (root).
@@ -9,6 +9,8 @@
  * With --disk, on files of 8 GiB in that folder of a real disk, with a cold page cache (and then only these, unless --only says otherwise):
  * L: one host against qemu-nbd with direct I/O, and against fio on the bare file. Q: two hosts against QEMU's quorum with direct I/O.
  * P: pgbench on ext4, two hosts against a loop device (root). T: seconds for mkfs.ext4 and fstrim of 100 GiB, the same way (root).
+ * With --profile, each row is followed by what an operation costs: the servers' time in user space and in the kernel, and the
+ * whole machine's context switches and requests to the disk.
  * With --against, all of them against another build of ours in FOLDER. R5 compares the CPU time of a replicated write with that of a C
  * program of one thread (ceiling.c), which takes its turn where a C compiler is. Otherwise 1 GiB files on /dev/shm; medians, then
  * memory under load and wake-ups of idle daemons. Needs fio, nbdkit, qemu-storage-daemon.
@@ -34,6 +36,7 @@ const seconds = Number(argument('seconds', 2));
 const warmUp = Number(argument('warm-up', 5));
 const only = argument('only', '');
 const against = argument('against', '');
+const profiles = process.argv.includes('--profile');
 const realDisk = argument('disk', '');
 /** Of the group that is running: where its files are, and their size in GiB. */
 let folder, gibibytes;
@@ -180,7 +183,7 @@ const ours =
 /** `theirs`, or another build of ours that does the same. */
 const others = (theirs, hosts, variables, prepare) =>
   against === '' ? theirs : ours(hosts, variables, prepare, path.resolve(against, 'bin/udrbd'));
-/** The size of the activity log is settled when the disk is attached: 67 extents of 4 MiB, for 1 GiB of data. */
+/** 67 extents of 4 MiB, for 1 GiB of data. Older builds take the size only when the disk is attached. */
 function smallLog(exec) {
   exec('drbdadm', 'secondary', 'r0');
   const steps = exec('drbdadm', '-d', 'attach', 'r0').toString().trim().split('\n');
@@ -197,6 +200,8 @@ const w32 = job('randwrite', '4k', 32);
 const w1 = job('randwrite', '4k', 1);
 const r32 = job('randread', '4k', 32);
 const seq = job('write', '1m', 8);
+/** Within the 1,237 extents of the default activity log, so that no write waits for it. */
+const hot = (kind) => ({ ...kind, gibibytes: 4 });
 const fill = { ...seq, once: true };
 /** A flush after so many writes, which takes its turn like one. */
 const committed = (iodepth, fsync) => ({ ...job('randwrite', '4k', iodepth), fsync });
@@ -270,6 +275,7 @@ const groups = [
       ['L1, against the bare file', r32, 'ours', '0.4', 'bareFile'],
       ['L2: real disk, 4k write qd32, a flush every 256', committed(32, 256), 'ours', '1.0'],
       ['L3: real disk, 4k write and flush in turn', committed(1, 1), 'ours', '0.8'],
+      ['L3, on 4 GiB of it', hot(committed(1, 1)), 'ours', ''],
       ['L4: real disk, 1m write qd8', seq, 'ours', '1.0'],
     ],
   },
@@ -280,6 +286,7 @@ const groups = [
     servers: { ours: ours(2), theirs: others(() => quorum(true), 2) },
     rows: [
       ['Q1: real disk, replicated, 4k write and flush in turn', committed(1, 1), 'ours', '1.0'],
+      ['Q1, on 4 GiB of it', hot(committed(1, 1)), 'ours', ''],
       ['Q2: real disk, replicated, 1m write qd8', seq, 'ours', '1.0'],
       ['Q3: real disk, replicated, 4k write qd32, a flush every 256', committed(32, 256), 'ours', ''],
     ],
@@ -305,12 +312,33 @@ const groups = [
 
 // --- measuring
 
-/** User and system time so far, microseconds, ended threads included. */
-const cpu = (pids) =>
+/** Microseconds so far, ended threads included. `field`: of /proc/PID/stat, behind the name. */
+const time = (pids, field) =>
   pids.reduce((sum, pid) => {
     const fields = fs.readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1].split(' ');
-    return sum + (Number(fields[11]) + Number(fields[12])) * 10000;
+    return sum + Number(fields[field]) * 10000;
   }, 0);
+const [USER, SYSTEM] = [11, 12];
+const cpu = (pids) => time(pids, USER) + time(pids, SYSTEM);
+function counters({ pids }) {
+  const numbers = execFileSync('stat', ['-c', '%Hd:%Ld', folder]).toString().trim();
+  const file = `/sys/dev/block/${numbers}/stat`;
+  const disk = fs.existsSync(file) ? fs.readFileSync(file, 'latin1').trim().split(/\s+/).map(Number) : [];
+  return {
+    'us user': time(pids, USER),
+    'us kernel': time(pids, SYSTEM),
+    switches: Number(/^ctxt (\d+)/m.exec(fs.readFileSync('/proc/stat', 'latin1'))[1]),
+    // The kernel counts a flush as a write, too.
+    ...(disk.length > 0 && { 'disk writes': disk[4] - disk[15], 'disk flushes': disk[15] }),
+  };
+}
+function profile(server, kind) {
+  const before = counters(server);
+  const { operations } = measure(server, kind);
+  return Object.entries(counters(server))
+    .map(([name, value]) => `${((value - before[name]) / operations).toFixed(1)} ${name}`)
+    .join(', ');
+}
 const status = (pid, name) =>
   Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
 
@@ -330,7 +358,7 @@ function fileSystemOf(server) {
 function timed(server, program, ...words) {
   const [before, began] = [cpu(server.pids), performance.now()];
   execFileSync(program, words);
-  return { value: performance.now() - began, cpu: cpu(server.pids) - before };
+  return { value: performance.now() - began, cpu: cpu(server.pids) - before, operations: 1 };
 }
 function mkfs(server) {
   return timed(server, 'mkfs.ext4', '-q', '-F', deviceOf(server));
@@ -362,11 +390,11 @@ function pgbench(server, runtime) {
   const value = Number(
     /tps = ([\d.]+)/.exec(run('pgbench', '-h', data, '-c', '8', '-T', String(runtime), 'postgres'))[1],
   );
-  return { value, cpu: (cpu(server.pids) - before) / (value * runtime) };
+  return { value, cpu: (cpu(server.pids) - before) / (value * runtime), operations: value * runtime };
 }
 /** Rows put into a database, one a transaction. */
 function sqlite(server) {
-  const count = 200;
+  const count = 1000;
   const database = path.join(fileSystemOf(server), 'bench.db');
   const insert = 'INSERT INTO t(text) VALUES (hex(randomblob(50)));\n'.repeat(count);
   const before = cpu(server.pids);
@@ -375,7 +403,7 @@ function sqlite(server) {
     input: `CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, text);\n${insert}`,
   });
   const took = Number(process.hrtime.bigint() - began) / 1e9;
-  return { value: count / took, cpu: (cpu(server.pids) - before) / count };
+  return { value: count / took, cpu: (cpu(server.pids) - before) / count, operations: count };
 }
 function emptyPageCache() {
   const script = 'for file do sync -d "$file"; dd if="$file" iflag=nocache count=0 status=none; done';
@@ -392,7 +420,7 @@ function measure(server, kind, runtime = seconds) {
     `--rw=${rw}`,
     `--bs=${bs}`,
     `--iodepth=${iodepth}`,
-    `--size=${gibibytes * 1000}m`,
+    `--size=${(kind.gibibytes ?? gibibytes) * 1000}m`,
     ...(fsync === undefined ? [] : [`--fsync=${fsync}`]),
   ];
   if (!once) args.push('--time_based', `--runtime=${runtime}`, '--norandommap', '--randrepeat=0');
@@ -403,7 +431,7 @@ function measure(server, kind, runtime = seconds) {
   if (error !== 0) throw new Error(`fio reports error ${error}`);
   const side = rw.includes('read') ? read : write;
   const value = unit === 'iops' ? side.iops : side.bw / 1000;
-  return { value, cpu: (cpu(server.pids) - before) / side.total_ios };
+  return { value, cpu: (cpu(server.pids) - before) / side.total_ios, operations: side.total_ios };
 }
 const median = (values) => [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
 
@@ -438,6 +466,8 @@ function run({ key, needs, servers, rows }) {
     process.stdout.write(
       `| ${name} | ${shown} | ${(a / b).toFixed(2)} (${spread}) | ${target} | ${used} |\n`,
     );
+    if (profiles)
+      process.stderr.write(`  ours: ${profile(pair[0], kind)}\n  theirs: ${profile(pair[1], kind)}\n`);
   }
   const daemons = Object.values(running)
     .filter((server) => server?.isOurs)
