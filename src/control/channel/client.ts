@@ -39,10 +39,16 @@ async function awaitDaemon(
     if (client !== undefined) return client;
     const end = started.ended();
     if (end !== undefined) {
-      throw new ControlError('start-failed', `The daemon drbdd ended: ${end}\n${logTail(directory)}`);
+      throw new ControlError(
+        'start-failed',
+        `The daemon drbdd ended: ${end}\n${logTail(logFilePath(directory))}`,
+      );
     }
   }
-  throw new ControlError('start-failed', `The daemon drbdd does not answer.\n${logTail(directory)}`);
+  throw new ControlError(
+    'start-failed',
+    `The daemon drbdd does not answer.\n${logTail(logFilePath(directory))}`,
+  );
 }
 
 /** Milliseconds that a daemon which is about to listen, or to end, is waited for. */

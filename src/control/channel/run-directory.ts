@@ -94,14 +94,17 @@ export function ensureRunDirectory(directory: string): void {
 }
 
 /** Whether somebody may listen there. Throws ControlError if directory or socket are not to be trusted. */
-export function controlSocketExists(directory: string): boolean {
-  const socket = controlSocketPath(directory);
+export const controlSocketExists = (directory: string): boolean =>
+  trustedSocketExists(directory, controlSocketPath(directory));
+
+/** The same for any socket in the run directory. */
+export function trustedSocketExists(directory: string, socket: string): boolean {
   try {
     const folder = fs.lstatSync(directory);
     checkOwner(directory, folder);
     const stat = fs.lstatSync(socket);
-    if (!stat.isSocket()) refuse(directory, 'holds a control.sock that is not a socket.');
-    if (stat.uid !== folder.uid) refuse(directory, 'holds a control.sock of another user.');
+    if (!stat.isSocket()) refuse(directory, `holds a ${path.basename(socket)} that is not a socket.`);
+    if (stat.uid !== folder.uid) refuse(directory, `holds a ${path.basename(socket)} of another user.`);
     return true;
   } catch (error) {
     switch (errorCode(error)) {

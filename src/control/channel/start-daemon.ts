@@ -44,13 +44,29 @@ export interface StartedDaemon {
   ended(): string | undefined;
 }
 
-/** Starts the daemon, as a service where it is one. */
+export interface BackgroundProgram {
+  readonly unit: string;
+  readonly command: () => readonly [program: string, ...args: string[]];
+  /** The file that gets its output. */
+  readonly log: string;
+}
+
 export function startDaemon(directory: string, env: Environment): StartedDaemon {
-  if (!isServiceOfSystemd(directory, env)) return startProcess(directory, env);
+  const drbdd = { unit: 'drbdd.service', command: () => daemonCommand(env), log: logFilePath(directory) };
+  return startInBackground(drbdd, directory, env);
+}
+
+/** Starts a program that serves the run directory, as a service where it is one. */
+export function startInBackground(
+  what: BackgroundProgram,
+  directory: string,
+  env: Environment,
+): StartedDaemon {
+  if (!isServiceOfSystemd(directory, env)) return startProcess(what, directory, env);
   let end = (): string | undefined => undefined;
-  startService(() => {
+  startService(what.unit, () => {
     try {
-      end = startProcess(directory, env).ended;
+      end = startProcess(what, directory, env).ended;
     } catch (error) {
       end = () => errorMessage(error);
     }
@@ -62,10 +78,10 @@ export function startDaemon(directory: string, env: Environment): StartedDaemon 
  * Starts the daemon in a session of its own with no descriptor of ours: neither a pipe that somebody waits on nor
  * a lock that a script holds lives on in it. Its words go to the log in the run directory.
  */
-function startProcess(directory: string, env: Environment): StartedDaemon {
+function startProcess(what: BackgroundProgram, directory: string, env: Environment): StartedDaemon {
   ensureRunDirectory(directory);
-  const [program, ...args] = daemonCommand(env);
-  const log = fs.openSync(logFilePath(directory), 'a', 0o600);
+  const [program, ...args] = what.command();
+  const log = fs.openSync(what.log, 'a', 0o600);
   const others = Array<'ignore'>(Math.max(0, highestDescriptor() - 2)).fill('ignore');
   let end: string | undefined;
   try {
@@ -88,10 +104,10 @@ function startProcess(directory: string, env: Environment): StartedDaemon {
   return { ended: () => end };
 }
 
-/** The last lines of the daemon's log, for a message about a failed start. */
-export function logTail(directory: string): string {
+/** The last lines of a log, for a message about a failed start. */
+export function logTail(file: string): string {
   try {
-    return fs.readFileSync(logFilePath(directory), 'utf8').trimEnd().split('\n').slice(-5).join('\n');
+    return fs.readFileSync(file, 'utf8').trimEnd().split('\n').slice(-5).join('\n');
   } catch {
     return '';
   }

@@ -8,7 +8,6 @@ import { type Environment } from './run-directory';
 
 /** As the unit has it. */
 const RUN_DIRECTORY = '/run/udrbd';
-const UNIT = 'drbdd.service';
 /** Milliseconds. At boot the service may have to wait for what waits for this command. */
 const PATIENCE = 5_000;
 
@@ -26,8 +25,8 @@ export function isServiceOfSystemd(directory: string, env: Environment): boolean
 }
 
 /** Calls `onRefused` if there is no such unit, or it does not start. */
-export function startService(onRefused: () => void): void {
-  const child = spawn('systemctl', ['start', UNIT], { stdio: 'ignore', timeout: PATIENCE, cwd: '/' });
+export function startService(unit: string, onRefused: () => void): void {
+  const child = spawn('systemctl', ['start', unit], { stdio: 'ignore', timeout: PATIENCE, cwd: '/' });
   // One of the two comes.
   child.on('error', onRefused);
   child.on('exit', (code) => {

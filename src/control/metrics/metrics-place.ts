@@ -6,11 +6,12 @@ import { type Environment } from '../channel/run-directory';
 export type MetricsPlace = 'socket' | { readonly host: string; readonly port: number };
 
 /** `socket` or `HOST:PORT`, an IPv6 host in brackets; undefined: nobody asked for metrics. Throws ControlError. */
-export function readMetricsPlace({ UDRBD_METRICS: text }: Environment): MetricsPlace | undefined {
+export function readMetricsPlace(env: Environment, variable = 'UDRBD_METRICS'): MetricsPlace | undefined {
+  const text = env[variable];
   if (!text || text === 'socket') return text ? 'socket' : undefined;
   const match = /^(?:\[(.+)\]|([^:]+)):(\d{1,5})$/.exec(text);
   const port = Number(match?.[3]);
   if (match === null || port < 1 || port > 65535)
-    throw new ControlError('run-directory', `UDRBD_METRICS is neither 'socket' nor HOST:PORT: ${text}`);
+    throw new ControlError('run-directory', `${variable} is neither 'socket' nor HOST:PORT: ${text}`);
   return { host: match[1] ?? match[2] ?? '', port };
 }

@@ -1,11 +1,11 @@
-/** Serves the metrics over HTTP, on a unix socket or an address: whoever reaches it may read them, and can do nothing else. */
+/** The daemon's metrics, collected in slices between its I/O. */
 import fs from 'node:fs';
-import http from 'node:http';
+import type http from 'node:http';
 import { journalOf } from '../channel/journal';
 import { socketPath } from '../channel/run-directory';
-import { errorMessage } from '../program/system-error';
 import { type ResourceSnapshot } from '../contract/snapshot';
 import { diagnose } from '../diagnosis/diagnose';
+import { serveMetrics } from './metrics-http';
 import { type MetricsPlace } from './metrics-place';
 import { MetricsText } from './metrics-text';
 
@@ -16,9 +16,6 @@ export interface MetricsSource {
   snapshots(): Iterable<ResourceSnapshot>;
 }
 
-/** Milliseconds for which a client may say nothing. */
-const PATIENCE = 10_000;
-const MOST_CLIENTS = 32;
 /** Milliseconds after which I/O gets its turn. */
 const SLICE = 4;
 /** Milliseconds for which an answer is good for others, too. */
@@ -41,41 +38,13 @@ export class MetricsServer {
     private readonly source: MetricsSource,
     place: MetricsPlace,
   ) {
-    this.server = http.createServer((request, response) => {
-      // Whatever is wrong with a metric, devices are served on.
-      this.answer(request, response).catch((error: unknown) => {
-        complain(`no metrics: ${errorMessage(error)}`);
-        response.destroy();
-      });
-    });
-    this.server.headersTimeout = this.server.requestTimeout = this.server.timeout = PATIENCE;
-    this.server.maxConnections = MOST_CLIENTS;
-    this.server.on('error', (error) => complain(`metrics are not served: ${error.message}`));
-    if (place === 'socket') {
-      const path = socketPath(source.directory, 'metrics.sock');
-      // Left behind by a daemon that was killed: the host's lock is ours.
-      fs.rmSync(path, { force: true });
-      this.server.listen({ path });
-    } else this.server.listen(place);
-    this.server.unref();
+    const where = place === 'socket' ? socketPath(source.directory, 'metrics.sock') : place;
+    this.server = serveMetrics(where, () => this.text(), complain);
   }
 
   close(): void {
     this.server.close();
     this.server.closeAllConnections();
-  }
-
-  private async answer(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
-    const [pathname] = (request.url ?? '/').split('?');
-    const isRead = request.method === 'GET' || request.method === 'HEAD';
-    if (!isRead || (pathname !== '/metrics' && pathname !== '/')) {
-      response
-        .writeHead(isRead ? 404 : 405, { 'Content-Type': 'text/plain' })
-        .end('Metrics are at /metrics.\n');
-      return;
-    }
-    const text = await this.text();
-    response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' }).end(text);
   }
 
   private text(): Promise<string> {
