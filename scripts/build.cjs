@@ -32,6 +32,8 @@ const programs = {
   drbdsetup: 'src/drbdsetup/main.ts',
   drbdmeta: 'src/drbdmeta/main.ts',
   drbdd: 'src/daemon/main.ts',
+  'drbd-proxy': 'src/proxy/main.ts',
+  'drbd-proxy-ctl': 'src/proxy/ctl-main.ts',
   'udrbd-keeper': 'src/daemon/restart/keeper-main.ts',
   'apply-logs': 'src/drbdmeta/apply-logs-main.ts',
   'proc-view': 'src/daemon/proc-view/main.ts',
@@ -173,7 +175,7 @@ async function build() {
         separate,
         koffiBundle,
         slimmer,
-        ...(['drbdd', 'simulate', 'explore', 'rehearse-worker'].includes(name)
+        ...(['drbdd', 'drbd-proxy', 'drbd-proxy-ctl', 'simulate', 'explore', 'rehearse-worker'].includes(name)
           ? []
           : [builtins, lazyBuiltins]),
       ],

@@ -190,7 +190,7 @@ const sections = [
     'proxy',
     'proxy_options',
     [
-      'Options of DRBD Proxy; in `common`, a resource, or as `options { }` where a proxy is named. `plugin { }` lists plugins, one',
+      'Options of \\fBdrbd\\-proxy\\fR(8); in `common`, a resource, or as `options { }` where a proxy is named. `plugin { }` lists plugins, one',
       'a statement.',
     ],
   ],

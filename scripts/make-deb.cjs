@@ -26,7 +26,7 @@ const write = (name, content, mode = 0o644) => {
 const text = (name) => fs.readFileSync(source(name), 'utf8');
 /** The sources name programs as npm installs them. */
 const placed = (name) =>
-  text(name).replace(/\/usr\/bin\/(drbdadm|drbdsetup|drbdmeta|drbdd)\b/g, '/usr/sbin/$1');
+  text(name).replace(/\/usr\/bin\/(drbdadm|drbdsetup|drbdmeta|drbdd|drbd-proxy)\b/g, '/usr/sbin/$1');
 const names = (folder) => fs.readdirSync(source(folder));
 
 function addPrograms() {
@@ -44,6 +44,8 @@ function addPrograms() {
     'sbin/drbdsetup',
     'sbin/drbdmeta',
     'sbin/drbdd',
+    'sbin/drbd-proxy',
+    'sbin/drbd-proxy-ctl',
     'bin/udrbd',
     // drbd-utils has its own in sbin, which comes first.
     'bin/drbdmon',
@@ -101,8 +103,10 @@ function addControl() {
     Section: 'admin',
     Priority: 'optional',
     Maintainer: 'udrbd <root@localhost>',
-    Depends: 'nodejs (>= 20.19), libc6, libstdc++6, util-linux, mount',
+    Depends: 'nodejs (>= 20.19), libc6, libstdc++6, libzstd1, liblz4-1, liblzma5, util-linux, mount',
     Recommends: 'drbd-utils, kmod',
+    // LINBIT's has the same files, and does not pair with ours: nobody shall be switched without being asked.
+    Conflicts: 'drbd-proxy',
     Description: `${description}\n Its tools stand in place of those of drbd-utils, whose other programs and scripts run on them.`,
   };
   write(

@@ -16,7 +16,12 @@ const TESTS = [
   'test/daemon/tcp-network',
   'test/security/peer-encryption',
 ];
-const MORE_WITH_NEWEST = ['test/e2e/(bad-input|failures|kill-both|stacked)', 'test/drbdadm', 'test/control'];
+const MORE_WITH_NEWEST = [
+  'test/e2e/(bad-input|failures|kill-both|stacked)',
+  'test/drbdadm',
+  'test/control',
+  'test/proxy/streams',
+];
 const MINUTE = 60_000;
 
 function fetchNode(major, folder) {

@@ -41,6 +41,8 @@ export interface Failures {
 export const failureDirectory = (runDirectory: string): string => path.join(runDirectory, 'failures');
 /** Where the daemon is told to look at the files again, or that it has no power any more. */
 export const failureSocket = (runDirectory: string): string => path.join(runDirectory, 'failures.sock');
+/** Where the host's drbd-proxy is told to look again. */
+export const proxyFailureSocket = (runDirectory: string): string => path.join(runDirectory, 'proxy-lab.sock');
 
 const PEER = 'peer-';
 const DISK = 'disk-';

@@ -1,0 +1,76 @@
+/**
+ * DRBD's data stream travels in blocks that are compressed one by one, so that several threads can work on it.
+ * A block is: u8 codec, u32 bytes that follow the head, u32 bytes of the original, u32 CRC-32 of the original.
+ */
+import zlib from 'node:zlib';
+import { codecOf } from '../codecs/codecs';
+import { CODEC_NAMES, type Compression, PLUGINS } from '../codecs/plugins';
+import { inTurn } from '../codecs/threads';
+import { ProtocolError } from '../proxy-error';
+import { borrow, type Loan, PAGE } from './pages';
+
+export const BLOCK_HEAD = 13;
+const STORED = 0;
+
+export interface BlockHead {
+  readonly codec: number;
+  readonly packedLength: number;
+  readonly length: number;
+  readonly checksum: number;
+}
+export interface PackedBlock {
+  readonly head: Buffer;
+  readonly body: Loan;
+}
+
+function headOf(codec: number, packedLength: number, original: Buffer): Buffer {
+  const head = Buffer.allocUnsafe(BLOCK_HEAD);
+  head.writeUInt8(codec, 0);
+  head.writeUInt32BE(packedLength, 1);
+  head.writeUInt32BE(original.length, 5);
+  head.writeUInt32BE(zlib.crc32(original), 9);
+  return head;
+}
+
+export function readBlockHead(bytes: Buffer): BlockHead {
+  const [packedLength, length] = [bytes.readUInt32BE(1), bytes.readUInt32BE(5)];
+  if (packedLength === 0 || packedLength > length || length > PAGE)
+    throw new ProtocolError(`a block of ${packedLength} bytes claims to hold ${length}`);
+  return { codec: bytes.readUInt8(0), packedLength, length, checksum: bytes.readUInt32BE(9) };
+}
+
+/** Takes over `original`. What does not shrink is stored. */
+export async function packBlock(original: Loan, compression: Compression | undefined): Promise<PackedBlock> {
+  const { bytes } = original;
+  const codec = compression && codecOf(compression.codec);
+  if (compression !== undefined && codec !== undefined) {
+    const target = borrow(bytes.length - 1);
+    const size = await inTurn(compression, () => codec.pack(bytes, target.bytes, compression.level));
+    if (size > 0) {
+      const head = headOf(PLUGINS[compression.codec].id, size, bytes);
+      original.release();
+      return { head, body: { bytes: target.bytes.subarray(0, size), release: () => target.release() } };
+    }
+    target.release();
+  }
+  return { head: headOf(STORED, bytes.length, bytes), body: original };
+}
+
+async function expand(head: BlockHead, body: Loan): Promise<Loan> {
+  const name = CODEC_NAMES.find((one) => PLUGINS[one].id === head.codec);
+  const codec = name && codecOf(name);
+  if (codec === undefined) throw new ProtocolError(`a block has the unknown codec ${head.codec}`);
+  const target = borrow(head.length);
+  const size = await codec.unpack(body.bytes, target.bytes);
+  body.release();
+  if (size !== head.length) throw new ProtocolError(`a block cannot be decompressed with ${name}`);
+  return target;
+}
+
+/** Takes over `body`. Rejects with a ProtocolError unless the result is what was packed. */
+export async function unpackBlock(head: BlockHead, body: Loan): Promise<Loan> {
+  const original = head.codec === STORED ? body : await expand(head, body);
+  if (original.bytes.length !== head.length || zlib.crc32(original.bytes) !== head.checksum)
+    throw new ProtocolError('a block has a wrong checksum: it was damaged on the way');
+  return original;
+}

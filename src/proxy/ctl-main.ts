@@ -1,0 +1,84 @@
+/** The program drbd-proxy-ctl. */
+import readline from 'node:readline';
+import tty from 'node:tty';
+import { ControlError } from '../control/channel/control-error';
+import { runDirectoryPath } from '../control/channel/run-directory';
+import { writeOutput } from '../control/program/write-output';
+import { ask, startAndAsk } from './control/client';
+import { COMMAND_HELP } from './control/help';
+import { RELEASE, type Reply } from './control/places';
+import { ProxyError } from './proxy-error';
+
+const HELP = `Usage: drbd-proxy-ctl COMMAND
+       drbd-proxy-ctl -c 'COMMAND' [-c 'COMMAND'...]
+       drbd-proxy-ctl --help | --version
+
+Controls drbd-proxy. Without a command it reads commands from standard input.
+
+${COMMAND_HELP}`;
+
+const print = (descriptor: number, text: string): void => writeOutput(descriptor, Buffer.from(text));
+
+async function replyTo(command: string): Promise<Reply> {
+  if (command === 'help') return { output: COMMAND_HELP };
+  const directory = runDirectoryPath(process.env);
+  try {
+    const reply = await ask(directory, command);
+    if (reply !== undefined) return reply;
+    if (/^add\s+connection\s/.test(command)) return await startAndAsk(directory, process.env, command);
+    if (/^(del\s+connection\s|shutdown$)/.test(command)) return { output: '' };
+    return { error: `No drbd-proxy runs in ${directory}. 'drbdadm proxy-up all' starts it.` };
+  } catch (error) {
+    if (error instanceof ProxyError || error instanceof ControlError) return { error: error.message };
+    throw error;
+  }
+}
+
+/** False if it failed. */
+async function run(command: string): Promise<boolean> {
+  const reply = await replyTo(command.trim());
+  if ('output' in reply) {
+    print(1, reply.output);
+    return true;
+  }
+  print(2, `drbd-proxy-ctl: ${reply.error}\n`);
+  process.exitCode = 1;
+  return false;
+}
+
+async function runInput(): Promise<void> {
+  const isTyped = tty.isatty(0);
+  const lines = readline.createInterface({
+    input: process.stdin,
+    ...(isTyped && { output: process.stdout }),
+  });
+  if (isTyped) lines.prompt();
+  for await (const line of lines) {
+    const command = line.trim();
+    if (command === 'quit' || command === 'exit') break;
+    if (command !== '' && !command.startsWith('#')) await run(command);
+    if (isTyped) lines.prompt();
+  }
+  process.stdin.destroy();
+}
+
+/** Undefined if the arguments are wrong. */
+function commandsOf(words: readonly string[]): readonly string[] | undefined {
+  if (words[0]?.startsWith('-') === false) return [words.join(' ')];
+  const isPaired = words.length % 2 === 0 && words.every((word, index) => index % 2 === 1 || word === '-c');
+  return isPaired ? words.filter((_, index) => index % 2 === 1) : undefined;
+}
+
+async function main(words: readonly string[]): Promise<void> {
+  if (words.length === 0) return runInput();
+  if (words.includes('--help') || words[0] === '-h') return print(1, HELP);
+  if (words[0] === '--version' || words[0] === '-V') return print(1, `drbd-proxy-ctl (udrbd) ${RELEASE}\n`);
+  const commands = commandsOf(words);
+  if (commands === undefined) {
+    print(2, `drbd-proxy-ctl: each command needs its own -c, and quotes: -c 'show memusage'. See --help.\n`);
+    process.exitCode = 2;
+  }
+  for (const command of commands ?? []) if (!(await run(command))) return;
+}
+
+void main(process.argv.slice(2));
