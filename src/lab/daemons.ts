@@ -57,7 +57,7 @@ export function markOff(host: LabHost, isOff: boolean): void {
   else fs.rmSync(offFile(host), { force: true });
 }
 
-const PROGRAMS = /drbd(d|adm|setup|meta)\b/;
+const PROGRAMS = /drbd(d|adm|setup|meta|-proxy)\b/;
 const KEEPER = /udrbd-keeper/;
 
 function isOurProgram(pid: number, names: RegExp): boolean {

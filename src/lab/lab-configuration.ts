@@ -3,6 +3,7 @@ import path from 'node:path';
 import { optionsInSection } from '../options/catalogue';
 import { LabError } from './lab-error';
 import { type LabHost } from './lab-host';
+import { proxiedConnections } from './proxied-connections';
 
 const names = 'alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu'.split(' ');
 const SECTIONS = ['options', 'net', 'disk', 'handlers', 'startup'];
@@ -17,6 +18,8 @@ export interface LabShape {
   readonly volumes: number;
   /** As `quorum=majority`. */
   readonly options: readonly string[];
+  /** Whether a pair of proxies is on each link. */
+  readonly proxy?: boolean;
 }
 const simplest: LabShape = { resources: 1, volumes: 1, options: [] };
 
@@ -73,10 +76,10 @@ function resourceText(number: number, hosts: readonly LabHost[], shape: LabShape
 ${places.join('')}    }
 `;
   });
+  const mesh = `    connection-mesh { hosts ${hosts.map(({ name }) => name).join(' ')}; }\n`;
   return `
 resource r${number} {
-${optionSections(shape.options)}${devices.join('')}${on.join('')}    connection-mesh { hosts ${hosts.map(({ name }) => name).join(' ')}; }
-}
+${optionSections(shape.options)}${devices.join('')}${on.join('')}${shape.proxy === true ? proxiedConnections(number, hosts) : mesh}}
 `;
 }
 

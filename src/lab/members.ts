@@ -65,11 +65,18 @@ async function forget(lab: Lab, nodeId: number): Promise<void> {
     }
 }
 
+/** `adjust` leaves the proxy's connections to a host that is no longer configured. */
+async function removeProxyConnections(lab: Lab, peer: LabHost): Promise<void> {
+  const names = Array.from({ length: lab.shape?.resources ?? 0 }, (_, number) => `r${number}:${peer.name}`);
+  for (const host of running(lab)) await drbdadm(lab, host, 'proxy-down', ...names);
+}
+
 export async function removeHost(lab: Lab, host: LabHost): Promise<void> {
   mustBeGrown(lab);
   if (lab.hosts.every((one) => one.name === host.name || disksOf(one).length === 0))
     throw new LabError(`${host.name} has the last disk: 'udrbd lab down' ends the lab.`);
   await stopDaemons([host]);
+  if (lab.shape?.proxy === true) await removeProxyConnections(lab, host);
   const numbered = lab.hosts.map((one, index) => ({ ...one, nodeId: one.nodeId ?? index }));
   const left = changeHosts(
     lab,

@@ -3,6 +3,7 @@ import { drbdadm, startDaemons } from './in-this-process';
 import { createLab, destroyLab, type Lab, LabError, type LabPlan, undoneOnInterrupt } from './lab';
 import { hostNames, labConfiguration, type LabShape, optionStatement } from './lab-configuration';
 import { ownLabPlan } from './own-configuration';
+import { MOST_PROXIED_RESOURCES } from './proxied-connections';
 import { makeReady } from './ready-cluster';
 import { say } from './say';
 
@@ -20,6 +21,7 @@ export interface Wishes {
   readonly option: readonly string[];
   readonly slowSync?: string;
   readonly blockDevices?: boolean;
+  readonly proxy?: boolean;
   readonly config?: string;
 }
 
@@ -28,11 +30,20 @@ function planOf(directory: string, wishes: Wishes): LabPlan {
   if (blockDevices && process.geteuid?.() !== 0)
     throw new LabError('--block-devices needs root. Without it each host exports its devices over NBD.');
   const common = { directory, size, blockDevices, canFail: true };
+  if (wishes.proxy === true && wishes.config !== undefined)
+    throw new LabError('--proxy cannot be used with --config.');
+  if (wishes.proxy === true && resources > MOST_PROXIED_RESOURCES)
+    throw new LabError(`A lab with --proxy has ${MOST_PROXIED_RESOURCES} resources at most.`);
   if (wishes.config !== undefined)
     return { ...common, ...ownLabPlan(directory, wishes.config, (text) => say(1, text)) };
   if (hosts + clients > MOST_HOSTS) throw new LabError(`A lab has ${MOST_HOSTS} hosts at most.`);
   const slowSync = wishes.slowSync === undefined ? [] : ['c-plan-ahead=0', `resync-rate=${wishes.slowSync}`];
-  const shape: LabShape = { resources, volumes, options: [...slowSync, ...wishes.option] };
+  const shape: LabShape = {
+    resources,
+    volumes,
+    options: [...slowSync, ...wishes.option],
+    ...(wishes.proxy === true && { proxy: true }),
+  };
   shape.options.forEach(optionStatement);
   const names = hostNames(hosts + clients);
   return {

@@ -56,9 +56,11 @@ export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   markOff(host, false);
   // On a busy machine the start of a daemon can take longer than drbdadm waits for its first command.
   await startDaemons({ ...lab, hosts: [host] });
-  const { exitCode, stdout, stderr } = await drbdadm(lab, host, 'up', 'all');
-  if (exitCode !== 0)
-    throw new LabError(
-      `${host.name} does not come up: 'drbdadm up all' failed (${exitCode}):\n${stderr}${stdout}`,
-    );
+  for (const command of lab.shape?.proxy === true ? ['up', 'proxy-up'] : ['up']) {
+    const { exitCode, stdout, stderr } = await drbdadm(lab, host, command, 'all');
+    if (exitCode !== 0)
+      throw new LabError(
+        `${host.name} does not come up: 'drbdadm ${command} all' failed (${exitCode}):\n${stderr}${stdout}`,
+      );
+  }
 }

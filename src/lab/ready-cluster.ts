@@ -27,6 +27,7 @@ export async function beginHost(lab: Lab, host: LabHost, maxPeers: number, run =
   if (disksOf(host).length > 0)
     await must(run, lab, host, 'create-md', '--force', `--max-peers=${maxPeers}`, 'all');
   await must(run, lab, host, 'up', 'all');
+  if (lab.shape?.proxy === true) await must(run, lab, host, 'proxy-up', 'all');
 }
 
 export async function makeReady(

@@ -20,6 +20,9 @@ import {
 } from '../language/tree';
 import { LabError } from './lab-error';
 
+const NO_OWN_PROXY =
+  "A lab has no DRBD Proxy with --config: leave its sections out, or use 'udrbd lab up --proxy'.";
+
 /** What the lab has instead. */
 export interface Places {
   /** `host` is the one whose section it stands in; undefined: it counts for all. */
@@ -127,7 +130,7 @@ class Rewriter {
         this.address(item.address);
         break;
       case 'proxy':
-        throw new LabError('A lab has no DRBD Proxy: leave its sections out.');
+        throw new LabError(NO_OWN_PROXY);
       case 'volume':
         for (const one of item.items) this.hostItem(one, { ...context, volume: Number(textOf(item.number)) });
         break;
@@ -164,7 +167,7 @@ class Rewriter {
     else if (item.kind === 'path') for (const one of item.items) if (one.kind === 'pair') this.pair(one);
   }
   private pair({ address, via }: PairNode): void {
-    if (via !== undefined) throw new LabError('A lab has no DRBD Proxy: leave its sections out.');
+    if (via !== undefined) throw new LabError(NO_OWN_PROXY);
     if (address !== undefined) this.address(address);
   }
   private address({ family, address, port }: AddressNode): void {

@@ -1,19 +1,24 @@
 /** Has the daemons of a lab look at their failures again. */
 import net from 'node:net';
-import { failureSocket } from '../daemon/lab-failures/failure-files';
+import { failureSocket, proxyFailureSocket } from '../daemon/lab-failures/failure-files';
 import { hostState } from './daemons';
 import { type LabHost } from './lab-host';
 
-/** The value comes when the daemon has done it, or has ended. */
-export function tell(host: LabHost, word: 'look' | 'power-off'): Promise<void> {
+function tellSocket(file: string, word: string): Promise<void> {
   return new Promise((resolve) => {
-    const socket = net.connect(failureSocket(host.runDirectory));
+    const socket = net.connect(file);
     socket.on('connect', () => socket.write(word));
     // Without a daemon there is nobody to tell: the next one reads the files.
     socket.on('error', () => undefined);
     socket.on('close', () => resolve());
     socket.resume();
   });
+}
+
+/** The value comes when the daemon has done it, or has ended. A proxy only ever has to look. */
+export async function tell(host: LabHost, word: 'look' | 'power-off'): Promise<void> {
+  const proxy = word === 'look' ? tellSocket(proxyFailureSocket(host.runDirectory), word) : undefined;
+  await Promise.all([proxy, tellSocket(failureSocket(host.runDirectory), word)]);
 }
 
 /** One that is stopped cannot answer: `udrbd lab continue` tells it. */

@@ -58,7 +58,7 @@ export class QuickLab {
     if (lab === undefined) throw new Error('the lab is not up');
     return lab;
   }
-  private host(name: string): LabHost {
+  host(name: string): LabHost {
     const host = this.lab.hosts.find((one) => one.name === name);
     if (host === undefined) throw new Error(`no host ${name}`);
     return host;

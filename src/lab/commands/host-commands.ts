@@ -44,6 +44,7 @@ const withWishes = (command: Command): Command =>
       [],
     )
     .option('--slow-sync <rate>', 'limit resyncs to this many bytes a second, such as 1M')
+    .option('--proxy', 'put a pair of drbd-proxy on each link, with a buffer of 100 MiB and zstd')
     .option('--block-devices', 'give each host its own directory of block devices (needs root)')
     .option('--config <file>', 'your own drbd.conf: only disks and addresses are replaced');
 

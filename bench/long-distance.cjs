@@ -1,0 +1,202 @@
+'use strict';
+/*
+ * The figures of docs/long-distance.md:
+ *   node bench/long-distance.cjs [--only CASE,...] [--plugins lz4,zstd,...] [--tls FOLDER]
+ * An ext4 image of 96 MiB, with C headers and programs, is written under protocol A over a link of 20 Mbit/s and 50 ms each way.
+ * direct, pull-ahead, proxy, proxy+pull-ahead: speed of the burst against that without a peer, and seconds until the peer's disk has it.
+ * pipe: the image through `zstd -3` over the same link.
+ * fast: MiB/s and peak memory of a pair of proxies on the loopback device, between stand-ins for DRBD. FOLDER has their certificates,
+ * for the address 127.0.0.1. Needs mkfs.ext4, nbdcopy and zstd.
+ */
+const { execFileSync, spawn } = require('node:child_process');
+const { once } = require('node:events');
+const fs = require('node:fs');
+const net = require('node:net');
+const path = require('node:path');
+const { performance } = require('node:perf_hooks');
+const { setTimeout: pause } = require('node:timers/promises');
+const { parseArgs } = require('node:util');
+const { withPlainDaemons } = require('./plain-daemons.cjs');
+
+const MIB = 2 ** 20;
+const [SIZE, RATE, DELAY, ROUNDS] = [96 * MIB, 20e6 / 8, 50, 5];
+const text = { type: 'string' };
+const {
+  only,
+  plugins = 'lz4,zstd',
+  tls,
+} = parseArgs({ options: { only: text, plugins: text, tls: text } }).values;
+const program = (name) => path.join(__dirname, '../bin', name);
+const folder = fs.mkdtempSync('/dev/shm/udrbd-bench-');
+const [imageFile, zerosFile] = ['image', 'zeros'].map((name) => path.join(folder, name));
+const run = (command, words, env) =>
+  execFileSync(command, words, { stdio: 'pipe', env: { ...process.env, ...env } });
+const say = (name, line) => process.stdout.write(`${name.padEnd(18)}${line}\n`);
+const median = (values) => values.toSorted((one, other) => one - other)[values.length >> 1];
+const secondsSince = (began) => (performance.now() - began) / 1000;
+
+function makeImage() {
+  const tree = path.join(folder, 'tree');
+  for (const source of ['/usr/include', '/usr/bin']) {
+    let room = 38 * MIB;
+    for (const name of fs.readdirSync(source, { recursive: true }).sort()) {
+      const stat = fs.lstatSync(path.join(source, name));
+      const size = Math.ceil(stat.size / 4096) * 4096;
+      if (!stat.isFile() || size > Math.min(room, 4 * MIB) || name.startsWith('X11/')) continue;
+      fs.cpSync(path.join(source, name), path.join(tree, source, name));
+      room -= size;
+    }
+  }
+  run('mkfs.ext4', ['-q', '-b', '4096', '-d', tree, imageFile, `${SIZE / MIB}M`]);
+  fs.rmSync(tree, { recursive: true });
+  fs.writeFileSync(zerosFile, Buffer.alloc(SIZE));
+  return fs.readFileSync(imageFile);
+}
+
+async function untilDiskHolds(disk, bytes) {
+  const [fd, piece] = [fs.openSync(disk, 'r'), Buffer.alloc(MIB / 4)];
+  for (let at = 0; at < SIZE;) {
+    fs.readSync(fd, piece, 0, piece.length, at);
+    if (piece.equals(bytes.subarray(at, at + piece.length))) at += piece.length;
+    else await pause(20);
+  }
+  fs.closeSync(fd);
+}
+
+async function replicate(name, image, flags, options) {
+  const directory = path.join(folder, 'lab');
+  const lab = (command, ...words) => run(program('udrbd'), ['lab', command, '--dir', directory, ...words]);
+  const exec = (host, ...words) => lab('exec', host, '--', ...words);
+  const disk = path.join(directory, 'beta/disk');
+  const write = (file) => {
+    const began = performance.now();
+    run('nbdcopy', [
+      '--no-extents',
+      '-S',
+      '0',
+      '-C',
+      '1',
+      file,
+      `nbd+unix:///?socket=${directory}/alpha/run/drbd0.sock`,
+    ]);
+    return began;
+  };
+  const settle = () =>
+    lab('wait', '--timeout', '120s', '--for', 'replication=Established', '--for', 'disk=UpToDate');
+  lab('up', '--size', '128M', ...flags, ...['protocol=A', ...options].flatMap((one) => ['--option', one]));
+  try {
+    // Without proxies the daemons themselves have to slow the link down, which makes their disks slower too.
+    if (flags.includes('--proxy')) withPlainDaemons(directory, ['alpha', 'beta'], exec);
+    exec('alpha', 'drbdadm', 'primary', 'r0');
+    const bursts = [];
+    let whole;
+    for (let round = 0; round < (name === 'direct' ? 1 : ROUNDS); round++) {
+      write(zerosFile);
+      await untilDiskHolds(disk, Buffer.alloc(SIZE));
+      settle();
+      lab('slow', 'alpha', 'beta', '--rate', '20mbit', '--delay', `${DELAY}ms`);
+      await pause(1100);
+      const began = write(imageFile);
+      bursts.push(secondsSince(began));
+      if (round > 0) lab('heal');
+      await untilDiskHolds(disk, image);
+      whole ??= secondsSince(began);
+      lab('heal');
+    }
+    exec('alpha', 'drbdadm', 'disconnect', 'r0');
+    const [burst, alone] = [bursts, Array.from({ length: ROUNDS }, () => secondsSince(write(imageFile)))].map(
+      median,
+    );
+    const speed = (seconds) => `${(SIZE / MIB / seconds).toFixed(1)} MiB/s`;
+    const share = (alone / burst).toFixed(2);
+    say(
+      name,
+      `burst ${speed(burst)}, ${share} of ${speed(alone)} without a peer; all there after ${whole.toFixed(1)} s`,
+    );
+  } finally {
+    lab('down');
+  }
+}
+
+async function pipe() {
+  const began = performance.now();
+  const sender = spawn('zstd', ['-3', '-c', imageFile], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const receiver = spawn('zstd', ['-d'], { stdio: ['pipe', 'ignore', 'inherit'] });
+  let [busyUntil, sent] = [0, 0];
+  for await (const piece of sender.stdout) {
+    sent += piece.length;
+    busyUntil = Math.max(busyUntil, performance.now() - 5) + (1000 * piece.length) / RATE;
+    await pause(busyUntil - performance.now());
+    receiver.stdin.write(piece);
+  }
+  await pause(DELAY);
+  receiver.stdin.end();
+  await once(receiver, 'close');
+  say('pipe', `all there after ${secondsSince(began).toFixed(1)} s; ratio ${(SIZE / sent).toFixed(2)}`);
+}
+
+const INITIAL = { data: '83740267fff20000', control: '83740267fff10000' };
+
+/** A proxy, and a stand-in for DRBD that opens the stream that it has not accepted. */
+async function site(index, plugin) {
+  const port = (of, kind) => 17700 + 10 * of + kind;
+  const env = { UDRBD_RUN_DIR: path.join(folder, `proxy${index}`), ...(tls && { UDRBD_PROXY_TLS: tls }) };
+  const ctl = (command) => String(run(program('drbd-proxy-ctl'), ['-c', command], env));
+  const own = { received: 0, data: undefined, ctl };
+  const onread = { buffer: Buffer.alloc(MIB), callback: (length) => void (own.received += length) };
+  const server = net.createServer((accepted) => {
+    accepted
+      .on('error', () => undefined)
+      .once('data', (first) => {
+        const isData = first.toString('hex', 0, 8) === INITIAL.data;
+        const opened = net
+          .connect({ host: '127.0.0.1', port: port(index, 1), onread })
+          .on('error', () => undefined);
+        opened.write(Buffer.from(isData ? INITIAL.control : INITIAL.data, 'hex'));
+        Object.assign(own, { data: isData ? accepted : opened, counts: !isData });
+      });
+  });
+  await once(server.listen(port(index, 0), '127.0.0.1'), 'listening');
+  const addresses = [port(index, 1), port(1 - index, 2), port(index, 2), port(index, 0)];
+  ctl(`add connection r0 ${addresses.map((one) => `127.0.0.1:${one}`).join(' ')} --memlimit=100M`);
+  ctl(`set plugin r0 0 ${plugin}`);
+  own.end = () => {
+    const pid = fs.readFileSync(path.join(env.UDRBD_RUN_DIR, 'drbd-proxy.pid'), 'latin1').trim();
+    const peak = Number(/VmHWM:\s*(\d+)/.exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
+    ctl('shutdown');
+    server.close();
+    return Math.round(peak / 1024);
+  };
+  return own;
+}
+
+async function fast(image, plugin) {
+  const sites = [await site(0, plugin), await site(1, plugin)];
+  while (!sites.every(({ ctl }) => / Connected/.test(ctl('show')))) await pause(300);
+  const [from, to] = sites[0].counts ? sites.toReversed() : sites;
+  const began = performance.now();
+  for (let at = 0; secondsSince(began) < 5; at = (at + MIB) % SIZE)
+    if (!from.data.write(image.subarray(at, at + MIB))) await once(from.data, 'drain');
+  const speed = to.received / MIB / secondsSince(began);
+  const ratio = Number(/^udrbd_proxy_compression_ratio.* (.*)/m.exec(from.ctl('print statistics'))[1]);
+  const memory = `peak memory ${from.end()} and ${to.end()} MiB with memlimit 100M`;
+  say(`fast, ${plugin}`, ` ${speed.toFixed(0)} MiB/s; ratio ${ratio.toFixed(2)}; ${memory}`);
+  await pause(200);
+}
+
+async function main() {
+  const image = makeImage();
+  const ahead = (fill) => ['on-congestion=pull-ahead', `congestion-fill=${fill}`];
+  const cases = {
+    direct: (name) => replicate(name, image, [], []),
+    'pull-ahead': (name) => replicate(name, image, [], ahead('1M')),
+    proxy: (name) => replicate(name, image, ['--proxy'], []),
+    'proxy+pull-ahead': (name) => replicate(name, image, ['--proxy'], ahead('32M')),
+    pipe,
+    fast: async () => {
+      for (const plugin of plugins.split(',')) await fast(image, plugin);
+    },
+  };
+  for (const name of only?.split(',') ?? Object.keys(cases)) await cases[name](name);
+}
+main().finally(() => fs.rmSync(folder, { recursive: true }));
