@@ -19,7 +19,7 @@ const { parseArgs } = require('node:util');
 const { withPlainDaemons } = require('./plain-daemons.cjs');
 
 const MIB = 2 ** 20;
-const [SIZE, RATE, DELAY, ROUNDS] = [96 * MIB, 20e6 / 8, 50, 5];
+const [SIZE, RATE, DELAY, ROUNDS] = [96 * MIB, 20e6 / 8, 50, 3];
 const text = { type: 'string' };
 const {
   only,
