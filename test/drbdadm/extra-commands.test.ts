@@ -73,7 +73,7 @@ describe('check', () => {
     ['quorum-without-tiebreaker', 'common {', 'common { options { quorum majority; }'],
     ['no-disk', 'disk /dev/a;', 'disk none;'],
     ['unreachable-option', 'on alpha {', 'on alpha { options { auto-promote no; }'],
-    ['option-without-effect', 'protocol C;', 'protocol C; congestion-fill 1M;'],
+    ['option-without-effect', 'common {', 'common { options { cpu-mask 3; }'],
     ['unreachable-option', 'common {', 'common { options { on-no-quorum io-error; }'],
   ])('a reviewer warns: %s', async (id, from, to) => {
     const answer = await check(written(good.replace(from, to)), '--format', 'json');
