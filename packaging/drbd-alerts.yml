@@ -8,7 +8,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: split brain'
-          description: "Two hosts have changed the data without each other, and do not replicate. 'drbdadm why {{ $labels.name }}' says who has what."
+          description: "Two hosts were written to while disconnected, and do not replicate. 'drbdadm why {{ $labels.name }}' shows the changes on each."
       - alert: DrbdQuorumLost
         expr: drbd_device_quorum == 0
         for: 1m
@@ -29,14 +29,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: {{ $labels.conn_name }} is not connected'
-          description: 'What is written has one copy less.'
+          description: 'Writes are stored on one disk fewer.'
       - alert: DrbdOutOfSync
         expr: drbd_peerdevice_outofsync_bytes > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: {{ $value | humanize1024 }}B differ from {{ $labels.conn_name }}'
-          description: 'That has been so for an hour.'
+          description: 'The peer has had out-of-sync blocks for an hour.'
       - alert: DrbdResyncStalled
         expr: >-
           drbd_peerdevice_outofsync_bytes > 0
@@ -46,4 +46,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: resync with {{ $labels.conn_name }} stands still'
-          description: "Both are connected, they differ, and nothing is copied: it is paused, or a verify found the differences. 'drbdadm why {{ $labels.name }}' says which."
+          description: "The peer is connected and has out-of-sync blocks, but nothing is copied: the resync is paused, or a verify found the differences. 'drbdadm why {{ $labels.name }}' says which."

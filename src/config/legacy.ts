@@ -57,7 +57,7 @@ const slowsProbes = 'the resync controller (c-plan-ahead) replaces it';
 const droppedOptions: ReadonlyMap<string, string> = new Map([
   ['net unplug-watermark', 'the kernel unplugs by itself'],
   ['disk max-bio-bvecs', 'the kernel splits requests by itself'],
-  ['disk use-bmbv', 'backing devices are asked for their limits'],
+  ['disk use-bmbv', 'the limits of the backing device are detected automatically'],
   ['syncer delay-probe-volume', slowsProbes],
   ['syncer delay-probe-interval', slowsProbes],
   ['syncer throttle-threshold', slowsProbes],

@@ -93,7 +93,7 @@ export class ConfigReader {
   private warnOfEncoding(source: SourceFile): void {
     const line = foreignLine(source.text);
     if (line === undefined) return;
-    const text = `${source.display}:${line}: Warning: this text is not UTF-8, and is taken byte by byte; save the file as UTF-8.`;
+    const text = `${source.display}:${line}: Warning: this text is not UTF-8, so its bytes are used unchanged; save the file as UTF-8.`;
     this.reading.report.warn('encoding', { file: source.file, display: source.display, line }, text);
   }
 

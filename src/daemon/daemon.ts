@@ -120,7 +120,7 @@ export class Daemon {
         },
         snapshots: (scope) => {
           blockDevices?.putBackNodes();
-          return longTurns.during('told the state of resources', () => host.snapshots(scope));
+          return longTurns.during('reporting the state of resources', () => host.snapshots(scope));
         },
         facts: (resource) => host.facts(resource),
         openers: () => host.openers(),
@@ -182,7 +182,10 @@ export class Daemon {
     const reply = await this.request({ command: 'down', resource });
     if (reply !== undefined && isSuccess(reply.code)) return true;
     for (const text of reply?.infoTexts ?? ['no answer'])
-      this.settings.log.write('warning', `drbd ${resource}: down at the end: ${text}`);
+      this.settings.log.write(
+        'warning',
+        `drbd ${resource}: 'down' failed while the daemon was stopping: ${text}`,
+      );
     await this.request({ command: 'secondary', resource, force: true });
     const second = await this.request({ command: 'down', resource });
     return second !== undefined && isSuccess(second.code);

@@ -63,7 +63,7 @@ function say(text: string): void {
 /** An error of our own: the engine's state cannot be trusted, so nothing more is acknowledged. */
 function dieOf(log: DaemonLog, error: unknown): never {
   for (const line of log.recent().slice(-50)) log.write('notice', `before: ${line.trimEnd()}`);
-  log.write('alert', `drbdd ends by an internal error: ${describe(error)}`);
+  log.write('alert', `drbdd exits after an internal error: ${describe(error)}`);
   process.exit(EX_SOFTWARE);
 }
 
@@ -167,7 +167,9 @@ function endOnSignals(daemon: Daemon, wait: number, log: DaemonLog, serviceManag
 
 /** The service of a daemon that was there before it. */
 async function standBy(serviceManager: ServiceManager, pid: number): Promise<void> {
-  say(`drbdd: the daemon with pid ${pid} serves this host already; the service stands for it`);
+  say(
+    `drbdd: the daemon with pid ${pid} serves this host already; the service stands for it: it passes a stop request on, and exits with that daemon`,
+  );
   serviceManager.ready();
   const asked = await standFor(pid, () => serviceManager.stopping(`waits for the daemon with pid ${pid}`));
   // Else a service manager starts a daemon of its own now.
@@ -186,8 +188,11 @@ async function reload(): Promise<void> {
   const client = await connectToDaemon({ env: process.env, start: false });
   const reply = await client.reload(daemonCommand(process.env)).catch((error: unknown) => {
     if (!errorMessage(error).startsWith('invalid control message')) throw error;
-    const advice = 'Stop using its devices, then end it and start it again.';
-    return { code: 0, infoTexts: [`The running daemon is of a release that cannot be reloaded. ${advice}`] };
+    const advice = 'Stop using its devices, then stop and start the daemon.';
+    return {
+      code: 0,
+      infoTexts: [`The running daemon is from a release that cannot be reloaded. ${advice}`],
+    };
   });
   client.close();
   for (const text of reply.infoTexts) say(`drbdd: ${text}`);

@@ -90,7 +90,7 @@ export function planHost(
   const home = path.join(directory, name);
   const runDirectory = path.join(home, 'run');
   if (Buffer.byteLength(runDirectory) > LONGEST_RUN_DIRECTORY)
-    throw new LabError(`${runDirectory} is too long for sockets in it: choose a shorter path with --dir.`);
+    throw new LabError(`${runDirectory} is too long for a socket path: choose a shorter path with --dir.`);
   const disks = clients.includes(name) ? [] : shape && diskFiles(home, shape);
   return {
     name,
@@ -134,7 +134,7 @@ function prepareDirectory(directory: string): string | undefined {
   } catch (error) {
     if (error instanceof LabError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
-    throw new LabError(`There can be no lab in ${directory}: ${reason}. Choose another place with --dir.`);
+    throw new LabError(`Cannot create a lab in ${directory}: ${reason}. Choose another place with --dir.`);
   }
 }
 

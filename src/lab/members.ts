@@ -29,7 +29,7 @@ export async function addHost(lab: Lab, name: string, isClient: boolean): Promis
   mustBeGrown(lab);
   if (!/^[A-Za-z][A-Za-z0-9-]{0,31}$/.test(name))
     throw new LabError(`'${name}' cannot be the name of a host.`);
-  if (lab.hosts.some((host) => host.name === name)) throw new LabError(`${name} is there already.`);
+  if (lab.hosts.some((host) => host.name === name)) throw new LabError(`The lab has a host ${name} already.`);
   if (lab.hosts.length >= GROWS_TO)
     throw new LabError(
       `A lab grows to ${GROWS_TO} hosts at most. 'udrbd lab up --hosts N' makes a larger one.`,
@@ -74,7 +74,9 @@ async function removeProxyConnections(lab: Lab, peer: LabHost): Promise<void> {
 export async function removeHost(lab: Lab, host: LabHost): Promise<void> {
   mustBeGrown(lab);
   if (lab.hosts.every((one) => one.name === host.name || disksOf(one).length === 0))
-    throw new LabError(`${host.name} has the last disk: 'udrbd lab down' ends the lab.`);
+    throw new LabError(
+      `${host.name} has the last disk, and cannot be removed: 'udrbd lab down' ends the lab.`,
+    );
   await stopDaemons([host]);
   if (lab.shape?.proxy === true) await removeProxyConnections(lab, host);
   const numbered = lab.hosts.map((one, index) => ({ ...one, nodeId: one.nodeId ?? index }));

@@ -49,7 +49,9 @@ export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   if (hostState(host) === 'stopped')
     throw new LabError(`${host.name} is stopped: 'udrbd lab continue ${host.name}' resumes it.`);
   if (hostState(host) === 'up' && (await askDaemon(lab, host, 'status')).stdout.includes('role:'))
-    throw new LabError(`${host.name} is up already: 'drbdadm adjust all' there starts what does not run.`);
+    throw new LabError(
+      `${host.name} is up already: run 'drbdadm adjust all' there to bring up missing resources.`,
+    );
   const peers = peersOf(lab, host);
   changePower(host, peers, false);
   await lookAgain(peers);

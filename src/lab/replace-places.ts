@@ -117,9 +117,7 @@ class Rewriter {
   }
   private host({ form, names, address, items }: HostNode, context: Context): void {
     if (form === 'floating')
-      throw new LabError(
-        "Hosts that are 'floating' have no names that a lab could give them: write 'on NAME'.",
-      );
+      throw new LabError("A lab needs host names, which 'floating' sections lack: write 'on NAME'.");
     if (address !== undefined) this.address(address);
     const [name] = form === 'on' ? names.map(textOf) : [];
     for (const item of items) this.hostItem(item, { ...context, ...(name !== undefined && { host: name }) });

@@ -19,7 +19,7 @@ function temporaryDirectory(): string {
     return fs.mkdtempSync(path.join(folder, 'udrbd-run-'));
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new LabError(`There can be no lab in ${folder}: ${reason}. Set TMPDIR to another folder.`);
+    throw new LabError(`Cannot create a lab in ${folder}: ${reason}. Set TMPDIR to another folder.`);
   }
 }
 

@@ -55,7 +55,9 @@ export class Configuration {
     const [, name = target, number] = /^(.*)\/(\d+)$/.exec(target) ?? [];
     const resource = this.whole.resources.find((one) => one.name === toBytes(name));
     if (resource === undefined)
-      throw new RehearsalError(`There is no resource '${name}', but: ${this.resourceNames.join(' ')}`);
+      throw new RehearsalError(
+        `There is no resource '${name}'. The resources are: ${this.resourceNames.join(' ')}`,
+      );
     const { hosts } = resource;
     if (hosts.length > MOST_NODES)
       throw new RehearsalError(`${name} has ${hosts.length} nodes; at most ${MOST_NODES} can be rehearsed.`);

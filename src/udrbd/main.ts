@@ -41,14 +41,14 @@ function describe(): Command {
   program.addCommand(joinCommand());
   program
     .command('demo')
-    .description('two hosts replicate, fail over and agree to the byte, before your eyes')
-    .option('--tutorial', 'with the configuration and the commands of old tutorials for DRBD 8.3')
+    .description('show two hosts on this machine that replicate, fail over and resync')
+    .option('--tutorial', 'use the configuration and the commands of old tutorials for DRBD 8.3')
     .action(async (options: { readonly tutorial?: boolean }) => {
       process.exitCode = await runDemo(1, process.stdout.isTTY === true, options.tutorial === true);
     });
   program
     .command('top')
-    .description('all resources, problems first: drbdadm top')
+    .description('a live overview of all resources, problems first (drbdadm top)')
     .helpOption(false)
     .allowUnknownOption()
     .passThroughOptions()

@@ -72,7 +72,7 @@ test.each([
     expect(commandsOf(alpha)[0]).toBe('drbdadm secondary --force r0');
     expect(commandsOf(alpha).filter((command) => FORCES.test(command))).toEqual([]);
     cluster.type(alpha, 'drbdadm secondary --force r0');
-    expect(said(alpha.state)).not.toMatch(/would have to fetch data/);
+    expect(said(alpha.state)).not.toMatch(/would have to become sync target/);
   },
 );
 

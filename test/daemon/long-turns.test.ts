@@ -26,7 +26,7 @@ test('a turn that computes for long is named', async () => {
   await pause(100);
   expect(lines).toEqual([
     expect.stringMatching(
-      /^warning: drbdd was busy for \d+ ms and answered nobody: the request that computes$/,
+      /^warning: drbdd was busy for \d+ ms and served no requests meanwhile: the request that computes$/,
     ),
   ]);
 });

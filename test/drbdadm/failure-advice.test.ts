@@ -33,7 +33,7 @@ test.each([
   ['dstate', 'No valid meta data found\n'],
   ['outdate, which says nothing itself', ''],
 ])('a disk without meta-data: %s', (_command, complaint) => {
-  expect(failureAdvice(call('drbdmeta'), complaint, 255)).toContain("by 'drbdadm create-md r0'");
+  expect(failureAdvice(call('drbdmeta'), complaint, 255)).toContain("with 'drbdadm create-md r0'");
 });
 
 test('whatever else went wrong is not explained', () => {

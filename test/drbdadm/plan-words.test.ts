@@ -62,7 +62,7 @@ test('another disk, a new size, and what the former interrupts', async () => {
     said(`r1, volume 0, minor 10
   - detach /dev/vg/r1_0
   + attach /dev/vg/NEW, meta-data on /dev/vg/md [3]
-  interrupts: until the disk is attached the device reads and writes at its peers
+  interrupts: until the disk is attached reads and writes go to the peers
 r1, volume 1, minor 11
   ~ size 20971520s -> 11G
 `),
@@ -136,7 +136,9 @@ test('other commands: what has no words of its own is shown as the call', async 
     said('r1\n  drbdsetup net-options r1 1 --_name=beta --verify-alg=md5 --ping-int=5\n'),
   );
   expect(await plan(config, '', ['down', 'r1'])).toEqual(
-    said('r1\n  - stop it\n  interrupts: its devices and connections end until it is up again\n'),
+    said(
+      'r1\n  - stop it\n  interrupts: its devices and connections are gone until the resource is up again\n',
+    ),
   );
   const unknown = await plan(config, '', ['up', 'nope']);
   expect(unknown).toMatchObject({ exit: 1, stdout: '' });

@@ -67,7 +67,7 @@ function explained(run: string, label: string): Promise<string> {
 test('a split brain: one plan, and one timeline of both kernels', async () => {
   const text = await explained('06-split-brain', 'split brain');
   expect(text).toMatch(
-    /keeps the data of a, because a Primary works with it.*on b: \$ drbdadm connect --discard-my-data r0:a .*LOST: all writes on b that a lacks \(64 KiB/,
+    /keeps the data of a, because a Primary is using it.*on b: \$ drbdadm connect --discard-my-data r0:a .*LOST: all writes on b that a lacks \(64 KiB/,
   );
   for (const [host, peer] of ['ab', 'ba'])
     expect(text.split('How it came about')[1]).toContain(` ${host} ${peer}: Split-Brain detected`);
@@ -90,7 +90,7 @@ test.each([
   [
     '08-three-nodes-primary-lost',
     'primary a lost',
-    /a could not be asked \(no archive has its state\), so what data it has is unknown/,
+    /a could not be asked \(no archive has its state\), so the state of its data is unknown/,
   ],
   [
     '12-authentication-mismatch',

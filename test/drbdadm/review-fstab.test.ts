@@ -28,7 +28,7 @@ function warned(fstab: string, nodeName = 'alpha'): readonly string[] {
   return reviewFstab(config, written('fstab', fstab)).map(({ id, line, text }) => {
     expect(id).toBe('mount-without-netdev');
     expect(text).toContain("write '_netdev'");
-    return `${line}: ${/takes (.*) for a local/.exec(text)?.[1] ?? text}`;
+    return `${line}: ${/treats (.*) as a local/.exec(text)?.[1] ?? text}`;
   });
 }
 

@@ -80,7 +80,7 @@ describe('ports', () => {
   ])('%i in the range of outgoing connections', (port, count) => {
     const found = review(resource(0, disks, port));
     expect(found).toHaveLength(count);
-    for (const text of found) expect(text).toContain(`the system gives port ${port} to outgoing connections`);
+    for (const text of found) expect(text).toContain(`port ${port} is in the range for outgoing connections`);
   });
 
   test.each([
@@ -93,7 +93,7 @@ describe('ports', () => {
   ])('written in %s', (_what, ends) => {
     const text = resource(0, disks).replace(/ \}\n$/, `\n  connection { ${ends} } }\n`);
     const [found = '', ...others] = review(text);
-    expect(found).toContain('@/drbd.conf:4: Warning: the system gives port 40001 to outgoing connections');
+    expect(found).toContain('@/drbd.conf:4: Warning: port 40001 is in the range for outgoing connections');
     expect(others).toEqual([]);
   });
 

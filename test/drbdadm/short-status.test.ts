@@ -107,7 +107,8 @@ test('--watch wants a terminal; unknown options are refused', async () => {
     expect(await status(words)).toEqual({
       exit: 1,
       stdout: '',
-      stderr: "drbdadm status --watch needs a terminal; 'drbdsetup events2' tells programs of changes\n",
+      stderr:
+        "drbdadm status --watch needs a terminal; programs can follow changes with 'drbdsetup events2'\n",
     });
   expect(await status(['--short', '--wtach'])).toMatchObject({ exit: 1, stdout: '' });
 });

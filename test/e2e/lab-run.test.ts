@@ -71,7 +71,7 @@ test('what cannot be is said in one sentence, and what is not there is taken dow
   const up = await user.start(['up'], nohome).ended;
   expect(up).toEqual({
     code: 1,
-    text: expect.stringMatching(/^udrbd: There can be no lab in \/proc\/nohome\/[^\n]*--dir\.\n$/) as string,
+    text: expect.stringMatching(/^udrbd: Cannot create a lab in \/proc\/nohome\/[^\n]*--dir\.\n$/) as string,
   });
   expect(await user.start(['down'], nohome).ended).toEqual({ code: 0, text: '' });
   expect(await user.lab('down', 'nothing')).toEqual({ code: 0, text: '' });

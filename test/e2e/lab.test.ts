@@ -41,7 +41,7 @@ test('up, exec, status, down', async () => {
   expect((await udrbd('lab', 'exec', '--dir', dir, 'beta', '--', 'sh', '-c', 'exit 7')).code).toBe(7);
   expect(await udrbd('lab', 'exec', '--dir', dir, 'delta', 'true')).toMatchObject({
     code: 1,
-    text: `udrbd: There is no host 'delta' in the lab in ${dir}, but: alpha beta gamma\n`,
+    text: `udrbd: There is no host 'delta' in the lab in ${dir}. Its hosts are: alpha beta gamma\n`,
   });
   expect((await udrbd('lab', 'status', '--dir', dir)).text).toMatch(
     /alpha 127\.[\d.]+:7788 daemon \d+\n {2}r0 role/,

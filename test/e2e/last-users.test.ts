@@ -104,7 +104,7 @@ onMachine('asked again it does not wait, and what the file system kept is on dis
     await host.says('waits up to 600 s');
     host.ask();
     await host.over();
-    expect(host.log).toContain('takes devices from their users, since it was asked to end again: r0/0');
+    expect(host.log).toContain('takes devices from their users, since a second stop signal arrived: r0/0');
     execFileSync('umount', [point]);
     expect(host.fileOnDisk().equals(DATA)).toBe(true);
   } finally {

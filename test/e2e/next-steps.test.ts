@@ -22,7 +22,7 @@ const drbdadm = (...words: readonly string[]): ReturnType<Cluster['ask']> =>
 
 test('without meta-data: create-md', async () => {
   for (const command of ['up', 'attach', 'apply-al'])
-    expect((await drbdadm(command, 'r0')).stderr).toContain("by 'drbdadm create-md r0'");
+    expect((await drbdadm(command, 'r0')).stderr).toContain("with 'drbdadm create-md r0'");
   await drbdadm('down', 'r0');
 });
 
@@ -50,7 +50,7 @@ test('another node-id than that of the meta-data: never create-md', async () => 
     await cluster.run(0, 'drbdadm', 'down', 'r0');
     const up = await drbdadm('up', 'r0');
     expect(up.exitCode).toBe(1);
-    expect(up.stderr).toContain("those of node-id 0: write 'node-id 0;'");
+    expect(up.stderr).toContain("belong to node-id 0: write 'node-id 0;'");
     expect(up.stderr).not.toContain('create-md');
   } finally {
     await drbdadm('down', 'r0');

@@ -53,7 +53,7 @@ inTerminal('1,000 resources', () => {
       expect(screen).toContain('[7m');
       expect(screen).not.toMatch(/\[(?:1|3[0-7]|9\d)(?:;\d+)*m/);
       terminal.type('q');
-      await terminal.shows(/has no cursor to move/);
+      await terminal.shows(/cannot move the cursor/);
     } finally {
       terminal.close();
     }
@@ -148,7 +148,7 @@ inTerminal('a fail-over', () => {
     const env = hostEnvironment(cluster.host(1), cluster.lab.configFile);
     const shell = new Terminal(90, 20, env, ['/bin/sh', '-c', `'${drbdadm}' status; read -r _`]);
     try {
-      await shell.shows(/alpha connection:Connecting[^]*'drbdadm why r0' says how that came about/);
+      await shell.shows(/alpha connection:Connecting[^]*'drbdadm why r0' explains the cause/);
     } finally {
       shell.close();
     }

@@ -38,7 +38,7 @@ test('every tool fails while the control socket is gone, and works when the daem
       expect([commands[index], exitCode, stderr]).toEqual([
         commands[index],
         20,
-        expect.stringContaining('runs, but takes no connection'),
+        expect.stringContaining('is running, but accepts no connection'),
       ]);
     expect(fs.readFileSync(disk).equals(before)).toBe(true);
   } finally {
@@ -66,7 +66,7 @@ test('a daemon whose clients have its last descriptors is not taken for none, an
       expect([command, exitCode, stderr]).toEqual([
         command,
         20,
-        expect.stringContaining('runs, but takes no connection'),
+        expect.stringContaining('is running, but accepts no connection'),
       ]);
     }
     expect(cluster.logs()).toContain('file descriptors are used up (limit 64)');

@@ -108,7 +108,7 @@ test('a Primary whose peer has newer data', async () => {
   await untilWhy(
     0,
     'refused',
-    /beta refused, since .*this host is Primary and would have to fetch data.*\$ drbdadm secondary refused && drbdadm connect refused:beta/,
+    /beta refused, since .*this host is Primary and would have to become sync target.*\$ drbdadm secondary refused && drbdadm connect refused:beta/,
   );
   await untilWhy(1, 'refused', /refused by alpha, since .*on alpha: \$ drbdadm why refused/);
   for (const command of ['secondary', 'connect']) await drbdadm(0, command, 'refused');
@@ -142,18 +142,22 @@ test('a node-id that is not the same on both hosts, or not on the disk; peers th
   };
   await drbdadm(0, 'down', 'refused');
   expect(await upWith('1', '2')).toMatchObject({ exitCode: 0 });
-  await untilWhy(0, 'refused', /beta answers and is not accepted: the node-id of the peer is another one/);
-  await untilWhy(1, 'refused', /alpha answers and is not accepted: the peer has another node-id/);
+  await untilWhy(
+    0,
+    'refused',
+    /beta answers, but the connection is refused: the node-id of the peer differs/,
+  );
+  await untilWhy(1, 'refused', /alpha answers, but the connection is refused: the peer has another node-id/);
   await drbdadm(0, 'down', 'refused');
   expect((await upWith('0', '7')).exitCode).not.toBe(0);
   expect(await why(0, 'refused')).toMatch(
-    /disk not attached.*could not be attached: ambiguous node id: meta-data: 0, config: 7.*\$ drbdadm attach refused once that is mended/,
+    /disk not attached.*could not be attached: ambiguous node id: meta-data: 0, config: 7.*\$ drbdadm attach refused once the cause is fixed/,
   );
   await drbdadm(0, 'down', 'refused');
   for (const step of ['new-resource', 'new-minor', 'new-peer', 'new-path', 'attach'])
     await drbdadm(0, step, 'refused');
   expect(await why(0, 'refused')).toMatch(
-    /does not try to reach beta \(StandAlone\): nobody has told it to.*\$ drbdadm connect refused:beta/,
+    /does not try to reach beta \(StandAlone\): 'connect' was not run.*\$ drbdadm connect refused:beta/,
   );
   await drbdadm(0, 'adjust', 'refused');
   await untilWhy(0, 'refused', WELL);
@@ -161,7 +165,7 @@ test('a node-id that is not the same on both hosts, or not on the disk; peers th
 
 test('a verify; a resync after another one; a host that fetches from one peer after the other', async () => {
   await drbdadm(0, 'verify', 'first');
-  await untilWhy(1, 'first', /verify with alpha Both disks are compared, [\d.]+ % done/);
+  await untilWhy(1, 'first', /verify with alpha Online verify is comparing the disks, [\d.]+ % done/);
   for (const action of ['disconnect', 'connect']) await drbdadm(0, action, 'first');
   await untilWhy(1, 'first', WELL);
   await drbdadm(1, 'invalidate', 'first');
@@ -169,14 +173,14 @@ test('a verify; a resync after another one; a host that fetches from one peer af
   await untilWhy(
     1,
     'second',
-    /resync paused from alpha.*that waits: the resync of minor 1 comes first \(resync-after\);/,
+    /resync paused from alpha.*is paused: the resync of minor 1 comes first \(resync-after\);/,
   );
-  await untilWhy(0, 'second', /resync paused to beta.*that waits: the resync of minor 1 comes first/);
+  await untilWhy(0, 'second', /resync paused to beta.*is paused: the resync of minor 1 comes first/);
   await drbdadm(2, 'invalidate', 'three');
   await untilWhy(
     2,
     'three',
-    /resync from (alpha|beta).*resync paused from (?!\1).*waits: this host fetches from \1 first;/,
+    /resync from (alpha|beta).*resync paused from (?!\1).*is paused: this host resyncs from \1 first;/,
   );
   await untilWhy(0, 'three', /resync/);
   for (const name of ['first', 'second', 'three'] as const) {
@@ -190,7 +194,7 @@ test('a promotion that fencing forbids; after a power cut, whole data of which n
   await drbdadm(0, 'disconnect', 'fenced');
   expect((await cluster.ask(0, 'drbdadm', 'primary', 'fenced')).exitCode).toBe(11);
   expect(await why(0, 'fenced')).toMatch(
-    /fence-peer has not confirmed that beta cannot go on.*on beta: \$ drbdadm adjust fenced.*\$ drbdadm why --cluster fenced/,
+    /fence-peer handler has not confirmed the fencing of beta.*on beta: \$ drbdadm adjust fenced.*\$ drbdadm why --cluster fenced/,
   );
   await drbdadm(0, 'connect', 'fenced');
   await drbdadm(0, 'wait-connect', 'fenced');
@@ -205,13 +209,13 @@ test('a promotion that fencing forbids; after a power cut, whole data of which n
   expect(await why(1, 'first')).toMatch(/no quorum.*This host cannot become Primary/);
   expect((await cluster.ask(1, 'drbdadm', 'primary', 'fenced')).exitCode).toBe(17);
   expect(await why(1, 'fenced')).toMatch(
-    /not known whether data is the newest, since .*on alpha: \$ drbdadm adjust fenced.*on beta: \$ drbdadm why --cluster fenced.*That needs good data: see there first/,
+    /data is Consistent, may be outdated, since .*on alpha: \$ drbdadm adjust fenced.*on beta: \$ drbdadm why --cluster fenced.*A promotion needs UpToDate data/,
   );
   await drbdadm(0, 'up', 'fenced', 'first');
   await untilWhy(1, 'first', WELL);
   await untilWhy(
     1,
     'fenced',
-    /Need access to UpToDate data\. It has that now\..*\$ drbdadm primary fenced tries again/,
+    /Need access to UpToDate data\. The disk is UpToDate now\..*\$ drbdadm primary fenced tries again/,
   );
 });

@@ -83,7 +83,7 @@ async function write(index: number, resource: Resource, fill: number, length = 6
 
 test('a new disk, a resource that is not up, one that nobody knows', async () => {
   expect(await why(0, 'r1')).toMatch(
-    /new: nobody has said which data counts.*\$ drbdadm primary --force r1 overwrites the disks of all other hosts/,
+    /new: no initial sync yet.*\$ drbdadm primary --force r1 overwrites the disks of all other hosts/,
   );
   expect(await why(0, 'r3')).toMatch(/\* not up.*\$ drbdadm up r3/);
   const unknown = await cluster.ask(0, 'drbdadm', 'why', 'r9');
@@ -98,15 +98,15 @@ test('a new disk, a resource that is not up, one that nobody knows', async () =>
 
 test('a resync: under way, paused here, paused by the peer, cut off', async () => {
   await drbdadm(0, 'primary', '--force', 'r0');
-  await untilWhy(1, 'r0', /resync from alpha.*copied from alpha to beta: [\d.]+ % done, .* left/);
+  await untilWhy(1, 'r0', /resync from alpha.*running from alpha to beta: [\d.]+ % done, .* left/);
   await drbdadm(1, 'pause-sync', 'r0');
   expect(await why(1, 'r0')).toMatch(
-    /resync paused from alpha.*'pause-sync' was asked for on this host.*\$ drbdadm resume-sync r0/,
+    /resync paused from alpha.*'pause-sync' was run on this host.*\$ drbdadm resume-sync r0/,
   );
-  await untilWhy(0, 'r0', /resync paused to beta.*asked for on beta.*on beta: \$ drbdadm resume-sync r0/);
+  await untilWhy(0, 'r0', /resync paused to beta.*was run on beta.*on beta: \$ drbdadm resume-sync r0/);
   await keep(0, 'r0', 'DrbdOutOfSync', 'DrbdResyncStalled');
   await drbdadm(1, 'disconnect', 'r0');
-  expect(await why(1, 'r0')).toMatch(/data is half old, half new.*\$ drbdadm connect r0:alpha/);
+  expect(await why(1, 'r0')).toMatch(/data is Inconsistent.*\$ drbdadm connect r0:alpha/);
   await drbdadm(1, 'resume-sync', 'r0');
   for (const index of [0, 1])
     await drbdadm(
@@ -132,7 +132,7 @@ test('disconnected on purpose; what the peer sees; an outdated disk; a refused p
   await drbdadm(0, 'disconnect', 'r0');
   await write(0, 'r0', 1);
   expect(await why(0, 'r0')).toMatch(
-    /disconnected from beta, since .*'disconnect' was asked for on this host.*64 KiB here may differ from beta/,
+    /disconnected from beta, since .*'disconnect' was run on this host.*64 KiB here may differ from beta/,
   );
   await keep(0, 'r0', 'DrbdOutOfSync', 'DrbdPeerGone');
   const there = await why(1, 'r0');
@@ -155,7 +155,7 @@ test('split brain: who has what, and whose changes are lost', async () => {
   await untilWhy(0, 'r0', /split brain with beta, since/);
   await untilWhy(1, 'r0', /split brain with alpha, since/);
   expect(await why(0, 'r0')).toMatch(
-    /64 KiB were changed here and not on beta\. .*'drbdadm why r0' says on beta/,
+    /64 KiB were changed here and not on beta\. .*Run 'drbdadm why r0' on beta/,
   );
   await keep(0, 'r0', 'DrbdOutOfSync', 'DrbdPeerGone', 'DrbdSplitBrain');
   const there = await why(1, 'r0');
@@ -189,7 +189,7 @@ test('data that have nothing in common', async () => {
   await untilWhy(
     0,
     'r3',
-    /other data than beta, since .*to be LOST: \$ drbdadm down r3 && drbdadm create-md --force r3/,
+    /unrelated data on beta, since .*to be LOST: \$ drbdadm down r3 && drbdadm create-md --force r3/,
   );
   await drbdadm(1, 'down', 'r3');
   await drbdadm(1, 'create-md', '--force', 'r3');
@@ -210,7 +210,7 @@ test('differences that verify has found', async () => {
   fs.writeSync(disk, Buffer.alloc(4096, 7), 0, 4096, MiB);
   fs.closeSync(disk);
   await drbdadm(0, 'verify', 'r1');
-  await untilWhy(0, 'r1', /differs from beta.*4 KiB are marked as different/);
+  await untilWhy(0, 'r1', /differs from beta.*4 KiB are out of sync with beta/);
   await drbdadm(0, 'disconnect', 'r1:beta');
   await drbdadm(0, 'connect', 'r1:beta');
   await untilWhy(0, 'r1', WELL);
@@ -218,9 +218,7 @@ test('differences that verify has found', async () => {
 
 test('a disk that was detached, one that failed, and how the peer sees it', async () => {
   await drbdadm(1, 'detach', 'r1');
-  expect(await why(1, 'r1')).toMatch(
-    /no disk, since .*'detach' was asked for on this host.*\$ drbdadm attach r1/,
-  );
+  expect(await why(1, 'r1')).toMatch(/no disk, since .*'detach' was run on this host.*\$ drbdadm attach r1/);
   expect(await why(0, 'r1')).toMatch(/beta has no disk.*on beta: \$ drbdadm why r1/);
   await drbdadm(1, 'attach', 'r1');
   await untilWhy(1, 'r1', WELL);
@@ -231,7 +229,7 @@ test('a disk that was detached, one that failed, and how the peer sees it', asyn
   await untilWhy(
     1,
     'r1',
-    /disk failed, since .*I\/O error.*\$ drbdadm attach r1 if the disk is good.*drbdadm create-md r1 && drbdadm attach r1 after a new disk/,
+    /disk failed, since .*I\/O error.*\$ drbdadm attach r1 if the disk is good.*drbdadm create-md r1 && drbdadm attach r1 once the disk is replaced/,
   );
   fs.writeFileSync(path.join(faults(), 'fault_rate'), '0');
   await keep(1, 'r1', 'DrbdDiskFailed');

@@ -83,7 +83,9 @@ describe('a lab', () => {
     expect(fs.readdirSync(directory)).toEqual(['note']);
   });
   test('refuses a place where sockets would not fit', async () => {
-    await expect(createLab(plan(path.join(folder, 'x'.repeat(100))))).rejects.toThrow(/too long for sockets/);
+    await expect(createLab(plan(path.join(folder, 'x'.repeat(100))))).rejects.toThrow(
+      /too long for a socket path/,
+    );
     expect(fs.readdirSync(folder)).toEqual([]);
   });
 

@@ -47,7 +47,7 @@ test('--try shows the verdict with and without a change, and no handler is run',
 test.each([
   ['a wrong file', 'resource r0 { nonsense; }', [], /conf:1: Parse error/],
   ['no resource', '', [], /has no resource/],
-  ['an unknown resource', pair, ['r1'], /no resource 'r1', but: r0/],
+  ['an unknown resource', pair, ['r1'], /no resource 'r1'\. The resources are: r0/],
   ['an unknown volume', pair, ['r0/7'], /no volume 7/],
   ['no disk', resourceText(0, 2), [], /has a disk/],
   ['an option without effect', pair, ['--try', 'c-max-rate 1M'], /depends on these options only: quorum,/],

@@ -148,7 +148,7 @@ withOpenssl.each([
   expect(await isConnected()).toBe(false);
   const explained = [0, 1].map((index) => cluster.run(index, 'drbdadm', 'why', 'r0'));
   expect((await Promise.all(explained)).join('').replaceAll(/\s+/g, ' ')).toMatch(
-    /the hosts do not agree on encryption|ended the connection before both had agreed/,
+    /the hosts do not agree on encryption|closed the connection during the handshake/,
   );
   await reconnectWith('--tls=yes', ...flags('ours', 'both'));
   await until('the right one is let in', isConnected);
@@ -160,5 +160,7 @@ withOpenssl('keys that cannot be used are refused before anything is connected',
   const set = async (option: string): Promise<string> =>
     (await cluster.ask(1, 'drbdsetup', 'net-options', 'r0', '0', option)).stderr;
   expect(await set('--tls-privkey=/nowhere')).toContain('cannot read /nowhere: No such file or directory');
-  expect(await set('--tls-keyring=drbd')).toContain('tls-keyring is not the full name of a PEM file: "drbd"');
+  expect(await set('--tls-keyring=drbd')).toContain(
+    'tls-keyring is not the absolute path of a PEM file: "drbd"',
+  );
 });

@@ -94,7 +94,7 @@ describe('gamma in a split brain with alpha and beta', () => {
   });
 
   test.each([
-    ['--keep=gama', "'gama' is none of the hosts alpha, beta and gamma.\n"],
+    ['--keep=gama', "'gama' is not one of the hosts alpha, beta and gamma.\n"],
     ['--gone=beta', 'beta is not gone: it answers for r0.\n'],
   ])('%s is refused', async (flag, stderr) => {
     expect(await cluster.ask(0, 'drbdadm', 'why', '--cluster', flag, 'r0')).toMatchObject({
@@ -124,7 +124,7 @@ echo 'Welcome'; exec udrbd lab exec --dir '${cluster.lab.directory}' "$1" -- sh 
     expect(await overSsh('')).toMatch(/^r0 on alpha, beta, gamma:.*LOST: all writes on gamma/);
     const partial = await overSsh('beta');
     expect(partial).toMatch(
-      /beta could not be asked \(ssh: No route to host\), so what data it has is unknown/,
+      /beta could not be asked \(ssh: No route to host\), so the state of its data is unknown/,
     );
     expect(partial).not.toMatch(/LOST|discard-my-data/);
   });
@@ -165,7 +165,7 @@ test('the newest data on a host that is down, an older disk detached, a new disk
 
 test('an option that runs otherwise than configured is noted', async () => {
   await cluster.run(0, 'drbdsetup', 'resource-options', 'r0', '--quorum=majority', '--auto-promote=no');
-  await untilWhy(0, /It runs with auto-promote \(no, not yes\) and quorum \(majority, not off\)/);
+  await untilWhy(0, /The resource runs with auto-promote \(no, not yes\) and quorum \(majority, not off\)/);
   await drbdadm(0, 'adjust', 'r0');
   await untilWhy(0, /all is as it should be/);
 });

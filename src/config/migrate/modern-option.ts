@@ -101,7 +101,8 @@ const fenceScript = /\/crm-(un)?fence-peer\.sh/;
 function modernHandler({ name, value = '' }: Words): Fate {
   const script = value.replace(fenceScript, '/crm-$1fence-peer.9.sh');
   if (name === 'after-resync-target' && unfenceScript.test(value)) {
-    const why = 'crm-unfence-peer.9.sh belongs into unfence-peer, and whatever else this does stays here';
+    const why =
+      'move crm-unfence-peer.9.sh to the unfence-peer handler, and keep the rest of this command here';
     return splitAfterResync(value) ?? { kind: 'trouble', why };
   }
   const modern = name === 'outdate-peer' ? 'fence-peer' : name;
@@ -113,13 +114,13 @@ function modernHandler({ name, value = '' }: Words): Fate {
 
 function modernNet({ name, value = '' }: Words): Fate {
   if (name === 'discard-my-data')
-    return { kind: 'drop', why: "give it to one 'drbdadm connect --discard-my-data' when it is needed" };
+    return { kind: 'drop', why: "run 'drbdadm connect --discard-my-data' instead when you need it" };
   if (name === 'after-sb-0pri' && value.startsWith('discard-node-'))
     return {
       kind: 'rewrite',
       name,
       text: statement(name, 'disconnect'),
-      why: 'DRBD 9 names no node here: it disconnects, and you decide',
+      why: 'DRBD 9 takes no node name here: it disconnects, and you resolve the split brain by hand',
     };
   return { kind: 'keep' };
 }
@@ -143,7 +144,8 @@ function modernSyncer({ name, value }: Words, hasController: boolean): Fate {
   if (section === undefined) return { kind: 'trouble', why: 'DRBD 9 has no such option' };
   const text = statement(modern, value);
   if (modern !== 'resync-rate' || hasController) return { kind: 'move', section, name: modern, text };
-  const why = 'it was the limit of a resync, which it is only without the controller of DRBD 9';
+  const why =
+    'this rate limited a resync; in DRBD 9 it does so only with the resync controller off (c-plan-ahead 0)';
   return { kind: 'move', section, name: modern, text, also: 'c-plan-ahead 0;', why };
 }
 

@@ -59,7 +59,7 @@ function unreachable(directory: string): ControlError {
   const pid = runningPid(directory);
   return new ControlError(
     'unreachable',
-    `the daemon that serves ${directory}${pid === undefined ? '' : ` (pid ${pid})`} runs, but takes no connection. ` +
+    `the daemon that serves ${directory}${pid === undefined ? '' : ` (pid ${pid})`} is running, but accepts no connection. ` +
       `Its state is unknown, so nothing was done. Try again in a few seconds, or see ${logFilePath(directory)}`,
   );
 }

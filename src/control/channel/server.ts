@@ -152,7 +152,7 @@ export class ControlServer {
     let idlest: Client | undefined;
     for (const client of this.clients) if (client.idle > (idlest?.idle ?? IDLE)) idlest = client;
     if (idlest === undefined) return false;
-    idlest.end('too many clients, and this one was idle');
+    idlest.end('the daemon has too many clients, and closed this idle connection');
     this.clients.delete(idlest);
     return true;
   }

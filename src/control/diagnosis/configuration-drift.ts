@@ -22,17 +22,21 @@ function incomplete(subject: Case): readonly Finding[] {
   const missing = missingParts(subject);
   if (missing.length === 0) return [];
   const down = lastRequest(subject.events, ['down'], false);
-  const cause =
-    down === undefined ? '' : " A 'down' was refused half way, and what it had removed stays removed.";
+  const cause = down === undefined ? '' : " A 'down' failed half way, after it had removed these parts.";
   return [
     {
       id: 'incomplete',
       weight: Weight.Degraded,
       title: `${listed(missing)} missing`,
       since: down?.at,
-      meaning: `This is configured and does not run here: ${listed(missing)}.${cause}`,
-      data: 'Nothing is replicated for what is missing.',
-      steps: [{ command: drbdadm('adjust', subject.resource.name), effect: 'starts it; loses nothing' }],
+      meaning: `Configured, but not running on this host: ${listed(missing)}.${cause}`,
+      data: 'The missing parts are not replicated.',
+      steps: [
+        {
+          command: drbdadm('adjust', subject.resource.name),
+          effect: 'starts the missing parts; loses nothing',
+        },
+      ],
     },
   ];
 }
@@ -48,8 +52,10 @@ function unconfiguredPeers({ resource, configured }: Case): readonly Finding[] {
       id: 'not-configured',
       weight: Weight.Note,
       title: `${names} not configured`,
-      meaning: `The connection to ${names} runs and is not in the configuration. The next 'adjust' removes it.`,
-      steps: [{ command: drbdadm('plan', 'adjust', resource.name), effect: 'shows what that would change' }],
+      meaning: `The connection to ${names} exists, but is not in the configuration. The next 'adjust' removes it.`,
+      steps: [
+        { command: drbdadm('plan', 'adjust', resource.name), effect: 'shows what adjust would change' },
+      ],
     },
   ];
 }
@@ -62,8 +68,10 @@ function changedOptions({ resource, configured }: Case): readonly Finding[] {
       id: 'other-options',
       weight: Weight.Note,
       title: 'options differ from the configuration',
-      meaning: `It runs with ${listed(options)}. The next 'adjust' or restart changes that.`,
-      steps: [{ command: drbdadm('plan', 'adjust', resource.name), effect: 'shows what that would change' }],
+      meaning: `The resource runs with ${listed(options)}. The next 'adjust' or restart changes that.`,
+      steps: [
+        { command: drbdadm('plan', 'adjust', resource.name), effect: 'shows what adjust would change' },
+      ],
     },
   ];
 }
@@ -89,7 +97,7 @@ function leftOverVotes(subject: Case): readonly Finding[] {
       id: 'removed-node-votes',
       weight: Weight.Degraded,
       title: `removed ${names} still votes`,
-      meaning: `The meta-data know ${names}, which is not configured any more. It counts as a missing host, so quorum is lost sooner than the configuration suggests.`,
+      meaning: `The meta-data still list ${names}, which is no longer configured. It counts as a missing host, so quorum is lost sooner than the configuration suggests.`,
       steps: [{ ...forgetStep(subject.resource.name, nodes), where: 'every host with a disk' }],
     },
   ];

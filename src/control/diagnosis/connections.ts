@@ -10,7 +10,7 @@ const badPeerDisks: ReadonlyMap<number, string> = new Map([
   [DiskState.Diskless, 'has no disk'],
   [DiskState.Failed, 'has a disk that failed'],
   [DiskState.Outdated, 'has old data'],
-  [DiskState.Inconsistent, 'has a disk with half old, half new data'],
+  [DiskState.Inconsistent, 'has an Inconsistent disk'],
 ]);
 
 /** Connected, and of no use as a copy. */
@@ -30,7 +30,7 @@ function withoutGoodDisk(subject: Case, connection: ConnectionSnapshot): readonl
         weight: Weight.Degraded,
         title: `${peer} ${words}`,
         meaning: `${peer} is connected and ${words}${which}.`,
-        data: `What is written here has one copy less. ${peer} cannot take over with its own disk.`,
+        data: `Writes are stored on one disk fewer. ${peer} cannot take over with its own disk.`,
         steps: [
           {
             where: peer,

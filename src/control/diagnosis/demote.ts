@@ -14,7 +14,7 @@ export function demoteStep(subject: Case): Step {
   return {
     command: drbdadm('secondary', '--force', name),
     effect:
-      `gives up the Primary role although ${openerNames(subject)} has the device open. Writes that still wait, and all ` +
-      'later I/O, fail: stop that program or unmount, before this step if it still responds',
+      `gives up the Primary role although ${openerNames(subject)} has the device open. Pending writes and all ` +
+      'later I/O fail. Stop that program or unmount the file system; do so before this step if it still responds',
   };
 }

@@ -34,10 +34,13 @@ const notUp = (name: string): Finding => ({
   id: 'not-up',
   weight: Weight.Broken,
   title: 'not up',
-  meaning: 'It is configured, and does not run on this host.',
+  meaning: 'The resource is configured, but not up on this host.',
   data: 'Nothing is replicated to or from here, and there is no device.',
   steps: [
-    { command: drbdadm('up', name), effect: 'starts it; what differs is copied from where it is newer' },
+    {
+      command: drbdadm('up', name),
+      effect: 'brings the resource up; out-of-sync blocks are resynced from the newer data',
+    },
   ],
 });
 

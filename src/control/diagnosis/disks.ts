@@ -51,7 +51,7 @@ function connectSteps(subject: Case): readonly Step[] {
         : {
             where: peerName(connection),
             command: drbdadm('adjust', name),
-            effect: 'brings it back, so that what is newer there can be fetched',
+            effect: 'connects that host, so that its newer data can be resynced',
           },
     );
 }
@@ -63,7 +63,7 @@ function replaceSteps(subject: Case, device: DeviceSnapshot): readonly Step[] {
   return [
     {
       command: inTurn(drbdadm('create-md', which), drbdadm('attach', which)),
-      effect: 'after a new disk has taken its place: fetches everything from a peer',
+      effect: 'once the disk is replaced: starts a full sync from a peer',
       loses: 'whatever is on the new disk',
     },
   ];
@@ -76,15 +76,15 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
   const refusal = deviceRefusal(subject, volume);
   const attach: Step = {
     command: drbdadm('attach', volumeName(subject, device)),
-    effect: 'uses the disk again; only what differs is copied, from where it is newer',
+    effect: 'attaches the disk again; only out-of-sync blocks are resynced, from the newer data',
   };
   const common = {
     weight: Weight.Broken,
     since: lastLine(events, /^disk\( .* -> (Diskless|Failed) \)/, { volume })?.at,
     data: hasGoodPeer(subject, volume)
-      ? 'Reads and writes go to a peer whose disk is good; here is no copy.'
-      : 'No connected peer has good data either: the device cannot be used. This disk may hold the only copy of the last ' +
-        'writes: keep it, and make no new meta-data on it.',
+      ? 'Reads and writes go to a peer with an UpToDate disk; this host has no copy.'
+      : 'No connected peer has UpToDate data either: the device cannot be used. This disk may hold the only copy of the last ' +
+        'writes: keep it, and do not run create-md on it.',
   } as const;
   if (configured?.volumes.find((one) => one.volume === volume)?.stored === 'no-meta-data')
     return {
@@ -114,7 +114,7 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
       meaning: deviceRefusalWords(refusal),
       steps: needsDemotion
         ? [...connectSteps(subject), askCluster(subject)]
-        : [{ ...attach, effect: `once that is mended: ${attach.effect}` }],
+        : [{ ...attach, effect: `once the cause is fixed: ${attach.effect}` }],
     };
   }
   return {
@@ -125,7 +125,7 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
     meaning:
       lastRequest(events, ['detach'], true) === undefined
         ? `No disk is attached here${of}.`
-        : `'detach' was asked for on this host${of}.`,
+        : `'detach' was run on this host${of}.`,
     steps: [attach],
   };
 }
@@ -138,7 +138,7 @@ function outdated(subject: Case, device: DeviceSnapshot): Finding {
     title: `data is outdated${ofVolume(subject, volume)}`,
     since: lastLine(subject.events, /^disk\( .* -> Outdated \)/, { volume })?.at,
     meaning: `The disk${ofVolume(subject, volume)} is Outdated: it is consistent, and a peer has, or may have, newer data.`,
-    data: 'This host cannot become Primary with it. Once it is connected to a peer with the newer data it fetches what it lacks.',
+    data: 'This host cannot become Primary with it. The disk is resynced once a peer with the newer data is connected.',
     steps: [...connectSteps(subject), askCluster(subject)],
   };
 }
@@ -147,10 +147,10 @@ const firstSourceSteps = (name: string, volume: number): readonly Step[] => [
   {
     where: 'any host, if all disks are empty',
     command: drbdadm('new-current-uuid', '--clear-bitmap', `${name}/${volume}`),
-    effect: 'takes all disks for equal as they are, and copies nothing',
+    effect: 'declares all disks UpToDate, and skips the initial sync',
   },
   {
-    where: 'the host whose data counts, if they are not',
+    where: 'the host with the data to keep, if a disk is not empty',
     command: drbdadm('primary', '--force', name),
     effect: 'overwrites the disks of all other hosts with its data',
     loses: 'whatever is on the disks of the other hosts',
@@ -170,23 +170,23 @@ function inconsistent(subject: Case, device: DeviceSnapshot): Finding {
     return {
       id: 'new-disk',
       weight: Weight.Broken,
-      title: `new: nobody has said which data counts${ofVolume(subject, volume)}`,
+      title: `new: no initial sync yet${ofVolume(subject, volume)}`,
       since,
       meaning: areAllHere
-        ? `The meta-data is new (create-md), and no host has been made the first source${ofVolume(subject, volume)}.`
+        ? `The meta-data is new (create-md), and no host has been chosen as the source of the initial sync${ofVolume(subject, volume)}.`
         : `The meta-data is new (create-md)${ofVolume(subject, volume)}. Whether a host that is not connected has data is unknown.`,
-      data: 'The device cannot be used before that.',
+      data: 'The device cannot be used until a disk is UpToDate.',
       steps: areAllHere ? firstSourceSteps(name, volume) : [...connectSteps(subject), askCluster(subject)],
     };
   return {
     id: 'inconsistent',
     weight: Weight.Broken,
-    title: `data is half old, half new${ofVolume(subject, volume)}`,
+    title: `data is Inconsistent${ofVolume(subject, volume)}`,
     since,
-    meaning: `A resync to this host was cut off or has not begun: its disk is Inconsistent${ofVolume(subject, volume)}.`,
+    meaning: `A resync to this host was interrupted or has not begun: its disk is Inconsistent${ofVolume(subject, volume)}.`,
     data: hasGoodPeer(subject, volume)
-      ? 'Reads are answered by a peer with good data. This host alone cannot be used.'
-      : 'It cannot be used without a peer that has the whole data.',
+      ? 'Reads go to a peer with UpToDate data. Without that peer, this host cannot use the device.'
+      : 'The device cannot be used until a peer with UpToDate data is connected.',
     steps: [...connectSteps(subject), askCluster(subject)],
   };
 }
@@ -196,9 +196,9 @@ function consistent(subject: Case, device: DeviceSnapshot): Finding {
   return {
     id: 'consistent',
     weight: Weight.Degraded,
-    title: `not known whether data is the newest${ofVolume(subject, volume)}`,
+    title: `data is Consistent, may be outdated${ofVolume(subject, volume)}`,
     since: lastLine(subject.events, /^disk\( .* -> Consistent \)/, { volume })?.at,
-    meaning: `The disk is whole${ofVolume(subject, volume)}. Whether a peer has newer data shows when they meet.`,
+    meaning: `The disk is Consistent${ofVolume(subject, volume)}. Whether a peer has newer data is unknown until the peers connect.`,
     steps: [...connectSteps(subject), askCluster(subject)],
   };
 }

@@ -37,7 +37,7 @@ function stepsOut(subject: Case, peers: readonly ConnectionSnapshot[], giveUp: S
   const isAlone = !connections.some(isConnected);
   const stopTrying = {
     command: drbdadm('disconnect', name),
-    effect: 'stops this host from being refused again',
+    effect: 'stops the connection attempts of this host, which would be refused again',
   };
   const keep = {
     where: `the other host${peers.length > 1 ? 's' : ''}, ${names}`,
@@ -72,16 +72,14 @@ function splitBrain(subject: Case, peers: readonly ConnectionSnapshot[]): Findin
     title: `split brain with ${names}`,
     since: lastLine(events, /^Split-Brain detected .*unresolved/)?.at,
     meaning:
-      `${host} was written to without ${names}, and the other way round${lost === undefined ? '' : `, since ${clock(lost.at)}`}. ` +
-      'When they met again neither had all of the data, so they do not replicate until somebody decides whose changes are lost.',
-    data:
-      `${changed} were changed here and not on ${names}. How much was changed there, ` +
-      `'${drbdadm('why', resource.name)}' says on ${names}. Look at both before you choose, and save what you want to keep.`,
+      `${host} and ${names} were both written to while they were disconnected${lost === undefined ? '' : `, since ${clock(lost.at)}`}. ` +
+      'Each side has changes that the other lacks, so they do not replicate until you choose whose changes to discard.',
+    data: `${changed} were changed here and not on ${names}. Run '${drbdadm('why', resource.name)}' on ${names} to see how much was changed there. Look at both before you choose, and save what you want to keep.`,
     steps: stepsOut(subject, peers, {
       where: `${host}, if its changes are to be LOST`,
       command,
-      effect: `once nothing uses the device here: overwrites them with the data of ${names}`,
-      loses: `all that was written on ${host} since they parted (${changed})`,
+      effect: `once nothing uses the device here: overwrites its changes with the data of ${names}`,
+      loses: `all that was written on ${host} since the split brain began (${changed})`,
     }),
   };
 }
@@ -96,10 +94,10 @@ function unrelated(subject: Case, peers: readonly ConnectionSnapshot[]): Finding
   return {
     id: 'unrelated-data',
     weight: Weight.Broken,
-    title: `other data than ${names}`,
+    title: `unrelated data on ${names}`,
     since: lastLine(events, /^Unrelated data/)?.at,
-    meaning: `The disks of ${host} and ${names} have no common past: each began with data of its own.`,
-    data: 'One side has to be overwritten as a whole.',
+    meaning: `The disks of ${host} and ${names} hold unrelated data: their UUIDs have no common history.`,
+    data: 'One side has to be overwritten by a full sync.',
     steps: stepsOut(subject, peers, {
       where: `${host}, if its data is to be LOST`,
       command: startAnew(resource.name, [...new Set(volumes)]),

@@ -8,25 +8,25 @@ type Words = (from: string, to: string, peer: string) => string | undefined;
 /** What changed, by its name in the log; undefined: that says nothing by itself. */
 const changes: Readonly<Record<string, Words>> = {
   role: (_, to) => `this host became ${to}`,
-  'susp-io': (_, to) => (to === 'no' ? 'I/O goes on' : `I/O suspended: ${to}`),
+  'susp-io': (_, to) => (to === 'no' ? 'I/O resumed' : `I/O suspended: ${to}`),
   conn: (from, to, peer) => {
     if (to === 'Connected') return `connected to ${peer}`;
     if (from === 'Connected') return `connection to ${peer} ended (${to})`;
-    return to === 'StandAlone' ? `does not try to reach ${peer} any more (StandAlone)` : undefined;
+    return to === 'StandAlone' ? `stopped trying to connect to ${peer} (StandAlone)` : undefined;
   },
   peer: (_, to, peer) => (to === 'Unknown' ? undefined : `${peer} is ${to}`),
   disk: (from, to) => (to === 'Attaching' || to === 'Detaching' ? undefined : `disk is ${to}, was ${from}`),
-  quorum: (_, to) => (to === 'no' ? 'quorum lost' : 'quorum again'),
+  quorum: (_, to) => (to === 'no' ? 'quorum lost' : 'quorum regained'),
   pdsk: (_, to, peer) => (to === 'DUnknown' ? undefined : `disk of ${peer} is ${to}`),
   repl: (from, to, peer) => {
-    if (to === 'SyncTarget') return `fetches from ${peer} what differs`;
-    if (to === 'SyncSource') return `sends to ${peer} what differs`;
+    if (to === 'SyncTarget') return `resync from ${peer} started`;
+    if (to === 'SyncSource') return `resync to ${peer} started`;
     if (to === 'Ahead') return `the link is congested: writes are not sent to ${peer}`;
     if (to === 'Behind') return `the link is congested: ${peer} does not send its writes`;
     if (to.startsWith('PausedSync')) return `resync with ${peer} paused`;
     return to === 'Established' && from.includes('Sync') ? `resync with ${peer} ended` : undefined;
   },
-  'resync-susp': (_, to) => (to === 'no' ? 'resync may go on' : `resync held up: ${to}`),
+  'resync-susp': (_, to) => (to === 'no' ? 'resync no longer suspended' : `resync suspended: ${to}`),
 };
 
 function lineWords(

@@ -75,5 +75,5 @@ export const listed = (names: readonly string[]): string =>
 export const askCluster = ({ resource }: Case): Step => ({
   command: drbdadm('why', '--cluster', resource.name),
   effect:
-    'asks all hosts who has the newest data and prints one plan; changes nothing. With --gone HOST it plans without a host that will not come back',
+    'finds the host with the newest data and prints one plan; changes nothing. With --gone HOST it plans without a host that will not come back',
 });

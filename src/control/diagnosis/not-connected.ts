@@ -23,7 +23,7 @@ function apart({ events, resource }: Case, connection: ConnectionSnapshot): stri
     return `${peer} has no disk of its own.`;
   const here =
     sectors === 0
-      ? `No change made here is waiting for ${peer}.`
+      ? `This host has no out-of-sync blocks for ${peer}.`
       : `${sizeText(sectors)} here may differ from ${peer}.`;
   const wasPrimary = /peer\( Primary -> /.test(lastLine(events, LOST, { peer: connection.name })?.text ?? '');
   const risk = resource.info.role === Role.Primary ? '' : ' Promoting this host now risks a split brain.';
@@ -35,12 +35,12 @@ function apart({ events, resource }: Case, connection: ConnectionSnapshot): stri
 const askThere = (subject: Case, where: string): Step => ({
   where,
   command: drbdadm('why', subject.resource.name),
-  effect: 'says what it looks like from there; changes nothing',
+  effect: 'shows the state as that host sees it; changes nothing',
 });
 
 export const connectStep = ({ resource }: Case, connection: ConnectionSnapshot): Step => ({
   command: onConnection(resource.name, connection, 'connect'),
-  effect: 'connects; what differs is copied from where it is newer',
+  effect: 'connects; out-of-sync blocks are resynced from the newer data',
 });
 
 function stepsAfter(
@@ -61,7 +61,7 @@ function stepsAfter(
     case 'primary-is-older': {
       const demote = demoteStep(subject);
       const command = inTurn(demote.command, ...connect.map((step) => step.command));
-      const effect = `${demote.effect}${isOpen(subject) ? '. Then it' : ', and'} fetches what is newer on ${peer}`;
+      const effect = `${demote.effect}${isOpen(subject) ? '. This host then' : ', and'} resyncs the newer data from ${peer}`;
       return [
         { command, effect },
         { where: peer, ...adjust },
@@ -107,14 +107,14 @@ function refused(subject: Case, connection: ConnectionSnapshot, refusal: Connect
       id: 'waiting-for-peer',
       title: title ?? `waits for ${peer}`,
       since: since(LOST),
-      meaning: `${peer} answers and is not accepted: ${words}. This host goes on trying.`,
+      meaning: `${peer} answers, but the connection is refused: ${words}. This host keeps trying to connect.`,
     };
   return {
     ...common,
     id: refusal.kind === 'refused-by-peer' ? 'refused-there' : 'refused',
     title: title ?? `${peer} refused`,
     since: since(/-> StandAlone \)/),
-    meaning: `This host and ${peer} did not accept each other: ${words}. It does not try again (StandAlone).`,
+    meaning: `This host and ${peer} could not connect: ${words}. This host does not try again (StandAlone).`,
   };
 }
 
@@ -133,8 +133,8 @@ function standAlone(subject: Case, connection: ConnectionSnapshot): Finding {
     title: `disconnected from ${peer}`,
     since: last(/-> StandAlone \)/)?.at,
     meaning: isWanted
-      ? `'disconnect' was asked for on this host, so it does not try to reach ${peer} any more (StandAlone).`
-      : `This host does not try to reach ${peer} (StandAlone): nobody has told it to, or it gave up.`,
+      ? `'disconnect' was run on this host, so it does not try to reach ${peer} any more (StandAlone).`
+      : `This host does not try to reach ${peer} (StandAlone): 'connect' was not run, or the host gave up after an error.`,
     data: apart(subject, connection),
     steps: [connectStep(subject, connection)],
   };
@@ -151,15 +151,15 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
   const turnedAway = lastLine(events, TURNED_AWAY, about);
   const state =
     turnedAway !== undefined && isLater(events, turnedAway, lastLine(events, CONNECTED, about))
-      ? `${peer} answered last at ${clock(turnedAway.at)}, and ended the connection before both had agreed: it knows why.`
-      : `${peer} does not answer at ${addressesOf(connection)} (${connectionStateName(connection.info.connection)}). It is off, ` +
-        'the resource is not up there, it was disconnected there, or the network does not let them through.';
+      ? `${peer} last answered at ${clock(turnedAway.at)}, but closed the connection during the handshake. Its log has the reason.`
+      : `${peer} does not answer at ${addressesOf(connection)} (${connectionStateName(connection.info.connection)}). That host is off, ` +
+        'the resource is not up there, the resource was disconnected there, or the network blocks the connection.';
   return {
     id: 'waiting-for-peer',
     weight: Weight.Degraded,
     title: `waits for ${peer}`,
     since: lastLine(events, LOST, about)?.at,
-    meaning: `${state} This host goes on trying.`,
+    meaning: `${state} This host keeps trying to connect.`,
     data: apart(subject, connection),
     steps: [
       askThere(subject, peer),
@@ -167,7 +167,7 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
         where: peer,
         command: drbdadm('adjust', resource.name),
         effect:
-          'starts what is configured and does not run there; what differs is copied from where it is newer',
+          'brings up and connects the resource there; out-of-sync blocks are resynced from the newer data',
       },
     ],
   };

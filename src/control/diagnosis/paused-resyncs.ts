@@ -31,9 +31,9 @@ function whatComesFirst(place: Place): string {
   const { subject, peerDevice, isTarget } = place;
   const device = subject.resource.devices.find(({ volume }) => volume === peerDevice.volume);
   const source = sourceOf(place);
-  if (source !== undefined) return `this host fetches from ${source} first`;
+  if (source !== undefined) return `this host resyncs from ${source} first`;
   if (!isTarget && (device?.info.disk ?? DiskState.Diskless) <= DiskState.Inconsistent)
-    return 'the data here is not whole itself';
+    return 'this host has no consistent data to send yet';
   const minor = device?.disk?.options['resync-after'] ?? -1;
   return `${minor < 0 ? 'another resync' : `the resync of minor ${minor}`} comes first (resync-after)`;
 }
@@ -42,22 +42,22 @@ function whatComesFirst(place: Place): string {
 function heldByPeer({ subject, peer, peerDevice }: Place): Omit<Pause, 'isTurn'> {
   if (subject.resource.connections.length > 1)
     return {
-      cause: `${peer} holds it up: it fetches from another host first, or 'pause-sync' was asked for there`,
+      cause: `${peer} resyncs from another host first, or 'pause-sync' was run there`,
       steps: [
         {
           where: peer,
           command: drbdadm('why', subject.resource.name),
-          effect: 'says which of the two; changes nothing',
+          effect: 'shows which cause applies; changes nothing',
         },
       ],
     };
   return {
-    cause: `'pause-sync' was asked for on ${peer}, or something holds it up there`,
+    cause: `'pause-sync' was run on ${peer}, or the resync is suspended there for another reason`,
     steps: [
       {
         where: peer,
         command: drbdadm('resume-sync', volumeName(subject, peerDevice)),
-        effect: 'lets it go on; nothing is lost',
+        effect: 'resumes the resync; nothing is lost',
       },
     ],
   };
@@ -69,14 +69,14 @@ export function pauseOf(place: Place): Pause {
   const causes: string[] = [];
   const steps: Step[] = [];
   if (info.resyncSuspUser) {
-    causes.push("'pause-sync' was asked for on this host");
+    causes.push("'pause-sync' was run on this host");
     steps.push({
       command: drbdadm('resume-sync', volumeName(subject, peerDevice)),
-      effect: 'lets it go on; nothing is lost',
+      effect: 'resumes the resync; nothing is lost',
     });
   }
   if (info.resyncSuspMaxParallel)
-    causes.push('as many other devices sync on this host as UDRBD_MAX_PARALLEL_RESYNCS allows');
+    causes.push('this host already runs as many resyncs as UDRBD_MAX_PARALLEL_RESYNCS allows');
   if (info.resyncSuspDependency) causes.push(whatComesFirst(place));
   else if (info.resyncSuspPeer) {
     // Where this host waits for another resync the peer does so, too, and nobody has to do anything there.

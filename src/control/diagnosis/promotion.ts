@@ -23,7 +23,7 @@ function wayOut(
         {
           where: peerName(rival),
           command: drbdadm('secondary', name),
-          effect: 'gives it up, once nothing uses the device there (unmount it first); nothing is lost',
+          effect: 'demotes that host, once nothing uses the device there (unmount it first); nothing is lost',
         },
         take,
       ],
@@ -36,7 +36,7 @@ function wayOut(
         {
           where: decliner,
           command: drbdadm('why', name),
-          effect: 'says why it declined, and who is Primary; changes nothing',
+          effect: 'shows why that host declined, and which host is Primary; changes nothing',
         },
         take,
       ],
@@ -44,19 +44,19 @@ function wayOut(
   const lost = connections.filter(({ info }) => info.connection !== ConnectionState.Connected).map(peerName);
   if (code === StateCode.PrimaryNop && lost.length > 0)
     return {
-      now: `The handler fence-peer has not confirmed that ${lost.join(' and ')} cannot go on with the data.`,
+      now: `The fence-peer handler has not confirmed the fencing of ${lost.join(' and ')}.`,
       steps: [
         ...lost.map((where) => ({
           where,
           command: drbdadm('adjust', name),
-          effect: 'connects it again; then this host may become Primary',
+          effect: 'connects that host again; then this host may become Primary',
         })),
         askCluster(subject),
       ],
     };
   if (devices.some((device) => device.info.disk !== DiskState.UpToDate))
-    return { now: 'That needs good data: see there first.', steps: [] };
-  return { now: code === StateCode.NoUpToDateDisk ? 'It has that now.' : '', steps: [take] };
+    return { now: 'A promotion needs UpToDate data: solve the problem of the disk first.', steps: [] };
+  return { now: code === StateCode.NoUpToDateDisk ? 'The disk is UpToDate now.' : '', steps: [take] };
 }
 
 export function promotionFindings(subject: Case): readonly Finding[] {
@@ -72,7 +72,7 @@ export function promotionFindings(subject: Case): readonly Finding[] {
     {
       id: 'promotion-refused',
       weight: Weight.Note,
-      title: 'was refused as Primary',
+      title: 'promotion refused',
       since: refused.at,
       meaning:
         `This host could not become Primary: ${reason}${more === '' ? '' : ` (${more})`}. ${now}`.trimEnd(),

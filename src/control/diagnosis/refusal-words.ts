@@ -40,7 +40,7 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
       };
     case 'peer-node-id':
       return {
-        words: `the node-id of the peer is another one than configured here (${refusal.presented}, not ${refusal.configured})`,
+        words: `the node-id of the peer differs from the one configured here (${refusal.presented}, not ${refusal.configured})`,
         first: same('the node-ids'),
       };
     case 'own-node-id':
@@ -52,7 +52,7 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
       return { words: 'the shared-secret is not the same on both hosts', first: same('shared-secret') };
     case 'authentication-setup':
       return {
-        words: 'only one of the hosts has cram-hmac-alg, or another one',
+        words: 'only one of the hosts has cram-hmac-alg, or their algorithms differ',
         first: same('cram-hmac-alg'),
       };
     case 'setting':
@@ -104,17 +104,20 @@ function dataRefusalWords(
     case 'split-brain':
       return {
         title: `split brain with ${peer}`,
-        words: 'both were written to without the other one (split brain)',
+        words: 'both hosts were written to while they were disconnected (split brain)',
       };
     case 'unrelated-data':
-      return { title: `other data than ${peer}`, words: 'their disks have no common past (unrelated data)' };
+      return {
+        title: `unrelated data on ${peer}`,
+        words: 'their UUIDs have no common history (unrelated data)',
+      };
     case 'primary-is-older':
       return {
-        words: 'this host is Primary and would have to fetch data from the peer, which has newer data',
+        words: 'this host is Primary and would have to become sync target, because the peer has newer data',
       };
     case 'not-exposed-data':
       return {
-        words: `this host has no good disk, and the disk of ${peer} has other data than this host has used`,
+        words: `this host has no UpToDate disk, and the disk of ${peer} does not hold the data generation that this host last used`,
       };
     case 'peer-lacks-writes':
       return {
@@ -126,7 +129,7 @@ function dataRefusalWords(
       return { words: 'the connection was only a test (connect --dry-run); the log has its result' };
     case 'peer-fault':
       return {
-        words: `the connection was dropped for what ${peer} sent or left unanswered (${refusal.text})`,
+        words: `the connection was dropped because ${peer} sent something unacceptable or did not answer in time (${refusal.text})`,
       };
     case 'congestion':
       return {
@@ -134,12 +137,12 @@ function dataRefusalWords(
       };
     case 'state-refused':
       return {
-        words: `the state that would follow is not allowed (${stateCodeText(refusal.code) ?? refusal.code})`,
+        words: `the resulting state is not allowed (${stateCodeText(refusal.code) ?? refusal.code})`,
       };
     case 'refused-by-peer':
       return {
         title: `refused by ${peer}`,
-        words: `${peer}, or a host connected to it, refused and knows why`,
+        words: `${peer}, or a host connected to it, refused the connection and has logged the reason`,
       };
   }
 }
@@ -147,7 +150,7 @@ function dataRefusalWords(
 export function deviceRefusalWords(refusal: DeviceRefusal): string {
   switch (refusal.kind) {
     case 'disk-error':
-      return `The disk gave an I/O error (in ${refusal.place}). The log of the system says more of the disk itself.`;
+      return `The disk gave an I/O error (in ${refusal.place}). See the kernel log for errors of the disk itself.`;
     case 'attach-refused': {
       const general = errorCodeText(refusal.code) ?? stateCodeText(refusal.code) ?? `error ${refusal.code}`;
       return `The disk could not be attached: ${(refusal.text || general).replaceAll('\n', ' ')}`;

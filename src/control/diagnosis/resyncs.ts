@@ -55,11 +55,11 @@ function resync(place: Place): Finding {
       volume,
     })?.at,
     meaning: isPaused
-      ? `What differs is to be copied ${direction}${ofVolume(subject, volume)}, and that waits: ${pause?.cause};${done}.`
-      : `What differs is copied ${direction}${ofVolume(subject, volume)}:${done}${time}.`,
+      ? `The resync ${direction}${ofVolume(subject, volume)} is paused: ${pause?.cause};${done}.`
+      : `A resync is running ${direction}${ofVolume(subject, volume)}:${done}${time}.`,
     data: isTarget
-      ? `Until it is done this host needs ${peer}: its own disk is no whole copy.`
-      : `Until it is done ${peer} is no whole copy, and cannot take over.`,
+      ? `Until the resync ends, the disk of this host is Inconsistent, so this host depends on ${peer}.`
+      : `Until the resync ends, ${peer} is Inconsistent and cannot take over.`,
     steps: pause?.steps ?? [],
   };
 }
@@ -71,12 +71,12 @@ function different({ subject, peer, peerDevice }: Place): Finding {
     weight: Weight.Degraded,
     title: `differs from ${peer}`,
     since: lastLine(subject.events, /out of sync/, { peer })?.at,
-    meaning: `${sizeText(peerDevice.statistics?.outOfSync ?? 0)} are marked as different from ${peer}${ofVolume(subject, peerDevice.volume)}, found by 'verify' or left by a resync. They are not copied by themselves.`,
-    data: 'Both disks count as good. Which block is right is not known; the one of the Primary will count.',
+    meaning: `${sizeText(peerDevice.statistics?.outOfSync ?? 0)} are out of sync with ${peer}${ofVolume(subject, peerDevice.volume)}, found by 'verify' or left by a resync. No resync starts by itself.`,
+    data: 'Both disks count as UpToDate, and it is unknown which has the right data. A resync keeps the data of the Primary.',
     steps: [
       {
         command: inTurn(drbdadm('disconnect', `${name}:${peer}`), drbdadm('connect', `${name}:${peer}`)),
-        effect: 'copies the marked blocks, from the Primary if there is one',
+        effect: 'resyncs the out-of-sync blocks, from the Primary if there is one',
         loses: 'what the other disk holds in these blocks',
       },
     ],
@@ -89,7 +89,7 @@ function verify({ subject, peer, peerDevice }: Place): Finding {
     id: 'verify',
     weight: Weight.Working,
     title: `verify with ${peer}`,
-    meaning: `Both disks are compared${ofVolume(subject, peerDevice.volume)}, ${progress?.percent.toFixed(1) ?? '0.0'} % done. The device can be used meanwhile.`,
+    meaning: `Online verify is comparing the disks${ofVolume(subject, peerDevice.volume)}, ${progress?.percent.toFixed(1) ?? '0.0'} % done. The device can be used meanwhile.`,
     steps: [],
   };
 }
@@ -109,7 +109,7 @@ function aheadOrBehind({ subject, peer, peerDevice }: Place): Finding {
       `The link did not keep up, so ${writer} writes without sending the data to ${other} (on-congestion pull-ahead): ` +
       `${sizeText(statistics?.outOfSync ?? 0)} are out of sync${ofVolume(subject, volume)}. A resync starts by itself when the writes slow down, unless it is paused.`,
     data: isConsistent
-      ? `${other} has consistent, older data. The newer writes would be lost with ${writer}.`
+      ? `${other} has consistent, older data. The newer writes are lost if ${writer} fails for good.`
       : `${other} is Inconsistent, because its last resync did not finish. It cannot take over.`,
     steps: [],
   };

@@ -21,7 +21,7 @@ const bringBack = (subject: Case): readonly Step[] =>
         where: peer,
         command: drbdadm('adjust', subject.resource.name),
         effect:
-          'starts and connects it; I/O goes on as soon as enough hosts are there, unless another one has taken over',
+          'brings up and connects that host; I/O resumes once enough hosts are connected, unless another host has taken over',
       }));
 
 const HANG = 'programs that use the device hang until then.';
@@ -42,7 +42,7 @@ function quorum(subject: Case): Finding | undefined {
     weight: Weight.Broken,
     title: info.suspQuorum ? 'I/O suspended: no quorum' : 'no quorum',
     since: lastLine(subject.events, /quorum\( yes -> no \)/)?.at,
-    meaning: `Too few hosts are connected to be sure that no others go on elsewhere${peers.length > 0 ? `: ${peers.join(', ')} missing` : ''}.`,
+    meaning: `Too few hosts are connected for quorum${peers.length > 0 ? `: ${peers.join(', ')} missing` : ''}.`,
     data: info.suspQuorum
       ? waits(subject)
       : isPrimary
@@ -61,10 +61,10 @@ function byUser(subject: Case): Finding {
     weight: Weight.Broken,
     title: 'I/O suspended: by a user',
     since: since(subject, 'user'),
-    meaning: "'suspend-io' was asked for on this host.",
+    meaning: "'suspend-io' was run on this host.",
     data: `Reads and writes wait and are not lost; ${HANG}`,
     steps: isOnlyCause
-      ? [{ command: drbdadm('resume-io', name), effect: 'lets I/O go on; nothing is lost' }]
+      ? [{ command: drbdadm('resume-io', name), effect: 'resumes I/O; nothing is lost' }]
       : [askCluster(subject)],
   };
 }
@@ -76,14 +76,14 @@ function noData(subject: Case): Finding {
     weight: Weight.Broken,
     title: 'I/O suspended: no data',
     since: since(subject, 'no-disk'),
-    meaning: 'Neither this host nor a connected peer has a disk with the present data.',
+    meaning: 'Neither this host nor a connected peer has an UpToDate disk.',
     data: waits(subject),
     steps: [
       ...devices
         .filter((device) => device.disk === undefined && device.info.intentionalDiskless !== true)
         .map(({ volume }) => ({
           command: drbdadm('attach', `${name}/${volume}`),
-          effect: 'uses the disk here again; I/O goes on if it has the present data',
+          effect: 'attaches the local disk again; I/O resumes if the disk has the current data',
         })),
       ...bringBack(subject),
       askCluster(subject),
@@ -99,7 +99,7 @@ function fencing(subject: Case): Finding {
     title: 'I/O suspended: fencing',
     since: since(subject, 'fencing'),
     meaning:
-      `A peer was lost, and the handler fence-peer has not confirmed that it cannot go on with the data: it still runs, or failed` +
+      `A peer was lost, and the fence-peer handler has not confirmed that the peer is fenced: the handler is still running, or has failed` +
       `${handler === undefined ? '' : ` ("${handler.text}")`}.`,
     data: waits(subject),
     steps: [...bringBack(subject), askCluster(subject)],

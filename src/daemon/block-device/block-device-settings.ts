@@ -45,7 +45,7 @@ export function whatIsMissing(): string | undefined {
   const capability = missingCapability(ownStatus());
   if (capability !== undefined) return `this process lacks the capability ${capability}`;
   for (const file of ['/dev/fuse', '/dev/loop-control'])
-    if (!fs.existsSync(file)) return `${file} is not there`;
+    if (!fs.existsSync(file)) return `${file} does not exist`;
   return undefined;
 }
 

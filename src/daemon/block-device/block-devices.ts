@@ -80,7 +80,7 @@ export class BlockDevices implements ExportListener {
   }
   private complain(problems: readonly string[]): void {
     for (const problem of problems)
-      this.context.log.write('warning', `block devices of an earlier daemon: ${problem}`);
+      this.context.log.write('warning', `cleaning up the block devices of an earlier daemon: ${problem}`);
   }
 
   onDeviceAppeared(device: ExportedDevice): void {
@@ -200,7 +200,7 @@ export class BlockDevices implements ExportListener {
     if (!this.toldOfOldKernel)
       this.context.log.write(
         'notice',
-        'drbdd: block devices outlive a crash of the daemon only from Linux 6.9 on',
+        'drbdd: open block devices survive a crash of the daemon only on Linux 6.9 or newer',
       );
     this.toldOfOldKernel = true;
     return undefined;

@@ -36,7 +36,7 @@ export class DeviceNode {
   objection(): string | undefined {
     const stat = fs.lstatSync(this.path, { throwIfNoEntry: false });
     if (stat === undefined) return undefined;
-    if (!stat.isBlockDevice()) return `${this.path} exists and is no block device`;
+    if (!stat.isBlockDevice()) return `${this.path} exists and is not a block device`;
     if (majorOf(stat.rdev) !== LOOP_MAJOR)
       return `${this.path} belongs to another driver (major number ${majorOf(stat.rdev)})`;
     const file = loopFile(minorOf(stat.rdev));

@@ -171,9 +171,9 @@ export class ServedDevice {
     try {
       if (block.loop === undefined || !node.putBack(block.loop)) return;
       this.watchNode();
-      this.say('warning', `${node.path} was gone, and is there again`);
+      this.say('warning', `${node.path} had been removed, and is there again`);
     } catch (error) {
-      this.say('error', `${node.path} cannot be made again: ${errorMessage(error)}`);
+      this.say('error', `${node.path} cannot be created again: ${errorMessage(error)}`);
     }
   }
 
@@ -215,7 +215,7 @@ export class ServedDevice {
     this.say(
       'warning',
       `the kernel has ended the FUSE connection of ${node.path} (aborted, or a request took too long): ` +
-        'making it anew; programs that have it open get I/O errors until they open it again',
+        'creating the device again; programs that have it open get I/O errors until they open it again',
     );
     this.step(async () => {
       if (this.gone) return;

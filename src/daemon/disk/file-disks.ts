@@ -165,7 +165,7 @@ export class FileDisks implements Disks {
     const endsInBlock = alignment > 0 && size % alignment !== 0;
     if (alignment > 0 && !endsInBlock && setOpenFlag(fd, O_DIRECT, true) === 0) return true;
     const reason = endsInBlock
-      ? `its size is no multiple of ${alignment} bytes`
+      ? `its size is not a multiple of ${alignment} bytes`
       : 'its file system has no direct I/O';
     this.log?.write('info', `disk ${path}: using the page cache, because ${reason}`);
     return false;

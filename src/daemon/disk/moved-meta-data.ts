@@ -14,7 +14,7 @@ export const rememberMovedMetaData =
       const advice = 'run `drbdadm check-resize` before the disk grows again';
       log.write(
         'warning',
-        `drbd${minor}: cannot note the new size of ${disk.path} in ${file} (${errorText(error)}): ${advice}`,
+        `drbd${minor}: cannot record the new size of ${disk.path} in ${file} (${errorText(error)}): ${advice}`,
       );
     }
   };

@@ -76,7 +76,7 @@ export async function afterLastUsers(devices: UsedDevices, parting: Parting): Pr
     if (hurry.aborted || late) break;
     await pause(LOOK, undefined, { signal: hurry }).catch(() => undefined);
   }
-  const reason = hurry.aborted ? 'it was asked to end again' : `${wait / 1000} s have passed`;
+  const reason = hurry.aborted ? 'a second stop signal arrived' : `${wait / 1000} s have passed`;
   log.write('error', `drbdd takes devices from their users, since ${reason}: ${told}`);
   await atMost(LAST_WRITE_BACK, writeAll(devices.blockDevices()));
 }

@@ -15,7 +15,7 @@ const openErrors: Readonly<Record<number, string>> = {
   [Errno.ENODATA]: 'no data available: no up-to-date disk, or no quorum',
   [Errno.EAGAIN]: 'temporarily unavailable',
   [Errno.EACCES]: 'permission denied',
-  [Errno.ENOTRECOVERABLE]: 'the device fails all I/O until every opener is gone',
+  [Errno.ENOTRECOVERABLE]: 'the device fails all I/O until every program has closed it',
 };
 const openError = (error: ErrnoCode): string => openErrors[error] ?? `cannot open the device: errno ${error}`;
 

@@ -70,7 +70,7 @@ export function isAllowed(
 /** What an administrator should know of how open this is; undefined if there is nothing to say. */
 export function warningOf({ host, port, allowed, readOnly, tls }: NetworkSettings): string | undefined {
   if (tls !== undefined) return undefined;
-  const who = allowed === undefined ? 'whoever reaches it' : 'who has an address of UDRBD_NBD_ALLOW';
+  const who = allowed === undefined ? 'whoever reaches it' : 'any client in UDRBD_NBD_ALLOW';
   return (
     `NBD on ${host}:${port} lets ${who} read${readOnly ? '' : ' and write'} all devices, without encryption ` +
     'or authentication: set UDRBD_NBD_TLS_CERTIFICATES or UDRBD_NBD_TLS_PSK'

@@ -102,5 +102,5 @@ export class TlsEntrance {
 function answer(socket: Socket, option: number): void {
   if (option === Option.EXPORT_NAME || option === Option.STARTTLS) socket.destroy();
   else if (option === Option.ABORT) socket.end(reply(option, OptionReply.ACK));
-  else socket.write(reply(option, OptionReply.ERR_TLS_REQD, 'this server wants TLS'));
+  else socket.write(reply(option, OptionReply.ERR_TLS_REQD, 'this server requires TLS'));
 }

@@ -21,7 +21,7 @@ export type KeyFiles = Pick<Encryption, 'authorities' | 'certificate' | 'private
 const FULL = 1024 * 1024;
 
 function readPem(option: string, file: string): Buffer {
-  if (!file.startsWith('/')) throw new Error(`${option} is not the full name of a PEM file: "${file}"`);
+  if (!file.startsWith('/')) throw new Error(`${option} is not the absolute path of a PEM file: "${file}"`);
   try {
     return fs.readFileSync(file);
   } catch (error) {

@@ -66,6 +66,9 @@ export class LongTurns {
     if (late < LONG || this.used === undefined) return;
     const took = Math.min(this.used() - this.usedBefore - LOOK, late);
     if (took < LONG) return;
-    this.log.write('warning', `drbdd was busy for ${Math.round(took)} ms and answered nobody: ${this.what}`);
+    this.log.write(
+      'warning',
+      `drbdd was busy for ${Math.round(took)} ms and served no requests meanwhile: ${this.what}`,
+    );
   };
 }

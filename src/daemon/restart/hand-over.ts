@@ -92,7 +92,7 @@ export async function leavePeers(parts: Parts): Promise<string | undefined> {
       }
       // A connection that breaks meanwhile counts as disconnected, too.
       const missed = wasPrimary ? good.find((peer) => peer.now.pdsk > DiskState.Outdated) : undefined;
-      return missed && `${name} has lost ${missed.connection.name} before that was Outdated`;
+      return missed && `${name} has lost ${missed.connection.name} before that peer was Outdated`;
     }),
   );
   return refusals.find((refusal) => refusal !== undefined);

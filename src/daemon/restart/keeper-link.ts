@@ -103,13 +103,16 @@ export class KeeperLink {
     } catch (error) {
       this.log.write(
         'warning',
-        `drbdd cannot start its keeper, so a crash means I/O errors: ${errorMessage(error)}`,
+        `drbdd cannot start udrbd-keeper, so open block devices would not survive a crash: ${errorMessage(error)}`,
       );
     }
   }
   private lost(): void {
     if (this.socket === undefined) return;
-    this.log.write('warning', 'drbdd has lost its keeper, and starts another');
+    this.log.write(
+      'warning',
+      'drbdd has lost udrbd-keeper, which holds block devices across a crash, and starts it again',
+    );
     for (const fd of [this.socket, ...this.unsent.splice(0).flatMap((message) => message.fd ?? [])])
       fs.closeSync(fd);
     this.socket = undefined;

@@ -142,7 +142,7 @@ export class Restarts {
     const [reason = '', ...problems] = await attempt;
     this.busy = undefined;
     this.parts.log.write('warning', `drbdd is not reloaded: ${reason}`);
-    return refused(`Not reloaded, the running daemon serves on: ${reason}`, ...problems);
+    return refused(`Not reloaded, the old daemon keeps running: ${reason}`, ...problems);
   }
   private async tryReload(command: readonly string[]): Promise<readonly string[]> {
     const { parts } = this;

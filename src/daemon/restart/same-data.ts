@@ -41,7 +41,7 @@ export class SameData {
     const rival = now.connections.find(({ info }) => info.role === Role.Primary);
     if (rival !== undefined) this.doubt ??= `${rival.name || 'a peer'} was promoted meanwhile`;
     if (facts.connections.some(({ refusal }) => ['split-brain', 'unrelated-data'].includes(refusal.kind)))
-      this.doubt ??= 'a peer has other data';
+      this.doubt ??= 'a peer has different data';
     for (const before of this.before.devices) this.doubt ??= this.doubtOf(before, now, facts);
   }
   private doubtOf(
@@ -59,7 +59,7 @@ export class SameData {
       const bitmapUuids = facts.volumes.find(({ volume }) => volume === now.volume)?.bitmapUuids ?? [];
       return isDiskOf(before, now, bitmapUuids)
         ? undefined
-        : `the disk of minor ${before.minor} has other data`;
+        : `the disk of minor ${before.minor} has different data`;
     }
     if (now.statistics?.written !== first.statistics?.written) return 'its disk was written to meanwhile';
     // Only its own promotion may give it another current UUID.

@@ -22,7 +22,7 @@ function reviewPeers(resource: Resource): readonly Diagnostic[] {
       ),
   );
   if (open === undefined) return [];
-  const message = `resource ${resource.name} takes whoever has the address of a peer for that peer`;
+  const message = `resource ${resource.name} does not authenticate its peers: anyone who can use a peer's address is accepted`;
   return [
     warning(
       'no-authentication',
@@ -37,7 +37,7 @@ function reviewDigests(resource: Resource): readonly Diagnostic[] {
   return resource.connections.flatMap(({ netOptions }) => {
     const digest = setting(netOptions, 'cram-hmac-alg');
     if (digest === undefined || setting(netOptions, 'shared-secret') !== undefined) return [];
-    const message = 'cram-hmac-alg without a shared-secret lets every peer in that has none either';
+    const message = 'cram-hmac-alg without a shared-secret accepts every peer that has no secret either';
     return [warning('digest-without-secret', digest.origin, message)];
   });
 }

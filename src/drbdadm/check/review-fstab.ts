@@ -32,9 +32,7 @@ export function reviewFstab(config: Config, file = '/etc/fstab'): readonly Diagn
   return text.split('\n').flatMap((line, index) => {
     const [device = '', place = '', type, options = ''] = line.trim().split(/\s+/).map(unescape);
     if (!names.has(device) || type === 'swap' || options.split(',').includes('_netdev')) return [];
-    const message =
-      `systemd takes ${device} on ${place} for a local file system: ` +
-      'it mounts it before the daemon has started, and unmounts it after the daemon has ended';
+    const message = `systemd treats ${device} on ${place} as a local file system, so it is mounted before the daemon has started, and unmounted after the daemon has stopped`;
     const origin = { file, display: file, line: index + 1 };
     return [warning('mount-without-netdev', origin, message, '_netdev')];
   });

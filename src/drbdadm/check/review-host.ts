@@ -39,7 +39,7 @@ function sharedDisks(config: Config, machine: Machine): readonly Diagnostic[] {
       `resource ${resource.name} has ${what} on ${host.names[0] ?? ''},\n` +
       `\twhich ${other} has already in ${first.origin.display}:${first.origin.line}.`;
     found.push(
-      finding('error', 'shared-disk', origin, message, 'both would write over the data of the other one'),
+      finding('error', 'shared-disk', origin, message, 'the two volumes would overwrite each other'),
     );
   };
   for (const { resource, host, volume } of volumes) {
@@ -105,7 +105,7 @@ function reviewPort({ address, origin }: Listening, machine: Machine): readonly 
         'warning',
         'port-outgoing',
         origin,
-        `the system gives port ${port} to outgoing connections (${from} to ${to}), and may have done so when DRBD wants it`,
+        `port ${port} is in the range for outgoing connections (${from} to ${to}), so it may be taken when DRBD needs it`,
         `choose a port below ${from}, or reserve it: sysctl net.ipv4.ip_local_reserved_ports=${port}`,
       ),
     );

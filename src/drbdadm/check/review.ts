@@ -126,7 +126,9 @@ function reviewConditions(options: OptionList): readonly Diagnostic[] {
     const condition = conditions.get(option.name);
     const value = condition === undefined ? undefined : setting(options, condition.on)?.value;
     if (condition === undefined || (value !== undefined && condition.isSet(value))) return [];
-    return [unreachable(option.origin, option.name, `${condition.on} is not set so that it would matter`)];
+    return [
+      unreachable(option.origin, option.name, `it does not apply with the present value of ${condition.on}`),
+    ];
   });
 }
 
@@ -137,7 +139,7 @@ function reviewUnused(resource: Resource): readonly Diagnostic[] {
       unreachable(
         option.origin,
         option.name,
-        'options of a host section are not used, those of the resource are',
+        'options in a host section are ignored; set it in the resource',
       ),
     ),
   );
@@ -147,7 +149,7 @@ function reviewUnused(resource: Resource): readonly Diagnostic[] {
       unreachable(
         volume.deviceOrigin ?? resource.origin,
         'tiebreaker',
-        'it counts only in the volume of a host section',
+        'it applies only in the volume of a host section',
       ),
     );
   const diskless = resource.hosts.flatMap((host) =>

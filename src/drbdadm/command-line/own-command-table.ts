@@ -14,7 +14,7 @@ export const extraCommands = [
   {
     name: 'check',
     usage: '[FILE] [--format text|json|sarif]',
-    summary: 'report all problems of all files, and what a reviewer would say',
+    summary: 'report all errors and risky settings in the configuration',
     options: { format: ['text', 'json', 'sarif'] },
     words: 'files',
   },
@@ -57,7 +57,7 @@ export const extraCommands = [
   {
     name: 'completion',
     usage: 'bash|zsh',
-    summary: 'print the completion of drbdadm for a shell',
+    summary: 'print the shell completion script for drbdadm',
     options: {},
     words: 'shells',
   },
@@ -70,7 +70,7 @@ export const liveCommands = [
     name: 'why',
     usage: '[RESOURCE...] [--cluster | --from ARCHIVE...] [--gone HOST] [--keep HOST] [--json] [--check]',
     summary:
-      'say what state a resource is in, how that came about, and which command helps; with --cluster one plan for all hosts',
+      'explain the state of a resource, its cause, and which command helps; --cluster prints one plan for all hosts',
     options: {
       cluster: 'alone',
       from: 'alone',
@@ -85,15 +85,14 @@ export const liveCommands = [
   {
     name: 'top',
     usage: '[--lab [NAME|DIRECTORY]]',
-    summary:
-      'a live overview of all resources in a terminal, problems first; with --lab of all hosts of a lab',
+    summary: 'a live overview of all resources in a terminal, problems first; --lab shows all hosts of a lab',
     options: { lab: 'alone' },
     words: 'files',
   },
   {
     name: 'status',
     usage: '[RESOURCE...] [--short] [--watch]',
-    summary: 'show resources, with --short in one line each, with --watch again and again',
+    summary: 'show resources; --short prints one line for each, --watch keeps the display current',
     options: { short: 'alone', watch: 'alone' },
     words: 'resources',
   },

@@ -24,18 +24,18 @@ export function failureAdvice(
   if (nodeIds !== null) {
     const [, stored = '', configured = ''] = nodeIds;
     return (
-      `the meta-data on this disk are valid, and those of node-id ${stored}: write 'node-id ${stored};' for this host ` +
+      `the meta-data on this disk are valid, but belong to node-id ${stored}: write 'node-id ${stored};' for this host ` +
       `again,\n  or keep ${configured} and change the meta-data to match (drbdadm dump-md, drbdmeta restore-md): write 'node-id ${configured};' in\n  the dump, and swap the numbers of 'peer[${stored}]' and 'peer[${configured}]'`
     );
   }
   const own = /There is a bitmap for my own node id \((\d+)\)/.exec(complaint)?.[1];
   if (own !== undefined)
     return (
-      `the meta-data on this disk are valid, and know node-id ${own} as a peer, as on a copy of another host's disk: in a dump\n` +
+      `the meta-data on this disk are valid, but list node-id ${own} as a peer, as on a copy of another host's disk: in a dump\n` +
       `  (drbdadm dump-md) swap the numbers of 'peer[${own}]' and of the section of that host, then drbdmeta restore-md`
     );
   if (noMetaData.test(complaint) || (tool === 'drbdmeta' && code === NO_META_DATA && complaint === ''))
-    return `a disk that is new to DRBD gets its meta-data by 'drbdadm create-md ${resource}'`;
+    return `if the disk is new to DRBD, create its meta-data with 'drbdadm create-md ${resource}'`;
   if (notUp.test(complaint))
     return `${resource} is configured and not up: 'drbdadm up ${resource}' starts it`;
   if (unknownMinor.test(complaint))

@@ -113,12 +113,12 @@ async function why(
 async function top(extra: ExtraCommandLine<LiveCommandName>, io: LiveIo, host: string): Promise<number> {
   const { env } = io;
   if (io.columns() === undefined || !isTerminal(0)) {
-    io.stderr("drbdadm top needs a terminal; 'drbdadm status --short' prints\n");
+    io.stderr("drbdadm top needs a terminal; use 'drbdadm status --short' instead\n");
     return 1;
   }
   if (env.TERM === 'dumb') {
     io.stderr(
-      "drbdadm top: this terminal (TERM=dumb) has no cursor to move; 'drbdadm status --short' prints\n",
+      "drbdadm top: this terminal (TERM=dumb) cannot move the cursor; use 'drbdadm status --short' instead\n",
     );
     return 1;
   }

@@ -19,7 +19,7 @@ interface Rule {
 
 const OWN_DISK = "this host's disk is overwritten with a peer's data";
 const HISTORY =
-  'the meta-data are overwritten: the disk loses its history, and its data are overwritten when it meets a peer that has data';
+  'the meta-data are overwritten: the disk loses its history, and its data are overwritten when it connects to a peer that has data';
 
 const rules: readonly Rule[] = [
   {
@@ -38,7 +38,7 @@ const rules: readonly Rule[] = [
     tool: 'drbdsetup',
     command: 'primary',
     option: 'force',
-    what: "this host's data count even if they are old or inconsistent: what only peers have is lost",
+    what: "this host's data become UpToDate even if they are old or inconsistent: writes that only peers have are lost",
   },
   {
     tool: 'drbdsetup',
@@ -50,13 +50,13 @@ const rules: readonly Rule[] = [
     tool: 'drbdsetup',
     command: 'detach',
     option: 'force',
-    what: 'writes under way to the disk are given up',
+    what: 'writes in flight to the disk are given up',
   },
   {
     tool: 'drbdsetup',
     command: 'new-current-uuid',
     option: 'clear-bitmap',
-    what: 'what is known of differences between the disks is lost: they are never copied',
+    what: 'the out-of-sync bits are discarded: blocks that differ between the disks are never resynced',
   },
   {
     tool: 'drbdsetup',
@@ -80,7 +80,7 @@ const rules: readonly Rule[] = [
   {
     tool: 'drbdmeta',
     command: 'set-gi',
-    what: 'the generation identifiers are overwritten, and with them who has the newer data',
+    what: 'the generation identifiers are overwritten, and with them the record of which host has the newer data',
   },
 ];
 

@@ -1,4 +1,5 @@
 /** A plan for people: what changes, and what that interrupts. */
+import { Chalk } from 'chalk';
 import { type Config } from '../../config/model';
 import { isConnected } from '../adjust/adjust-connections';
 import { type CallWords, CallNarrator } from './plan-call-words';
@@ -22,12 +23,12 @@ interface Subject {
 
 /** What stops working for a while, or for good. */
 function interruption({ commands, peer }: Subject): string | undefined {
-  if (commands.has('down')) return 'its devices and connections end until it is up again';
+  if (commands.has('down')) return 'its devices and connections are gone until the resource is up again';
   if (commands.has('del-minor')) return 'the device goes away: nobody may have it open';
   if (commands.has('detach'))
     return commands.has('attach')
-      ? 'until the disk is attached the device reads and writes at its peers'
-      : 'from then on the device reads and writes at its peers';
+      ? 'until the disk is attached reads and writes go to the peers'
+      : 'from then on reads and writes go to the peers';
   if (peer === undefined || !(commands.has('disconnect') || commands.has('del-peer'))) return undefined;
   if (peer.running !== undefined && !isConnected(peer.running)) return undefined;
   return commands.has('connect')
@@ -145,7 +146,7 @@ export function planInWords(plan: Plan, running: Config | undefined, hasColors =
   const told = narrate(plan, running);
   const losses = lossesOf(plan, running).map(({ resource, what }) => `! ${resource}: ${what}\n`);
   if (losses.length === 0) return told;
-  const title = hasColors ? '\x1b[1;31mTHIS DESTROYS DATA\x1b[0m' : 'THIS DESTROYS DATA';
+  const title = new Chalk({ level: hasColors ? 1 : 0 }).bold.red('THIS DESTROYS DATA');
   return {
     ...told,
     text: `${told.text.replace(/Nothing is interrupted\.\n$/, '')}\n${title}\n${losses.join('')}`,

@@ -15,9 +15,9 @@ export function actionsFor({ host, resource, findings }: Row, hosts: readonly st
   const { name } = resource;
   const advised = findings.flatMap(({ steps }) => steps);
   const always: readonly Step[] = [
-    { command: drbdadm('primary', name), effect: 'makes this host the one that uses the resource' },
-    { command: drbdadm('secondary', name), effect: 'gives that up; nothing may use the device' },
-    { command: drbdadm('adjust', name), effect: 'brings what runs to what is configured' },
+    { command: drbdadm('primary', name), effect: 'promotes this host to Primary' },
+    { command: drbdadm('secondary', name), effect: 'demotes this host; the device must not be in use' },
+    { command: drbdadm('adjust', name), effect: 'applies the configuration to the running resource' },
     { command: drbdadm('verify', name), effect: 'compares the disks while they are used' },
   ];
   const all = [...advised, ...always].map((step) => ({

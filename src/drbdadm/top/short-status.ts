@@ -73,7 +73,9 @@ async function watch(text: () => Promise<string>): Promise<number> {
 export async function runStatus(names: readonly string[], world: StatusWorld): Promise<number> {
   const text = (): Promise<string> => (world.short ? shortText(names, world) : longText(names, world));
   if (world.watch && world.columns === undefined) {
-    world.stderr("drbdadm status --watch needs a terminal; 'drbdsetup events2' tells programs of changes\n");
+    world.stderr(
+      "drbdadm status --watch needs a terminal; programs can follow changes with 'drbdsetup events2'\n",
+    );
     return 1;
   }
   try {

@@ -25,7 +25,7 @@ const colors: Readonly<Record<string, (text: string) => string>> = {
 const helpLines = [
   'Up, Down, PgUp, PgDn, Home, End   choose a resource (also j, k, g, G)',
   'Enter                             its hosts, links and problems; Esc goes back',
-  'a                                 commands for it: shown before anything is run',
+  'a                                 commands for the resource; each is shown before it runs',
   '/                                 show only what contains a text; Esc shows all',
   's                                 sort by problems, name, out of sync, size',
   'q, F10, Ctrl-C                    end',

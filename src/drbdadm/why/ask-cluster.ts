@@ -44,7 +44,10 @@ function overSsh(host: string, names: readonly string[], env: NodeJS.ProcessEnv)
       clearTimeout(timer);
       const said = complaint.trim().split('\n').at(-1)?.slice(0, 200) || `ssh ended with exit code ${code}`;
       resolve(
-        code === 0 ? (readStateDocument(output) ?? "its answer is not that of this release's drbdadm") : said,
+        code === 0
+          ? (readStateDocument(output) ??
+              'its answer cannot be read; all hosts need the same release of udrbd')
+          : said,
       );
     });
   });

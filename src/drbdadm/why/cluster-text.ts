@@ -40,7 +40,7 @@ function planText({ steps }: ClusterPlan, again: string, columns: number): strin
     (step, index) => `${String(index + 1).padStart(3)}. on ${step.where}:\n${stepText(step, columns)}`,
   );
   const end = filled(
-    `Stop at a step that fails. Then, or a few seconds after the last one, ask again: ${again}`,
+    `Stop at a step that fails. After that, or a few seconds after the last step, ask again: ${again}`,
     '',
     columns,
   );

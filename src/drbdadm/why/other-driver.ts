@@ -11,7 +11,7 @@ export function otherDriver(
 ): string | undefined {
   if (env.UDRBD_RUN_DIR) return undefined;
   if (uid !== 0 && exists(ROOT_DIRECTORY))
-    return `What runs on this host is unknown: its daemon (${ROOT_DIRECTORY}) answers only root, and you have none of your own. Try again with sudo.`;
+    return `Cannot read the state of this host: its daemon (${ROOT_DIRECTORY}) answers only root, and you run no daemon of your own. Try again with sudo.`;
   if (exists('/sys/module/drbd/initstate'))
     return "This host runs the kernel module. As root, 'udrbd report' writes an archive of its state, and 'drbdadm why --from ARCHIVE' explains that.";
   return undefined;

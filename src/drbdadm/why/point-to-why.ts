@@ -10,5 +10,5 @@ export function pointToWhy(status: string): string {
   const names = sections.filter((text) => WRONG.test(text)).map((text) => /^\S+/.exec(text)?.[0] ?? '');
   if (names.length === 0) return '';
   const which = names.length > MOST ? '' : ` ${names.join(' ')}`;
-  return `'drbdadm why${which}' says how that came about and what helps.\n`;
+  return `'drbdadm why${which}' explains the cause and what to do.\n`;
 }

@@ -14,7 +14,8 @@ export function checkWishes(resources: readonly ClusterAnswers[], { gone, keep }
     resources.flatMap(({ hosts, silent }) => [...hosts, ...silent].map(({ host }) => host)),
   );
   const stranger = [...gone, ...(keep === undefined ? [] : [keep])].find((host) => !known.has(host));
-  if (stranger !== undefined) throw new WhyError(`'${stranger}' is none of the hosts ${listed([...known])}.`);
+  if (stranger !== undefined)
+    throw new WhyError(`'${stranger}' is not one of the hosts ${listed([...known])}.`);
   for (const { name, hosts } of resources) {
     const connected = hosts
       .flatMap(({ resource }) => resource?.connections ?? [])

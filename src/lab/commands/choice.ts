@@ -31,7 +31,7 @@ export function hostOf(lab: Lab, name: string): LabHost {
   if (host !== undefined) return host;
   const names = lab.hosts.map((one) => one.name).join(' ');
   throw new LabError(
-    `There is no host '${name}' in ${labTitle(lab.directory, process.env).replace(/^the lab$/, 'this lab')}, but: ${names}`,
+    `There is no host '${name}' in ${labTitle(lab.directory, process.env).replace(/^the lab$/, 'this lab')}. Its hosts are: ${names}`,
   );
 }
 export const hostsOf = (lab: Lab, names: readonly string[]): readonly LabHost[] =>

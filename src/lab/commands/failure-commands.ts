@@ -152,7 +152,8 @@ export function addCommandsForFailures(lab: Command): void {
       const chosen = chosenLab(options);
       const host = hostOf(chosen, name);
       const change = diskChanges.find((one): one is DiskChange => one === failure);
-      if (change === undefined) throw new LabError(`A disk can do this: ${diskChanges.join(', ')}.`);
+      if (change === undefined)
+        throw new LabError(`Choose one of these for the disk: ${diskChanges.join(', ')}.`);
       changeDisks(host, change, volume, options.delay);
       await lookAgain([host]);
     },

@@ -155,7 +155,7 @@ function showLogs(stage: Stage): void {
     const file = path.join(runDirectory, 'drbdd.log');
     if (!fs.existsSync(file)) continue;
     const tail = fs.readFileSync(file, 'utf8').trimEnd().split('\n').slice(-40);
-    stage.narrator.note(`\nLast words of ${name}'s daemon:\n${tail.join('\n')}`);
+    stage.narrator.note(`\nLast log lines of ${name}'s daemon:\n${tail.join('\n')}`);
   }
 }
 

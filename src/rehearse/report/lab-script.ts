@@ -86,7 +86,7 @@ class ScriptWriter {
     const words = labArguments(step, this.names);
     if (words === undefined)
       throw new RehearsalError(
-        'This case needs a fence-peer handler that fails, and the lab runs yours as it is: choose another case.',
+        'This case needs a fence-peer handler that fails, but the lab runs your real handler: choose another case.',
       );
     const node = nodeIdOf(step.words[0]);
     const [name, lab] = [this.nameOf(node), command('lab', ...words)];
@@ -201,7 +201,7 @@ export function labScript(
   const moving = subject.nodes.find(({ kind }) => kind !== 'on');
   if (moving !== undefined)
     throw new RehearsalError(
-      `--script needs an 'on' section for every node: ${moving.name} is ${moving.kind}, and no host of a lab.`,
+      `--script needs an 'on' section for every node: ${moving.name} is ${moving.kind}, which a lab cannot run as a host.`,
     );
   const writer = new ScriptWriter(subject, one.lostWrites);
   writer.promote(subject.nodes.findIndex(({ name }) => name === one.primary));
@@ -221,7 +221,9 @@ export function labScript(
     'Run it as: udrbd lab run --config FILE -- sh SCRIPT',
     ...(changes.length > 0 ? [`First put this into the file: ${changes.join('; ')};`] : []),
     ...(subject.layout.nodes.some(({ hasFenceHandler }) => hasFenceHandler)
-      ? ['The lab runs your fence-peer handler, which may answer otherwise than the rehearsal assumed.']
+      ? [
+          'The lab runs your fence-peer handler, which may behave differently from what the rehearsal assumed.',
+        ]
       : []),
     'It writes into the first MiB of the device. The shell command in $BEFORE_STEP is run before each step.',
     '$PATIENCE says for how many seconds it waits for a state (120).',

@@ -62,16 +62,16 @@ function limitsOf(
   const nets = layout.nodes.flatMap(({ connections }) => connections.map(({ net }) => net));
   const other = volumes.find((one) => one !== volume);
   return [
-    'Timing is simulated: disks and links take 0.2 ms, only your timeouts are real. On machines, races can end otherwise.',
-    'A cluster manager is assumed that promotes whichever node DRBD allows, never by force, and demotes after an I/O error. Without quorum it waits for the peers after a boot, but not for ever.',
-    'No handler is run. A fence-peer handler is taken to work; one that exits with 1 or 5 counts as a fault. Other handlers do nothing.',
+    'Timing is simulated: disks and links take 0.2 ms, only your timeouts are real. On real machines, races can end differently.',
+    'The simulated cluster manager promotes whichever node DRBD allows, never by force, and demotes after an I/O error. Without quorum it waits for the peers after a boot, but not for ever.',
+    'No handler is run. A fence-peer handler is assumed to work; one that exits with 1 or 5 counts as a fault. Other handlers do nothing.',
     "This is udrbd's engine. The kernel module is less strict in places (docs/differences.md): it may go on, and lose writes, where udrbd waits.",
     ...(nets.some((net) => net['allow-two-primaries'])
       ? ['allow-two-primaries is set, but the manager promotes one node only.']
       : []),
     ...(other === undefined
       ? []
-      : [`Only volume ${volume} is played; name another one as ${resource}/${other}.`]),
+      : [`Only volume ${volume} is simulated; name another one as ${resource}/${other}.`]),
     ...nodes
       .filter(({ kind }) => kind === 'stacked')
       .map(

@@ -66,10 +66,10 @@ function preventionText({ prevention, problems }: ReportedCase): string | undefi
 export function caseRows(one: ReportedCase): [string, string[]][] {
   const rows: [string, (string | undefined | null)[]][] = [
     ['History', [`(${one.primary} is Primary)`, ...one.history]],
-    ['The same after', [...one.alsoAfter]],
+    ['Also caused by', [...one.alsoAfter]],
     ['Who serves', [serviceText(one)]],
     ['I/O stands still', [stallText(one)]],
-    ['Writes', [one.lostWrites ? 'acknowledged and flushed ones are lost' : undefined]],
+    ['Writes', [one.lostWrites ? 'acknowledged and flushed writes are lost' : undefined]],
     [
       'Reads',
       [

@@ -29,7 +29,7 @@ export function textReport(report: Report): string {
     ),
     ...cases.flatMap(caseLines),
     '',
-    "Histories are commands of 'udrbd lab'; --script N prints case N as a script for 'udrbd lab run'.",
+    "The steps of a history are commands of 'udrbd lab'; --script N prints case N as a script for 'udrbd lab run'.",
     '',
     'What this cannot know:',
     ...limits.map((limit) => `  - ${limit}`),

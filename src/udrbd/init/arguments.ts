@@ -42,7 +42,7 @@ export function hostAndAddress(text: string): { name: string; address: string } 
   const address = written.replace(/^\[(.*)\]$/, '$1');
   if (net.isIP(address) === 0 || address.includes('%'))
     throw new SetupError(
-      `${name}: '${written}' is not an IP address (no name, no zone; for the port there is --port)`,
+      `${name}: '${written}' is not an IP address (host names and IPv6 zones are not accepted; set the port with --port)`,
     );
   if (/^(0\.|2(2[4-9]|[3-5]\d)\.|::$|ff..:|fe80:)/.test(canonicalHost(address)))
     throw new SetupError(

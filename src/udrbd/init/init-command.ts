@@ -90,24 +90,31 @@ const repeated = (flags: string, description: string): Option =>
 export function initCommand(): Command {
   return new Command('init')
     .description("write the configuration of a replicated disk, for 'udrbd join' on each node")
-    .argument('[name]', 'of the resource, such as r0')
+    .argument('[name]', 'name of the resource, such as r0')
     .addOption(
       repeated('--node <host=address>', "a node with a disk, by its 'uname -n' and IP address; two or more"),
     )
-    .addOption(repeated('--tiebreaker <host=address>', 'a node that only votes'))
+    .addOption(repeated('--tiebreaker <host=address>', 'a diskless node that only counts for quorum'))
     .addOption(
       repeated('--disk <[host=]path>', 'block device or file that holds the data, on every node or on one'),
     )
     .option('--size <size>', 'join makes the disk as a sparse file of this size, such as 10G')
     .option('--mount <folder>', 'join makes an ext4 file system and mounts it there')
-    .addOption(new Option('--manager <name>', 'who moves it when a node fails').choices(MANAGERS))
-    .addOption(repeated('--service <unit>', 'a systemd service that moves with it'))
-    .option('--tls', 'encrypt replication; makes an authority and certificates')
+    .addOption(
+      new Option('--manager <name>', 'the cluster manager that fails over when a node is lost').choices(
+        MANAGERS,
+      ),
+    )
+    .addOption(repeated('--service <unit>', 'a systemd service that runs on the Primary'))
+    .option('--tls', 'encrypt replication; creates a certificate authority and certificates')
     .option('--minor <number>', 'minor number, the N of /dev/drbdN (default: the first free one)')
     .option('--port <number>', 'TCP port (default: the first free one from 7789)')
-    .option('--from <file>', 'change this file of an earlier init: add or remove nodes, or raise the size')
+    .option(
+      '--from <file>',
+      'start from this file of an earlier init, to add or remove nodes, or raise the size',
+    )
     .addOption(repeated('--remove <host>', 'with --from: a node that is gone for good'))
-    .option('--output <file>', 'where to write, or - (default: NAME.res)')
+    .option('--output <file>', 'the file to write, or - for standard output (default: NAME.res)')
     .addHelpText(
       'after',
       '\nExample:\n  udrbd init r0 --node n1=10.0.0.1 --node n2=10.0.0.2 --tiebreaker n3=10.0.0.3 \\\n    --disk /var/lib/r0.img --size 10G --mount /srv',

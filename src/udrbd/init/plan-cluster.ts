@@ -76,7 +76,7 @@ function checkLayout(cluster: Cluster): void {
     refuse('replication takes at least two nodes with a disk: --node HOST=ADDRESS for each');
   if (diskful.length > MAX_PEERS + 1) refuse(`at most ${MAX_PEERS + 1} nodes can have a disk`);
   if (size !== undefined && diskful.every(({ disk = '' }) => disk.startsWith('/dev/')))
-    refuse('--size is for disks that are files; a block device has its size');
+    refuse('--size is for disks that are files; the size of a block device is detected');
   if (services.length > 0 && manager === undefined)
     refuse('--service needs --manager pacemaker or --manager reactor');
   if (manager !== undefined && mount === undefined) refuse('--manager needs --mount FOLDER');
@@ -151,7 +151,7 @@ export function newCluster(
 
 export function changedCluster(given: InitArguments, before: Cluster): Cluster {
   if (given.name !== undefined && given.name !== before.name)
-    refuse(`${given.from} is about ${before.name}, not ${given.name}`);
+    refuse(`${given.from} describes the resource ${before.name}, not ${given.name}`);
   for (const option of ['minor', 'port', 'tls', 'mount', 'manager', 'service'] as const)
     if (String(given[option] ?? '') !== '')
       refuse(`--from changes nodes and the size; --${option} cannot be changed while ${before.name} runs`);

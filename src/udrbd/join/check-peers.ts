@@ -22,7 +22,7 @@ export async function checkOwnAddress({ me }: Joining): Promise<void> {
   if (code === undefined) return;
   const reasons: Readonly<Record<string, string>> = {
     EADDRNOTAVAIL: `${me.address} is not an address of this machine; 'ip address' lists them`,
-    EADDRINUSE: `port ${me.port} is in use; 'ss -ltnp' says by whom, and 'udrbd init' takes another --port`,
+    EADDRINUSE: `port ${me.port} is in use; 'ss -ltnp' shows the program; or run 'udrbd init' with another --port`,
   };
   throw new SetupError(`${me.name} cannot listen on ${endpoint(me)}: ${reasons[code] ?? code}`);
 }
@@ -50,7 +50,7 @@ const CAUSES: readonly (readonly [inLog: RegExp, cause: string])[] = [
   [/incompatible|node.id/i, 'its file differs from this one'],
   [/TLS|certificate/, 'TLS fails: its file or its certificates differ, or a clock is wrong'],
   [/too small/, 'one of the disks is too small for the data of the other'],
-  [/Unrelated data|Split-Brain/, "both disks have data of their own; 'drbdadm why' says how to choose"],
+  [/Unrelated data|Split-Brain/, "the disks hold conflicting data; 'drbdadm why' says how to choose one"],
 ];
 
 function refused({ cluster }: Joining, node: ClusterNode): Absence {

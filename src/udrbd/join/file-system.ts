@@ -31,7 +31,7 @@ export async function makeFileSystemIfNone(
   if (hasNone()) {
     if (!fs.existsSync(device))
       throw new SetupError(
-        `there is no ${device}: block devices take root, FUSE and loop devices; drbdd.log says which is missing`,
+        `there is no ${device}: block devices need root, FUSE and loop devices; drbdd.log says which is missing`,
       );
     await insist('drbdadm', 'primary', name);
     try {

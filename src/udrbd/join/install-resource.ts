@@ -23,7 +23,7 @@ export function companion({ file }: Joining, suffix: string, installed: string):
   if (content !== undefined) return content;
   throw new SetupError(
     file === '-'
-      ? `this resource has more files than one: copy all that 'udrbd init' wrote here, and name the .res file`
+      ? `this resource needs several files: copy all that 'udrbd init' wrote here, and name the .res file`
       : `${besides(file, suffix)} is missing: copy it here from where 'udrbd init' wrote it`,
   );
 }
@@ -61,7 +61,7 @@ function withNewFile({ cluster, text }: Joining, target: string): Config {
   if (errors === undefined) return loaded.config;
   throw new SetupError(
     `${cluster.name} does not fit the configuration of this node:\n${errors}\n` +
-      "'udrbd init' takes another name, --minor and --port.",
+      "Run 'udrbd init' with another name, --minor or --port.",
   );
 }
 

@@ -64,7 +64,7 @@ async function waitForLeader(joining: Joining): Promise<void> {
   const state = await stateWhen(cluster.name, ({ hasGoodData }) => hasGoodData, PATIENCE / 4);
   if (state?.hasGoodData !== true)
     throw new SetupError(
-      `all disks are connected, but none is UpToDate. Join again on ${leader.name}; ${backgroundLog(cluster.name)} there may say why it did not go on.`,
+      `all disks are connected, but none is UpToDate. Join again on ${leader.name}; ${backgroundLog(cluster.name)} there may say why the setup stopped.`,
     );
   if (cluster.mount !== undefined && cluster.manager === undefined) await waitForMount(joining);
 }
@@ -115,7 +115,7 @@ function report(joining: Joining, state: ResourceState, absent: readonly Absence
   if (absent.some(({ isFault }) => isFault)) return;
   if (!state.hasGoodData) {
     const names = listed(absent.map(({ node }) => node.name));
-    say(1, `Next: join on ${names}. ${leader.name} then goes on by itself.`);
+    say(1, `Next: join on ${names}. ${leader.name} then finishes the setup by itself.`);
   } else say(1, whatIsNext(joining, state));
   if (isLeft) say(1, `This node does the rest in the background; its log is ${backgroundLog(cluster.name)}.`);
 }
@@ -152,7 +152,7 @@ async function join(file: string, options: JoinOptions): Promise<void> {
   report(joining, await stillUp(name), absent, isLeft);
   const faults = absent.filter(({ isFault }) => isFault).map(({ text }) => text);
   if (faults.length > 0)
-    throw new SetupError(`${faults.join('\nudrbd: ')}\nThis node is set up, and keeps what it has.`);
+    throw new SetupError(`${faults.join('\nudrbd: ')}\nThis node is set up, and stays so.`);
 }
 
 export function joinCommand(): Command {
@@ -163,7 +163,7 @@ export function joinCommand(): Command {
       '--data-on <host>',
       "the node whose disk has the data to keep; the other nodes' disks are overwritten",
     )
-    .option('--wait <seconds>', 'wait so long for all other nodes, and fail without them')
+    .option('--wait <seconds>', 'wait this long for all other nodes, and fail if one is missing')
     .addOption(new Option('--background').hideHelp())
     .action((file: string, options: JoinOptions) =>
       join(file, options).catch((error: unknown) => {

@@ -36,7 +36,10 @@ export function planPacemaker(joining: Joining): () => void {
     putFile(resourcesFile(cluster), resources);
     putFile(kept, corosync);
     if (member === 'other')
-      say(1, `# ${COROSYNC} is that of another cluster, and stays: all nodes have to be in it`);
+      say(
+        1,
+        `# ${COROSYNC} belongs to an existing cluster and is kept: all nodes must be members of that cluster`,
+      );
     if (member === 'none') {
       run('systemctl', 'stop', 'pacemaker', 'corosync');
       const key = hkdfSync('sha256', cluster.secret ?? '', cluster.name, 'corosync authkey', KEY_BYTES);

@@ -31,7 +31,7 @@ function refuseData({ cluster, me }: Joining, disk: string, { kind, metaData, is
   const found = [...data, ...(metaData === undefined ? [] : ['DRBD meta-data'])].join(' and ') || 'data';
   const erase = isFile
     ? cluster.size === undefined
-      ? 'make the file anew'
+      ? 'create the file again'
       : `rm ${shellWord(disk)}`
     : `blkdiscard -z -f ${shellWord(disk)}`;
   throw new SetupError(

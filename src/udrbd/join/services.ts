@@ -38,7 +38,7 @@ function checkNeeds(joining: Joining): void {
   const { cluster, me, leader } = joining;
   const { manager, mount, services } = cluster;
   if (mount !== undefined && (manager === undefined ? me === leader : me.disk !== undefined)) {
-    if (process.geteuid?.() !== 0) throw new SetupError(`mounting ${mount} takes root`);
+    if (process.geteuid?.() !== 0) throw new SetupError(`mounting ${mount} needs root`);
     if (ask('mountpoint', '-q', mount) !== undefined && !isMountedHere(joining))
       throw new SetupError(`another file system is mounted on ${mount}`);
   }
@@ -63,7 +63,7 @@ function checkNeeds(joining: Joining): void {
 
 function enableResource(name: string): void {
   if (hasUnits() && hasUnit('drbd@.target')) enableAndStart(resourceTarget(name));
-  else say(1, `# no systemd unit looks after this host: after a boot, run 'drbdadm up ${name}'`);
+  else say(1, `# no systemd unit brings this resource up: after a boot, run 'drbdadm up ${name}'`);
 }
 
 /** The manager starts them from now on. Where the file system is mounted, it has done so. */

@@ -4,7 +4,7 @@ import {
 } from '../../../src/daemon/block-device/block-device-settings';
 
 const nothing = (): undefined => undefined;
-const noFuse = (): string => '/dev/fuse is not there';
+const noFuse = (): string => '/dev/fuse does not exist';
 
 test("the machine's own host has block devices, others when asked to", () => {
   const own = chooseBlockDevices({}, '/run/udrbd', nothing);
@@ -21,11 +21,11 @@ test("the machine's own host has block devices, others when asked to", () => {
 test('what the machine lacks is an error only where block devices were asked for', () => {
   expect(chooseBlockDevices({}, '/run/udrbd', noFuse)).toEqual({
     kind: 'off',
-    reason: '/dev/fuse is not there',
+    reason: '/dev/fuse does not exist',
   });
   expect(chooseBlockDevices({ UDRBD_BLOCK_DEVICES: 'yes' }, '/run/udrbd', noFuse)).toEqual({
     kind: 'refused',
-    reason: 'UDRBD_BLOCK_DEVICES=yes asks for block devices, but /dev/fuse is not there',
+    reason: 'UDRBD_BLOCK_DEVICES=yes asks for block devices, but /dev/fuse does not exist',
   });
 });
 

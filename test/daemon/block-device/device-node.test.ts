@@ -78,7 +78,7 @@ onMachine("another's node is neither replaced nor removed", async () => {
     other.remove();
     expect(fs.existsSync(path.join(dev, 'drbd3'))).toBe(true);
     fs.writeFileSync(path.join(dev, 'drbd4'), '');
-    expect(new DeviceNode(dev, 4, files).objection()).toContain('is no block device');
+    expect(new DeviceNode(dev, 4, files).objection()).toContain('is not a block device');
     execFileSync('mknod', [path.join(dev, 'drbd5'), 'b', '147', '5']);
     expect(new DeviceNode(dev, 5, files).objection()).toContain('another driver (major number 147)');
   });

@@ -177,7 +177,7 @@ describe('where direct I/O is not possible', () => {
     expect(await diskDone((w) => disk.write(MiB, Buffer.alloc(512, 1), true, w))).toBe(0);
     expect(fs.statSync(file).size).toBe(MiB + 512);
     expect(lines).toEqual([
-      `disk ${file}: using the page cache, because its size is no multiple of 4096 bytes`,
+      `disk ${file}: using the page cache, because its size is not a multiple of 4096 bytes`,
     ]);
   });
 

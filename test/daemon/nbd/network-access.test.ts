@@ -125,7 +125,7 @@ describe('settings', () => {
   test('who may do what without TLS is said', () => {
     expect(warningOf(settingsOf({}))).toContain('lets whoever reaches it read and write all devices');
     expect(warningOf(settingsOf({ UDRBD_NBD_ALLOW: '::1', UDRBD_NBD_READ_ONLY: 'yes' }))).toContain(
-      'lets who has an address of UDRBD_NBD_ALLOW read all devices',
+      'lets any client in UDRBD_NBD_ALLOW read all devices',
     );
   });
 });

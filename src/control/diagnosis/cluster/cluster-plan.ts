@@ -37,10 +37,10 @@ export interface ClusterPlan {
 function unknownNotes(view: ClusterView, silent: readonly SilentHost[]): readonly string[] {
   return [
     ...silent.map(
-      ({ host, problem }) => `${host} could not be asked (${problem}), so what data it has is unknown.`,
+      ({ host, problem }) => `${host} could not be asked (${problem}), so the state of its data is unknown.`,
     ),
     ...view.unread.map(
-      ({ host }) => `The meta-data of ${host} were not read, so what data it has is unknown.`,
+      ({ host }) => `The meta-data of ${host} were not read, so the state of its data is unknown.`,
     ),
   ];
 }
@@ -55,7 +55,7 @@ function newestNote(view: ClusterView, isComplete: boolean): readonly string[] {
 }
 
 const OTHERWISE =
-  'No step that gives up data is offered while that is so. For a host that will not come back, add --gone HOST.';
+  'No step that gives up data is offered until every disk has been seen. For a host that will not come back, add --gone HOST.';
 
 function divergencePlan(view: ClusterView, isComplete: boolean, keep: HostState | undefined): ClusterPlan {
   const pairs = view.pairs.filter(([one, other]) => view.haveDiverged(one, other));
@@ -82,7 +82,7 @@ function networkSteps(view: ClusterView): readonly PlanStep[] {
         where: one.host,
         first: networkRemedy(one, other),
         command: drbdadm('status', view.name),
-        effect: 'shows when they have connected, which they do by themselves',
+        effect: 'shows the progress; the hosts connect by themselves',
       },
     ];
   });
@@ -91,12 +91,12 @@ function networkSteps(view: ClusterView): readonly PlanStep[] {
 function firstSource(view: ClusterView): ClusterPlan {
   const [host] = view.hosts;
   const note =
-    'All disks are new. If one of them holds data that is to count, name its host with --keep HOST.';
+    'All disks are new. If one of them holds data that you want to keep, name its host with --keep HOST.';
   const steps = view.volumes.map((volume) => ({
     where: host?.host ?? '',
     first: 'make sure that all disks are empty',
     command: drbdadm('new-current-uuid', '--clear-bitmap', `${view.name}/${volume}`),
-    effect: 'takes all disks for equal as they are, and copies nothing',
+    effect: 'declares all disks UpToDate, and skips the initial sync',
   }));
   return { notes: [note], steps };
 }

@@ -18,7 +18,7 @@ import {
 } from './cluster-view';
 import { attach, demote, networkRemedy, remedyBetween, start } from './harmless-steps';
 
-const APART = 'keeps the hosts apart until it is decided whose data counts';
+const APART = 'keeps the hosts disconnected until you have chosen whose data to keep';
 /** Reasons that come after the settings were agreed on, and end with the next `connect`. */
 const ABOUT_DATA: readonly string[] = [
   'dry-run',
@@ -47,7 +47,7 @@ export function bringUpApart(view: ClusterView): readonly PlanStep[] {
       if (starts.length === 0)
         return attaches.length === 0
           ? []
-          : [...demote(host, 'its disk may have other data'), disconnect, ...attaches];
+          : [...demote(host, 'its disk may hold different data'), disconnect, ...attaches];
       const leave = view.others(host).flatMap((peer) => {
         const connection = connectionTo(peer, host);
         if (connection === undefined || connection.info.connection === ConnectionState.StandAlone) return [];
@@ -91,7 +91,7 @@ const waitStep = (view: ClusterView, keeper: HostState, loser: HostState, until:
   where: loser.host,
   first: networkRemedy(loser, keeper),
   command: drbdadm('status', view.name),
-  effect: `shows when ${until}, which is under way`,
+  effect: `shows the progress; wait until ${until}`,
 });
 
 /**
@@ -168,7 +168,7 @@ export function chooseKeeper(view: ClusterView): Choice | undefined {
     ],
     ['the other side has changed nothing', (host) => changed(host) > 0],
     ['it has quorum', ({ resource }) => resource?.devices.every(({ info }) => info.hasQuorum) === true],
-    ['a Primary works with it', serves],
+    ['a Primary is using it', serves],
     [
       'more hosts have it',
       (host) => view.hosts.filter((other) => view.hasData(other) && !view.haveDiverged(host, other)).length,
@@ -217,7 +217,7 @@ function overwrite(
     return {
       ...common,
       command: startAnew(view.name, unrelated),
-      loses: `all data on ${loser.host} that ${keeper.host} lacks: the disks have no common past`,
+      loses: `all data on ${loser.host} that ${keeper.host} lacks: the disks hold unrelated data`,
     };
   const connections = sources.flatMap((source) => connectionTo(loser, source) ?? []);
   return {
@@ -255,7 +255,7 @@ export function endDivergence(view: ClusterView, keeper: HostState): readonly Pl
   const leave = losers.map(({ host }) => ({
     where: host,
     command: drbdadm('disconnect', '--force', view.name),
-    effect: 'keeps its data from spreading',
+    effect: 'keeps the data of this host from being resynced to other hosts',
   }));
   const listen = sources.flatMap((source) =>
     losers.flatMap((loser) => {

@@ -57,7 +57,7 @@ function reasonToDemote(view: ClusterView, host: HostState): string | undefined 
     const refusal = deviceRefusal(subject, volume);
     const isRefused = refusal?.kind === 'attach-refused' && refusal.code === ErrorCode.DataNotCurrent;
     if (isRefused || (!isHeld && !isBlankUuid(exposed) && copies.length > 0 && view.unread.length === 0))
-      return 'it has no usable disk, and accepts none while it is Primary';
+      return 'it has no usable disk, and cannot attach one while it is Primary';
   }
   const refusing = view.others(host).find((peer) => refusalBetween(host, peer)?.kind === 'primary-is-older');
   return refusing === undefined ? undefined : `${refusing.host} has newer data`;
@@ -114,7 +114,7 @@ export function attach(host: HostState): readonly PlanStep[] {
         ? `repair the disk of ${host.host}, which has failed. If you replace it, keep the old one and ask again`
         : isLasting && `remove the cause. ${deviceRefusalWords(refusal)}`;
     const command = drbdadm('attach', volumeName(subject, { volume }));
-    return { where: host.host, ...(first && { first }), command, effect: 'uses the disk again' };
+    return { where: host.host, ...(first && { first }), command, effect: 'attaches the disk again' };
   });
 }
 
@@ -129,7 +129,8 @@ function restartClient(view: ClusterView, host: HostState): readonly PlanStep[] 
     {
       where: host.host,
       command,
-      effect: 'makes it forget the data that it has used, and accept those of its peers',
+      effect:
+        'makes this host forget the data generation that it last used, so that it accepts the data of its peers',
     },
   ];
 }
@@ -146,7 +147,7 @@ export function remedyBetween(one: HostState, other: HostState): string | undefi
 export function networkRemedy(one: HostState, other: HostState): string {
   const connection = connectionTo(one, other);
   const at = connection === undefined ? '' : ` at ${addressesOf(connection)}`;
-  return `repair the network, unless they have only just been started: ${one.host} does not reach ${other.host}${at}`;
+  return `repair the network, unless the hosts have only just been started: ${one.host} does not reach ${other.host}${at}`;
 }
 
 /** `renewed`: hosts on which an earlier step connects everything. */
@@ -170,7 +171,7 @@ function connect(
   return ends.flatMap(([host, peer]) => {
     const connection = connectionTo(host, peer);
     if (connection?.info.connection !== ConnectionState.StandAlone || renewed.has(host.host)) return [];
-    const effect = `connects to ${peer.host}; what differs is copied from where it is newer`;
+    const effect = `connects to ${peer.host}; out-of-sync blocks are resynced from the newer data`;
     return [{ where: host.host, command: onConnection(view.name, connection, 'connect'), effect }];
   });
 }
@@ -188,7 +189,7 @@ function resume(view: ClusterView, host: HostState): readonly PlanStep[] {
   const steps: PlanStep[] = paused.map((which) => ({
     where,
     command: drbdadm('resume-sync', which),
-    effect: 'lets the resync go on',
+    effect: 'resumes the resync',
   }));
   // resume-io lifts every kind of suspension, also those that protect the data.
   if (info.suspUser && !isSuspended(host))
@@ -199,7 +200,7 @@ function resume(view: ClusterView, host: HostState): readonly PlanStep[] {
       where,
       first,
       command: drbdadm('status', view.name),
-      effect: 'shows no force-io-failures any more',
+      effect: 'should no longer show force-io-failures',
     });
   }
   const nodes = leftOverVoters(subject);

@@ -24,7 +24,7 @@ export function initializeDisks(view: ClusterView): readonly PlanStep[] {
       {
         where: host.host,
         command: inTurn(...create, drbdadm('adjust', view.name)),
-        effect: 'makes the disk, which has no meta-data, a part of the resource',
+        effect: 'creates the missing meta-data on the disk and attaches it',
         loses: `whatever is on that disk of ${host.host}: make sure that it is the right one`,
       },
     ];
@@ -84,13 +84,13 @@ function goOnWithout(view: ClusterView, gone: readonly string[]): readonly PlanS
     ...withoutQuorum.map(({ host }) => ({
       where: host,
       command: drbdsetup('resource-options', view.name, '--quorum=off'),
-      effect: "goes on without quorum, until the next 'adjust'",
+      effect: "turns quorum off until the next 'adjust', so that I/O resumes",
       loses,
     })),
     ...fenced.map(({ host }) => ({
       where: host,
       command: drbdadm('resume-io', view.name),
-      effect: 'goes on without fencing',
+      effect: 'resumes I/O although the peer is not fenced',
       loses,
     })),
   ];
@@ -115,12 +115,12 @@ function reconnect(view: ClusterView): readonly PlanStep[] {
         onConnection(view.name, back, 'disconnect', '--force'),
         onConnection(view.name, back, 'connect'),
       );
-      const loses = `what ${target.host} or ${source.host} holds in the blocks that are out of sync; a Primary's are kept`;
+      const loses = `the contents of the out-of-sync blocks on ${target.host} or ${source.host}; a Primary keeps its own`;
       return [
         {
           where: target.host,
           command,
-          effect: `compares the disks of ${target.host} and ${source.host} again, and copies what differs`,
+          effect: `reconnects ${target.host} and ${source.host}, which resyncs the out-of-sync blocks`,
           ...(differs && { loses }),
         },
       ];
