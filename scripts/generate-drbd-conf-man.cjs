@@ -116,14 +116,17 @@ resource r0 {
     [
       'connection { }',
       'Two hosts: `host A [address ADDRESS:PORT | port N];` twice, or in one `path { }` for each network path; `net { }`,',
-      '`disk { }` and `volume N { disk { } }` with options for this connection alone. An address may be followed by `via proxy on',
-      'HOST { inside ADDRESS; outside ADDRESS; }` or `via outside-address ADDRESS`, the address under which others reach it.',
+      '`disk { }` and `volume N { disk { } }` with options for this connection alone. An address may be followed by',
+      '`via proxy on HOST { inside ADDRESS; outside ADDRESS; }` or `via outside-address ADDRESS`, the address under which others reach it.',
     ],
     [
       'connection-mesh { hosts A B C; net { } }',
       'A connection between every pair of these hosts. Two hosts need neither this nor a connection section.',
     ],
-    ['template-file FILE;', 'Options come from the `common { }` of that file instead of the common one.'],
+    [
+      'template-file FILE;',
+      'The resource inherits from the `common { }` section of that file instead of the main one.',
+    ],
     ['options { }, net { }, disk { }, startup { }, handlers { }, proxy { }', 'Options: see below.'],
   ]),
   '.SS Addresses',
@@ -139,7 +142,10 @@ resource r0 {
   '.SH GLOBAL STATEMENTS',
   ...items([
     ['usage-count yes|no|ask;', 'Accepted and ignored. udrbd never reports an installation.'],
-    ['disable-ip-verification;', 'Do not check that the address of this host is configured on it.'],
+    [
+      'disable-ip-verification;',
+      'Do not check that the address of this host exists on one of its interfaces.',
+    ],
     [
       'udev-always-use-vnr;',
       'Names of udev links end with the volume number, also where there is one volume only.',

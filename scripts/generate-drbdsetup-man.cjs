@@ -137,7 +137,7 @@ const tail = [
     ['20', 'Wrong usage, or the daemon cannot be reached.'],
     ['100', 'A numeric argument is empty.'],
     ['121', 'The daemon ended while its events were read.'],
-    ['132', 'The command down with too many arguments.'],
+    ['132', 'The down command was given too many arguments.'],
     ['141', 'The reader closed the pipe.'],
   ]),
   '.SH ENVIRONMENT',
@@ -154,7 +154,10 @@ const tail = [
   '.SH FILES',
   ...items([
     ['/run/udrbd', 'The run directory of root; others have $XDG_RUNTIME_DIR/udrbd or /tmp/udrbd-UID.'],
-    ['control.sock', 'The control socket in it. Only the owner of the run directory and root may use it.'],
+    [
+      'control.sock',
+      'The control socket, in the run directory. Only the owner of the run directory and root may use it.',
+    ],
     ['drbdd.log', 'The log of the daemon.'],
     ['proc-drbd', 'The version lines of /proc/drbd.'],
     [
