@@ -80,9 +80,9 @@ describe('check', () => {
   });
 
   test.each([
-    ['net { load-balance-paths yes; }', true],
+    ['disk { disable-write-same yes; }', true],
     ['options { cpu-mask 3; }', true],
-    ['net { load-balance-paths no; }', false],
+    ['disk { disable-write-same no; }', false],
   ])('%s is called without effect: %s', async (options, warns) => {
     expect(await ids(configuration(options))).toEqual(warns ? ['option-without-effect'] : []);
   });
