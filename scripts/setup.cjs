@@ -34,7 +34,6 @@ if (process.env.npm_config_global === 'true' && /\/git-clone[^/]*$/.test(root)) 
 }
 /** Whether a package that is locked is missing, or there in another version. What is there besides does no harm. */
 function lacksPackages() {
-  if (mtime('node_modules/.package-lock.json') >= mtime('package-lock.json')) return false;
   const packagesOf = (name) => JSON.parse(fs.readFileSync(path.join(root, name), 'utf8')).packages;
   if (!fs.existsSync(path.join(root, 'node_modules/.package-lock.json'))) return true;
   const present = packagesOf('node_modules/.package-lock.json');
