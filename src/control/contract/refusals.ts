@@ -30,6 +30,8 @@ export const connectionRefusals = {
   'peer-fault': { text: 'text' },
   'state-refused': { code: 'number' },
   'refused-by-peer': {},
+  /** before-resync-target or before-resync-source. */
+  'resync-handler': { handler: 'text', exitCode: 'number' },
   /** on-congestion disconnect. */
   congestion: {},
 } as const;

@@ -68,6 +68,12 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
         words: `the meta-data of volume ${refusal.volume} have ${refusal.available} free bitmap slots, and new peers need ${refusal.needed}`,
         first: `free the slot of a removed host on ${host} (drbdsetup forget-peer), or give its meta-data a larger max-peers`,
       };
+    case 'resync-handler':
+      return {
+        title: `${refusal.handler} handler failed`,
+        words: `the ${refusal.handler} handler returned ${refusal.exitCode}, which forbids the resync`,
+        first: `find out why the ${refusal.handler} handler on ${host} fails, and fix that`,
+      };
     case 'client-has-disk':
       return {
         words: `${peer} has a disk for volume ${refusal.volume}, and is configured as diskless here`,
@@ -88,6 +94,7 @@ type SetupKind =
   | 'authentication-setup'
   | 'setting'
   | 'no-bitmap-slot'
+  | 'resync-handler'
   | 'client-has-disk';
 
 /** The settings were agreed on. */

@@ -32,6 +32,10 @@ const lines: readonly (readonly [RegExp, Reading])[] = [
     /^Peer expects me to have a node_id of (\d+) instead of (\d+)/,
     ([, one, two]) => ({ kind: 'own-node-id', expected: Number(one), configured: Number(two) }),
   ],
+  [
+    /^(before-resync-\w+) handler returned (\d+), dropping connection/,
+    ([, handler = '', code]) => ({ kind: 'resync-handler', handler, exitCode: Number(code) }),
+  ],
   [/^TLS handshake failed.*/, ([text]) => ({ kind: 'tls', text })],
   [
     /^The peer's disk size is too small! \((\d+) < (\d+)/,

@@ -7,6 +7,7 @@ import {
 } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type PeerDevice } from '../../objects';
+import { noteRefusal } from '../../refusals';
 import { isSyncTarget } from '../../state/derived';
 import { logLine } from '../../state/object-log';
 import { afterDeferred, changeState } from '../../state/transaction';
@@ -56,6 +57,7 @@ export function runBeforeResyncHelper(
       logLine(peerDevice, 'info', `${helper} handler returned ${exitCode}, ignoring. Old userland tools?`);
     else if (exitCode > 0) {
       logLine(peerDevice, 'info', `${helper} handler returned ${exitCode}, dropping connection.`);
+      noteRefusal(connection, { kind: 'resync-handler', handler: helper, exitCode });
       changeState(connection.resource, { hard: true, tag: 'start-sync' }, () => {
         connection.next.cstate = ConnectionState.Disconnecting;
       });
