@@ -1,4 +1,5 @@
 /** What `drbdadm why` knows of a lab's hosts. */
+import { loadConfig } from '../config/load-config';
 import { causesOn } from '../drbdadm/why/causes';
 import { hostState } from './daemons';
 import { type Lab } from './lab';
@@ -6,6 +7,14 @@ import { hostEnvironment } from './lab-host';
 
 export async function causes({ hosts, configFile }: Lab): Promise<readonly string[]> {
   const running = hosts.filter((host) => hostState(host) === 'up');
-  const asked = running.map((host) => causesOn({ name: host.name, env: hostEnvironment(host, configFile) }));
+  const asked = running.map((host) => {
+    const { name } = host;
+    const env = hostEnvironment(host, configFile);
+    return causesOn({
+      name,
+      env,
+      load: () => loadConfig({ configFile: env.UDRBD_CONFIG, nodeName: name, inherit: true }),
+    });
+  });
   return (await Promise.all(asked)).flat();
 }

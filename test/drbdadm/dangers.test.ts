@@ -1,7 +1,9 @@
 /** What `plan`, `check` and `top` say of what endangers data, and what a wrong file or installation is answered with. */
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { drbdadm as commandLine } from '../../src/control/diagnosis/commands';
 import { folded } from '../../src/drbdadm/top/actions';
 import { shadowWarning } from '../../src/udrbd/shadowed-tools';
 import { scan } from '../../src/language/scanner';
@@ -45,6 +47,7 @@ describe('plan', () => {
     'create-md r0',
     'wipe-md r0',
     'primary --force r0',
+    '-- --overwrite-data-of-peer primary r0',
     'secondary --force r0',
     'new-current-uuid --clear-bitmap r0/0',
     'resize --size=1M r0',
@@ -83,6 +86,8 @@ describe('check', () => {
     ['disk { disable-write-same yes; }', true],
     ['options { cpu-mask 3; }', true],
     ['disk { disable-write-same no; }', false],
+    ['net { rdma-ctrl-rcvbuf-size 64k; }', true],
+    ['net { load-balance-paths yes; }', false],
   ])('%s is called without effect: %s', async (options, warns) => {
     expect(await ids(configuration(options))).toEqual(warns ? ['option-without-effect'] : []);
   });
@@ -139,6 +144,20 @@ test.each([20, 40, 80])('top folds a command for %i columns, as a shell would ta
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(columns);
   expect(lines.join('\n').replaceAll('\\\n', '')).toBe(line);
 });
+
+test.each([`my data ${'x'.repeat(30)}`, "it's \\ $(id) and it's long".repeat(2)])(
+  'top folds a command so that the name %s stays the same, at every width',
+  (name) => {
+    const widths = Array.from({ length: 30 }, (_, index) => index + 10);
+    const commands = widths.map((columns) => {
+      const lines = folded(commandLine('up', name), columns);
+      expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(columns);
+      return lines.join('\n');
+    });
+    const script = `drbdadm() { printf '%s\\n' "$2"; }\n${commands.join('\n')}`;
+    expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(`${name}\n`.repeat(widths.length));
+  },
+);
 
 test('an installation says when other tools come before its own in PATH', () => {
   const [own, other] = [path.join(root, 'bin'), path.join(directory, 'sbin')];

@@ -47,7 +47,11 @@ async function status(
   if (found === undefined) throw new Error('these words are for the real command');
   let [stdout, stderr] = ['', ''];
   const exit = await runLiveCommand(found, {
-    env: { UDRBD_RUN_DIR: runDirectory, __DRBD_NODE__: 'alpha' },
+    env: {
+      UDRBD_RUN_DIR: runDirectory,
+      UDRBD_CONFIG: path.join(directory, 'drbd.conf'),
+      __DRBD_NODE__: 'alpha',
+    },
     programName: 'drbdadm',
     columns: () => columns,
     drbdsetup: runDrbdsetup,
@@ -85,6 +89,23 @@ test('only the named ones; one that does not run is an error', async () => {
     stdout: '',
     stderr: 'drbdadm status: nope does not run on this host\n',
   });
+});
+
+test('a configured peer that does not run is named; a configured resource that does not run is an error', async () => {
+  const hosts = ['alpha', 'peer1', 'peer2', 'peer3'];
+  const on = hosts
+    .map((name, id) => `on ${name} { node-id ${id}; disk none; address 10.0.0.${id + 1}:PORT; }`)
+    .join(' ');
+  const resource = (name: string, minor: number): string =>
+    `resource ${name} { device minor ${minor}; ${on.replaceAll('PORT', `${7789 + minor}`)} connection-mesh { hosts ${hosts.join(' ')}; } }\n`;
+  const file = path.join(directory, 'drbd.conf');
+  fs.writeFileSync(file, resource('r10', 0) + resource('idle', 1));
+  try {
+    expect(rows(await status(['r10', '--short']))[1]).toMatch(/^! r10 .* peer3 missing/);
+    expect(await status(['idle', '--short'])).toMatchObject({ exit: 1, stdout: '' });
+  } finally {
+    fs.rmSync(file);
+  }
 });
 
 test('a narrow terminal gets fewer columns, and no line that is too long for it', async () => {

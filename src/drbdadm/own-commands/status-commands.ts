@@ -1,4 +1,4 @@
-/** Runs our commands about what runs. They ask the daemon, and the configuration only for names. */
+/** Runs our commands about what runs. They ask the daemon, and compare that with the configuration. */
 import os from 'node:os';
 import { type LoadResult } from '../../config/load-types';
 import { driverVersion } from '../../control/program/driver-version';
@@ -27,19 +27,27 @@ export interface LiveIo extends TextOutput {
   readonly drbdmeta: typeof runDrbdmeta;
 }
 
-function load(
-  extra: ExtraCommandLine<LiveCommandName>,
-  env: NodeJS.ProcessEnv,
-  nodeName: string,
-): LoadResult {
+function load(extra: ExtraCommandLine<LiveCommandName>, { name, env }: LocalHost): LoadResult {
   return configuration().loadConfig({
     configFile: extra.configFile ?? (env.UDRBD_CONFIG || undefined),
     filesToExclude: extra.filesToExclude,
-    nodeName,
+    nodeName: Buffer.from(name, 'utf8').toString('latin1'),
     inherit: true,
     driverVersion: () => driverVersion(env),
     isLocalAddress: addressFinder(),
   });
+}
+
+/** Milliseconds for which `top` and `status --watch` keep the configuration: a large one takes long to read. */
+const RELOAD = 10_000;
+
+function rememberedFor(milliseconds: number, read: () => LoadResult): () => LoadResult {
+  let last: { readonly result: LoadResult; readonly at: number } | undefined;
+  return () => {
+    if (last === undefined || performance.now() - last.at > milliseconds)
+      last = { result: read(), at: performance.now() };
+    return last.result;
+  };
 }
 
 /** The exit code. */
@@ -60,6 +68,7 @@ export async function runLiveCommand(extra: ExtraCommandLine<LiveCommandName>, i
       return (await import('../top/short-status')).runStatus(names, {
         env,
         host,
+        load: rememberedFor(RELOAD, () => load(extra, { name: host, env })),
         columns: io.columns(),
         short: extra.after.includes('--short'),
         watch: extra.after.includes('--watch'),
@@ -88,7 +97,7 @@ async function why(
   const local = (host: { readonly name: string; readonly env: NodeJS.ProcessEnv }): LocalHost => ({
     ...host,
     drbdmeta: io.drbdmeta,
-    load: () => load(extra, host.env, Buffer.from(host.name, 'utf8').toString('latin1')),
+    load: () => load(extra, host),
   });
   const lab =
     source === 'cluster' && io.env.UDRBD_LAB ? labHosts(labDirectory(undefined, io.env), io.env) : [];
@@ -130,5 +139,8 @@ async function top(extra: ExtraCommandLine<LiveCommandName>, io: LiveIo, host: s
     io.stderr(`There is no lab in ${directory}: 'udrbd lab up' makes one.\n`);
     return 1;
   }
-  return runTop(hosts, !env.NO_COLOR);
+  return runTop(
+    hosts.map((one) => ({ ...one, load: rememberedFor(RELOAD, () => load(extra, one)) })),
+    !env.NO_COLOR,
+  );
 }

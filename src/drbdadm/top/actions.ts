@@ -10,6 +10,8 @@ export interface Action extends Step {
   readonly host: string | undefined;
 }
 
+const NARROWEST = 8;
+
 /** `hosts`: those on which something can be run. */
 export function actionsFor({ host, resource, findings }: Row, hosts: readonly string[]): readonly Action[] {
   const { name } = resource;
@@ -29,12 +31,16 @@ export function actionsFor({ host, resource, findings }: Row, hosts: readonly st
 }
 
 /** A line that is too long goes on in the next ones, as a shell would take it. */
-export function folded(line: string, columns: number): readonly string[] {
-  const width = Math.max(2, columns) - 1;
-  if (line.length <= columns) return [line];
+export function folded(line: string, columns: number, isCommand = true): readonly string[] {
+  if (line.length <= Math.max(NARROWEST, columns)) return [line];
+  const width = Math.max(NARROWEST, columns) - 2;
   const end = line.lastIndexOf(' ', width - 1) + 1;
-  const at = end > width / 2 ? end : width;
-  return [`${line.slice(0, at)}\\`, ...folded(line.slice(at), columns)];
+  const cut = end > width / 2 ? end : width;
+  // Within quotes a backslash continues no line, and an escape must stay in one piece.
+  const open = isCommand ? line.slice(0, cut).replaceAll(/\\.|'[^']*'|[^'\\]/g, '') : '';
+  const quote = open.startsWith("'") ? "'" : '';
+  const at = open === '\\' ? cut - 1 : cut;
+  return [`${line.slice(0, at)}${quote}\\`, ...folded(quote + line.slice(at), columns, isCommand)];
 }
 
 /** As many as fit, the chosen one among them. */

@@ -3,12 +3,11 @@ import { type DeviceOpener } from '../../control/contract/openers';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, diskStateName, Role, roleName } from '../../control/contract/states';
 import { diagnose } from '../../control/diagnosis/diagnose';
-import { type Finding, peerName, Weight } from '../../control/diagnosis/finding';
+import { type Case, type Finding, peerName, Weight } from '../../control/diagnosis/finding';
 import { durationText, sizeText } from '../../control/diagnosis/quantities';
 import { progressOf } from '../../control/diagnosis/resync-speed';
 import { openersInShort } from './openers';
-import { type ResourceFacts } from '../../control/contract/refusals';
-import { type HostState } from '../../control/diagnosis/host-state';
+import { caseOf, type HostState } from '../../control/diagnosis/host-state';
 
 export interface Row {
   /** Stays with the resource when the order changes. */
@@ -22,21 +21,18 @@ export interface Row {
   readonly weight: number;
 }
 
-export function rowOf(
-  host: string,
-  resource: ResourceSnapshot,
-  openers: readonly DeviceOpener[] = [],
-  facts?: ResourceFacts,
-): Row {
-  const findings = diagnose({ host, resource, events: [], facts, openers });
+function rowOf(subject: Case): Row {
+  const { host, resource, openers = [] } = subject;
+  const findings = diagnose(subject);
   const key = `${host}/${resource.name}`;
   return { key, host, resource, openers, findings, weight: findings[0]?.weight ?? -1 };
 }
 
 export const rowsOf = (states: readonly HostState[]): readonly Row[] =>
-  states.flatMap(({ host, resource, openers, facts }) =>
-    resource === undefined ? [] : [rowOf(host, resource, openers, facts)],
-  );
+  states.flatMap((state) => {
+    const subject = caseOf(state);
+    return subject === undefined ? [] : [rowOf(subject)];
+  });
 
 export const orders = ['problems', 'name', 'out of sync', 'size'] as const;
 export type Order = (typeof orders)[number];

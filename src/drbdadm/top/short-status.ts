@@ -1,13 +1,14 @@
 /** `status --short`: one line a resource; `status --watch`: status again and again, on one screen. */
 import { ControlError } from '../../control/channel/control-error';
 import { type runDrbdsetup } from '../../drbdsetup/run';
-import { HostQuestions } from '../why/ask-host';
+import { HostQuestions, type LocalHost } from '../why/ask-host';
 import { rowsOf, sorted, tableOf } from './overview';
 import { Screen } from './screen';
 
 export interface StatusWorld {
   readonly env: NodeJS.ProcessEnv;
   readonly host: string;
+  readonly load: NonNullable<LocalHost['load']>;
   /** Undefined where it goes to no terminal. */
   readonly columns: number | undefined;
   readonly short: boolean;
@@ -21,10 +22,13 @@ const LOOK = 1000;
 const PLAIN_COLUMNS = 1000;
 
 /** Sorted by name: the order of lines means nothing to a script, and stays. */
-async function shortText(names: readonly string[], { env, host, columns }: StatusWorld): Promise<string> {
-  const questions = new HostQuestions({ name: host, env });
+async function shortText(
+  names: readonly string[],
+  { env, host, load, columns }: StatusWorld,
+): Promise<string> {
+  const questions = new HostQuestions({ name: host, env, load });
   const states = await questions.states(names).finally(() => questions.close());
-  const missing = names.find((name) => !states.some((state) => state.name === name));
+  const missing = names.find((name) => !states.some((state) => state.resource?.name === name));
   if (missing !== undefined) throw new ControlError('refused', `${missing} does not run on this host`);
   const rows = sorted(rowsOf(states), 'name');
   const table = tableOf(rows, columns ?? PLAIN_COLUMNS, false);

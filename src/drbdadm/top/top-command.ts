@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { ControlError } from '../../control/channel/control-error';
-import { HostQuestions } from '../why/ask-host';
+import { HostQuestions, type LocalHost } from '../why/ask-host';
 import { explainRunning } from '../why/why-command';
 import { type WatchedHost } from './lab-hosts';
 import { rowsOf } from './overview';
@@ -16,7 +16,7 @@ const SHARE = 10;
 class Watcher {
   private readonly questions: HostQuestions;
 
-  constructor(readonly host: WatchedHost) {
+  constructor(readonly host: LocalHost) {
     this.questions = new HostQuestions(host);
   }
 
@@ -48,7 +48,7 @@ function runThere(host: WatchedHost, command: string, screen: Screen): void {
 }
 
 /** Until somebody ends it. */
-export async function runTop(hosts: readonly WatchedHost[], hasColors: boolean): Promise<number> {
+export async function runTop(hosts: readonly LocalHost[], hasColors: boolean): Promise<number> {
   const screen = new Screen(process.stdin, process.stdout);
   const top = new Top(hasColors);
   const watchers = hosts.map((host) => new Watcher(host));
@@ -70,9 +70,9 @@ export async function runTop(hosts: readonly WatchedHost[], hasColors: boolean):
     const began = performance.now();
     top.update(await Promise.all(watchers.map((watcher) => watcher.look())));
     const { detail } = top;
-    const env = hosts.find(({ name }) => name === detail?.host)?.env;
-    if (detail !== undefined && env !== undefined)
-      top.explain(await explainRunning({ name: detail.host, env }, detail.resource.name, screen.columns));
+    const host = hosts.find(({ name }) => name === detail?.host);
+    if (detail !== undefined && host !== undefined)
+      top.explain(await explainRunning(host, detail.resource.name, screen.columns));
     draw();
     const pause = Math.max(LOOK, SHARE * (performance.now() - began));
     await new Promise<void>((resolve) => {

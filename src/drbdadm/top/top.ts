@@ -237,7 +237,11 @@ export class Top {
     const { row } = this;
     if (row === undefined) return ['It is gone.'];
     const picture = [...drawing(row.host, row.resource), ...openerLines(row.openers)];
-    return [...picture, '', ...this.explanation.split('\n').flatMap((line) => folded(line, columns))];
+    return [
+      ...picture,
+      '',
+      ...this.explanation.split('\n').flatMap((line) => folded(line, columns, /^ *\$ /.test(line))),
+    ];
   }
   private text(lines: readonly string[], height: number): readonly string[] {
     this.scroll = Math.max(0, Math.min(this.scroll, lines.length - height));

@@ -13,7 +13,7 @@ export interface LocalHost {
   readonly env: NodeJS.ProcessEnv;
   /** Absent: nothing is compared with the configuration. */
   readonly load?: () => LoadResult;
-  /** Reads the disks that are configured and not attached; needed with `load`. */
+  /** Reads the disks that are configured and not attached. Absent: no disk is touched. */
   readonly drbdmeta?: typeof runDrbdmeta;
 }
 
@@ -87,7 +87,7 @@ export class HostQuestions {
         events: [],
         facts: facts.get(name),
         openers: openers.get(name),
-        configured: wanted && drbdmeta && (await configuredOf(wanted, resource, { env, drbdmeta })),
+        configured: wanted && (await configuredOf(wanted, resource, drbdmeta && { env, drbdmeta })),
       });
     }
     return states;

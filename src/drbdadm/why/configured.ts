@@ -82,7 +82,7 @@ const hostName = ({ kind, names, address }: Host): string =>
 export async function configuredOf(
   resource: Resource,
   running: ResourceSnapshot | undefined,
-  reader: MetaDataReader,
+  reader: MetaDataReader | undefined,
 ): Promise<Configured | undefined> {
   const { me } = resource;
   if (me?.nodeId === undefined || configuration().resolvePeers(resource).exitCode !== undefined)
@@ -96,7 +96,7 @@ export async function configuredOf(
     volumes.push({
       volume: volume.vnr,
       hasDisk,
-      ...(isReadable && { stored: await stored(volume, reader) }),
+      ...(isReadable && reader && { stored: await stored(volume, reader) }),
     });
   }
   return {
