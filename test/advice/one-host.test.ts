@@ -1,30 +1,13 @@
 /** What `why` says on one host, which cannot know who has the newest data. */
 import { execFileSync } from 'node:child_process';
-import { drbdadm } from '../../src/control/diagnosis/commands';
 import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
 import { type HostState } from '../../src/control/diagnosis/host-state';
-import { whyText } from '../../src/drbdadm/why/why-text';
-import { TroubledCluster } from './bad-states';
-import { diskPath, type Layout, RESOURCE, type SimulatedNode } from './simulated-node';
+import { type TroubledCluster } from './bad-states';
+import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';
+import { diskPath, RESOURCE, type SimulatedNode } from './simulated-node';
 import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
 
-const SETTLE = 20_000;
 const FORCES = /primary --force|create-md|--quorum|resume-io|discard-my-data/;
-
-function clusterOf(hosts: number, more: Partial<Layout> = {}): TroubledCluster {
-  const net = { 'ping-int': 2, 'connect-int': 2 };
-  return new TroubledCluster(1, {
-    hosts,
-    disks: hosts,
-    volumes: [0],
-    resource: { 'auto-promote': false },
-    net,
-    ...more,
-  });
-}
-const said = (state: HostState): string => whyText(state, Infinity).replace(/\nHow it came about.*/s, '');
-const commandsOf = ({ state }: SimulatedNode): readonly string[] =>
-  diagnoseHost(state).flatMap(({ steps }) => steps.map(({ command }) => command));
 
 function setLinks(cluster: TroubledCluster, node: SimulatedNode, what: 'blackhole' | 'heal'): void {
   for (const other of cluster.nodes) if (other !== node) cluster.link(node, other, what);
@@ -125,8 +108,18 @@ test.each([2, 3, 4])(
 test.each(['x$(id)', "it's; true", 'a`b` "c" \\ *', 'größe'])(
   'the name %s stays one argument in a shell',
   (name) => {
-    const script = `drbdadm() { printf '%s\\n' "$@"; }; ${drbdadm('up', name)}`;
-    expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(`up\n${name}\n`);
+    const cluster = clusterOf(2);
+    const beta = cluster.node('beta');
+    for (const line of ['disconnect r0', 'detach r0']) cluster.type(beta, `drbdadm ${line}`);
+    const { resource, ...rest } = beta.state;
+    const text = [undefined, resource && { ...resource, name }].map((one) =>
+      said({ ...rest, name, resource: one }),
+    );
+    const lines = text.join('\n').match(/(?<=^ *\$ ).*/gm) ?? [];
+    const script = `drbdadm() { printf '%s|' "$@"; }; ${lines.join('\n')}`;
+    expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(
+      `up|${name}|attach|${name}|connect|${name}:alpha|`,
+    );
   },
 );
 
@@ -158,6 +151,7 @@ test("a refused 'down' names the program that has the device open, until it has 
 
 test.each([
   ['a client', 3, 'majority', true],
+  ['one of two clients', 2, 'majority', true],
   ['a host with a disk', 4, 'majority', true],
   ['a host with a disk, without quorum,', 4, 'off', false],
 ] as const)('%s removed from the configuration', (_, disks, quorum, votes) => {

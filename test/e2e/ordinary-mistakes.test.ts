@@ -38,17 +38,29 @@ test.each(['why', 'why --cluster', 'status --short'])('%s in a run directory tha
   expect(answer.stderr).not.toContain('    at ');
 });
 
-test('the lab without a name is asked for, and another one is up', () => {
-  expect(run('udrbd lab status')).toEqual(refused("There is the lab 'new1': choose with --lab NAME."));
-});
+test.each(['status', 'kill alpha', 'status new2'])(
+  'lab %s misses its lab, and another one is up',
+  (words) => {
+    expect(run(`udrbd lab ${words}`)).toEqual(refused("There is the lab 'new1': choose with --lab NAME."));
+  },
+);
 
 test('a host that is up is started', () => {
   expect(run('udrbd lab start --lab new1 alpha')).toEqual(refused('alpha is up already'));
 });
 
+test('a host that is up is continued', () => {
+  expect(run('udrbd lab continue --lab new1 alpha')).toEqual(refused('alpha is not stopped'));
+});
+
 test('--check names the resource', () => {
   expect(run('udrbd lab exec --lab new1 alpha -- drbdadm detach r1').status).toBe(0);
   expect(run('udrbd lab status new1 --check')).toEqual(refused('alpha: r1: no disk'));
+});
+
+test('--check names the resource whose configured peer does not run', () => {
+  expect(run('udrbd lab exec --lab new1 beta -- drbdadm del-peer r0').status).toBe(0);
+  expect(run('udrbd lab status new1 --check').stderr).toMatch(/beta: r0: .*alpha missing/);
 });
 
 test('a lab that others can write to is not used', () => {

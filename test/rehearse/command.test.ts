@@ -65,3 +65,10 @@ test('a file that is not there', async () => {
     stderr: expect.stringContaining('missing.conf'),
   });
 });
+
+test.each(['--format=html', '--script=1'])('%s shows no secret', async (flag) => {
+  const text = resourceText(2, 0, 'net { cram-hmac-alg sha256; shared-secret "not-for-everybody"; }');
+  const { stdout, stderr } = await rehearse(text, '--failures', '1', flag);
+  expect(stdout).toContain('alpha');
+  expect(stdout + stderr).not.toContain('not-for-everybody');
+});
