@@ -24,6 +24,10 @@ export class NetworkLink {
     this.latency = 0.02 + random.fraction() * 0.2;
     this.jitter = random.fraction() * 0.3;
   }
+  /** Bytes that a link with a rate has on the way when it is busy. */
+  get holds(): number {
+    return this.rate === Infinity ? 0 : this.rate * this.latency;
+  }
   /** Milliseconds that one packet takes. */
   delay(bytes: number): number {
     const retransmission = this.loss > 0 && this.random.chance(this.loss) ? 200 : 0;

@@ -110,7 +110,7 @@ export class Pipe implements TurnEnd {
 
   /** Hands queued bytes to the network as far as it takes them. */
   pump(): void {
-    while (this.queue.length > 0 && this.flightBytes < this.capacity) {
+    while (this.queue.length > 0 && this.flightBytes < this.capacity + this.link.holds) {
       const bytes = this.takeFromQueue();
       this.queuedBytes -= bytes.length;
       this.flightBytes += bytes.length;

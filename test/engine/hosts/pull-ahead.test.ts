@@ -204,3 +204,21 @@ test('all volumes go Ahead together, and come back', () => {
   expect(states()).toEqual([ReplicationState.Established, ReplicationState.Established]);
   expect(b.machine.medium('/dev/sdb').readNow(0, 1)[0]).toBe(2);
 });
+
+test('the resync keeps the link busy, and its queue short', () => {
+  const { world, a, b, file } = congestedPair();
+  burst(a, file, 12 * MIB, 1);
+  world.runUntil(() => b.replication(a) === ReplicationState.SyncTarget, 10_000);
+  const began = world.now();
+  let most = 0;
+  world.runUntil(
+    () => {
+      most = Math.max(most, peerOf(a, b).connection.io.resyncInFlight * 512);
+      return b.inSyncWith(a);
+    },
+    30_000,
+    5,
+  );
+  expect(most).toBeLessThan(0.4 * 2_500_000);
+  expect(world.now() - began).toBeLessThan((1.2 * 12 * MIB) / 2500);
+});

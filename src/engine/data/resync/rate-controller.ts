@@ -20,6 +20,8 @@ export interface RatePlan {
   readonly started: boolean;
 }
 export interface RateInput {
+  /** Sectors that keep the link busy (link-window.ts). Where that is measured, it replaces the plan. */
+  readonly linkWindow?: number | undefined;
   /** Sectors that arrived since the last tick. */
   readonly arrived: number;
   /** Sectors asked for that have not arrived. */
@@ -48,6 +50,7 @@ export function decideRate(settings: RateSettings, before: RatePlan, input: Rate
     const request = Math.min(Math.floor((settings.resyncRate * 2 * TICK) / 1000), room);
     return { request: wholeBlocks(request), plan: before, wantedRate: settings.resyncRate };
   }
+  if (input.linkWindow !== undefined) return fillWindow(settings, before, input, input.linkWindow);
   const plan = before.slots.length === settings.planAhead ? before : emptyPlan(settings);
   const elapsed = Math.min(Math.max(input.elapsed, 1), 1000);
   const arrived = elapsed < TICK ? Math.floor((input.arrived * TICK) / elapsed) : input.arrived;
@@ -66,6 +69,13 @@ export function decideRate(settings: RateSettings, before: RatePlan, input: Rate
     plan: { slots, total, started: true },
     wantedRate: Math.floor((request * 0.5 * 1000) / TICK),
   };
+}
+
+function fillWindow(settings: RateSettings, plan: RatePlan, input: RateInput, window: number): RateDecision {
+  const room = Math.min(Math.max(window, settings.fillTarget), settings.maxBuffers * 8) - input.inFlight;
+  const allowed = settings.maxRate > 0 ? (settings.maxRate * 2 * TICK) / 1000 : Infinity;
+  const request = wholeBlocks(Math.max(0, Math.min(room, allowed)));
+  return { request, plan, wantedRate: Math.floor((request * 0.5 * 1000) / Math.max(input.elapsed, 1)) };
 }
 
 function wanted(settings: RateSettings, plan: RatePlan, arrived: number, elapsed: number): number {

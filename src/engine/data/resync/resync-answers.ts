@@ -50,7 +50,13 @@ export function findRequest(
 
 function takeRequest(run: ResyncRun, request: ResyncRequest): void {
   run.requests.remove(request);
-  if (!request.abandoned) forgetRequest(run, request);
+  if (request.abandoned) return;
+  forgetRequest(run, request);
+  run.linkWindow?.noteAnswer(
+    run.peerDevice.resource.host.ports.scheduler.now(),
+    request.askedAt,
+    request.weight,
+  );
 }
 /** It does not hold up anything any more. */
 function forgetRequest(run: ResyncRun, request: ResyncRequest): void {

@@ -3,6 +3,7 @@ import { type PeerDevice } from '../../objects';
 import { type TimerHandle } from '../../ports';
 import { type Interval, IntervalKind } from '../interval-set';
 import { JoinedDiscards } from './joined-discards';
+import { LinkWindow } from './link-window';
 import { emptyPlan, type RatePlan, type RateSettings } from './rate-controller';
 import { RequestTable } from '../writes/write-request';
 
@@ -25,6 +26,8 @@ export class ResyncRequest extends ResyncInterval {
   serial = 0;
   idLow = 0;
   idHigh = 0;
+  /** Scheduler time, where a `LinkWindow` needs it. */
+  askedAt = 0;
   /** Newer writes went to these places since: what the reply says of them is not to be written. */
   readonly overwritten: SectorRange[] = [];
   readonly marked: SectorRange[] = [];
@@ -158,6 +161,8 @@ export class ResyncRun {
   /** Smallest bit that has to be asked for again. */
   againFrom = Infinity;
   plan: RatePlan;
+  /** On a connection that expects congestion. */
+  readonly linkWindow: LinkWindow | undefined;
   wantedRate = 0;
   lastTick: number;
   /** Milliseconds that what the last tick asked for takes at the rate allowed. */
@@ -186,6 +191,8 @@ export class ResyncRun {
     this.startTime = now;
     this.lastTick = now;
     this.marks = new ProgressMarks(now, bits);
+    this.linkWindow =
+      peerDevice.connection.options.onCongestion === 'block' ? undefined : new LinkWindow(now);
     this.plan = emptyPlan(rateSettings(peerDevice));
   }
   noteOutdatedReply(reply: SectorRange): void {

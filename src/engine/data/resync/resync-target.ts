@@ -73,11 +73,8 @@ export function tick(run: ResyncRun): void {
 function sectorBudget(run: ResyncRun, now: number): number {
   const { arrived, inFlight } = run;
   if (isThrottled(run)) return 0;
-  const decision = decideRate(rateSettings(run.peerDevice), run.plan, {
-    arrived,
-    inFlight,
-    elapsed: now - run.lastTick,
-  });
+  const input = { arrived, inFlight, elapsed: now - run.lastTick, linkWindow: run.linkWindow?.sectors };
+  const decision = decideRate(rateSettings(run.peerDevice), run.plan, input);
   run.arrived = 0;
   run.lastTick = now;
   run.plan = decision.plan;
@@ -196,6 +193,7 @@ function nearestPowerOfTwo(value: number): number {
 function sendRequest(run: ResyncRun, sector: number, sectors: number, thin: boolean): void {
   const { peerDevice } = run;
   const request = new ResyncRequest(peerDevice, sector, sectors, peerDevice.device.io.lostWrites, thin);
+  if (run.linkWindow) request.askedAt = peerDevice.resource.host.ports.scheduler.now();
   run.requests.add(request);
   run.bySector.set(sector, request);
   peerDevice.device.io.intervals.insert(request);
