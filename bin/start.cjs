@@ -104,7 +104,7 @@ function sourceOf(filename, size) {
 function sayHowToBuild(program) {
   const root = dist.slice(0, -'/dist'.length);
   const way = fs.existsSync(`${root}/scripts/setup.cjs`)
-    ? `These are its sources. Build it:\n  npm --prefix '${root.replaceAll("'", `'\\''`)}' run setup`
+    ? `This is a source checkout of udrbd. Build it:\n  npm --prefix '${root.replaceAll("'", `'\\''`)}' run setup`
     : `Install it again.`;
   process.stderr.write(`${program}: ${dist} has no program ${program}. ${way}\n`);
   process.exit(1);

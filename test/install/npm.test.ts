@@ -96,6 +96,6 @@ test('a clone that was never built says which command builds it', async () => {
     await expect(execute(path.join(clone, 'bin', program), ['status'], inFolder)).rejects.toMatchObject({
       code: 1,
       stdout: '',
-      stderr: `${program}: ${clone}/dist has no program ${program}. These are its sources. Build it:\n  npm --prefix '${clone}' run setup\n`,
+      stderr: `${program}: ${clone}/dist has no program ${program}. This is a source checkout of udrbd. Build it:\n  npm --prefix '${clone}' run setup\n`,
     });
 });

@@ -91,7 +91,7 @@ test.each<[Partial<InitArguments>, RegExp]>([
   [{ disk: ['/a"; }'] }, /no quote/],
   [{ disk: ['/dev/drbd0'] }, /storage below/],
   [{ disk: ['/dev/sdb', '/dev/sdc'] }, /one disk/],
-  [{ disk: ['n7=/dev/sdb'] }, /no --node names/],
+  [{ disk: ['n7=/dev/sdb'] }, /not given with --node/],
   [{ size: '10G' }, /size of a block device is detected/],
   [{ disk: ['/d'], size: '10' }, /not a size/],
   [{ disk: ['/srv/d'], mount: '/srv/' }, /hidden by the mount/],

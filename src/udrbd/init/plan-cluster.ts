@@ -45,7 +45,7 @@ function addedNodes(
     refuse('each node has one disk: give --disk PATH once, or --disk HOST=PATH for each');
   for (const host of hosts)
     if (host !== undefined && !withDisks.some(({ name }) => name === host))
-      refuse(`--disk names ${host}, which no --node names`);
+      refuse(`--disk names ${host}, which is not given with --node`);
   if (hosts.length > 0 && withDisks.length === 0) refuse('--disk is for the nodes that --node names');
   // The meta-data of a node that missed a removal would take a new node with that id for the old one.
   const firstId = Math.max(-1, ...[...before.nodes, ...before.removed].map(({ id }) => id)) + 1;
