@@ -163,9 +163,10 @@ async function site(index, plugin) {
   own.end = () => {
     const pid = fs.readFileSync(path.join(env.UDRBD_RUN_DIR, 'drbd-proxy.pid'), 'latin1').trim();
     const peak = Number(/VmHWM:\s*(\d+)/.exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
+    const ticks = fs.readFileSync(`/proc/${pid}/stat`, 'latin1').split(' ').slice(13, 15);
     ctl('shutdown');
     server.close();
-    return Math.round(peak / 1024);
+    return `${Math.round(peak / 1024)} MiB and ${(Number(ticks[0]) + Number(ticks[1])) / 100} s of CPU`;
   };
   return own;
 }
@@ -179,7 +180,7 @@ async function fast(image, plugin) {
     if (!from.data.write(image.subarray(at, at + MIB))) await once(from.data, 'drain');
   const speed = to.received / MIB / secondsSince(began);
   const ratio = Number(/^udrbd_proxy_compression_ratio.* (.*)/m.exec(from.ctl('print statistics'))[1]);
-  const memory = `peak memory ${from.end()} and ${to.end()} MiB with memlimit 100M`;
+  const memory = `with memlimit 100M the sender took ${from.end()}, the receiver ${to.end()}`;
   say(`fast, ${plugin}`, ` ${speed.toFixed(0)} MiB/s; ratio ${ratio.toFixed(2)}; ${memory}`);
   await pause(200);
 }

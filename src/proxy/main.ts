@@ -8,7 +8,7 @@ import { ensureRunDirectory, runDirectoryPath, socketPath } from '../control/cha
 import { ANOTHER_SERVES } from '../control/channel/start-daemon';
 import { serveMetrics } from '../control/metrics/metrics-http';
 import { readMetricsPlace } from '../control/metrics/metrics-place';
-import { shareOneHeap } from './codecs/threads';
+import { giveBackLargeAllocations } from './codecs/threads';
 import { Commands } from './control/commands';
 import { metricsText } from './control/metrics';
 import { proxyPidPath, proxySocketPath, RELEASE } from './control/places';
@@ -53,7 +53,7 @@ function serve(env: NodeJS.ProcessEnv): void {
     log('error', `another drbd-proxy serves ${directory}; 'drbd-proxy-ctl shutdown' ends it`);
     process.exit(ANOTHER_SERVES);
   }
-  shareOneHeap();
+  giveBackLargeAllocations();
   const lab = LabLinks.of(directory);
   const ofMachine = lab === undefined && fs.existsSync(TLS_DIRECTORY) ? TLS_DIRECTORY : undefined;
   const commands = new Commands({ lab, tlsDirectory: env.UDRBD_PROXY_TLS || ofMachine }, () =>

@@ -87,7 +87,7 @@ test('a mistake is named, and changes nothing', async () => {
     ['set constructor r0 1', /no option 'constructor'/],
     ['set plugin r0 0 gzip', /Plugins are zlib, lz4, zstd, lzma/],
     ['set plugin r0 0 zstd level 23', /from 1 to 22/],
-    ['set plugin r0 0 zstd 7', /Write 'zstd level 3'/],
+    ['set plugin r0 0 zstd 7', /Write 'zstd level 5'/],
     ['set plugin r0 3 zstd', /Plugin 3 cannot be set/],
     [add('alice:7816'), /not an IP address/],
     [add('[::1]:7816'), /one is IPv4, one IPv6/],

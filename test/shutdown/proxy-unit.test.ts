@@ -27,7 +27,7 @@ resource r0 {
       await host.sh('systemctl kill --signal KILL drbd-proxy');
       await until('a new proxy has the connection', async () => {
         const { output } = await host.ask('sh', '-c', 'cat /run/udrbd/drbd-proxy.pid; drbd-proxy-ctl show');
-        return !output.startsWith(pid) && /^r0-other-booted .* zstd-3/m.test(output);
+        return !output.startsWith(pid) && /^r0-other-booted .* zstd-5/m.test(output);
       });
       await host.sh('systemctl stop drbd-proxy');
       expect((await host.ask('drbd-proxy-ctl', 'show')).output).toContain('No drbd-proxy runs');

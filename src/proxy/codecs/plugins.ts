@@ -5,7 +5,7 @@ import { ProxyError } from '../proxy-error';
 export const PLUGINS = {
   zlib: { id: 1, levels: [1, 9], level: 6, summary: 'deflate; always available' },
   lz4: { id: 2, levels: [1, 1], level: 1, summary: 'the fastest; for links of 1 Gbit/s and more' },
-  zstd: { id: 3, levels: [1, 22], level: 3, summary: 'the best choice for most links' },
+  zstd: { id: 3, levels: [1, 22], level: 5, summary: 'the best choice for most links' },
   lzma: { id: 4, levels: [0, 9], level: 6, summary: 'the smallest and slowest; for a few Mbit/s' },
 } as const;
 export type CodecName = keyof typeof PLUGINS;

@@ -36,12 +36,15 @@ export async function inTurn<T>(compression: Compression, work: () => Promise<T>
   }
 }
 
-const M_ARENA_MAX = -8;
+const [M_TRIM_THRESHOLD, M_MMAP_THRESHOLD] = [-1, -3];
+const LARGE = 4 * 2 ** 20;
 
-/** glibc would keep the largest codec that each thread has ever run in a heap of that thread. */
-export function shareOneHeap(): void {
+/** Else glibc keeps the largest codec that each thread has ever run, in a heap of that thread. */
+export function giveBackLargeAllocations(): void {
+  const mallopt = cFunction<[number, number]>('int mallopt(int, int)');
   try {
-    cFunction<[number, number]>('int mallopt(int, int)')(M_ARENA_MAX, 1);
+    mallopt(M_MMAP_THRESHOLD, LARGE);
+    mallopt(M_TRIM_THRESHOLD, LARGE);
   } catch {
     // musl has neither the function nor the habit.
   }
