@@ -64,7 +64,7 @@ export class Session {
     this.timer = setTimeout(() => this.endLocally('DRBD did not connect to the inside address'), OPENING);
     this.outbound = new Outbound({
       compressionOf: (block) => chooseCompression(block, settings.compression, link.peer.codecs),
-      isRoomShort: () => this.held > 0.75 * settings.memlimit,
+      isRoomShort: () => this.held + 2 * PAGE > settings.memlimit,
       onPacked: (length, packedLength) => {
         counters.original += length;
         counters.compressed += packedLength;
