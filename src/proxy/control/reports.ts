@@ -83,5 +83,6 @@ export const showPlugins = (): string =>
   CODEC_NAMES.map((name) => {
     const { summary, levels, level } = PLUGINS[name];
     const missing = codecOf(name) === undefined ? ` Not available: install ${LIBRARIES[name]}.` : '';
-    return `Plugin: ${name}\n  ${summary}. Levels ${levels.join(' to ')}, default ${level}.${missing}\n`;
+    const range = levels[0] === levels[1] ? '' : ` Levels ${levels.join(' to ')}, default ${level}.`;
+    return `Plugin: ${name}\n  ${summary}.${range}${missing}\n`;
   }).join('\n');
