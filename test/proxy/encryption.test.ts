@@ -58,8 +58,8 @@ withPrograms('openssl')(
     await refused(b, /its certificate is refused/);
     install(b, 'ours', 'a');
     await refused(b, /it needs subjectAltName=IP:/);
-    install(b, 'ours', 'b');
     install(a, 'ours', 'a', revocationList(authority('ours'), 'b'));
+    install(b, 'ours', 'b');
     await refused(b, /CERT_REVOKED/);
     await refused(plain, /it does not use TLS/);
     await plain.logs(/it uses TLS, and this proxy has no certificates/);

@@ -50,6 +50,8 @@ export class End {
   }
 }
 
+const isOpen = ({ socket }: End): boolean => !socket.destroyed && !socket.readableEnded;
+
 /** A host with a proxy and a stand-in for DRBD. */
 export class Site {
   readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-proxy-'));
@@ -113,22 +115,32 @@ export class Site {
     await this.ctl(`add connection r0 ${addresses} ${options}`);
   }
 
-  /** On accepting one stream it opens the other. */
+  /** On accepting one stream it opens the other, unless it has that. */
   startDrbd(): void {
     this.stopDrbd();
     this.server = net.createServer((socket) => {
       const accepted = new End(socket, true);
       socket.once('data', (first: Buffer) => {
-        const [own, other] = first.subarray(0, 8).equals(INITIAL.data)
-          ? (['data', 'control'] as const)
-          : (['control', 'data'] as const);
-        const opened = new End(net.connect({ host: this.host, port: INSIDE, localAddress: this.host }));
-        opened.socket.write(INITIAL[other]);
+        const isData = first.subarray(0, 8).equals(INITIAL.data);
         void accepted.read(8);
-        this.streams = { [own]: accepted, [other]: opened };
+        this.streams[isData ? 'data' : 'control'] = accepted;
+        this.openStream(isData ? 'control' : 'data', accepted);
       });
     });
     this.server.listen(DRBD, this.host);
+  }
+  private openStream(name: Stream, after: End): void {
+    const held = this.streams[name];
+    if (after.isClosed) return;
+    if (held?.isClosed === false && !held.isAccepted) {
+      // An attempt that the proxy has refused may not have failed here yet.
+      if (held.socket.connecting || held.socket.destroyed)
+        held.socket.once('close', (failed) => failed && this.openStream(name, after));
+      return;
+    }
+    const opened = new End(net.connect({ host: this.host, port: INSIDE, localAddress: this.host }));
+    opened.socket.write(INITIAL[name]);
+    this.streams[name] = opened;
   }
   stopDrbd(): void {
     this.server?.close();
@@ -138,7 +150,7 @@ export class Site {
   async connected(): Promise<Record<Stream, End>> {
     await until(
       () => `a connection:\n${this.log}`,
-      async () => /^r0 +Connected/m.test(await this.ctl('show')),
+      async () => /^r0 +Connected/m.test(await this.ctl('show')) && Object.values(this.streams).every(isOpen),
     );
     const { data, control } = this.streams;
     if (data === undefined || control === undefined) throw new Error('the stand-in has no streams');
