@@ -109,8 +109,9 @@ export class TcpStream implements ByteStream, RoundEnd {
   private readonly delivery = { run: () => this.deliver() };
   private deliver(): void {
     const { memory, receiver } = this;
-    const bytes = memory.filled(this.arrived);
+    // An input that was queued earlier may have closed the stream, and its memory with it.
     if (this.closed) return;
+    const bytes = memory.filled(this.arrived);
     if (bytes.length >= BLOCK) dataFlows();
     receiver?.onBytes(bytes);
     // One that came meanwhile knows nothing of what the other has kept.
