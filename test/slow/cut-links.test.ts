@@ -4,7 +4,7 @@
  */
 import { NbdClient } from '../../src/lab/nbd-client';
 import { defaultDirectory } from '../../src/lab/places';
-import { LabUser } from './lab-user';
+import { LabUser } from '../e2e/lab-user';
 
 const user = new LabUser();
 beforeAll(async () => {

@@ -1,6 +1,6 @@
 /** Changes for which `adjust` disconnects first, while a handler takes its time. */
 import fs from 'node:fs';
-import { Cluster } from './cluster';
+import { Cluster } from '../e2e/cluster';
 
 let cluster: Cluster;
 beforeEach(async () => {

@@ -2,8 +2,8 @@
  * What LINBIT's scenarios ask of hosts that join those which are left: quorum-degraded-join, resync-from-weak,
  * diskless-primary-lost-peer-same-uuid.
  */
-import { block, outcome, QuickLab, well } from './quick-lab';
-import { playScenes, scene } from './scenes';
+import { block, outcome, QuickLab, well } from '../e2e/quick-lab';
+import { playScenes, scene } from '../e2e/scenes';
 
 const option = ['quorum=majority', 'on-no-quorum=io-error'];
 const members = ['alpha', 'beta', 'delta'];

@@ -1,7 +1,7 @@
 /** Hosts, links and disks of a lab fail by command, while connections are open; without root. One lab plays it all. */
 import { NbdClient } from '../../src/lab/nbd-client';
 import { defaultDirectory } from '../../src/lab/places';
-import { LabUser } from './lab-user';
+import { LabUser } from '../e2e/lab-user';
 
 const user = new LabUser();
 beforeAll(async () => {

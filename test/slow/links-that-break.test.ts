@@ -3,8 +3,8 @@
  * quorum-multi-volume, consistent-snapshots, quorum-suspend-failover-busy, suspend-resume-io.
  */
 import { until } from '../until';
-import { block, outcome, QuickLab, well } from './quick-lab';
-import { playScenes, scene } from './scenes';
+import { block, outcome, QuickLab, well } from '../e2e/quick-lab';
+import { playScenes, scene } from '../e2e/scenes';
 
 const MiB = 1024 * 1024;
 const patient = ['twopc-timeout=600', 'connect-int=5'];

@@ -5,8 +5,8 @@ import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { freePort } from '../daemon/port-waiters';
 import { until } from '../until';
-import { Cluster } from './cluster';
-import { Guest, whyNoGuest } from './guest-machine';
+import { Cluster } from '../e2e/cluster';
+import { Guest, whyNoGuest } from '../e2e/guest-machine';
 import { areInstalled } from '../programs';
 
 const reason = areInstalled('qemu-system-x86_64') ? whyNoGuest() : 'no QEMU';

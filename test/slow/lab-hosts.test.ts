@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { LabUser } from './lab-user';
+import { LabUser } from '../e2e/lab-user';
 
 const user = new LabUser();
 afterAll(() => user.leave('shop', 'own', 'stack', ''));
