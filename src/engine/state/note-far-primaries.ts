@@ -40,8 +40,8 @@ function mayBeItsOnlyDisk({ resource, now, peerDevices }: Device, far: NodeMask)
 }
 
 /**
- * Under quorum no Primary has gone on without the only disk that has the current UUID: this one is suspended with older data. Outdated, the
- * disk would leave the cluster without an UpToDate one.
+ * Under quorum no Primary can have written without the only disk that has the current UUID: that Primary is suspended, with older
+ * data. Outdating the disk would leave the cluster without an UpToDate one.
  */
 const keepsOnlyCopy = (device: Device): boolean =>
   device.resource.options.quorum !== QUORUM_OFF && isOnlyCurrentDisk(device);

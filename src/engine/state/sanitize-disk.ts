@@ -139,8 +139,8 @@ export function distrustPeerDisk(
 }
 
 /**
- * Without data of our own we hold together peers that may not see each other: whom another one has gone on without calls itself UpToDate because it
- * does not know. As Primary we would read old blocks there, and begin a split brain.
+ * A node without UpToDate data may connect peers that cannot see each other. The one with the older current UUID still reports
+ * UpToDate. As Primary we would read old blocks from it, and cause a split brain.
  */
 export function distrustOlderPeer(
   change: OpenChange,
