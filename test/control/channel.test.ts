@@ -455,6 +455,15 @@ describe('the run directory', () => {
     expect(runningPid(directory)).toBe(process.pid);
   });
 
+  it('loses its pid file last: nothing is created in it afterwards', async () => {
+    const server = await serve();
+    await open();
+    const closed = server.close();
+    expect(runningPid(directory)).toBe(process.pid);
+    await closed;
+    expect(fs.readdirSync(directory)).toEqual(['ended']);
+  });
+
   it('is refused if it is a symbolic link or if its socket path is too long', async () => {
     const link = path.join(directory, 'link');
     fs.symlinkSync(directory, link);

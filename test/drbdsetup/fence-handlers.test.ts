@@ -40,7 +40,7 @@ esac`,
   let pair: TwoHosts;
   let base: string;
   beforeAll(async () => {
-    pair = new TwoHosts(47_000 + (process.pid % 10_000));
+    pair = new TwoHosts();
     base = path.join(pair.folder, 'cib');
     fs.mkdirSync(base);
     for (const [name, body] of Object.entries(standIns))

@@ -32,7 +32,7 @@ const [success, notRunning, runningMaster, notConfigured] = [0, 7, 8, 6];
   let log: string;
 
   beforeAll(async () => {
-    pair = new TwoHosts(27_000 + (process.pid % 10_000));
+    pair = new TwoHosts();
     log = path.join(pair.folder, 'crm.log');
     for (const name of ['crm_master', 'crm_resource', 'crm_attribute']) {
       fs.writeFileSync(path.join(pair.folder, 'bin', name), `#!/bin/sh\necho "${name} $*" >> "${log}"\n`, {

@@ -5,6 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
 import { runningPid } from '../../src/control/channel/run-directory';
+import { endDaemons } from '../end-daemons';
 import { until } from '../until';
 import { withKoffi } from '../with-koffi';
 
@@ -36,9 +37,8 @@ beforeAll(() => {
     UDRBD_DRBDD: path.join(folder, 'drbdd.cjs'),
   };
 });
-afterAll(() => {
-  const pid = runningPid(directory);
-  if (pid !== undefined) process.kill(pid, 'SIGTERM');
+afterAll(async () => {
+  await endDaemons(directory);
   fs.rmSync(folder, { recursive: true, force: true });
 });
 
@@ -195,9 +195,9 @@ describe('the program drbdsetup', () => {
       });
     });
     await dumped;
-    process.kill(runningPid(directory) ?? 0, 'SIGTERM');
-    const status = await new Promise((resolve) => stream.on('close', resolve));
-    expect([status, stderr]).toEqual([121, 'r0: module unloaded\n']);
+    const status = new Promise((resolve) => stream.on('close', resolve));
+    await endDaemons(directory);
+    expect([await status, stderr]).toEqual([121, 'r0: module unloaded\n']);
     expect(run('status', 'r0')).toMatchObject({ status: 10, stderr: 'r0: No such resource\n' });
   });
 });

@@ -16,7 +16,7 @@ if (!TwoHosts.possible) reportMissing('/usr/sbin/drbdadm');
 (TwoHosts.possible ? describe : describe.skip)('unmodified clients of DRBD 9.22', () => {
   let pair: TwoHosts;
   beforeAll(() => {
-    pair = new TwoHosts(17_000 + (process.pid % 10_000));
+    pair = new TwoHosts();
   });
   afterAll(() => pair.remove());
 

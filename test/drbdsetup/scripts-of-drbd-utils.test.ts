@@ -6,7 +6,6 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
-import { runningPid } from '../../src/control/channel/run-directory';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer, type Host } from './two-hosts';
 import { withPrograms } from '../programs';
@@ -22,7 +21,7 @@ const fencing = '/usr/lib/drbd/crm-fence-peer.9.sh';
 describe('scripts of drbd-utils', () => {
   let pair: TwoHosts;
   beforeAll(() => {
-    pair = new TwoHosts(37_000 + (process.pid % 10_000));
+    pair = new TwoHosts();
     const bundle = path.join(pair.folder, 'dist/drbdadm.cjs');
     buildSync({
       ...withKoffi,
@@ -105,13 +104,7 @@ describe('scripts of drbd-utils', () => {
         expect(pair.createMetaData(host).status).toBe(0);
         expect(pair.run(host, 'drbdsetup', 'status').stdout).toBe('# No currently configured DRBD found.\n');
       }
-      for (const host of hosts) {
-        const pid = runningPid(path.join(pair.folder, host));
-        if (pid !== undefined) process.kill(pid, 'SIGTERM');
-      }
-      await until('the daemons to end', () =>
-        hosts.every((host) => runningPid(path.join(pair.folder, host)) === undefined),
-      );
+      await pair.endDaemons();
       expect(init('beta', 'status')).toMatchObject({ status: 3, stderr: 'drbd not loaded\n' });
       expect(pair.adm('beta', 'up', 'r0').status).toBe(0);
       const started = init('alpha', 'start');

@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
-import { runningPid } from '../../src/control/channel/run-directory';
+import { endDaemons } from '../end-daemons';
 import { withKoffi } from '../with-koffi';
 
 const root = path.join(__dirname, '../..');
@@ -22,14 +22,8 @@ export interface Answer {
   readonly stderr: string;
 }
 
-/** A process that has ended has no command line, even if nobody has taken notice. */
-function isAlive(pid: number): boolean {
-  try {
-    return fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1') !== '';
-  } catch {
-    return false;
-  }
-}
+/** Of both hosts. Below the ports that the kernel gives to outgoing connections, and another in each worker. */
+const PORT = 10_000 + (process.pid % 20_000);
 
 export class TwoHosts {
   /** Whether the real drbdadm is installed. */
@@ -38,8 +32,7 @@ export class TwoHosts {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-clients-'));
   readonly configuration = path.join(this.folder, 'drbd.conf');
 
-  /** `port`: of both hosts, each has an address of its own. */
-  constructor(port: number) {
+  constructor() {
     this.buildPrograms();
     const sections = hosts.map((host, index) => {
       const image = this.image(host);
@@ -47,7 +40,7 @@ export class TwoHosts {
       fs.truncateSync(image, 16 * 1024 * 1024);
       return (
         `on ${host} { node-id ${index}; device /dev/drbd0 minor 0; disk ${image}; meta-disk internal; ` +
-        `address 127.0.0.${index + 1}:${port}; }\n`
+        `address 127.0.0.${index + 1}:${PORT}; }\n`
       );
     });
     const global = 'global { usage-count no; disable-ip-verification; }\n';
@@ -101,12 +94,11 @@ export class TwoHosts {
     return this.run(host, 'drbdmeta', '--force', '0', 'v09', this.image(host), 'internal', 'create-md', '7');
   }
 
-  /** Ends the daemons and removes everything. */
-  remove(): void {
-    const daemons = hosts.map((host) => runningPid(path.join(this.folder, host)));
-    for (const pid of daemons) if (pid !== undefined) process.kill(pid, 'SIGTERM');
-    // Its last words are a file in the folder.
-    for (const pid of daemons) while (pid !== undefined && isAlive(pid)) spawnSync('sleep', ['0.05']);
+  endDaemons(): Promise<void> {
+    return endDaemons(...hosts.map((host) => path.join(this.folder, host)));
+  }
+  async remove(): Promise<void> {
+    await this.endDaemons();
     fs.rmSync(this.folder, { recursive: true, force: true });
   }
 

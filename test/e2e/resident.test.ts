@@ -5,6 +5,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { textLines } from '../../src/drbdadm/resident/answer-lines';
+import { endDaemons } from '../end-daemons';
 import { pause, until } from '../until';
 import { withPrograms } from '../programs';
 import { copiesMounts } from '../mount-turns';
@@ -124,9 +125,8 @@ beforeAll(() => {
 });
 beforeEach(startResident);
 afterAll(async () => {
-  const pid = daemonPid();
-  process.kill(pid, 'SIGCONT');
-  process.kill(pid, 'SIGTERM');
+  process.kill(daemonPid(), 'SIGCONT');
+  await endDaemons(runDirectory);
   await until('the resident to end with the daemon', () => !fs.existsSync(pipe));
   fs.rmSync(folder, { recursive: true, force: true });
 });
@@ -306,7 +306,7 @@ whereItWorks(
   for (let i = 0; i < 8; i++) run(['drbdsetup', 'status'], extra);
   await pause(1000);
   expect(fs.existsSync(resident)).toBe(false);
-  process.kill(Number(fs.readFileSync(path.join(folder, 'other/drbdd.pid'), 'latin1')));
+  await endDaemons(extra.UDRBD_RUN_DIR);
 });
 
 test('whoever sees its pipe is heard', async () => {
@@ -323,7 +323,7 @@ test('whoever sees its pipe is heard', async () => {
   await until('a resident', () => fs.existsSync(call));
   // Throws ENXIO if nobody listens.
   fs.closeSync(fs.openSync(call, fs.constants.O_WRONLY | fs.constants.O_NONBLOCK));
-  process.kill(Number(fs.readFileSync(path.join(folder, 'third/drbdd.pid'), 'latin1')));
+  await endDaemons(extra.UDRBD_RUN_DIR);
   await until('the resident to end with the daemon', () => !fs.existsSync(call));
 });
 

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { freeAddresses } from '../../src/lab/free-addresses';
+import { endDaemons } from '../end-daemons';
 import { until } from '../until';
 
 const BIN = path.resolve(__dirname, '../../bin');
@@ -84,11 +85,7 @@ export class Machines {
   }
 
   async destroy(): Promise<void> {
-    const pidFiles = [...this.used]
-      .map((host) => this.file(`run-${host}`, 'drbdd.pid'))
-      .filter(fs.existsSync);
-    for (const file of pidFiles) process.kill(Number(fs.readFileSync(file, 'utf8')));
-    await until('the daemons have ended', () => !pidFiles.some(fs.existsSync));
-    fs.rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
+    await endDaemons(...[...this.used].map((host) => this.file(`run-${host}`)));
+    fs.rmSync(this.folder, { recursive: true, force: true });
   }
 }

@@ -141,11 +141,15 @@ export class HostPlace {
       [...this.connections].map((socket) => new Promise((resolve) => socket.once('close', resolve))),
     );
     if (inodeOf(directory) === this.folderInode) {
-      for (const file of [controlSocketPath(directory), pidFilePath(directory), procFilePath(directory)])
+      for (const file of [controlSocketPath(directory), procFilePath(directory)])
         fs.rmSync(file, { force: true });
     }
     await closed;
-    if (inodeOf(directory) === this.folderInode) noteEnd(directory);
+    if (inodeOf(directory) === this.folderInode) {
+      noteEnd(directory);
+      // Last, because scripts wait for it to vanish and then remove the directory or start the next daemon.
+      fs.rmSync(pidFilePath(directory), { force: true });
+    }
     await this.lock.release();
   }
 }
