@@ -5,23 +5,30 @@
 import { ConnectionState, ReplicationState } from '../../control/contract/states';
 import { type Connection, type PeerDevice } from '../objects';
 import { logLine } from '../state/object-log';
+import { whenStateChanges } from '../state/waiters';
 
 const PATIENCE_MILLISECONDS = 10_000;
 
-const waits = ({ now, io }: PeerDevice): boolean =>
-  (now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.WFBitMapT) &&
-  io.bitmapReceiver === undefined &&
-  !io.bitmapReceived;
+const exchangesBitmaps = ({ now }: PeerDevice): boolean =>
+  now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.WFBitMapT;
+const waits = (peer: PeerDevice): boolean =>
+  exchangesBitmaps(peer) && peer.io.bitmapReceiver === undefined && !peer.io.bitmapReceived;
 
 /** Without one they connect again, which compares everything afresh. */
 export function expectBitmap(connection: Connection, peerDevices: readonly PeerDevice[]): void {
   const { resource, link } = connection;
   const { attempt } = link;
-  resource.host.ports.scheduler.after(PATIENCE_MILLISECONDS, {
+  const timer = resource.host.ports.scheduler.after(PATIENCE_MILLISECONDS, {
     onTimer: () => {
       if (link.attempt !== attempt || !link.up || !peerDevices.some(waits)) return;
       logLine(connection, 'warning', 'No bitmap for the resync, connecting again.');
       resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
     },
+  });
+  // A later resync has a timeout of its own.
+  whenStateChanges(resource, () => {
+    if (peerDevices.some(exchangesBitmaps)) return false;
+    timer.cancel();
+    return true;
   });
 }
