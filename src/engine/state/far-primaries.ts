@@ -4,7 +4,7 @@
  */
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { ownNode, type Resource } from '../objects';
+import { directlyConnected, ownNode, type Resource } from '../objects';
 import { QUORUM_OFF } from '../options';
 import { type OpenChange } from './state-change';
 
@@ -15,6 +15,10 @@ export function neighbours(resource: Resource): NodeMask {
     if (next.cstate === ConnectionState.Connected) mask |= nodeBit(peerNodeId);
   return mask;
 }
+
+/** Those of a two-phase commit's Primaries that we have lost since it was prepared: they may be far, or dead. */
+export const lostSincePrepare = (resource: Resource, primaries: NodeMask): NodeMask =>
+  primaries & resource.twopc.preparedAmong & complement(directlyConnected(resource));
 
 /** Sanitize: a Primary yields until it has shaken hands with the other one, or is demoted with data that may be old. */
 export function settleFarPrimaries(change: OpenChange): void {

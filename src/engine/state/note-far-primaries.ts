@@ -4,7 +4,7 @@ import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '
 import { type Device, type Resource, wantsBitmap } from '../objects';
 import { QUORUM_OFF } from '../options';
 import { isOnlyCurrentDisk } from '../uuid/node-data';
-import { neighbours } from './far-primaries';
+import { lostSincePrepare, neighbours } from './far-primaries';
 
 /** Part of the edit that commits a two-phase commit. `areIncapable`: no Primary has data to write to. */
 export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areIncapable: boolean): void {
@@ -16,10 +16,24 @@ export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areInc
     return;
   }
   if (far === NO_NODES) return;
-  for (const device of resource.devices)
-    if (device.next.disk > DiskState.Outdated && !mayBeItsOnlyDisk(device, far) && !keepsOnlyCopy(device))
-      device.next.disk = DiskState.Outdated;
+  const isOpen = asksAgain(resource, far);
+  for (const device of resource.devices) {
+    if (device.next.disk <= DiskState.Outdated || mayBeItsOnlyDisk(device, far) || keepsOnlyCopy(device))
+      continue;
+    if (!isOpen) device.next.disk = DiskState.Outdated;
+    else if (device.now.disk === DiskState.Consistent) device.next.disk = DiskState.Consistent;
+  }
 }
+
+/**
+ * The Primary has voted, and we have lost it since. If it is dead, every disk would be Outdated. Our own two-phase commit, which is waiting
+ * its turn, decides as if the loss had come after this one.
+ */
+const asksAgain = (resource: Resource, far: NodeMask): boolean =>
+  lostSincePrepare(resource, far) === far &&
+  resource.twopc.remoteActive &&
+  resource.twopc.asksAboutLostPeer &&
+  !resource.connections.some(({ next }) => next.peerRole === Role.Primary);
 
 /** Two diskless Primaries need no link between them. With resource-and-stonith the fence-peer handler picks the survivor. */
 function hasPrecedence(resource: Resource, node: number): boolean {

@@ -3,6 +3,7 @@ import { ErrorCode, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { complement, hasNode, NO_NODES, nodeBit, nodesIn, type NodeMask } from '../node-mask';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../objects';
+import { lostSincePrepare } from '../state/far-primaries';
 import { logLine } from '../state/object-log';
 import { type TimerHandle } from '../ports';
 import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
@@ -154,6 +155,7 @@ export class LocalTransaction {
     do this.tid = ports.random.below(0x1_0000_0000);
     while (this.tid === 0);
     let reach = directlyConnected(resource);
+    resource.twopc.preparedAmong = reach;
     if (change.kind === 'connect' && target !== undefined) reach |= nodeBit(target.peerNodeId);
     this.startedAt = ports.scheduler.now();
     this.votes.clear();
@@ -349,6 +351,8 @@ export class LocalTransaction {
   /** Own contribution and local vetoes (engine.md 7.2 step 8). */
   private checkOutcome(): number {
     const { resource, outcome, change } = this;
+    // Its vote is stale: a commit would outdate every disk for a Primary that may be dead.
+    if (lostSincePrepare(resource, outcome.primaryNodes) !== NO_NODES) return StateCode.ConcurrentStateChange;
     const roleChange = this.wordRole();
     const promoting = roleChange === Role.Primary && change.kind !== 'connect';
     const staysPrimary =

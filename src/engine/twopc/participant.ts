@@ -234,6 +234,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
     },
   });
   let reachable = directlyConnected(resource);
+  resource.twopc.preparedAmong = reachable;
   // With whomever it connects; and from whomever it goes, it counts itself.
   if (changedField(packet, 'conn') === ConnectionState.Connected)
     reachable |= nodeBit(packet.initiatorNodeId);

@@ -38,6 +38,8 @@ export class ResourceTwopc {
   remote: RemoteTransaction | undefined;
   /** Voluntary changes, first in first out: one at a time (engine.md 2.1 SERIALIZE). */
   readonly queue: LocalTransaction[] = [];
+  /** This node and those that it was connected with when the latest transaction was prepared. */
+  preparedAmong: NodeMask = NO_NODES;
   /** Until this ends no connect begins. */
   rest: TimerHandle | undefined;
   /** Connects since the last one that was in nobody's way. */

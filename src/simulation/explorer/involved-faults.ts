@@ -1,4 +1,5 @@
 /** The faults that are placed at the packets of one step: those that hit a packet's sender, its receiver or its link. */
+import { PACKETS } from '../../wire/packet-table';
 import { type Step } from '../history/parse-history';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
@@ -19,8 +20,11 @@ export class InvolvedFaults {
     if (!this.isNew([from.index, to.index, commands, states].join())) return [];
     // A disk shows its failure at the next operation, so one moment between two writes is enough.
     const fails = !to.layout.diskless && !to.diskFails && this.isNew(`disk ${to.index} ${diskVersion(to)}`);
+    // A power failure is noticed long after the commit, a killed daemon before it.
+    const votes = commands.includes(PACKETS.P_TWOPC_YES.number);
     return [
       ...(from.alive ? [stepOf('power-off', from)] : []),
+      ...(from.alive && votes ? [stepOf('kill', from)] : []),
       stepOf('kill', to),
       from.index < to.index ? stepOf('unplug', from, to) : stepOf('unplug', to, from),
       ...(fails ? [stepOf('fail', to)] : []),
