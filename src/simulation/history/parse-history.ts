@@ -51,6 +51,7 @@ const resourceOptions = new Map<string, ResourceOptions>([
   ['on-suspended-primary-outdated force-secondary', { 'on-suspended-primary-outdated': 'force-secondary' }],
   ['on-no-quorum io-error', { 'on-no-quorum': 'io-error' }],
   ['on-no-data-accessible suspend-io', { 'on-no-data-accessible': 'suspend-io' }],
+  ['on-no-data-accessible io-error', { 'on-no-data-accessible': 'io-error' }],
 ]);
 
 /** Hosts are a, b, c, ... */
