@@ -74,12 +74,21 @@ describe('check', () => {
     ['quorum majority;', 3, 3, true],
     ['quorum 2; quorum-minimum-redundancy 1;', 3, 4, true],
     ['quorum majority; quorum-minimum-redundancy 2;', 3, 3, false],
-    ['quorum majority;', 2, 3, false],
+    ['quorum majority;', 2, 3, true],
+    ['quorum majority; quorum-minimum-redundancy 2;', 2, 3, false],
+    ['quorum majority;', 2, 2, false],
     ['quorum off;', 3, 3, false],
   ])('%s with %i disks of %i hosts: a failed disk votes: %s', async (options, disks, hosts, warns) => {
     expect(
       (await ids(configuration(`options { ${options} }`, disks, hosts))).includes('failed-disk-still-votes'),
     ).toBe(warns);
+  });
+
+  test('with two disks that is a note, which names the option and its price', async () => {
+    const file = configuration('options { quorum majority; }', 2, 3);
+    const { stdout } = await drbdadm('alpha', ['check', file], environment);
+    expect(stdout).toMatch(/Note: .*'quorum-minimum-redundancy 2;' prevents that, but stops I\/O/);
+    expect(stdout).toMatch(/^0 errors, 0 warnings$/m);
   });
 
   test.each([

@@ -95,7 +95,7 @@ describe('drbd.conf.5', () => {
       fs.writeFileSync(file, example);
       expect(await drbdadm('alpha', ['check', file])).toMatchObject({
         exit: 0,
-        stdout: '0 errors, 0 warnings\n',
+        stdout: expect.stringMatching(/^0 errors, 0 warnings$/m),
       });
     }
     fs.rmSync(directory, { recursive: true });

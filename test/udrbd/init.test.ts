@@ -57,9 +57,15 @@ const layouts: Record<string, Partial<InitArguments>> = {
 describe.each(Object.entries(layouts))('%s', (_, given) => {
   const cluster = plan(given);
 
-  test('check has nothing to say, and join reads back what init decided', async () => {
+  test('check has no warning, and join reads back what init decided', async () => {
     const file = written(resourceFile(cluster));
-    expect(await machines.must('n1', 'drbdadm', '-c', file, 'check')).toBe('0 errors, 0 warnings\n');
+    const said = await machines.must('n1', 'drbdadm', '-c', file, 'check');
+    // Two disks leave a choice, which both the file and check name.
+    const hasChoice = given.node?.length === 2 && given.tiebreaker !== undefined;
+    expect(said).toMatch(
+      hasChoice ? /Note: .*-redundancy 2;[^]*\n0 errors, 0 warnings\n$/ : /^0 errors, 0 warnings\n$/,
+    );
+    expect(resourceFile(cluster).includes('# quorum-minimum-redundancy 2;')).toBe(hasChoice);
     expect(readCluster(file).cluster).toEqual(cluster);
   });
 

@@ -23,7 +23,7 @@ function textReport(findings: Findings): string {
     return `${shownText(diagnostic)} [${diagnostic.id}]\n${place}`;
   });
   const errors = findings.diagnostics.filter((diagnostic) => diagnostic.severity === 'error').length;
-  const warnings = findings.diagnostics.length - errors;
+  const warnings = findings.diagnostics.filter((diagnostic) => diagnostic.severity === 'warning').length;
   return `${parts.join('')}${errors} ${errors === 1 ? 'error' : 'errors'}, ${warnings} ${warnings === 1 ? 'warning' : 'warnings'}\n`;
 }
 

@@ -33,6 +33,10 @@ export function error(id: string, origin: Origin, message: string): Diagnostic {
   };
 }
 
+function note(id: string, origin: Origin, message: string): Diagnostic {
+  return { ...error(id, origin, `Note: ${message}`), severity: 'note' };
+}
+
 function diskfulHosts(resource: Resource): number {
   return resource.hosts.filter((host) =>
     host.volumes.some((volume) => volume.disk !== undefined && volume.disk !== 'none'),
@@ -46,17 +50,18 @@ function reviewQuorum(resource: Resource): readonly Diagnostic[] {
   return [warning('quorum-without-tiebreaker', quorum.origin, message)];
 }
 
-/** Quorum counts hosts. With two disks there is no number of copies that also lets one of them fail. */
+/** Quorum counts hosts. With two disks no number of copies also lets one of them fail, so there it is a choice, and only a note. */
 function reviewRedundancy(resource: Resource): readonly Diagnostic[] {
   const quorum = setting(resource.options.resource, 'quorum');
   const copies = setting(resource.options.resource, 'quorum-minimum-redundancy')?.value ?? 'off';
-  if (
-    quorum === undefined ||
-    quorum.value === 'off' ||
-    diskfulHosts(resource) < 3 ||
-    !/^(off|1)$/.test(copies)
-  )
-    return [];
+  if (quorum === undefined || quorum.value === 'off' || !/^(off|1)$/.test(copies)) return [];
+  const disks = diskfulHosts(resource);
+  if (disks === 2 && resource.hosts.length > 2) {
+    const choice =
+      "with two disks, three overlapping faults can lose writes that only one disk had; 'quorum-minimum-redundancy 2;' prevents that, but stops I/O while either disk is missing";
+    return [note('failed-disk-still-votes', quorum.origin, choice)];
+  }
+  if (disks < 3) return [];
   const message =
     'a host whose disk has failed still votes, so a write can complete on a single disk and be missing after a fail-over';
   return [warning('failed-disk-still-votes', quorum.origin, message, 'quorum-minimum-redundancy majority;')];

@@ -21,7 +21,11 @@ function resourceOptions(cluster: Cluster): string[] {
     '# Only the side with most of the nodes may write: no split brain.',
     'quorum majority;',
     ...(diskfulNodes(cluster).length < 3
-      ? []
+      ? [
+          '# Three overlapping faults can lose writes that only one disk had. The next option',
+          '# prevents that, but stops I/O while either disk is missing: there is no fail-over.',
+          '# quorum-minimum-redundancy 2;',
+        ]
       : [
           '# A node whose disk has failed still votes. A write must reach most of the disks, too.',
           'quorum-minimum-redundancy majority;',
