@@ -101,7 +101,7 @@ for (const target of ['ours', 'the kernel'])
     await expectEqualDisks();
   });
 
-const hasLbTcp = kernel.lab !== undefined && hasBalancingTransport(kernel.lab);
+const hasLbTcp = kernel.lab !== undefined && hasBalancingTransport();
 
 (hasLbTcp ? test : test.skip)('both write over two paths with load-balance-paths', async () => {
   await pair.ready({ net: ['--load-balance-paths=yes'] });

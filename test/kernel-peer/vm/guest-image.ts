@@ -1,0 +1,64 @@
+/** What a guest boots: Debian's kernel, and an initramfs with busybox, drbd-utils and a few modules. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { Cpio } from './cpio';
+import { inLoadOrder, moduleInfo, readModule } from './modules';
+import { fileOf, type GuestPackages, guestPackages } from './packages';
+
+const VIRTIO = ['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_console'];
+const DRBD = ['crc32c_generic', 'drbd', 'drbd_transport_tcp', 'drbd_transport_lb-tcp'];
+const TOOLS = ['drbdadm', 'drbdsetup', 'drbdmeta'];
+const GLOBAL_COMMON = 'etc/drbd.d/global_common.conf';
+const OF_DRBD_UTILS = [
+  ...TOOLS.map((tool) => `sbin/${tool}`),
+  'lib/drbd/drbdadm-84',
+  'lib/drbd/drbdsetup-84',
+  GLOBAL_COMMON,
+];
+const LOADER = 'lib/x86_64-linux-gnu/ld-linux-x86-64.so.2';
+
+export interface GuestImage {
+  readonly kernel: string;
+  readonly initramfs: Buffer;
+  /** The text of Debian's global_common.conf. */
+  readonly globalCommon: string;
+}
+
+function addPrograms(archive: Cpio, packages: GuestPackages): void {
+  const copy = (from: string, name: string): void => archive.file(name, fs.readFileSync(fileOf(from, name)));
+  copy(packages.busybox, 'bin/busybox');
+  for (const name of OF_DRBD_UTILS) copy(packages.drbdUtils, name);
+  for (const name of ['lib/x86_64-linux-gnu/libc.so.6', LOADER]) copy(packages.libc, name);
+  archive.link('lib64/ld-linux-x86-64.so.2', `/${LOADER}`);
+  for (const name of ['init', 'agent', 'drbd-helper'])
+    archive.file(name, fs.readFileSync(path.join(__dirname, 'guest', name)));
+}
+
+function addModules(archive: Cpio, folders: readonly string[]): void {
+  const modules = inLoadOrder(folders, [...VIRTIO, ...DRBD]);
+  for (const [name, module] of modules) archive.file(`modules/${name}.ko`, module);
+  archive.file('modules/order', [...modules.keys()].join(' '));
+}
+
+/**
+ * Debian's own DRBD 8.4, or the modules in the folder `drbd9` on the kernel that they were built for. Tools in that
+ * folder replace Debian's.
+ */
+export function guestImage(drbd9?: string): GuestImage {
+  const builtFor =
+    drbd9 === undefined ? undefined : moduleInfo(readModule(path.join(drbd9, 'drbd.ko')), 'vermagic');
+  const packages = guestPackages(builtFor?.split(' ')[0]);
+  const modules = fileOf(packages.kernel, 'lib/modules');
+  const [release = ''] = fs.readdirSync(modules);
+  const own = drbd9 === undefined ? [] : [drbd9];
+  const archive = new Cpio();
+  for (const file of own.flatMap((folder) => TOOLS.map((tool) => path.join(folder, tool))))
+    if (fs.existsSync(file)) archive.file(`sbin/${path.basename(file)}`, fs.readFileSync(file));
+  addPrograms(archive, packages);
+  addModules(archive, [path.join(modules, release, 'kernel'), ...own]);
+  return {
+    kernel: fileOf(packages.kernel, `boot/vmlinuz-${release}`),
+    initramfs: archive.end(),
+    globalCommon: fs.readFileSync(fileOf(packages.drbdUtils, GLOBAL_COMMON), 'utf8'),
+  };
+}

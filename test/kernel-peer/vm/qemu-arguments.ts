@@ -1,0 +1,66 @@
+/** The command line of QEMU. Software emulation only: CI has no KVM. */
+
+export const QEMU = 'qemu-system-x86_64';
+/** QEMU inherits the monitor's socket as this file descriptor, and the control ports as the following ones. */
+export const MONITOR_FD = 3;
+/** So many scripts can run in a guest at once. */
+export const CONTROL_PORTS = 3;
+
+export interface Hardware {
+  /** The guest's host name. */
+  readonly name: string;
+  /** Images of /dev/vda, /dev/vdb and so on. */
+  readonly disks: readonly string[];
+  /** Ports of the guest that 127.0.0.1 forwards to; `outside` 0 takes a free one. */
+  readonly forwards: readonly { readonly outside: number; readonly inside: number }[];
+}
+
+/** Short of time, the emulated clocks drift apart; the kernel must not draw conclusions from that. */
+const PATIENT = 'no_timer_check tsc=reliable clocksource=tsc nowatchdog rcupdate.rcu_cpu_stall_suppress=1';
+const QUICK = 'quiet nokaslr mitigations=off random.trust_cpu=on cryptomgr.notests audit=0 8250.nr_uarts=1';
+
+function controlPorts(): readonly string[] {
+  return Array.from({ length: CONTROL_PORTS }, (_, index) => index + 1).flatMap((port) => [
+    ...['-chardev', `socket,id=port${port},fd=${MONITOR_FD + port}`],
+    ...['-device', `virtserialport,chardev=port${port},nr=${port}`],
+  ]);
+}
+
+/** An image holds each completed write at once, and keeps it when QEMU is killed. */
+function drives({ disks }: Hardware): readonly string[] {
+  return disks.flatMap((file, index) => [
+    '-drive',
+    `file=${file.replaceAll(',', ',,')},format=raw,if=none,id=disk${index},cache=unsafe,discard=unmap`,
+    ...['-device', `virtio-blk-pci,drive=disk${index}`],
+  ]);
+}
+
+export function qemuArguments(hardware: Hardware, kernel: string, initramfs: string): readonly string[] {
+  const forwards = hardware.forwards.map(
+    ({ outside, inside }) => `,hostfwd=tcp:127.0.0.1:${outside}-10.0.2.15:${inside}`,
+  );
+  const parameters = `console=ttyS0 panic=-1 log_buf_len=4M node=${hardware.name} ports=${CONTROL_PORTS}`;
+  return [
+    ...[
+      '-machine',
+      'pc,usb=off,vmport=off,smbus=off',
+      '-accel',
+      'tcg,tb-size=128',
+      '-cpu',
+      'max',
+      '-m',
+      '256',
+    ],
+    ...['-nodefaults', '-no-user-config', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
+    ...['-kernel', kernel, '-initrd', initramfs, '-append', `${QUICK} ${PATIENT} ${parameters}`],
+    ...['-chardev', `socket,id=monitor,fd=${MONITOR_FD}`, '-mon', 'chardev=monitor,mode=readline'],
+    ...['-device', 'virtio-serial-pci', ...controlPorts()],
+    ...[
+      '-netdev',
+      `user,id=net,ipv6=off${forwards.join('')}`,
+      '-device',
+      'virtio-net-pci,netdev=net,romfile=',
+    ],
+    ...drives(hardware),
+  ];
+}
