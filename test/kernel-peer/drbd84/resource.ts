@@ -14,7 +14,7 @@ export interface Options {
 }
 
 /** An emulated kernel on a busy machine answers late, and must not be taken for dead. */
-const PATIENT_NET = {
+export const PATIENT_NET = {
   'connect-int': 1,
   'socket-check-timeout': 2,
   'ping-timeout': 300,
@@ -23,7 +23,7 @@ const PATIENT_NET = {
 };
 const FAST_SYNCER = { rate: '100M', 'c-plan-ahead': 0, 'c-min-rate': 0 };
 
-const section = (name: string, statements: Section = {}): string =>
+export const section = (name: string, statements: Section = {}): string =>
   `${name} { ${Object.entries(statements)
     .map(([keyword, value]) => `${keyword} ${value};`)
     .join(' ')} }`;

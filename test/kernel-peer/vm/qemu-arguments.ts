@@ -17,7 +17,9 @@ export interface Hardware {
 
 /** Short of time, the emulated clocks drift apart; the kernel must not draw conclusions from that. */
 const PATIENT = 'no_timer_check tsc=reliable clocksource=tsc nowatchdog rcupdate.rcu_cpu_stall_suppress=1';
-const QUICK = 'quiet nokaslr mitigations=off random.trust_cpu=on cryptomgr.notests audit=0 8250.nr_uarts=1';
+/** With fixed addresses, QEMU translates a program once and not at each start: that saves more than half the time. */
+const QUICK =
+  'quiet nokaslr norandmaps mitigations=off random.trust_cpu=on cryptomgr.notests audit=0 8250.nr_uarts=1';
 
 function controlPorts(): readonly string[] {
   return Array.from({ length: CONTROL_PORTS }, (_, index) => index + 1).flatMap((port) => [
@@ -47,7 +49,7 @@ export function qemuArguments(hardware: Hardware, kernel: string, initramfs: str
       '-accel',
       'tcg,tb-size=128',
       '-cpu',
-      'max',
+      'qemu64,+rdrand',
       '-m',
       '256',
     ],
