@@ -13,6 +13,7 @@ import {
 import { decodeRecord, freshRecord, type Format, type MetaRecord } from '../metadata/meta-record';
 import { isInternalIndex } from '../metadata/superblock-check';
 import { DEFAULT_BYTES_PER_BIT, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
+import { convertBitmap, requireRoomInV08 } from './convert-bitmap';
 import { probeForData } from './data-probe';
 import { initializeBitmap } from './initialize-bitmap';
 import { initialIdentifiers } from './initial-identifiers';
@@ -202,12 +203,14 @@ function setLayout(tool: Tool, md: MetaData, record: MetaRecord): Layout {
 }
 
 function convertExisting(tool: Tool, md: MetaData, existing: Existing, maxPeers: number): void {
+  if (existing.format === 'v09' && tool.format === 'v08') requireRoomInV08(tool, existing.record);
   const { record, remarks } = convertRecord(existing.record, existing.format, tool.format);
   for (const remark of remarks) tool.io.stdout(remark);
   const layout = setLayout(tool, md, record);
   if (tool.format === 'v09' && maxPeers !== 1)
     tool.io.stdout(`Warning: setting max_peers to 1 instead of ${maxPeers}\n\n`);
   probeForData(tool, md.device, layout);
+  convertBitmap(tool, md, existing.record, existing.format);
 }
 
 function createFresh(tool: Tool, md: MetaData, record: MetaRecord, existing: Existing | undefined): void {

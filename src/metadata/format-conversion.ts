@@ -1,8 +1,9 @@
 /*
  * From one superblock format to another (metadata.md 12). Only the superblock is translated; the caller computes the
- * new layout, and the activity log and bitmap stay where they are.
+ * new layout and looks after the bitmap. The activity log stays where it is.
  */
 import { freshRecord, magicOf, type Format, type MetaRecord } from './meta-record';
+import { type PeerSlot09 } from './superblock-09';
 import { DeviceFlag, PeerFlag } from './superblock-flags';
 
 const STEPS: readonly Format[] = ['v07', 'v08', 'v09'];
@@ -42,13 +43,22 @@ function from07to08(record: MetaRecord): MetaRecord {
   return { ...record, flags, currentUuid: current, historyUuids, peers: fresh.peers, deviceUuid: 0n };
 }
 
+/**
+ * The peer's node id is not known here. So its bitmap UUID becomes the day-0 UUID, with which any peer starts
+ * (metadata.md 3), and both ids that drbdadm can derive are known to be outdated.
+ */
 function from08to09(record: MetaRecord): MetaRecord {
   const { CONNECTED_IND, FULL_SYNC, PEER_OUT_DATED } = DeviceFlag;
-  let flags = 0;
-  if (record.flags & CONNECTED_IND) flags |= PeerFlag.CONNECTED;
-  if (record.flags & FULL_SYNC) flags |= PeerFlag.FULL_SYNC;
-  if (record.flags & PEER_OUT_DATED) flags |= PeerFlag.OUTDATED;
-  const peers = freshRecord('v09', 1).peers.map((peer, i) => (i === 0 ? { ...peer, flags } : peer));
+  const outdated = record.flags & PEER_OUT_DATED ? PeerFlag.OUTDATED : 0;
+  let ofFirst = outdated;
+  if (record.flags & CONNECTED_IND) ofFirst |= PeerFlag.CONNECTED;
+  if (record.flags & FULL_SYNC) ofFirst |= PeerFlag.FULL_SYNC;
+  const bitmapUuid = record.peers[0]?.bitmapUuid ?? 0n;
+  const peers = freshRecord('v09', 1).peers.map((peer, nodeId) => ({
+    ...peer,
+    bitmapUuid,
+    flags: [ofFirst, outdated][nodeId] ?? 0,
+  }));
   return {
     ...record,
     flags: (record.flags & ~(CONNECTED_IND | FULL_SYNC | PEER_OUT_DATED)) >>> 0,
@@ -59,13 +69,18 @@ function from08to09(record: MetaRecord): MetaRecord {
   };
 }
 
+/** The entry that becomes the peer of v08: the one with a bitmap, or else the first that is not the node's own. */
+export function onlyPeerOf({ peers, nodeId }: Readonly<MetaRecord>): PeerSlot09 {
+  return peers.find(({ bitmapIndex }) => bitmapIndex >= 0) ?? (peers[nodeId === 0 ? 1 : 0] as PeerSlot09);
+}
+
 function from09to08(record: MetaRecord): MetaRecord {
-  const peerFlags = record.peers[0]?.flags ?? 0;
+  const peer = onlyPeerOf(record);
   let flags = record.flags;
-  if (peerFlags & PeerFlag.CONNECTED) flags |= DeviceFlag.CONNECTED_IND;
-  if (peerFlags & PeerFlag.OUTDATED) flags |= DeviceFlag.PEER_OUT_DATED;
-  if (peerFlags & PeerFlag.FULL_SYNC) flags |= DeviceFlag.FULL_SYNC;
-  return { ...record, flags: flags >>> 0, bmMaxPeers: 1 };
+  if (peer.flags & PeerFlag.CONNECTED) flags |= DeviceFlag.CONNECTED_IND;
+  if (peer.flags & PeerFlag.OUTDATED) flags |= DeviceFlag.PEER_OUT_DATED;
+  if (peer.flags & PeerFlag.FULL_SYNC) flags |= DeviceFlag.FULL_SYNC;
+  return { ...record, flags: flags >>> 0, peers: record.peers.with(0, peer), bmMaxPeers: 1 };
 }
 
 function from08to07(record: MetaRecord): MetaRecord {

@@ -239,16 +239,27 @@ function breakText(random: Random, text: string): string {
   return text.slice(0, at) + piece + text.slice(at + random.below(4));
 }
 
+/** The bitmap UUID and two flags of v08. conversion.test.ts shows that ours keeps them. */
+function clearWhatTheReferenceLoses(pair: Comparison): void {
+  const superblock = pair.superblock();
+  superblock.writeBigUInt64BE(0n, 16);
+  superblock.writeUInt32BE(
+    superblock.readUInt32BE(56) & ~(DeviceFlag.FULL_SYNC | DeviceFlag.PEER_OUT_DATED),
+    56,
+  );
+  pair.patch(pair.layout.superblockByte, superblock);
+}
+
 async function ending(
   random: Random,
   geometry: Geometry,
   pair: Comparison,
   create: readonly string[],
 ): Promise<void> {
-  if (random.chance(0.3) && geometry.format !== 'v07' && geometry.index === -3) {
+  if (random.chance(0.3) && geometry.format !== 'v07' && geometry.index === -3 && geometry.maxPeers === 1) {
     const other = geometry.format === 'v09' ? 'v08' : 'v09';
     const stripes = ['-s', String(geometry.alStripes), '-z', String(geometry.alStripeSize4k * 4)];
-    // The layout changes with max-peers 1; the old bitmap stays where it was.
+    if (other === 'v09') clearWhatTheReferenceLoses(pair);
     await pair.both(other === 'v09' ? ['create-md', '1'] : ['create-md'], stripes, other);
     return;
   }

@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { DeviceFlag, PeerFlag } from '../../src/metadata/superblock-flags';
+import { DeviceFlag, MAGIC_09, PeerFlag } from '../../src/metadata/superblock-flags';
 import { decodeSuperblock09, encodeSuperblock09 } from '../../src/metadata/superblock-09';
 import { type BlockStore } from '../../src/drbdmeta/block-store';
 import {
@@ -245,6 +245,26 @@ test('a conversion is one write: old or new', async () => {
   await everyCut(image, argv(geometry, 'create-md', '1'), noPreparation, (left, complete, label) => {
     expect([label, same(left, image) || same(left, complete)]).toEqual([label, true]);
   });
+});
+
+test('a conversion that moves the bitmap leaves the old meta data, a demand for a full sync, or the new', async () => {
+  const image = await crashedImage(1);
+  const superblockOf = (bytes: Uint8Array) =>
+    bytes.subarray(layout.superblockByte, layout.superblockByte + 4096);
+  let demands = 0;
+  await everyCut(
+    image,
+    argv({ ...geometry, format: 'v08' }, 'create-md'),
+    noPreparation,
+    (left, complete, label) => {
+      if (same(left, image) || same(left, complete)) return;
+      const { magic, peers } = decodeSuperblock09(superblockOf(left));
+      const isDemanded = peers.every(({ flags }) => (flags & PeerFlag.FULL_SYNC) !== 0);
+      expect([label, magic, isDemanded]).toEqual([label, MAGIC_09, true]);
+      demands++;
+    },
+  );
+  expect(demands).toBeGreaterThan(0);
 });
 
 /** Grown by much: old and new areas are apart; by little: they overlap. */

@@ -1,0 +1,145 @@
+/** create-md converts between v08 and v09, and keeps what the next resync needs. */
+import fs from 'node:fs';
+import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL } from '../../src/metadata/layout';
+import { decodeRecord, encodeRecord, type MetaRecord } from '../../src/metadata/meta-record';
+import { DeviceFlag, PeerFlag } from '../../src/metadata/superblock-flags';
+import { type Geometry, layoutFor } from './generated-images';
+import { runHere, ScratchHost } from './scratch-host';
+
+const scratch = new ScratchHost();
+afterAll(() => scratch.remove());
+
+const BITMAP_UUID = 0x1234567890abcdefn;
+/** 40 GiB: a bitmap of more than one part. */
+const SECTORS = 40 * 2 ** 21;
+const WORDS = SECTORS / 8 / 32;
+
+class Disk {
+  constructor(private geometry: Geometry) {}
+
+  static async created(
+    format: 'v08' | 'v09',
+    indexWord: string,
+    maxPeers = 1,
+    ...options: string[]
+  ): Promise<Disk> {
+    const isInternal = indexWord === 'internal';
+    const deviceBytes = isInternal ? SECTORS * 512 + 2 ** 23 : 2 ** 23;
+    const index = isInternal ? INDEX_INTERNAL : INDEX_FLEX_EXTERNAL;
+    const disk = new Disk({
+      format,
+      indexWord,
+      index,
+      deviceBytes,
+      maxPeers,
+      alStripes: 1,
+      alStripeSize4k: 8,
+    });
+    scratch.blank('disk', deviceBytes);
+    expect(await disk.createMd(format, maxPeers, ...options)).toMatchObject({ status: 0 });
+    disk.change((record) => (record.effectiveSize = SECTORS));
+    return disk;
+  }
+  async createMd(format: 'v08' | 'v09', maxPeers = 1, ...options: string[]) {
+    const command = format === 'v09' ? ['create-md', `${maxPeers}`] : ['create-md'];
+    const result = await runHere(scratch, [
+      '--force',
+      ...options,
+      '-',
+      format,
+      'disk',
+      this.geometry.indexWord,
+      ...command,
+    ]);
+    if (result.status === 0) this.geometry = { ...this.geometry, format, maxPeers };
+    return result;
+  }
+  get record(): MetaRecord {
+    return decodeRecord(this.geometry.format, this.read(layoutFor(this.geometry).superblockByte, 4096));
+  }
+  change(edit: (record: MetaRecord) => unknown): void {
+    const { record } = this;
+    edit(record);
+    this.write(layoutFor(this.geometry).superblockByte, encodeRecord(this.geometry.format, record));
+  }
+  setWord(word: number, slot: number): void {
+    const { bitmapByte } = layoutFor(this.geometry);
+    this.write(bitmapByte + 4 * (word * this.geometry.maxPeers + slot), Buffer.alloc(4, 0xff));
+  }
+  /** Of a bitmap with one slot. */
+  setWords(): readonly number[] {
+    const bitmap = this.read(layoutFor(this.geometry).bitmapByte, 4 * WORDS);
+    const set: number[] = [];
+    for (let word = 0; word < WORDS; word++) if (bitmap.readUInt32LE(4 * word) !== 0) set.push(word);
+    return set;
+  }
+
+  private read(at: number, length: number): Buffer {
+    const [fd, bytes] = [fs.openSync(scratch.file('disk'), 'r'), Buffer.alloc(length)];
+    fs.readSync(fd, bytes, 0, length, at);
+    fs.closeSync(fd);
+    return bytes;
+  }
+  private write(at: number, bytes: Uint8Array): void {
+    const fd = fs.openSync(scratch.file('disk'), 'r+');
+    fs.writeSync(fd, bytes, 0, bytes.length, at);
+    fs.closeSync(fd);
+  }
+}
+
+const setPeer = (record: MetaRecord, nodeId: number, bitmapIndex: number, flags = 0): unknown =>
+  (record.peers[nodeId] = { bitmapUuid: BITMAP_UUID, bitmapDagtag: 0n, bitmapIndex, flags });
+
+describe.each(['internal', 'flex-external'])('%s meta data', (place) => {
+  test('from v08, a peer of any node id finds its bitmap UUID and its bits', async () => {
+    const disk = await Disk.created('v08', place);
+    disk.change((record) => [setPeer(record, 0, -1), (record.flags |= DeviceFlag.PEER_OUT_DATED)]);
+    disk.setWord(7, 0);
+    await disk.createMd('v09');
+    const { peers } = disk.record;
+    expect(new Set(peers.map(({ bitmapUuid }) => bitmapUuid))).toEqual(new Set([BITMAP_UUID]));
+    expect(peers.slice(0, 3).map(({ flags }) => flags)).toEqual([PeerFlag.OUTDATED, PeerFlag.OUTDATED, 0]);
+    expect(disk.setWords()).toEqual([7]);
+  });
+
+  test('from v08, a full sync that was due sets every bit', async () => {
+    const disk = await Disk.created('v08', place);
+    disk.change((record) => (record.flags |= DeviceFlag.FULL_SYNC));
+    await disk.createMd('v09');
+    expect(disk.setWords().length).toBe(WORDS);
+  });
+
+  test.each([
+    [1, 0],
+    [3, 2],
+  ])('to v08 from %i slots, the peer keeps its UUID, flags and bits', async (slots, slot) => {
+    const disk = await Disk.created('v09', place, slots);
+    disk.change((record) => [setPeer(record, 1, slot, PeerFlag.OUTDATED), (record.nodeId = 0)]);
+    const words = [0, 5, 2 ** 18 - 1, 2 ** 18, WORDS - 1];
+    for (const word of words) disk.setWord(word, slot);
+    if (slot > 0) disk.setWord(9, 0);
+    await disk.createMd('v08');
+    expect(disk.record.peers[0]?.bitmapUuid).toBe(BITMAP_UUID);
+    expect(disk.record.flags).toBe(DeviceFlag.AL_CLEAN | DeviceFlag.PEER_OUT_DATED);
+    expect(disk.setWords()).toEqual(words);
+  });
+});
+
+test('two peers do not fit into v08', async () => {
+  const disk = await Disk.created('v09', 'internal', 2);
+  disk.change((record) => [setPeer(record, 1, 0), setPeer(record, 4, 1)]);
+  expect(await disk.createMd('v08')).toMatchObject({
+    status: 20,
+    changes: 0,
+    stderr: expect.stringMatching(/node ids 1, 4,[^]*drbdadm forget-peer/),
+  });
+});
+
+test('nor does a bitmap of larger blocks', async () => {
+  const disk = await Disk.created('v09', 'flex-external', 1, '--bitmap-block-size=64k');
+  expect(await disk.createMd('v08')).toMatchObject({
+    status: 20,
+    changes: 0,
+    stderr: expect.stringContaining('bitmap-block-size of 65536'),
+  });
+});
