@@ -189,7 +189,8 @@ const sections = [
     'handlers',
     [
       'Shell commands that are run on events; in `common` or a resource. They find the resource in',
-      'DRBD_RESOURCE, volumes in DRBD_VOLUME, DRBD_MINOR and DRBD_LL_DISK, node ids in DRBD_MY_NODE_ID and DRBD_NODE_ID_N.',
+      'DRBD_RESOURCE, volumes in DRBD_VOLUME, DRBD_MINOR and DRBD_LL_DISK, node ids in DRBD_MY_NODE_ID and DRBD_NODE_ID_N. ' +
+        'In a resource without node ids, DRBD_PEER and DRBD_PEERS name the other host, as in DRBD 8.4.',
     ],
   ],
   [
@@ -227,7 +228,7 @@ const tail = [
   ...prose(
     'Configurations of DRBD 8.3 and 8.4 are understood. Statements that DRBD 9 has moved or removed are accepted with a warning',
     'that shows the DRBD 9 form: `syncer { }`, `become-primary-on`, `outdate-peer`, `rate` and `after` in `disk { }`, `ignore-on`,',
-    '`unplug-watermark`, `max-bio-bvecs`, `use-bmbv`. `drbdadm migrate` rewrites a file.',
+    '`unplug-watermark`, `max-bio-bvecs`, `use-bmbv`, `discard-node-NAME`, `fencing` in a volume. `drbdadm migrate` rewrites a file.',
   ),
   '.SH EXAMPLE',
   ...prose(

@@ -1,6 +1,12 @@
 import { type OptionContext } from '../options/catalogue';
 import { parseConfigNumber, sameValue } from '../options/value';
-import { type ConfigDraft, type ConnectionDraft, type HostDraft, type ResourceDraft } from './drafts';
+import {
+  type ConfigDraft,
+  type ConnectionDraft,
+  type HostDraft,
+  type ResourceDraft,
+  type VolumeDraft,
+} from './drafts';
 import { type OptionSetting, type PluginEntry, type SectionOptions } from './model';
 import { specOf } from './read-options';
 import { EXIT_EXEC_ERROR, type Reporter } from './report';
@@ -131,15 +137,24 @@ function inheritProxies(heir: Heir, resource: ResourceDraft, connection: Connect
   }
 }
 
+/** In a resource written for 8.4 these are disk options, in which the two hosts may differ: ours count. */
+function notOverruled(ofPeer: VolumeDraft, me: HostDraft | undefined): readonly OptionSetting[] {
+  const own = me?.nodeIdImplicit === true ? me.volumes.find(({ vnr }) => vnr === ofPeer.vnr) : undefined;
+  return ofPeer.peerDeviceOptions.filter(
+    ({ name, value }) => !own?.peerDeviceOptions.some((one) => one.name === name && one.value !== value),
+  );
+}
+
 /** Step 7: options of peer-devices from the connection, then from the volumes of both hosts. */
-function inheritPeerDevices(heir: Heir, connection: ConnectionDraft): void {
+function inheritPeerDevices(heir: Heir, connection: ConnectionDraft, me: HostDraft | undefined): void {
   for (const device of connection.peerDevices) {
     heir.pass('peer_device_options', connection.peerDeviceOptions, device.options);
   }
   for (const end of connection.paths[0]?.ends ?? []) {
     for (const volume of end.host?.volumes ?? []) {
       const device = connection.peerDevices.find((candidate) => candidate.vnr === volume.vnr);
-      if (device !== undefined) heir.pass('peer_device_options', volume.peerDeviceOptions, device.options);
+      const options = end.host === me ? volume.peerDeviceOptions : notOverruled(volume, me);
+      if (device !== undefined) heir.pass('peer_device_options', options, device.options);
     }
   }
 }
@@ -159,7 +174,7 @@ export function inheritConnections(
     else heir.pass('show_net_options', net, connection.netOptions);
   }
   for (const connection of connections) inheritProxies(heir, resource, connection);
-  for (const connection of connections) inheritPeerDevices(heir, connection);
+  for (const connection of connections) inheritPeerDevices(heir, connection, resource.me);
 }
 
 /** True if no option is in the list twice. */

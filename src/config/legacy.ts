@@ -1,6 +1,8 @@
 import { textOf, type Token } from '../language/tokens';
 import { type BecomePrimaryNode, type OptionNode, type OptionsNode } from '../language/tree';
 import { deprecatedAlias, findOption } from '../options/catalogue';
+import { isLocalName } from './host-names';
+import { type OptionSetting } from './model';
 import { type Reading, tokenOrigin } from './reading';
 
 /** One warning for one legacy form, with the line to write today. */
@@ -49,6 +51,32 @@ export function warnDiskAliases(reading: Reading, node: OptionsNode): void {
     const old = `disk { ${optionText(item)} }`;
     warnLegacy(reading, item.name, 'disk', old, `disk { ${optionText(item, modern)} }`);
   }
+}
+
+/** The value of an option on this host: `discard-node-NAME` of 8.4 means discard-local there, discard-remote elsewhere. */
+export function modernValue(reading: Reading, node: OptionNode, name: string, value: string): string {
+  const host = name === 'after-sb-0pri' ? /^discard-node-(.+)/.exec(value)?.[1] : undefined;
+  if (host === undefined) return value;
+  const modern = `${name} discard-local;' on ${host} and elsewhere '${name} discard-remote;`;
+  warnLegacy(reading, node.name, 'discard-node', optionText(node), modern);
+  return isLocalName(host, reading.nodeName) ? 'discard-local' : 'discard-remote';
+}
+
+const FENCING_POLICIES = ['dont-care', 'resource-only', 'resource-and-stonith'];
+
+/** In 8.4 each volume may have a fencing policy, and the strictest one applies to the connection. */
+export function adoptFencing(reading: Reading, fencing: OptionSetting, net: OptionSetting[]): void {
+  const { origin, value } = fencing;
+  reading.report.warn(
+    'legacy-fencing',
+    origin,
+    `${origin.display}:${origin.line}: Warning: 'fencing' in a volume is deprecated, write 'net { fencing ${value}; }'.`,
+    { suggestion: `net { fencing ${value}; }` },
+  );
+  const at = net.findIndex(({ name }) => name === 'fencing');
+  if (at < 0) net.push(fencing);
+  else if (FENCING_POLICIES.indexOf(value) > FENCING_POLICIES.indexOf(net[at]?.value ?? ''))
+    net[at] = fencing;
 }
 
 const slowsProbes = 'the resync controller (c-plan-ahead) replaces it';

@@ -116,7 +116,7 @@ function readItem(
         return;
       }
       claimStatement(reading, resource, host, 'disk');
-      readVolumeOptions(reading, item, implicitVolume(reading, owner, item.keyword));
+      readVolumeOptions(reading, item, implicitVolume(reading, owner, item.keyword), host);
       return;
     case 'disk-path':
       claimStatement(reading, resource, host, 'disk');

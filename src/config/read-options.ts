@@ -4,7 +4,7 @@ import { checkConfigValue, describeProblem } from '../options/value';
 import { KUnknown, lineOf, textOf, type Token } from '../language/tokens';
 import { type OptionItem, type OptionNode, type OptionsNode } from '../language/tree';
 import { type OptionSetting } from './model';
-import { dropLegacyOption, legacyBecomePrimary } from './legacy';
+import { dropLegacyOption, legacyBecomePrimary, modernValue } from './legacy';
 import { nearestWord } from './nearest-word';
 import { lineOrigin, type Reading, tokenOrigin } from './reading';
 import { expectedText, reportSyntaxError, shortText } from './syntax-errors';
@@ -132,7 +132,8 @@ function readOption(reading: Reading, node: OptionNode, rules: SectionRules): vo
     reportUnknownName(reading, node.name, lineOf(node.name), rules);
     return;
   }
-  const value = isUnknown || node.value === undefined ? undefined : textOf(node.value);
+  const value =
+    isUnknown || node.value === undefined ? undefined : modernValue(reading, node, name, textOf(node.value));
   if (value !== undefined && node.value !== undefined) {
     checkValue(reading, target.spec, name, node.value, value);
   }

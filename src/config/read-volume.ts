@@ -7,9 +7,9 @@ import {
   type VolumeNode,
 } from '../language/tree';
 import { type HostDraft, insertVolume, newVolume, type VolumeDraft, type VolumeHolder } from './drafts';
-import { type Origin } from './model';
+import { type OptionSetting, type Origin } from './model';
 import { bareInteger } from './read-address';
-import { diskAlias, warnDiskAliases } from './legacy';
+import { adoptFencing, diskAlias, warnDiskAliases } from './legacy';
 import { listedRules, readOptions } from './read-options';
 import { lineOrigin, type Reading, statementOrigin, tokenOrigin } from './reading';
 import { readSkip } from './read-skip';
@@ -195,7 +195,13 @@ export function readMetaDisk(reading: Reading, node: MetaDiskNode, volume: Volum
 }
 
 /** `disk {}` of a volume: the second one replaces only the disk options of the first (section 6). */
-export function readVolumeOptions(reading: Reading, node: OptionsNode, volume: VolumeDraft): void {
+export function readVolumeOptions(
+  reading: Reading,
+  node: OptionsNode,
+  volume: VolumeDraft,
+  host: HostDraft | undefined,
+): void {
+  const fencing: OptionSetting[] = [];
   volume.diskOptions = [];
   volume.written.disk = true;
   warnDiskAliases(reading, node);
@@ -205,12 +211,16 @@ export function readVolumeOptions(reading: Reading, node: OptionsNode, volume: V
         { context: 'attach', list: volume.diskOptions },
         { context: 'peer_device_options', list: volume.peerDeviceOptions },
         { context: 'device_options', list: volume.deviceOptions },
+        { context: 'show_net_options', list: fencing, only: 'fencing' },
       ],
       'peer_device_options',
     ),
     section: 'disk',
     alias: diskAlias,
   });
+  const net = reading.config.resources.at(-1)?.options.net ?? [];
+  const isOurs = host?.kind !== 'on' || host.names.some((name) => isLocalName(name, reading.nodeName));
+  for (const policy of fencing) adoptFencing(reading, policy, isOurs ? net : []);
   volume.diskStatement = statementOrigin(reading);
 }
 
@@ -220,7 +230,7 @@ export function readVolume(reading: Reading, node: VolumeNode, owner: VolumeOwne
   for (const item of node.items) {
     switch (item.kind) {
       case 'options':
-        readVolumeOptions(reading, item, volume);
+        readVolumeOptions(reading, item, volume, owner.host);
         break;
       case 'disk-path':
         readDiskPath(reading, item, volume);

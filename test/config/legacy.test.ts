@@ -28,6 +28,11 @@ describe('forms of 8.3 and 8.4', () => {
     ],
     ['disk { rate 10M; }', 'legacy-disk', 'disk { resync-rate 10M; }'],
     ['disk { after r9; }', 'legacy-disk', 'disk { resync-after r9; }'],
+    [
+      'net { after-sb-0pri discard-node-beta; }',
+      'legacy-discard-node',
+      "after-sb-0pri discard-local;' on beta and elsewhere 'after-sb-0pri discard-remote;",
+    ],
     ['handlers { outdate-peer "/x y"; }', 'legacy-outdate-peer', 'fence-peer "/x y";'],
   ])('%s is accepted and shows the modern line', (legacy, id, modern) => {
     const result = load(`resource r0 { ${legacy} ${hosts} }`);
@@ -53,6 +58,20 @@ describe('forms of 8.3 and 8.4', () => {
     ]);
     expect(result.config.resources[0]?.options.net).toEqual([]);
     expect(result.config.resources[0]?.options.disk).toEqual([]);
+  });
+
+  test('of the fencing policies of volumes, the strictest applies', () => {
+    const volumes = ['resource-only', 'resource-and-stonith', 'dont-care'].map(
+      (policy, n) =>
+        `volume ${n} { device minor ${n}; disk /dev/sd${n}; meta-disk internal; disk { fencing ${policy}; } }`,
+    );
+    const { config, diagnostics } = load(
+      `resource r0 { ${volumes.join(' ')} on alpha { address 10.0.0.1:7788; } on beta { address 10.0.0.2:7788; } }`,
+    );
+    expect(config.resources[0]?.options.net).toMatchObject([
+      { name: 'fencing', value: 'resource-and-stonith' },
+    ]);
+    expect(diagnostics.map(({ id }) => id)).toEqual(Array(3).fill('legacy-fencing'));
   });
 
   test('ignore-on takes the resource away from that host only', () => {

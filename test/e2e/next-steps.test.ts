@@ -26,6 +26,19 @@ test('without meta-data: create-md', async () => {
   await drbdadm('down', 'r0');
 });
 
+test('with the meta-data of DRBD 8.4: the conversion, which is not done unasked', async () => {
+  const { disk } = cluster.host(0);
+  const place = ['--force', '0', 'v08', disk, 'internal'];
+  await cluster.run(0, 'drbdmeta', ...place, 'create-md');
+  const before = fs.readFileSync(disk);
+  expect((await drbdadm('up', 'r0')).stderr).toMatch(/DRBD 8.4[^]*'drbdadm create-md r0' and answer yes/);
+  expect((await drbdadm('why', 'r0')).stdout).toContain('disk has the meta-data of DRBD 8.4');
+  expect((await drbdadm('create-md', 'r0')).stdout).toBe('Operation cancelled.\n');
+  expect(fs.readFileSync(disk).equals(before)).toBe(true);
+  await drbdadm('down', 'r0');
+  await cluster.run(0, 'drbdmeta', ...place, 'wipe-md');
+});
+
 test('configured and not up: up', async () => {
   for (const command of ['wait-connect', 'wait-sync', 'primary', 'disconnect']) {
     const { exitCode, stderr } = await drbdadm(command, 'r0');

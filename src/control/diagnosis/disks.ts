@@ -86,7 +86,23 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
       : 'No connected peer has UpToDate data either: the device cannot be used. This disk may hold the only copy of the last ' +
         'writes: keep it, and do not run create-md on it.',
   } as const;
-  if (configured?.volumes.find((one) => one.volume === volume)?.stored === 'no-meta-data')
+  const stored = configured?.volumes.find((one) => one.volume === volume)?.stored;
+  if (stored === 'v08')
+    return {
+      ...common,
+      id: 'not-attached',
+      title: `disk has the meta-data of DRBD 8.4${of}`,
+      meaning: `The configured disk${of} has meta-data in the format v08. udrbd needs v09, and converts them only on request.`,
+      data: 'The data on the disk are untouched, and the conversion keeps them.',
+      steps: [
+        {
+          command: drbdadm('create-md', volumeName(subject, device)),
+          effect: 'converts the meta-data, if you answer yes to "convert to v09?"',
+        },
+        attach,
+      ],
+    };
+  if (stored === 'no-meta-data')
     return {
       ...common,
       id: 'not-attached',

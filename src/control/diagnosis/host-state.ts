@@ -19,7 +19,7 @@ export interface ConfiguredVolume {
   readonly volume: number;
   readonly hasDisk: boolean;
   /** What the meta-data of a disk that is not attached say; absent if nobody has looked. */
-  readonly stored?: Generation | 'no-meta-data' | 'unreadable';
+  readonly stored?: Generation | 'no-meta-data' | 'v08' | 'unreadable';
 }
 
 /** The resource in this host's drbd.conf. */

@@ -14,6 +14,9 @@ const otherNodeId = /ambiguous node id: meta-data: (\d+), config: (\d+)/;
 /** Some commands of drbdmeta, as those of the real one, say nothing where they find no meta-data. */
 const NO_META_DATA = 255;
 
+const foundNoMetaData = (tool: BackEndCall['tool'], complaint: string, code: number): boolean =>
+  noMetaData.test(complaint) || (tool === 'drbdmeta' && code === NO_META_DATA && complaint === '');
+
 /** The line below a complaint; undefined: it says all that is known. */
 export function failureAdvice(
   { tool, resource }: BackEndCall,
@@ -34,13 +37,29 @@ export function failureAdvice(
       `the meta-data on this disk are valid, but list node-id ${own} as a peer, as on a copy of another host's disk: in a dump\n` +
       `  (drbdadm dump-md) swap the numbers of 'peer[${own}]' and of the section of that host, then drbdmeta restore-md`
     );
-  if (noMetaData.test(complaint) || (tool === 'drbdmeta' && code === NO_META_DATA && complaint === ''))
+  if (foundNoMetaData(tool, complaint, code))
     return `if the disk is new to DRBD, create its meta-data with 'drbdadm create-md ${resource}'`;
   if (notUp.test(complaint))
     return `${resource} is configured and not up: 'drbdadm up ${resource}' starts it`;
   if (unknownMinor.test(complaint))
     return `this device is configured and not up: 'drbdadm adjust ${resource}' brings it up`;
   return undefined;
+}
+
+const conversionAdvice = (resource: string): string =>
+  `this disk has the meta-data of DRBD 8.4 (v08), and nothing was changed. To keep data and meta-data, run\n` +
+  `  'drbdadm create-md ${resource}' and answer yes to "convert to v09?", then 'drbdadm adjust ${resource}'`;
+
+/** Where drbdmeta has found no meta-data, it looked for v09 only. */
+async function holdsV08(
+  tool: InProcessTool,
+  call: BackEndCall,
+  settings: RunSettings,
+  world: World,
+): Promise<boolean> {
+  const words = [...call.words.slice(0, 4), 'dump-superblock', '--output-format=json'];
+  const quiet = { ...settings, errors: 'hidden', holdOutput: true } as const;
+  return /"looks_like": *"v08"/.test((await runInProcess(tool, { ...call, words }, quiet, world)).output);
 }
 
 /** drbdsetup takes a wait for what does not run for done; whoever waits goes on as if it were connected. */
@@ -73,7 +92,9 @@ export async function runAdvised(
       ? await runInProcess(tool, call, settings, { ...world, ...heard })
       : await runInProcess(tool, call, { ...settings, output: heard }, world);
   const code = result.code === 0 && isVainWait(call, complaint) ? NOT_UP : result.code;
-  const advice = code === 0 || !advises ? undefined : failureAdvice(call, complaint, code);
+  if (code === 0 || !advises) return { ...result, code };
+  const isV08 = foundNoMetaData(call.tool, complaint, code) && (await holdsV08(tool, call, settings, world));
+  const advice = isV08 ? conversionAdvice(call.resource) : failureAdvice(call, complaint, code);
   if (advice !== undefined) output.stderr(`  ${advice}\n`);
   return { ...result, code };
 }

@@ -14,6 +14,12 @@ function nodeVariables(hosts: readonly Host[]): Record<string, string | undefine
   return variables;
 }
 
+/** Handlers that were written for DRBD 8.4 ask for the other host by these names. */
+function peerVariables({ hosts, me }: Resource): Record<string, string> {
+  const names = hosts.find((host) => host !== me && host.nodeIdImplicit && host.kind === 'on')?.names;
+  return names === undefined ? {} : { DRBD_PEER: names[0] ?? '', DRBD_PEERS: names.join(' ') };
+}
+
 function listOf(volumes: readonly Volume[], text: (volume: Volume) => string): string {
   return volumes.map(text).join(' ');
 }
@@ -32,6 +38,7 @@ export function handlerEnvironment(
     DRBD_VOLUME: listOf(volumes, (volume) => String(volume.vnr)),
     DRBD_LL_DISK: listOf(volumes, (volume) => (volume.disk === undefined ? 'none' : escapeWord(volume.disk))),
     ...nodeVariables(resource.hosts),
+    ...peerVariables(resource),
     ...(nodeId === undefined ? {} : { DRBD_MY_NODE_ID: nodeId }),
   };
 }
@@ -39,7 +46,8 @@ export function handlerEnvironment(
 /** Runs the handler of this name; a resource without one does nothing. */
 export function handlerSteps(name: string, scope: Scope): readonly Step[] {
   const { resource, config } = scope;
-  const handler = resource.options.handlers.find((option) => option.name === name);
+  const named = (wanted: string) => resource.options.handlers.find((option) => option.name === wanted);
+  const handler = named(name) ?? (name === 'fence-peer' ? named('outdate-peer') : undefined);
   if (handler === undefined) return [];
   return [
     {

@@ -40,7 +40,7 @@ async function stored(
   const dumped = JSON.parse(text) as DumpedSuperblock;
   // Meta-data of DRBD 8.4 belong to data, whose age they do not tell here.
   if (dumped['#meta'].valid === 'NO_VALID_MD_FOUND')
-    return dumped['#meta'].looks_like === 'UNKNOWN' ? 'no-meta-data' : 'unreadable';
+    return dumped['#meta'].looks_like === 'UNKNOWN' ? 'no-meta-data' : 'v08';
   const uuids = (all: readonly string[]): string[] =>
     all.filter((one) => BigInt(one) !== 0n).map((one) => one.slice(2));
   return {

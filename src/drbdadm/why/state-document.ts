@@ -41,7 +41,9 @@ const isNode = shape({ name: isText, nodeId: Number.isInteger });
 const isVolume = shape({
   volume: Number.isInteger,
   hasDisk: isFlag,
-  stored: optional((value) => value === 'no-meta-data' || value === 'unreadable' || isGeneration(value)),
+  stored: optional(
+    (value) => value === 'no-meta-data' || value === 'v08' || value === 'unreadable' || isGeneration(value),
+  ),
 });
 const isState = shape({
   name: isText,

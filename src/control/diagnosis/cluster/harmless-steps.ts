@@ -81,6 +81,14 @@ function demotions(view: ClusterView): readonly PlanStep[] {
   return [...outdated, ...forbidden.flatMap((rival) => demote(rival, `${kept.host} is Primary, too`))];
 }
 
+/** The step that has to come before a disk of DRBD 8.4 can attach. */
+const conversion = (host: HostState, name: string, volumes: readonly number[]): { first?: string } =>
+  volumes.some((volume) => storedOf(host, volume) === 'v08')
+    ? {
+        first: `convert the meta-data of DRBD 8.4: run 'drbdadm create-md ${name}', and answer yes to "convert to v09?"`,
+      }
+    : {};
+
 export function start(view: ClusterView, host: HostState): readonly PlanStep[] {
   const subject = caseOf(host);
   const missing = subject === undefined ? [] : missingParts(subject);
@@ -90,6 +98,7 @@ export function start(view: ClusterView, host: HostState): readonly PlanStep[] {
     {
       where: host.host,
       ...(isUnreadable && { first: `repair or replace the disk of ${host.host}, which cannot be read` }),
+      ...conversion(host, view.name, view.volumes),
       command: drbdadm(subject === undefined ? 'up' : 'adjust', view.name),
       effect: subject === undefined ? 'starts the resource' : `starts ${listed(missing)}`,
     },
@@ -114,7 +123,13 @@ export function attach(host: HostState): readonly PlanStep[] {
         ? `repair the disk of ${host.host}, which has failed. If you replace it, keep the old one and ask again`
         : isLasting && `remove the cause. ${deviceRefusalWords(refusal)}`;
     const command = drbdadm('attach', volumeName(subject, { volume }));
-    return { where: host.host, ...(first && { first }), command, effect: 'attaches the disk again' };
+    return {
+      where: host.host,
+      ...(first && { first }),
+      ...conversion(host, volumeName(subject, { volume }), [volume]),
+      command,
+      effect: 'attaches the disk again',
+    };
   });
 }
 
