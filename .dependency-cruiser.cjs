@@ -67,6 +67,7 @@ const engineMay = {
   data: ['state', 'uuid', 'size', 'twopc', 'roles'],
   handshake: ['state', 'uuid', 'twopc', 'roles', 'connection'],
   connection: ['state', 'uuid', 'size', 'twopc', 'handshake'],
+  drbd84: ['state', 'uuid', 'size', 'twopc', 'handshake', 'connection'],
 };
 const engineLayers = Object.entries(engineMay).map(([folder, allowed]) => ({
   name: `engine-${folder}`,

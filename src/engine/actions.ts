@@ -14,9 +14,13 @@ import { type NodeMask } from './node-mask';
 import { type Connection, type Device, type Path, type PeerDevice, type Resource } from './objects';
 import { type ErrnoCode } from './ports';
 import { type StateChange } from './state/state-change';
+import { type ChangeWord } from './twopc/change-words';
+import { type ClusterChange } from './twopc/cluster-change';
+import { type ChangeDone } from './twopc/coordinator';
 
 /** Implemented by connection/ and twopc/: asked by state/ and data/. */
 export interface PeerActions {
+  readonly drbd84: Drbd84Actions;
   /** StandAlone -> Unconnected was committed: begin to establish streams. */
   startReceiver(connection: Connection): void;
   /** -> Disconnecting or StandAlone was committed: close, clean up (engine.md 6.1), go StandAlone. */
@@ -70,6 +74,34 @@ export interface PeerActions {
   scheduleEmptyTransaction(resource: Resource, kind: 'lost-peer' | 'primary-resume'): void;
   /** `local-io-error`, `pri-lost`, ...; nothing is awaited unless `done` is given. */
   runHelper(command: string, on: Connection | Device | PeerDevice, done?: (exitCode: number) => void): void;
+}
+
+/** Implemented by drbd84/: asked where `connection.capabilities` say that the peer is DRBD 8.4 (engine.md 18). */
+export interface Drbd84Actions {
+  /** The protocol version has just been agreed. False: the resource needs more than that, which is logged. */
+  accepts(connection: Connection): boolean;
+  /** In place of the connect transaction. */
+  beginConnecting(connection: Connection): void;
+  sendInitialParameters(peerDevice: PeerDevice): void;
+  /** As those of `PeerActions`, but only what DRBD 8.4 expects is sent. */
+  sendUuids(peerDevice: PeerDevice, flags: bigint): void;
+  sendState(peerDevice: PeerDevice): void;
+  /** In place of a two-phase commit. `commit` makes the change here and returns its code. */
+  requestChange(
+    connection: Connection,
+    change: ClusterChange,
+    word: ChangeWord,
+    commit: () => number,
+    done: ChangeDone,
+  ): void;
+  /** In place of the new current UUID of a Primary without data of its own. */
+  awaitUuidOfPeer(peerDevice: PeerDevice, done: (settled: boolean) => void): void;
+  /** Before SyncSource is entered. */
+  storeSyncUuid(peerDevice: PeerDevice, stored: () => void): void;
+  /** *In commit.* SyncSource is entered. */
+  sendSyncUuid(peerDevice: PeerDevice): void;
+  /** In place of entering SyncTarget: WFSyncUUID. */
+  awaitSyncUuid(peerDevice: PeerDevice): void;
 }
 
 /** Writes on their way: transfer log, epochs, positions in the stream (data/writes). */
@@ -219,8 +251,11 @@ export interface ResyncActions {
   startFullSync(peerDevice: PeerDevice): void;
   /** Sync was entered: `Began resync as ...`; on a target requests are scheduled (2.7 step 4o). */
   beginResync(peerDevice: PeerDevice): void;
-  /** We are Behind, and the peer has become SyncSource (10.9). `done`: its writes may be taken again. */
-  catchUpFromBehind(peerDevice: PeerDevice, done: () => void): void;
+  /**
+   * We are Behind, and the peer has become SyncSource (10.9). `done`: its writes may be taken again. DRBD 8.4 starts
+   * every resync this way, also from WFSyncUUID: `adoptUuid` runs just before the disk becomes Inconsistent.
+   */
+  catchUpFromBehind(peerDevice: PeerDevice, done: () => void, adoptUuid?: () => void): void;
   /** The target announced the end of the resync we are source of, with its disk state from now on (5.6 step 3, 12.6). */
   peerFinishedResync(peerDevice: PeerDevice, peerDisk: DiskState): void;
   /** The VerifyS side announced the end of a verify (5.6 step 4). */

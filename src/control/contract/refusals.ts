@@ -9,6 +9,8 @@ export const connectionRefusals = {
   'cannot-listen': { text: 'text' },
   tls: { text: 'text' },
   'protocol-version': { text: 'text' },
+  /** The peer is DRBD 8.4, which cannot do what the resource needs. */
+  drbd84: { text: 'text', remedy: 'text' },
   'peer-node-id': { presented: 'number', configured: 'number' },
   'own-node-id': { expected: 'number', configured: 'number' },
   'wrong-secret': {},

@@ -38,6 +38,8 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
         words: `the hosts have no usable protocol version in common (${refusal.text})`,
         first: `upgrade the older one of ${host} and ${peer}`,
       };
+    case 'drbd84':
+      return { words: `the peer runs DRBD 8 (${refusal.text})`, first: refusal.remedy };
     case 'peer-node-id':
       return {
         words: `the node-id of the peer differs from the one configured here (${refusal.presented}, not ${refusal.configured})`,
@@ -88,6 +90,7 @@ type SetupKind =
   | 'cannot-listen'
   | 'tls'
   | 'protocol-version'
+  | 'drbd84'
   | 'peer-node-id'
   | 'own-node-id'
   | 'wrong-secret'

@@ -27,6 +27,7 @@ import { createConnection, createPath, destroyConnection, destroyPath } from './
 import { disconnect } from './disconnect';
 import { forgetRefusalOnConnect } from '../refusals';
 import { connectionNameRefusal, netOptionRefusals } from '../../control/contract/option-refusals';
+import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
 
 interface Refusal {
   readonly code: number;
@@ -87,6 +88,8 @@ export function newPeer(host: Host, request: NewPeer, answer: Answer): void {
     const text = `Connection for peer node id ${peerNodeId} already exists`;
     return answer(refuse(ErrorCode.InvalidRequest, text));
   }
+  if (peerWith84(resource) !== undefined)
+    return answer(refuse(ErrorCode.InvalidRequest, limitText(SECOND_PEER)));
   if (resource.devices.some(goesWithoutBitmap)) {
     const text = 'Cannot add a peer while having a disk without an allocated bitmap';
     return answer(refuse(ErrorCode.InvalidRequest, text));
@@ -115,12 +118,16 @@ export function changeNetOptions(host: Host, request: ChangeNetOptions, answer: 
   connection.options = options;
   tuneStreams(connection);
   if (connection.now.cstate >= ConnectionState.Connected) {
-    sendProtocol(connection, true);
+    if (connection.capabilities.asksForAcks) sendProtocol(connection, true);
     for (const peerDevice of connection.peerDevices) host.peerActions.sendSyncParameters(peerDevice);
   }
   answer(OK);
 }
 function checkRunning(connection: Connection, options: NetOptions): Refusal | undefined {
+  const isFixed = connection.now.cstate === ConnectionState.Connected && !connection.capabilities.asksForAcks;
+  const agreed = ['protocol', 'allowTwoPrimaries', 'dataIntegrityAlg'] as const;
+  if (isFixed && agreed.some((name) => options[name] !== connection.options[name]))
+    return { code: ErrorCode.NeedProtocol100 };
   const repls = connection.peerDevices.map((peerDevice) => peerDevice.now.repl);
   const resyncing = repls.some(
     (repl) => repl === ReplicationState.SyncSource || repl === ReplicationState.SyncTarget,

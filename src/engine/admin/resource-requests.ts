@@ -19,6 +19,7 @@ import { createResource, destroyConnection, destroyDevice, destroyResource } fro
 import { disconnect } from './disconnect';
 import { detach } from './detach';
 import { resourceNameRefusal } from '../../control/contract/option-refusals';
+import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
 
 export function newResource(host: Host, request: NewResource, answer: Answer): void {
   const { resource: name, nodeId } = request;
@@ -48,7 +49,10 @@ export function changeResourceOptions(host: Host, request: ChangeResourceOptions
   if ('reply' in lookup) return answer(lookup.reply);
   const resource = lookup.found;
   const base = request.setDefaults ? undefined : resource.options;
-  resource.options = resourceOptions(request.options, base);
+  const options = resourceOptions(request.options, base);
+  const limit = peerWith84(resource) && quorumLimit(options);
+  if (limit !== undefined) return answer(refuse(ErrorCode.InvalidRequest, limitText(limit)));
+  resource.options = options;
   changeState(resource, { tag: 'resource-options', hard: true, forceRecalc: true }, () => undefined);
   answer(OK);
 }

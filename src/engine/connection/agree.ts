@@ -10,6 +10,7 @@ import { logLine } from '../state/object-log';
 import { packetSpec } from '../../wire/packet-table';
 import { offerTo } from './offer';
 import { noteRefusal } from '../refusals';
+import { capabilitiesOf } from '../capabilities';
 
 /** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
 export type AgreeStep = 'go-on' | 'give-up' | 'retry';
@@ -44,31 +45,12 @@ export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTIO
     noteRefusal(connection, { kind: 'protocol-version', text: agreement.reason });
     return 'give-up';
   }
-  const { nodeId } = connection.resource;
-  if (packet.senderNodeId !== connection.peerNodeId) {
-    noteRefusal(connection, {
-      kind: 'peer-node-id',
-      presented: packet.senderNodeId,
-      configured: connection.peerNodeId,
-    });
-    logLine(
-      connection,
-      'error',
-      `Peer presented a node_id of ${packet.senderNodeId} instead of ${connection.peerNodeId}`,
-    );
-    return 'retry';
-  }
-  if (packet.receiverNodeId !== nodeId) {
-    noteRefusal(connection, { kind: 'own-node-id', expected: packet.receiverNodeId, configured: nodeId });
-    logLine(
-      connection,
-      'error',
-      `Peer expects me to have a node_id of ${packet.receiverNodeId} instead of ${nodeId}`,
-    );
-    return 'retry';
-  }
+  // DRBD 8.4 has no node ids.
+  const { speaks84 } = capabilitiesOf(agreement.protocol);
+  if (!speaks84 && !hasExpectedNodeIds(connection, packet)) return 'retry';
   connection.agreedProtocol = agreement.protocol;
   connection.agreedFeatures = agreement.features;
+  if (speaks84 && !connection.resource.host.peerActions.drbd84.accepts(connection)) return 'give-up';
   connection.link.setContext(agreement);
   logLine(
     connection,
@@ -84,6 +66,33 @@ export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTIO
     `Feature flags enabled on protocol level: 0x${agreement.features.toString(16)}${names.join('') || ' none'}`,
   );
   return 'go-on';
+}
+
+function hasExpectedNodeIds(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATURES'>): boolean {
+  const { nodeId } = connection.resource;
+  if (packet.senderNodeId !== connection.peerNodeId) {
+    noteRefusal(connection, {
+      kind: 'peer-node-id',
+      presented: packet.senderNodeId,
+      configured: connection.peerNodeId,
+    });
+    logLine(
+      connection,
+      'error',
+      `Peer presented a node_id of ${packet.senderNodeId} instead of ${connection.peerNodeId}`,
+    );
+    return false;
+  }
+  if (packet.receiverNodeId !== nodeId) {
+    noteRefusal(connection, { kind: 'own-node-id', expected: packet.receiverNodeId, configured: nodeId });
+    logLine(
+      connection,
+      'error',
+      `Peer expects me to have a node_id of ${packet.receiverNodeId} instead of ${nodeId}`,
+    );
+    return false;
+  }
+  return true;
 }
 
 /** A packet that is not the one this step needs. */

@@ -17,6 +17,7 @@ import { lacksOurWrites } from '../state/unshared-writes';
 import { sameUuid } from '../uuid/lineage';
 import { resolvedCurrent } from '../uuid/own-uuids';
 import { predecessorOfUnused } from '../uuid/unused-uuids';
+import { type PacketOf } from '../../wire/packets';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -25,7 +26,7 @@ export function sendSyncParameters(peerDevice: PeerDevice): void {
   const { connection, device } = peerDevice;
   const options = device.backing === undefined ? DEFAULTS : peerDevice.options;
   connection.link.sendData({
-    type: 'P_SYNC_PARAM89',
+    type: connection.capabilities.comparesChecksums ? 'P_SYNC_PARAM89' : 'P_SYNC_PARAM',
     volume: device.vnr,
     resyncRate: options.resyncRate,
     verifyAlg: connection.options.verifyAlg,
@@ -41,11 +42,15 @@ export function sendSyncParameters(peerDevice: PeerDevice): void {
 
 /** `room`: sectors, where other hosts allow less than our disk does. */
 export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: number): void {
+  peerDevice.connection.link.sendData(sizesPacket(peerDevice, ddsFlags, room));
+}
+
+export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number, room?: number): PacketOf<'P_SIZES'> {
   const { connection, device } = peerDevice;
   const disk = device.backing;
   const blockSize = disk?.dataDisk.blockSize ?? device.options.blockSize;
   const wsame = (connection.agreedFeatures & FEATURE.WSAME) !== 0;
-  connection.link.sendData({
+  return {
     type: 'P_SIZES',
     volume: device.vnr,
     diskSize: room ?? disk?.maxSectors ?? 0,
@@ -67,11 +72,11 @@ export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: numbe
           bitmapBlockShift: 0,
         }
       : null,
-  });
+  };
 }
 
 /** Flags that hold by themselves; `extra` says why this packet is sent (engine.md 4.10). */
-function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigint): bigint {
+export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigint): bigint {
   const { device, connection } = peerDevice;
   let flags = extra | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES;
   const metaFlags = device.backing?.superblock.flags ?? 0;
@@ -218,7 +223,9 @@ export function sendRole(connection: Connection): void {
 
 /** Everything of one volume, in the order of the handshake (wire-protocol.md 7.10). */
 export function sendInitialParameters(peerDevice: PeerDevice): void {
-  const { connection, device } = peerDevice;
+  const { connection, device, resource } = peerDevice;
+  if (connection.capabilities.speaks84)
+    return resource.host.peerActions.drbd84.sendInitialParameters(peerDevice);
   sendSyncParameters(peerDevice);
   if (connection.agreedFeatures & FEATURE.RESYNC_WITHOUT_REPLICATION) {
     const enable = peerDevice.options.resyncWithoutReplication ? 0 : 1;

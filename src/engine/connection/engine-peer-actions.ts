@@ -1,7 +1,7 @@
 /** `PeerActions` on real connections: the meeting point of receiver, announcements, pings and transactions. */
 import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { type PeerActions } from '../actions';
+import { type Drbd84Actions, type PeerActions } from '../actions';
 import { yieldToNewerData } from '../handshake/force-secondary';
 import { tryToGetResync } from '../handshake/get-resync';
 import { seekSource } from '../handshake/seek-source';
@@ -28,7 +28,7 @@ import {
 import { beginConnecting } from './connect-transaction';
 import { evaluateFencing, fenceAll } from './fencing';
 import { requestPing } from './keep-alive';
-import { type HandlerTable } from './packet-handler';
+import { type HandlerTables } from './packet-handler';
 import { Receiver } from './receiver';
 import { afterLoss, primaryCameBack } from './reconcile';
 import { runHelper } from './run-helper';
@@ -36,11 +36,14 @@ import { runHelper } from './run-helper';
 export class EnginePeerActions implements PeerActions {
   private receiver: Receiver | undefined;
 
+  constructor(readonly drbd84: Drbd84Actions) {}
+
   /** The host exists now; called once, before anything else. */
-  bind(host: Host, handlers: HandlerTable): void {
+  bind(host: Host, handlers: HandlerTables): void {
     this.receiver = new Receiver(host, handlers, {
       onAgreed: (connection) => {
-        if (this.receiver) beginConnecting(this.receiver, connection);
+        if (connection.capabilities.speaks84) this.drbd84.beginConnecting(connection);
+        else if (this.receiver) beginConnecting(this.receiver, connection);
       },
       onPathChanged: (connection, path) => host.notices.pathChanged(connection, path),
       onCleanup: (connection, done) => this.afterLoss(connection, done),
@@ -72,10 +75,11 @@ export class EnginePeerActions implements PeerActions {
   }
 
   sendUuids(peerDevice: PeerDevice, flags: bigint, weakNodes?: NodeMask): void {
-    sendUuids(peerDevice, flags, weakNodes);
+    if (peerDevice.connection.capabilities.speaks84) this.drbd84.sendUuids(peerDevice, flags);
+    else sendUuids(peerDevice, flags, weakNodes);
   }
   sendCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNodes: NodeMask): void {
-    sendCurrentUuid(peerDevice, uuid, weakNodes);
+    if (peerDevice.connection.capabilities.followsNewUuids) sendCurrentUuid(peerDevice, uuid, weakNodes);
   }
   sendSyncParameters(peerDevice: PeerDevice): void {
     const { connection } = peerDevice;
@@ -88,13 +92,16 @@ export class EnginePeerActions implements PeerActions {
     sendSizes(peerDevice, ddsFlags);
   }
   sendState(peerDevice: PeerDevice): void {
-    sendState(peerDevice);
+    if (peerDevice.connection.capabilities.speaks84) this.drbd84.sendState(peerDevice);
+    else sendState(peerDevice);
   }
   sendRole(connection: Connection): void {
-    sendRole(connection);
+    if (!connection.capabilities.speaks84) return sendRole(connection);
+    for (const peerDevice of connection.peerDevices) this.drbd84.sendState(peerDevice);
   }
   sendDagtag(connection: Connection, dagtag: number): void {
-    connection.link.sendData({ type: 'P_DAGTAG', volume: NO_VOLUME, dagtag });
+    if (connection.capabilities.knowsThirdNodes)
+      connection.link.sendData({ type: 'P_DAGTAG', volume: NO_VOLUME, dagtag });
   }
 
   fencePeers(resource: Resource, tag: string, done: (all: boolean) => void): void {

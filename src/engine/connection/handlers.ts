@@ -35,7 +35,7 @@ function undecodable(connection: Connection, packet: Packet | WireFault, stream:
   return peerFault(connection, 'malformed', text);
 }
 
-function onConnection<N extends PacketName>(
+export function onConnection<N extends PacketName>(
   name: N,
   handle: (connection: Connection, packet: PacketOf<N>) => HandlerResult,
 ): [PacketName, ConnectionHandler] {
@@ -49,7 +49,7 @@ function onConnection<N extends PacketName>(
     },
   ];
 }
-function onVolume<N extends PacketName>(
+export function onVolume<N extends PacketName>(
   name: N,
   handle: (peerDevice: PeerDevice, packet: PacketOf<N>) => HandlerResult,
 ): [PacketName, VolumeHandler] {
@@ -90,7 +90,10 @@ function receiveDisconnect(connection: Connection): HandlerResult {
 }
 
 /** Algorithms must match, except for verify, which is only refused when it is asked for (wire-protocol.md 7.4). */
-function receiveSyncParameters(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARAM89'>): HandlerResult {
+export function receiveSyncParameters(
+  peerDevice: PeerDevice,
+  packet: PacketOf<'P_SYNC_PARAM89'>,
+): HandlerResult {
   const { connection } = peerDevice;
   const { options, link } = connection;
   const csumsAlg = plainName(packet.csumsAlg);

@@ -3,7 +3,7 @@ import { type Connection } from '../objects';
 
 /** What this engine speaks: every flag named here works. */
 export const OFFER = {
-  protocolMin: 118,
+  protocolMin: 86,
   protocolMax: 124,
   features:
     FEATURE.TRIM |

@@ -18,3 +18,8 @@ export interface HandlerTable {
   readonly connection: ReadonlyMap<PacketName, ConnectionHandler>;
   readonly volume: ReadonlyMap<PacketName, VolumeHandler>;
 }
+
+export interface HandlerTables {
+  readonly drbd9: HandlerTable;
+  readonly drbd84: HandlerTable;
+}

@@ -66,6 +66,8 @@ export class PeerLink {
   handshakeRetry = false;
   handshakeDisconnect = false;
   sizesError = false;
+  /** DRBD 8.4 was asked to disconnect: the end of its data stream may overtake its reply. */
+  awaitsFarewell = false;
   lastConnectAttempt = 0;
   /** The next attempt waits a second: this one failed in a way that may repeat itself. */
   pauseBeforeRetry = false;

@@ -37,7 +37,7 @@ export interface PeerState {
   readonly pausesResync: boolean;
 }
 
-function parse(connection: Connection, word: number): PeerState {
+export function parseState(connection: Connection, word: number): PeerState {
   const fields = unpackState(stateFromWire(word, connection.agreedProtocol));
   return {
     role: asRole(fields.role),
@@ -50,7 +50,7 @@ function parse(connection: Connection, word: number): PeerState {
 
 /** Without a volume: a demotion. */
 export function receiveRole(connection: Connection, packet: PacketOf<'P_STATE'>): HandlerResult {
-  const { role } = parse(connection, packet.state);
+  const { role } = parseState(connection, packet.state);
   if (role === Role.Secondary && connection.now.cstate === ConnectionState.Connected) {
     changeState(connection.resource, { tag: 'peer-state', hard: true, verbose: true }, () => {
       connection.next.peerRole = Role.Secondary;
@@ -63,7 +63,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   const { connection, resource } = peerDevice;
   if (packet.volume === NO_VOLUME) return receiveRole(connection, packet);
   const connecting = connection.now.cstate < ConnectionState.Connected;
-  const announced = parse(connection, packet.state);
+  const announced = parseState(connection, packet.state);
   if (connecting && !peerDevice.inHandshake) {
     afterAbortedHandshake(peerDevice, announced.disk, announced.role);
     return 'ok';
@@ -132,7 +132,7 @@ function answerAttach(peerDevice: PeerDevice, announced: PeerState): void {
 }
 
 /** A disk that is being attached over there counts as what it will be (5.6 step 2). */
-function settleNegotiating(peerDevice: PeerDevice, announced: PeerState): PeerState {
+export function settleNegotiating(peerDevice: PeerDevice, announced: PeerState): PeerState {
   if (announced.disk !== DiskState.Negotiating) return announced;
   const inconsistent = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.INCONSISTENT) !== 0n;
   const disk = inconsistent ? DiskState.Inconsistent : DiskState.Consistent;

@@ -36,6 +36,7 @@ import {
   type ConnectionHandler,
   type HandlerResult,
   type HandlerTable,
+  type HandlerTables,
   type VolumeHandler,
 } from './packet-handler';
 import { watchSending } from './send-stall';
@@ -72,24 +73,30 @@ interface CommandRow {
   readonly volume: VolumeHandler | undefined;
 }
 
+function rowsOf(handlers: HandlerTable): ReadonlyMap<number, CommandRow> {
+  const rowOf = (name: PacketName): CommandRow => ({
+    name,
+    connection: handlers.connection.get(name),
+    volume: handlers.volume.get(name),
+  });
+  return new Map(PACKET_NAMES.map((name) => [packetSpec(name).number, rowOf(name)]));
+}
+
 export class Receiver {
   private readonly incoming: IncomingStreams;
   private readonly turns: HandshakeTurns;
   private readonly rows: ReadonlyMap<number, CommandRow>;
+  private readonly rows84: ReadonlyMap<number, CommandRow>;
 
   constructor(
     private readonly host: Host,
-    handlers: HandlerTable,
+    handlers: HandlerTables,
     private readonly events: ReceiverEvents,
   ) {
     this.incoming = new IncomingStreams(host);
     this.turns = new HandshakeTurns(host.ports.scheduler);
-    const rowOf = (name: PacketName): CommandRow => ({
-      name,
-      connection: handlers.connection.get(name),
-      volume: handlers.volume.get(name),
-    });
-    this.rows = new Map(PACKET_NAMES.map((name) => [packetSpec(name).number, rowOf(name)]));
+    this.rows = rowsOf(handlers.drbd9);
+    this.rows84 = rowsOf(handlers.drbd84);
   }
 
   /** Unconnected was committed. */
@@ -316,11 +323,11 @@ export class Receiver {
       const text = error === 0 ? 'sock was shut down by peer' : 'sock was reset by peer';
       logLine(connection, 'info', text);
     }
-    if (connection.link.phase === 'running' || connection.link.phase === 'cleanup') {
-      this.fail(connection, ConnectionState.BrokenPipe);
-    } else {
-      this.retry(connection);
-    }
+    const { link, options } = connection;
+    const fail = (): void => this.fail(connection, ConnectionState.BrokenPipe);
+    if (link.phase !== 'running' && link.phase !== 'cleanup') this.retry(connection);
+    else if (link.awaitsFarewell) this.limitDataWait(connection, options.pingTimeout * 100, fail);
+    else fail();
   }
   private onControlClosed(connection: Connection): void {
     if (connection.link.phase !== 'running') {
@@ -429,7 +436,7 @@ export class Receiver {
   // --- packets
 
   private dispatch(connection: Connection, reader: PacketReader, onError: ConnectionState): void {
-    const row = this.rows.get(reader.command);
+    const row = (connection.capabilities.speaks84 ? this.rows84 : this.rows).get(reader.command);
     if (row === undefined) return;
     const { name } = row;
     let result: HandlerResult;

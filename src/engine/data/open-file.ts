@@ -1,5 +1,5 @@
 /** An open device: the upper edge of the engine (engine.md 8.2, application-io.ts). */
-import { largestRequest } from '../size/device-limits';
+import { largestDiscard, largestRequest } from '../size/device-limits';
 import { findExtents } from './reads/find-extents';
 import { type Extent, type IoWaiter, type Opener, type OpenerIdentity } from '../application-io';
 import { type Device } from '../objects';
@@ -8,9 +8,6 @@ import { AppFlush } from './writes/app-flush';
 import { ReadRequest, startRead } from './reads/read-request';
 import { startWrite, writeFlow } from './writes/admit-write';
 import { type WriteOperation, WriteRequest } from './writes/write-request';
-
-/** Bytes of one request: what fits into a packet. */
-const MAX_DISCARD = 128 << 20;
 
 /** What an opener asks of the device as a whole; device-export.ts. */
 export interface OpenFileOwner {
@@ -73,8 +70,9 @@ export class OpenFile implements Opener {
     // Sizes are whole sectors; what does not fill one at the ends stays as it is for a discard.
     const first = operation === 'discard' ? Math.ceil(offset / 512) * 512 : offset;
     const end = operation === 'discard' ? Math.floor((offset + length) / 512) * 512 : offset + length;
-    for (let at = first; at < end; at += MAX_DISCARD) {
-      const request = this.writeRequest(operation, at, Math.min(MAX_DISCARD, end - at), io);
+    const most = largestDiscard(this.device);
+    for (let at = first; at < end; at += most) {
+      const request = this.writeRequest(operation, at, Math.min(most, end - at), io);
       request.mayUnmap = mayUnmap;
       inTurn(request, startWrite);
     }

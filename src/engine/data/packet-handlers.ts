@@ -19,7 +19,7 @@ import { type Connection, type PeerDevice } from '../objects';
 import { peerFault, type PeerFault } from '../peer-fault';
 import { receiveBitmapPiece } from './resync/bitmap-exchange';
 import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
-import { integrityDigest, sendBlockAck } from './packet-sender';
+import { ackFlagsOf, integrityDigest, sendBlockAck } from './packet-sender';
 import { positionWentBack } from './resync/dagtag-dependency';
 import { dagtagReached, type ReadPurpose, type RequestedBlock, serveRead } from './reads/peer-read';
 import { markedByPeer } from './marks/peer-marks';
@@ -104,7 +104,9 @@ const handleData: VolumeRow = [
   'P_DATA',
   (peerDevice, reader) => {
     readDataHead(reader.view, reader.payloadAt, head);
-    const { sector, idHigh, idLow, flags } = head;
+    const { sector, idHigh, idLow } = head;
+    const { capabilities, options } = peerDevice.connection;
+    const flags = capabilities.asksForAcks ? head.flags : head.flags | ackFlagsOf(options.protocol);
     if (!(sector >= 0)) return badNumber(peerDevice, 'P_DATA');
     const data = checkedData(
       peerDevice,

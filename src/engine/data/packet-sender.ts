@@ -106,18 +106,25 @@ export function sendDataPacket(
 
 /** The predecessor's dagtag, unless the peer computes it itself. */
 export function sendDagtagIfNeeded(connection: Connection, dagtag: number): void {
-  if (connection.io.sentDagtag === dagtag) return;
+  if (connection.io.sentDagtag === dagtag || !connection.capabilities.knowsThirdNodes) return;
   connection.io.sentDagtag = dagtag;
   connection.link.sendData({ type: 'P_DAGTAG', volume: NO_VOLUME, dagtag });
 }
 
+/** Before protocol 100 the configured protocol alone says how a write is acknowledged. */
+export const ackFlagsOf = (protocol: 'A' | 'B' | 'C'): number =>
+  protocol === 'C' ? DP.SEND_WRITE_ACK : protocol === 'B' ? DP.SEND_RECEIVE_ACK : 0;
+
 /** Flags of a write (wire-protocol.md 8.1, 8.4). */
 export function writeFlags(peerDevice: PeerDevice, request: WriteRequest, settlesMarks = false): number {
   const { repl } = peerDevice.now;
-  const { protocol } = peerDevice.connection.options;
+  const { options, capabilities } = peerDevice.connection;
+  const { protocol } = options;
   let flags = DP.RW_SYNC | (request.fua ? DP.FUA : 0);
   const syncing =
     settlesMarks || (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT);
+  if (!capabilities.asksForAcks)
+    return flags | ackFlagsOf(protocol) | (syncing && protocol === 'C' ? DP.MAY_SET_IN_SYNC : 0);
   if (syncing) flags |= DP.MAY_SET_IN_SYNC | DP.SEND_WRITE_ACK;
   if (protocol === 'C') flags |= DP.SEND_WRITE_ACK;
   else if (protocol === 'B' && !syncing) flags |= DP.SEND_RECEIVE_ACK;
@@ -170,5 +177,6 @@ export function sendWrite(peerDevice: PeerDevice, request: WriteRequest, flags: 
 /** P_OUT_OF_SYNC for a range of at most 4 GiB. */
 export function sendOutOfSync(peerDevice: PeerDevice, sector: number, sectors: number): void {
   const { connection, device } = peerDevice;
+  if (!connection.capabilities.pullsAhead) return;
   connection.link.sendData({ type: 'P_OUT_OF_SYNC', volume: device.vnr, sector, size: sectors * 512 });
 }

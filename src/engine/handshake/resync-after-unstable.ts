@@ -20,6 +20,8 @@ import { compareWhileConnected } from './sync-handshake';
 export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boolean): void {
   const { device, now, resource } = peerDevice;
   if (device.now.disk < DiskState.Inconsistent || now.pdsk < DiskState.Inconsistent) return;
+  // DRBD 8.4 is made to compare in another way (drbd84/offer-resync.ts).
+  if (peerDevice.connection.capabilities.speaks84) return;
   // The resync that follows brings all that differs.
   if (isAheadOrBehind(now.repl)) return;
   const repl = compareWhileConnected(peerDevice, disklessPrimary);

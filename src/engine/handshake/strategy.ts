@@ -9,7 +9,7 @@ export type Strategy =
   | { readonly kind: 'split-brain-disconnect' }
   | { readonly kind: 'unrelated-data' }
   | { readonly kind: 'retry-connect' }
-  | { readonly kind: 'requires-proto'; readonly protocol: 91 | 96 | 124 }
+  | { readonly kind: 'requires-proto'; readonly protocol: 91 | 96 | 101 | 124 }
   | { readonly kind: 'sync-target-primary-disconnect' }
   | { readonly kind: 'sync-target-primary-reconnect' };
 

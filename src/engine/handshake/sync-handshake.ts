@@ -166,7 +166,7 @@ function askForMarks({ peerDevice, peerBits, peerDisk }: View): void {
   });
 }
 
-function conclude(view: View, strategy: Strategy): HandshakeResult {
+export function conclude(view: View, strategy: Strategy): HandshakeResult {
   const { peerDevice } = view;
   switch (strategy.kind) {
     case 'retry-connect':

@@ -89,7 +89,7 @@ function missedEndWithoutBits(view: View, { rule }: Decision): Strategy | undefi
   return { kind: 'requires-proto', protocol: 124 };
 }
 
-function solveSplitBrain(view: View, found: Strategy): Strategy {
+export function solveSplitBrain(view: View, found: Strategy): Strategy {
   const { peerDevice } = view;
   const { connection, resource } = peerDevice;
   const { options } = connection;
@@ -190,7 +190,7 @@ function discardMyData(view: View, strategy: Strategy): Strategy {
   return other;
 }
 
-function refuseTargetAsPrimary(view: View, decision: Decision, strategy: Strategy): Strategy {
+export function refuseTargetAsPrimary(view: View, decision: Decision, strategy: Strategy): Strategy {
   const { peerDevice } = view;
   const { resource, connection, device } = peerDevice;
   if (strategy.kind !== 'target' || strategy.how === 'if-both-failed') return strategy;

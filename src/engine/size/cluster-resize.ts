@@ -53,12 +53,21 @@ function hasOlderData(peerDevice: PeerDevice): boolean {
 }
 
 export function applyAgreedSize(device: Device, agreed: AgreedSize): void {
+  if (adoptAgreedSize(device, agreed))
+    for (const peerDevice of device.peerDevices) resyncNewStorage(peerDevice, agreed);
+}
+
+/** True: there is new storage to resync. */
+export function adoptAgreedSize(
+  device: Device,
+  agreed: Pick<AgreedSize, 'size' | 'userSize' | 'ddsFlags'>,
+): boolean {
   const { backing, resource } = device;
   const { host } = resource;
   const grown = agreed.size > device.size;
   const resync = (agreed.ddsFlags & DDS.NO_RESYNC) === 0;
   if (device.diskOptions !== undefined) device.diskOptions = { ...device.diskOptions, size: agreed.userSize };
-  if (agreed.size === device.size) return;
+  if (agreed.size === device.size) return false;
   if (backing !== undefined) host.dataActions.resizeBitmap(device, agreed.size, grown && resync);
   device.size = agreed.size;
   logLine(device, 'info', `size = ${sizeText(agreed.size)}`);
@@ -70,12 +79,8 @@ export function applyAgreedSize(device: Device, agreed: AgreedSize): void {
     if (sizes.maxSize > 0) sizes.maxSize = Math.max(sizes.maxSize, agreed.size);
   host.deviceResized(device);
   host.notices.deviceChanged(device);
-  if (!grown) return;
-  if (!resync) {
-    logLine(device, 'info', 'Resync of new storage suppressed with --assume-clean');
-    return;
-  }
-  for (const peerDevice of device.peerDevices) resyncNewStorage(peerDevice, agreed);
+  if (grown && !resync) logLine(device, 'info', 'Resync of new storage suppressed with --assume-clean');
+  return grown && resync;
 }
 
 function resyncNewStorage(peerDevice: PeerDevice, agreed: AgreedSize): void {

@@ -3,6 +3,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type Device } from '../objects';
 import { type DeviceOptions } from '../options';
 import { type DeviceChange } from '../state/state-change';
+import { FEATURE, LIMIT, maxBioSize as packetLimit, maxDiscardSize } from '../../wire/features';
 
 const LARGEST_BLOCK = 4096;
 const NOT_CONFIGURED = 0xffffffff;
@@ -20,10 +21,26 @@ export function logicalBlockSize({ options, backing, peerDevices }: Device): num
 
 /** max-bio-size in whole blocks: larger reads and writes are split. */
 export function largestRequest(device: Device): number {
-  const { maxBioSize } = device.options;
+  let { maxBioSize } = device.options;
+  for (const { connection } of device.peerDevices)
+    maxBioSize = Math.min(maxBioSize, packetLimit(connection.agreedProtocol));
   if (maxBioSize % LARGEST_BLOCK === 0) return maxBioSize;
   const block = logicalBlockSize(device);
   return Math.max(block, maxBioSize - (maxBioSize % block));
+}
+
+/** A peer without P_TRIM is sent zeros. */
+export function largestDiscard({ peerDevices }: Device): number {
+  let most: number = LIMIT.MAX_DISCARD;
+  for (const { connection } of peerDevices) {
+    const { agreedFeatures, agreedProtocol, capabilities } = connection;
+    if (!capabilities.speaks84) continue;
+    most = Math.min(
+      most,
+      agreedFeatures & FEATURE.TRIM ? maxDiscardSize(agreedFeatures) : packetLimit(agreedProtocol),
+    );
+  }
+  return most;
 }
 
 /** Exports hear of it when a disk with large sectors comes or goes. */

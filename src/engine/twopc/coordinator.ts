@@ -22,6 +22,7 @@ import {
 } from './twopc-state';
 import { DDS, type PacketOf } from '../../wire/packets';
 import { TWOPC_FLAG } from '../../wire/twopc';
+import { whenStateChanges } from '../state/waiters';
 
 export type ChangeDone = (code: number, infoTexts: readonly string[]) => void;
 
@@ -72,6 +73,10 @@ function startNext(resource: Resource): void {
   resource.host.ports.scheduler.soon({ run: () => next.begin() });
 }
 
+/** No transaction covers the handshake with DRBD 8.4, and what it was told must hold until that is over. */
+const isComparing84 = ({ capabilities, peerDevices }: Connection): boolean =>
+  capabilities.speaks84 && peerDevices.some(({ inHandshake }) => inHandshake);
+
 export class LocalTransaction {
   tid = 0;
   /** The PREPAREs are out and no verdict has been given. */
@@ -97,6 +102,8 @@ export class LocalTransaction {
   begin(): void {
     if (this.finished) return;
     const { twopc } = this.resource;
+    if (this.change.kind !== 'disconnect' && this.resource.connections.some(isComparing84))
+      return this.waitForHandshake();
     if (this.change.resize !== undefined) {
       if (twopc.remote !== undefined) this.waitForRemote();
       else this.prepare();
@@ -111,7 +118,7 @@ export class LocalTransaction {
     });
     if (code < StateCode.Success) return this.finish(code);
     if (code === StateCode.NothingToDo && !clusterWide) return this.finish(code);
-    if (!clusterWide) return this.commitLocally('local');
+    if (!clusterWide) return this.commitLocally();
     if (twopc.remote !== undefined) return this.waitForRemote();
     if (this.change.kind === 'connect' && isBetweenGenerations(this.resource))
       return this.retryOrFinish(StateCode.ConcurrentStateChange, false);
@@ -141,6 +148,23 @@ export class LocalTransaction {
     });
   }
 
+  private waitForHandshake(): void {
+    whenStateChanges(this.resource, () => {
+      if (this.resource.connections.some(isComparing84)) return false;
+      this.begin();
+      return true;
+    });
+  }
+
+  private askDrbd84(peer: Connection, reachable: NodeMask): void {
+    const { drbd84 } = this.resource.host.peerActions;
+    const commit = (): number => this.changeLocally(reachable);
+    drbd84.requestChange(peer, this.change, this.word, commit, (code, infoTexts) => {
+      this.infoTexts = [...infoTexts];
+      this.retryOrFinish(code, false);
+    });
+  }
+
   private prepare(): void {
     const { resource, change } = this;
     const { ports } = resource.host;
@@ -165,7 +189,8 @@ export class LocalTransaction {
       this.outcome.reachable &= ~nodeBit(target.peerNodeId);
     }
     const peers = resource.connections.filter((connection) => hasNode(reach, connection.peerNodeId));
-    if (peers.length === 0) return this.commitLocally('local', reach);
+    if (peers.length === 0) return this.commitLocally(reach);
+    if (peers[0]?.capabilities.speaks84) return this.askDrbd84(peers[0], this.outcome.reachable);
     this.logPreparing();
     this.preparing = true;
     if (target !== undefined) {
@@ -449,15 +474,17 @@ export class LocalTransaction {
   }
 
   /** `reachable`: nobody else is; this node is alone from now on (engine.md 7.6). */
-  private commitLocally(phase: 'local', reachable?: NodeMask): void {
+  private commitLocally(reachable?: NodeMask): void {
+    this.finish(this.changeLocally(reachable));
+  }
+
+  private changeLocally(reachable: NodeMask | undefined): number {
     const { resize } = this.change;
     const options = { ...this.change.options, ...(reachable !== undefined && { reachable }) };
-    if (resize !== undefined) {
-      resize.alone();
-      return this.finish(StateCode.Success);
-    }
-    const code = changeState(this.resource, options, () => this.change.edit(phase, undefined));
-    this.finish(code);
+    if (resize === undefined)
+      return changeState(this.resource, options, () => this.change.edit('local', undefined));
+    resize.alone();
+    return StateCode.Success;
   }
 
   // --- the end

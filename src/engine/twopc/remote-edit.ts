@@ -139,7 +139,7 @@ function editFarAway(edit: RemoteEdit, phase: ChangePhase, outcome: ClusterOutco
 }
 
 /** Who leaves says Outdated for all volumes: that means nothing to those that are worse or have no disk. */
-const outdatedOr = (word: number, disk: DiskState): DiskState =>
+export const outdatedOr = (word: number, disk: DiskState): DiskState =>
   word === DiskState.Outdated && disk < DiskState.Outdated ? disk : asDiskState(word);
 
 /** A change of our direct neighbour: role, disk, connection, replication. */

@@ -20,7 +20,8 @@ const isOverdue = ({ options: { koCount, timeout } }: Connection, milliseconds: 
   koCount > 0 && milliseconds >= koCount * timeout * 100;
 
 /** The target of a third node's resync may still count as UpToDate here (engine.md 5.6 step 6). It takes the UUID when that resync ends. */
-const isFollower = ({ now, reportedDisk }: PeerDevice): boolean =>
+const isFollower = ({ now, reportedDisk, connection }: PeerDevice): boolean =>
+  connection.capabilities.followsNewUuids &&
   now.repl === ReplicationState.Established &&
   now.pdsk === DiskState.UpToDate &&
   reportedDisk !== DiskState.Inconsistent;

@@ -14,7 +14,14 @@ import { whenClusterHasAnswered, whenClusterKnows } from './await-cluster';
 import { whenFollowed } from './await-followers';
 import { markDirty, rememberCurrent, setCurrentUuid, superblockOf } from './generation';
 import { sameUuid } from './lineage';
-import { hasOwnData, isCurrentUnnamed, isNeededOnDisk, needsNewCurrentUuid, servesData } from './node-data';
+import {
+  hasOwnData,
+  isCurrentUnnamed,
+  isNeededOnDisk,
+  needsNewCurrentUuid,
+  peerKeepingItsUuid,
+  servesData,
+} from './node-data';
 import { noteNewCurrentUuid } from './note-node-data';
 import { rotateIntoBitmapSlots } from './rotate';
 import { beginToUse, noteUnusedOnDisk, noteUnusedWithoutDisk, skippedUuids } from './unused-uuids';
@@ -43,11 +50,11 @@ export function newCurrentUuid(device: Device, forced: boolean, done: Settled = 
     });
     return;
   }
-  if (hasOwnData(device)) {
-    newCurrentOnDisk(device, forced, done);
-  } else {
-    done(newCurrentWithoutDisk(device));
-  }
+  const peer = peerKeepingItsUuid(device);
+  if (hasOwnData(device)) newCurrentOnDisk(device, forced, done);
+  else if (peer !== undefined && servesData(peer))
+    resource.host.peerActions.drbd84.awaitUuidOfPeer(peer, done);
+  else done(newCurrentWithoutDisk(device));
 }
 
 function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void {

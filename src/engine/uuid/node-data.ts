@@ -31,9 +31,27 @@ export const needsNewCurrentUuid = (device: Device): boolean =>
 
 // --- by our own disk
 
-export const isNeededOnDisk = (device: Device): boolean =>
-  isDay0(superblockOf(device)) ||
-  otherNodes(device).some((node) => dataByOwnDisk(device, node) === 'maybe-current');
+export function isNeededOnDisk(device: Device): boolean {
+  const peer = peerKeepingItsUuid(device);
+  if (peer !== undefined) return isNeededBeside(peer);
+  return (
+    isDay0(superblockOf(device)) ||
+    otherNodes(device).some((node) => dataByOwnDisk(device, node) === 'maybe-current')
+  );
+}
+
+/** A connected DRBD 8.4. It is the only peer. */
+export const peerKeepingItsUuid = ({ peerDevices }: Device): PeerDevice | undefined =>
+  peerDevices.find(
+    ({ now, connection }) => now.repl > ReplicationState.Off && !connection.capabilities.followsNewUuids,
+  );
+
+/** As long as it gets our writes, or is being resynced to our UUID, a new one would part the two disks for nothing. */
+function isNeededBeside(peer: PeerDevice): boolean {
+  const { repl } = peer.now;
+  if (repl !== ReplicationState.Ahead && (repl > ReplicationState.Established || follows(peer))) return false;
+  return dataByOwnDisk(peer.device, peer.peerNodeId) === 'maybe-current';
+}
 
 /** A node may have the current UUID, and no bitmap UUID is going to name it: only the history will. */
 export const isCurrentUnnamed = (device: Device): boolean =>

@@ -162,7 +162,7 @@ function tellLeftBehind({ device, peerNodeId }: PeerDevice, { currentUuid, nodeM
 }
 
 /** `new-current-uuid --clear-bitmap` on the peer: both disks are declared equal. */
-function skipsInitialSync(peerDevice: PeerDevice, received: PeerUuids): boolean {
+export function skipsInitialSync(peerDevice: PeerDevice, received: PeerUuids): boolean {
   return (
     peerDevice.now.repl === ReplicationState.Established &&
     (received.flags & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n &&
@@ -170,7 +170,7 @@ function skipsInitialSync(peerDevice: PeerDevice, received: PeerUuids): boolean 
   );
 }
 
-function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): void {
+export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): void {
   const { device, resource } = peerDevice;
   const { dataActions, peerActions } = resource.host;
   logLine(device, 'info', 'Accepted new current UUID, preparing to skip initial sync');

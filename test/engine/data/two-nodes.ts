@@ -29,6 +29,7 @@ import { packetNameOf } from '../../../src/wire/packet-table';
 import { type Packet } from '../../../src/wire/packets';
 import { createMetaData, OneDisk } from './fake-backing';
 import { type FakeClock, FakeDisk } from './fake-machine';
+import { drbd84Actions } from '../../../src/engine/drbd84/drbd84-actions';
 
 const FEATURES = FEATURE.TRIM | FEATURE.WSAME | FEATURE.WZEROES | FEATURE.RESYNC_DAGTAG | FEATURE.TWOPC_V2;
 const NOWHERE: Endpoint = { family: 'ipv4', host: '127.0.0.1', port: 1 };
@@ -121,6 +122,7 @@ export class Node {
     const soon = (call: () => void): void => this.clock.soon({ run: call });
     const nothing = (): void => undefined;
     return {
+      drbd84: drbd84Actions,
       startReceiver: nothing,
       stopReceiver: nothing,
       restartReceiver: nothing,

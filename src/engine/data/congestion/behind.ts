@@ -14,12 +14,17 @@ const BUSY_MILLISECONDS = 10;
  * The peer has become SyncSource, and its next packets may be writes. They are not read until before-resync-target has seen the consistent
  * disk, and the meta-data say Inconsistent. `done` is called in any case, unless the connection ends.
  */
-export function catchUpFromBehind(peerDevice: PeerDevice, done: () => void): void {
+export function catchUpFromBehind(
+  peerDevice: PeerDevice,
+  done: () => void,
+  adoptUuid = (): void => adoptInitialUuid(peerDevice),
+): void {
   const { device, resource, connection } = peerDevice;
+  const { repl } = peerDevice.now;
   const { life } = connection.io;
   const step = (next: () => void) => (): void => {
     if (life !== connection.io.life) return;
-    if (peerDevice.now.repl === ReplicationState.Behind && device.backing !== undefined) next();
+    if (peerDevice.now.repl === repl && device.backing !== undefined) next();
     else done();
   };
   const awaitOldWrites = step(() => {
@@ -33,14 +38,23 @@ export function catchUpFromBehind(peerDevice: PeerDevice, done: () => void): voi
     device.backing.writeAll(new WhenDone(becomeTarget));
   });
   const becomeTarget = step(() => {
-    adoptInitialUuid(peerDevice);
-    changeState(resource, { hard: true, verbose: true, tag: 'resync-after-behind' }, () => {
-      device.next.disk = DiskState.Inconsistent;
-    });
-    changeState(resource, { hard: true, verbose: true, tag: 'postponed-resync' }, () => {
-      peerDevice.next.repl = ReplicationState.SyncTarget;
-      peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
-    });
+    adoptUuid();
+    const isBehind = repl === ReplicationState.Behind;
+    changeState(
+      resource,
+      { hard: true, verbose: true, tag: isBehind ? 'resync-after-behind' : 'peer-sync-uuid' },
+      () => {
+        device.next.disk = DiskState.Inconsistent;
+      },
+    );
+    changeState(
+      resource,
+      { hard: true, verbose: true, tag: isBehind ? 'postponed-resync' : 'peer-sync-uuid' },
+      () => {
+        peerDevice.next.repl = ReplicationState.SyncTarget;
+        peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
+      },
+    );
     afterDeferred(resource, () => resource.host.dataActions.syncMetadata(device, () => done()));
   });
   awaitOldWrites();

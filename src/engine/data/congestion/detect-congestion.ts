@@ -13,6 +13,7 @@ import { pullAhead } from './ahead';
 /** A write was sent to this peer, or has to wait for room. The state changes in a task, since a commit may be what let the write go on. */
 export function watchCongestion({ connection, device }: PeerDevice): void {
   const { io, options, resource } = connection;
+  if (!connection.capabilities.pullsAhead) return;
   if (options.onCongestion === 'block' || io.congestionDue || !thresholdReached(connection, device)) return;
   io.congestionDue = true;
   resource.host.ports.scheduler.soon({

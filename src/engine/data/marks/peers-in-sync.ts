@@ -133,6 +133,7 @@ function announceExtent(about: PeerDevice, sector: number, sectors: number): voi
   const { device, bitmapSlot } = about;
   const { backing } = device;
   if (backing === undefined || bitmapSlot < 0) return;
+  if (isConnected(about.connection) && !about.connection.capabilities.knowsThirdNodes) return;
   if (about.now.repl === ReplicationState.Established && isElsewhere(about)) return;
   const { bitmap, activityLog } = backing;
   // Who has a write in flight, and which slots its bits go to, is known when its extent is released.

@@ -308,6 +308,13 @@ export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
   )
     sendBlockAck(peerDevice, 'P_RS_CANCEL', sector, idHigh, idLow, sectors * 512);
   else if (purpose !== 'application' && repl === ReplicationState.Ahead)
-    sendBlockAck(peerDevice, 'P_RS_CANCEL_AHEAD', sector, idHigh, idLow, sectors * 512);
+    sendBlockAck(
+      peerDevice,
+      peerDevice.connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD',
+      sector,
+      idHigh,
+      idLow,
+      sectors * 512,
+    );
   else new PeerRead(peerDevice, block).start();
 }

@@ -12,7 +12,9 @@ function leads({ device, connection, resource, now }: PeerDevice): boolean {
   const { peerRole } = connection.now;
   if (role !== peerRole) return role === Role.Primary;
   const { disk } = device.now;
-  return disk === now.pdsk ? resource.nodeId < connection.peerNodeId : disk > now.pdsk;
+  if (disk !== now.pdsk) return disk > now.pdsk;
+  // DRBD 8.4 does not ask for it.
+  return connection.capabilities.speaks84 || resource.nodeId < connection.peerNodeId;
 }
 const isIdle = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.Established;
 

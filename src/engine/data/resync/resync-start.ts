@@ -31,6 +31,9 @@ export function watchDecision(peerDevice: PeerDevice): () => boolean {
 
 /** Runs the before-resync helper, then enters the resync unless the connection has gone on without us. */
 export function startResync(peerDevice: PeerDevice, side: 'source' | 'target'): void {
+  const { connection, resource } = peerDevice;
+  if (side === 'target' && connection.capabilities.usesSyncUuid)
+    return resource.host.peerActions.drbd84.awaitSyncUuid(peerDevice);
   if (peerDevice.beforeResyncHandlerDone) {
     enter(peerDevice, side);
     return;
@@ -63,7 +66,10 @@ export function runBeforeResyncHelper(
       });
       return;
     }
-    goOn();
+    if (side === 'target' || !connection.capabilities.usesSyncUuid) return goOn();
+    connection.resource.host.peerActions.drbd84.storeSyncUuid(peerDevice, () =>
+      stands() ? goOn() : overtaken?.(),
+    );
   });
 }
 
@@ -127,10 +133,12 @@ export function initialiseResync(peerDevice: PeerDevice): void {
   const run = new ResyncRun(peerDevice, bits, device.resource.host.ports.scheduler.now(), io.resync);
   run.useChecksums = wantsChecksums(peerDevice);
   io.resync = run;
+  if (peerDevice.connection.capabilities.usesSyncUuid && !isSyncTarget(peerDevice.next.repl))
+    device.resource.host.peerActions.drbd84.sendSyncUuid(peerDevice);
 }
 function wantsChecksums(peerDevice: PeerDevice): boolean {
   const { csumsAlg, csumsAfterCrashOnly } = peerDevice.connection.options;
-  if (csumsAlg === '') return false;
+  if (csumsAlg === '' || !peerDevice.connection.capabilities.comparesChecksums) return false;
   const crashed = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
   return !csumsAfterCrashOnly || crashed || peerDevice.reconciliationResync;
 }

@@ -1,6 +1,6 @@
 /** The target of a resync asks for what it lacks, block by block (engine.md 12.3). */
 import { ReplicationState } from '../../../control/contract/states';
-import { FEATURE } from '../../../wire/features';
+import { FEATURE, maxBioSize } from '../../../wire/features';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
 import { type PeerDevice } from '../../objects';
 import { type TimerWaiter } from '../../ports';
@@ -129,7 +129,13 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
     // The next tick begins better aligned than with the rest of this one's budget.
     if (bit === end && left < blocks) return;
     const sector = bitmap.sectorOfBit(bit);
-    blocks = requestSize(bit, bitmap.findNextClear(peerDevice.bitmapSlot, bit) - bit, left, thin);
+    const setBits = bitmap.findNextClear(peerDevice.bitmapSlot, bit) - bit;
+    blocks = requestSize(
+      bit,
+      Math.min(setBits, maxBioSize(peerDevice.connection.agreedProtocol) / 4096),
+      left,
+      thin,
+    );
     const sectors = Math.min(blocks * 8, bitmap.sectors - sector);
     run.nextBit = end = bit + blocks;
     // Blocks that are being written now, or were asked for and then marked again, are looked at in the next pass.

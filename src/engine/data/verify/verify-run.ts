@@ -390,6 +390,9 @@ export class VerifyRun implements TimerWaiter {
     this.position = sector + sectors;
     this.count({ sector, sectors }, verdict);
     if (this.owed === 0) this.onAllTold?.();
+    const { connection, device, resource } = this.peerDevice;
+    if (!connection.capabilities.reportsEndOfVerify && this.position >= device.size)
+      resource.host.dataActions.peerFinishedVerify(this.peerDevice);
   }
   /** The peer's state says that it is done; what it found last may still be on its way, in the other stream. */
   peerFinished(done: () => void): void {

@@ -203,7 +203,8 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     }
     peerDevice.io.unacked--;
     connection.io.activeDiskIo--;
-    if (!this.alive || this.backing.activityLog.starving) abandonPeerWrite(this);
+    const getsPeerAck = this.alive && connection.capabilities.knowsThirdNodes;
+    if (!getsPeerAck || this.backing.activityLog.starving) abandonPeerWrite(this);
     wakeConflicts(device);
     if (connection.io.activeDiskIo === 0) connection.io.idleWaiter?.();
     this.backing.release();

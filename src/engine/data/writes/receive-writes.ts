@@ -64,7 +64,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   io.receivedSectors += sectors;
   const write = new PeerWrite(peerDevice, backing, packet, epoch);
   write.dagtag = connection.lastDagtag;
-  connection.io.unacked.push(write);
+  if (connection.capabilities.knowsThirdNodes) connection.io.unacked.push(write);
   write.start();
   dagtagReached(connection.io.dagtagWaiters, connection.lastDagtag);
   return 'ok';
@@ -175,7 +175,7 @@ function windUp(connection: Connection): void {
 /** Replication towards this peer begins: it learns where the stream of writes stands. */
 export function announceDagtag(connection: Connection): void {
   const { io, resource, link } = connection;
-  if (io.sentDagtag === resource.dagtag || !link.up) return;
+  if (io.sentDagtag === resource.dagtag || !link.up || !connection.capabilities.knowsThirdNodes) return;
   io.sentDagtag = resource.dagtag;
   link.sendData({ type: 'P_DAGTAG', volume: NO_VOLUME, dagtag: resource.dagtag });
 }

@@ -146,7 +146,8 @@ export function flushPeerAck(resource: Resource): void {
   io.ackPending = false;
   io.ackSectors = 0;
   for (const connection of resource.connections) {
-    if ((io.ackSentTo & bitOf(connection.peerNodeId)) === 0) continue;
+    if ((io.ackSentTo & bitOf(connection.peerNodeId)) === 0 || !connection.capabilities.knowsThirdNodes)
+      continue;
     // A peer that lost the connection since then has forgotten the write.
     if (!isConnected(connection) || (io.ackMask & bitOf(connection.peerNodeId)) === 0) continue;
     sendPeerAck(connection, io.ackMask, io.ackDagtag);

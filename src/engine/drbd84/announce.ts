@@ -1,0 +1,121 @@
+/** What a DRBD 8.4 peer is told of us, and when (wire-protocol.md 7.6, 7.8, 7.9). */
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { FEATURE } from '../../wire/features';
+import { STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { announcedFlags, sendSizes, sendSyncParameters, stateWord } from '../connection/announce';
+import { type PeerDevice } from '../objects';
+import { slotOf, superblockOf } from '../uuid/generation';
+import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../uuid/lineage';
+import { SYNC_UUID_STEP, type UuidSet } from './compare-uuids';
+import { volumeOf } from './session';
+
+const KNOWN_FLAGS =
+  UUID_FLAG.DISCARD_MY_DATA |
+  UUID_FLAG.CRASHED_PRIMARY |
+  UUID_FLAG.INCONSISTENT |
+  UUID_FLAG.SKIP_INITIAL_SYNC;
+
+/** Two of our 32 fit. The peer recognises a lost P_SYNC_UUID only by the first. */
+function historyFor({ device }: PeerDevice, bitmap: bigint): readonly bigint[] {
+  const superblock = superblockOf(device);
+  const history = superblock.historyUuids.filter((uuid) => !sameUuid(uuid, superblock.currentUuid));
+  const beforeSync = withoutPrimaryBit(BigInt.asUintN(64, bitmap - SYNC_UUID_STEP));
+  if (!remembers(lineageOf(superblock), beforeSync)) return history;
+  return [beforeSync, ...history.filter((uuid) => !sameUuid(uuid, beforeSync))];
+}
+
+/**
+ * `asSource`: a resync is wanted even if the current UUIDs are equal. DRBD 8.4 has no flag for that, but it becomes the target of a peer
+ * that alone has a bitmap UUID, and a Secondary does of a crashed Primary.
+ */
+function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): UuidSet {
+  const { device, resource, connection, inHandshake } = peerDevice;
+  const superblock = superblockOf(device);
+  const { bitmapUuid } = slotOf(superblock, peerDevice.peerNodeId);
+  const flags = announcedFlags(peerDevice, false, extra);
+  const hasMore = inHandshake && (flags & UUID_FLAG.PRIMARY_LOST_QUORUM) !== 0n;
+  const isPrimary = resource.now.role === Role.Primary;
+  // Before 8.4.7 a crashed Primary refuses a Primary that has not created a UUID yet.
+  const mayBeRefused = inHandshake && (connection.agreedFeatures & FEATURE.WSAME) === 0;
+  const leads =
+    asSource || (isPrimary && device.now.disk === DiskState.UpToDate && (hasMore || mayBeRefused));
+  const [history0 = 0n, history1 = 0n] = historyFor(peerDevice, bitmapUuid);
+  return {
+    current: superblock.currentUuid,
+    bitmap: bitmapUuid === 0n && leads ? superblock.currentUuid : bitmapUuid,
+    history0,
+    history1,
+    dirtyBits: resource.host.dataActions.outOfSyncBits(peerDevice),
+    flags: (flags & KNOWN_FLAGS) | (hasMore && !isPrimary ? UUID_FLAG.CRASHED_PRIMARY : 0n),
+  };
+}
+
+/** Without a disk nothing is sent. */
+export function sendUuids(peerDevice: PeerDevice, extra = 0n, asSource = false): void {
+  const { device, connection, now, uuids } = peerDevice;
+  if (device.backing === undefined || device.now.disk < DiskState.Negotiating) return;
+  const { superblock } = device.backing;
+  const told = ownUuids(peerDevice, extra, asSource);
+  connection.link.sendData({ type: 'P_UUIDS', volume: device.vnr, ...told });
+  volumeOf(peerDevice).told = told;
+  peerDevice.announced = {
+    ...peerDevice.announced,
+    currentUuid: told.current,
+    bitmapUuid: slotOf(superblock, peerDevice.peerNodeId).bitmapUuid,
+    formerUuid: superblock.historyUuids[0] ?? 0n,
+    uuidFlags: told.flags,
+    dirtyBits: told.dirtyBits,
+  };
+  // A diskless peer exposes whatever it is told, without an answer.
+  if (uuids !== undefined && now.pdsk <= DiskState.Failed) uuids.currentUuid = told.current;
+}
+
+/** The engine tells its UUIDs at many occasions that only concern third nodes. */
+export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
+  const { device, now, uuids } = peerDevice;
+  const current = device.backing?.superblock.currentUuid ?? 0n;
+  const isKnown =
+    sameUuid(volumeOf(peerDevice).told?.current ?? 0n, current) ||
+    (now.pdsk >= DiskState.Inconsistent && sameUuid(uuids?.currentUuid ?? 0n, current));
+  const isCompared = device.now.disk === DiskState.Negotiating || now.repl === ReplicationState.Off;
+  if (!isKnown || isCompared || (extra & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n) sendUuids(peerDevice, extra);
+}
+
+const wordFor84 = (peerDevice: PeerDevice): number => (stateWord(peerDevice) & ~STATE_MASK.quorum) >>> 0;
+
+export function sendState(peerDevice: PeerDevice): void {
+  const { connection, device, now } = peerDevice;
+  let word = wordFor84(peerDevice);
+  // WFReportParams has the number of Connected.
+  if (now.repl === ReplicationState.Off) word = (word & ~STATE_MASK.conn) | (ReplicationState.Off << 4);
+  const state = stateToWire(word >>> 0, connection.agreedProtocol);
+  connection.link.sendData({ type: 'P_STATE', volume: device.vnr, state });
+  volumeOf(peerDevice).stateWord = word >>> 0;
+  peerDevice.announced = { ...peerDevice.announced, disk: device.now.disk };
+}
+
+/**
+ * Steps into and within a resync are not told: DRBD 8.4 infers them, and takes a disk that is reported as Outdated for UpToDate, or stops
+ * replicating to it.
+ */
+export function sendStateIfNews(peerDevice: PeerDevice): void {
+  const volume = volumeOf(peerDevice);
+  const word = wordFor84(peerDevice);
+  const changed = word ^ (volume.stateWord ?? 0);
+  const before = unpackState(volume.stateWord ?? 0);
+  const { repl } = peerDevice.now;
+  const isInferred = repl > ReplicationState.Established && repl !== ReplicationState.Ahead;
+  const toldAlways = STATE_MASK.role | STATE_MASK.afterIsp | STATE_MASK.userIsp;
+  const isNews = changed & (isInferred ? toldAlways : toldAlways | STATE_MASK.conn | STATE_MASK.disk);
+  if (isNews !== 0 || before.conn <= ReplicationState.Off) sendState(peerDevice);
+  else volume.stateWord = word;
+}
+
+export function sendInitialParameters(peerDevice: PeerDevice): void {
+  sendSyncParameters(peerDevice);
+  sendSizes(peerDevice, 0);
+  sendUuids(peerDevice);
+  sendState(peerDevice);
+  peerDevice.initialStateSent = true;
+}

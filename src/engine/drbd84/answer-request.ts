@@ -1,0 +1,119 @@
+/** P_STATE_CHG_REQ and P_CONN_ST_CHG_REQ: the change is made at once, or refused (wire-protocol.md 13.8). */
+import { isSuccess, StateCode } from '../../control/contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type PacketOf } from '../../wire/packets';
+import { stateFromWire } from '../../wire/state-word';
+import { type HandlerResult } from '../connection/packet-handler';
+import { type Connection, type PeerDevice } from '../objects';
+import { peerFault } from '../peer-fault';
+import { changeState, refreshDerivedState } from '../state/transaction';
+import { changedField, type ChangeWord, inReceiversView } from '../twopc/change-words';
+import { outdatedOr } from '../twopc/remote-edit';
+import { asReplicationState, asRole } from '../twopc/state-values';
+import { commitConnect } from './connect';
+import { createUuidForDisklessPrimary } from './diskless-primary';
+import { handleWhen, peerRoleOf, sessionOf, volumeOf } from './session';
+import { whyUnsafe } from './unsafe-changes';
+
+type RequestPacket = PacketOf<'P_STATE_CHG_REQ'> | PacketOf<'P_CONN_ST_CHG_REQ'>;
+
+export function answerRequest(connection: Connection, packet: RequestPacket): HandlerResult {
+  const { link } = connection;
+  const { type, volume, mask } = packet;
+  if (
+    connection.now.cstate < ConnectionState.Connected &&
+    connection.peerDevices.some(({ staged }) => staged)
+  ) {
+    const result = commitConnect(connection);
+    return result === 'ok' ? 'again' : result;
+  }
+  const isAsking = (): boolean => sessionOf(connection).onReply !== undefined;
+  // Of two requests that cross, that of the node which resolves conflicts wins. The refusal of ours is on its way.
+  if (isAsking() && !connection.resolveConflicts) return handleWhen(connection, () => !isAsking());
+  const word = inReceiversView({ mask, value: stateFromWire(packet.value, connection.agreedProtocol) });
+  const conn = changedField(word, 'conn');
+  const volumes = connection.peerDevices.filter(
+    ({ device }) => type === 'P_CONN_ST_CHG_REQ' || device.vnr === volume,
+  );
+  if (type === 'P_STATE_CHG_REQ' && volumes.length === 0 && conn !== ReplicationState.Off)
+    return peerFault(
+      connection,
+      'unknown-volume',
+      `${type} for volume ${volume}, which is not configured locally`,
+    );
+  const code = isAsking() ? StateCode.ConcurrentStateChange : makeChange(connection, volumes, word);
+  link.sendControl({
+    type: type === 'P_STATE_CHG_REQ' ? 'P_STATE_CHG_REPLY' : 'P_CONN_ST_CHG_REPLY',
+    volume,
+    code,
+  });
+  if (isSuccess(code) && conn === ConnectionState.TearDown) {
+    connection.disconnectExpected = true;
+    link.closeGently();
+    return 'handled-drop';
+  }
+  volumes.forEach(createUuidForDisklessPrimary);
+  return 'ok';
+}
+
+function makeChange(connection: Connection, volumes: readonly PeerDevice[], word: ChangeWord): number {
+  const { resource } = connection;
+  const role = changedField(word, 'peer');
+  for (const peerDevice of volumes) {
+    const code = refusalOf(peerDevice, word);
+    if (code !== undefined) return code;
+  }
+  const before = volumes.map((peerDevice) => ({
+    peerDevice,
+    pdsk: peerDevice.now.pdsk,
+    role: volumeOf(peerDevice).peerRole,
+  }));
+  if (role !== undefined) for (const peerDevice of volumes) volumeOf(peerDevice).peerRole = asRole(role);
+  const code = changeState(resource, { tag: 'remote', verbose: true, ignOutdFail: true }, () => {
+    if (role !== undefined) connection.next.peerRole = peerRoleOf(connection);
+    if (changedField(word, 'conn') === ConnectionState.TearDown)
+      connection.next.cstate = ConnectionState.TearDown;
+    for (const peerDevice of volumes) editVolume(peerDevice, word);
+  });
+  for (const { peerDevice, pdsk, role: former } of before) {
+    if (!isSuccess(code)) volumeOf(peerDevice).peerRole = former;
+    // `primary --force` there: its new UUIDs and its state follow.
+    else if (pdsk === DiskState.Inconsistent && peerDevice.now.pdsk === DiskState.UpToDate)
+      peerDevice.considerResync = true;
+  }
+  refreshDerivedState(resource, 'remote');
+  return code;
+}
+
+const MAY_BE_REQUESTED: readonly number[] = [
+  ConnectionState.TearDown,
+  ReplicationState.Off,
+  ReplicationState.StartingSyncS,
+  ReplicationState.StartingSyncT,
+  ReplicationState.VerifyT,
+];
+
+function refusalOf(peerDevice: PeerDevice, word: ChangeWord): number | undefined {
+  const { device, now } = peerDevice;
+  const conn = changedField(word, 'conn');
+  const disk = changedField(word, 'disk');
+  if (conn !== ConnectionState.TearDown && now.repl === ReplicationState.Off)
+    return StateCode.InTransientState;
+  if (disk !== undefined && disk !== DiskState.Outdated) return StateCode.NotSupported;
+  if (conn !== undefined)
+    return MAY_BE_REQUESTED.includes(conn) ? whyUnsafe(peerDevice, conn)?.code : StateCode.NotSupported;
+  // Without a disk it takes our Outdated one for UpToDate.
+  const hasData =
+    device.now.disk === DiskState.UpToDate ||
+    (changedField(word, 'peerDisk') ?? now.pdsk) === DiskState.UpToDate;
+  return changedField(word, 'peer') === Role.Primary && !hasData ? StateCode.NoUpToDateDisk : undefined;
+}
+
+function editVolume({ device, next }: PeerDevice, word: ChangeWord): void {
+  const conn = changedField(word, 'conn');
+  const disk = changedField(word, 'disk');
+  const peerDisk = changedField(word, 'peerDisk');
+  if (conn !== undefined && conn !== ConnectionState.TearDown) next.repl = asReplicationState(conn);
+  if (disk !== undefined) device.next.disk = outdatedOr(disk, device.next.disk);
+  if (peerDisk !== undefined) next.pdsk = outdatedOr(peerDisk, next.pdsk);
+}

@@ -1,0 +1,140 @@
+/**
+ * The comparison of UUIDs as DRBD 8.4 makes it (engine.md 18.1). Pure. The peer runs it on the same packets and is not told our result, so
+ * the rules and their order must be its own, also where those of DRBD 9 are better.
+ */
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { FEATURE } from '../../wire/features';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { capabilitiesOf } from '../capabilities';
+import { NO_SYNC, type Strategy } from '../handshake/strategy';
+import { sameUuid, withoutPrimaryBit } from '../uuid/lineage';
+
+/** The contents of a P_UUIDS. */
+export interface UuidSet {
+  readonly current: bigint;
+  readonly bitmap: bigint;
+  readonly history0: bigint;
+  readonly history1: bigint;
+  readonly dirtyBits: number;
+  readonly flags: bigint;
+}
+
+export interface Node84 extends UuidSet {
+  readonly isPrimary: boolean;
+  readonly isInconsistent: boolean;
+}
+
+export interface Comparison84 {
+  readonly self: Node84;
+  readonly peer: Node84;
+  readonly protocol: number;
+  readonly features: number;
+  readonly resolveConflicts: boolean;
+}
+
+export interface Decision84 {
+  /** The number in DRBD 8.4's log. */
+  readonly rule: number;
+  readonly strategy: Strategy;
+}
+
+/** A resync's UUID is the source's bitmap UUID plus this. */
+export const SYNC_UUID_STEP = 1n << 48n;
+
+/** Our last P_SYNC_UUID was lost: the peer's current UUID is the bitmap UUID that we had before. */
+export const RULE_SYNC_UUID_LOST = 71;
+
+const SOURCE: Strategy = { kind: 'source', how: 'use-bitmap' };
+const TARGET: Strategy = { kind: 'target', how: 'use-bitmap' };
+const FULL_SOURCE: Strategy = { kind: 'source', how: 'set-bitmap' };
+const FULL_TARGET: Strategy = { kind: 'target', how: 'set-bitmap' };
+
+const decide = (rule: number, strategy: Strategy): Decision84 => ({ rule, strategy });
+const isFresh = ({ current }: UuidSet): boolean => sameUuid(current, UUID_JUST_CREATED);
+const isBlank = (node: UuidSet): boolean => isFresh(node) || sameUuid(node.current, 0n);
+const inHistory = (node: UuidSet, uuid: bigint): boolean =>
+  sameUuid(node.history0, uuid) || sameUuid(node.history1, uuid);
+
+export function compareUuids84(comparison: Comparison84): Decision84 {
+  const { self, peer } = comparison;
+  if (isFresh(self) && isFresh(peer)) return decide(10, NO_SYNC);
+  if (isBlank(self) && !isFresh(peer)) return decide(20, FULL_TARGET);
+  if (isBlank(peer) && !isFresh(self)) return decide(30, FULL_SOURCE);
+  return sameUuid(self.current, peer.current) ? compareEqual(comparison) : compareDifferent(comparison);
+}
+
+const corrected = ({ protocol }: Comparison84, strategy: Strategy): Strategy =>
+  capabilitiesOf(protocol).correctsUuids ? strategy : { kind: 'requires-proto', protocol: 91 };
+
+/** The target has moved the source's bitmap UUID into its history. */
+const hasSeenEnd = (source: UuidSet, target: UuidSet): boolean =>
+  sameUuid(source.bitmap, target.history0) && sameUuid(source.history0, target.history1);
+
+function compareEqual(comparison: Comparison84): Decision84 {
+  const { self, peer, features, resolveConflicts } = comparison;
+  if (self.bitmap !== 0n && peer.bitmap === 0n)
+    return decide(hasSeenEnd(self, peer) ? 34 : 36, corrected(comparison, SOURCE));
+  if (self.bitmap === 0n && peer.bitmap !== 0n)
+    return decide(hasSeenEnd(peer, self) ? 35 : 37, corrected(comparison, TARGET));
+  const hasCrashed = ({ flags }: UuidSet): boolean => (flags & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
+  if (!hasCrashed(self) && !hasCrashed(peer)) return decide(40, NO_SYNC);
+  if (self.isPrimary || peer.isPrimary) {
+    // The feature flag came with the release that has this rule.
+    if ((features & FEATURE.WSAME) === 0) return decide(41, { kind: 'requires-proto', protocol: 101 });
+    if (self.isPrimary && peer.isPrimary) return decide(41, { kind: 'split-brain-disconnect' });
+    return decide(41, self.isPrimary ? SOURCE : TARGET);
+  }
+  if (hasCrashed(self) && hasCrashed(peer)) return decide(40, resolveConflicts ? TARGET : SOURCE);
+  return decide(40, hasCrashed(self) ? SOURCE : TARGET);
+}
+
+function missedSyncUuid(source: UuidSet, target: UuidSet, protocol: number): boolean {
+  if (!sameUuid(source.history0, target.current)) return false;
+  if (!capabilitiesOf(protocol).derivesSyncUuid) return sameUuid(source.history1, target.history0);
+  return (
+    BigInt.asUintN(64, withoutPrimaryBit(source.history0) + SYNC_UUID_STEP) ===
+    withoutPrimaryBit(source.bitmap)
+  );
+}
+
+function compareDifferent(comparison: Comparison84): Decision84 {
+  const { self, peer, protocol } = comparison;
+  if (sameUuid(self.current, peer.bitmap)) return decide(50, TARGET);
+  if (missedSyncUuid(peer, self, protocol)) return decide(51, corrected(comparison, TARGET));
+  if (inHistory(peer, self.current)) return decide(60, FULL_TARGET);
+  if (sameUuid(self.bitmap, peer.current)) return decide(70, SOURCE);
+  if (missedSyncUuid(self, peer, protocol)) return decide(RULE_SYNC_UUID_LOST, corrected(comparison, SOURCE));
+  if (inHistory(self, peer.current)) return decide(80, FULL_SOURCE);
+  if (sameUuid(self.bitmap, peer.bitmap) && !sameUuid(self.bitmap, 0n))
+    return decide(90, { kind: 'split-brain-auto-recover' });
+  // Two empty entries count as a common ancestor.
+  const isRelated = inHistory(peer, self.history0) || inHistory(peer, self.history1);
+  return decide(100, { kind: isRelated ? 'split-brain-disconnect' : 'unrelated-data' });
+}
+
+/** Where one disk alone is Inconsistent, it is the target whatever the UUIDs say. */
+export function byDiskStates({ self, peer }: Comparison84, strategy: Strategy): Strategy {
+  const isFinal = strategy.kind === 'unrelated-data' || strategy.kind === 'requires-proto';
+  if (isFinal || self.isInconsistent === peer.isInconsistent) return strategy;
+  const isFull =
+    strategy.kind === 'split-brain-disconnect' || ('how' in strategy && strategy.how === 'set-bitmap');
+  return { kind: self.isInconsistent ? 'target' : 'source', how: isFull ? 'set-bitmap' : 'use-bitmap' };
+}
+
+/** The same comparison as the peer sees it. */
+export const mirrored = (comparison: Comparison84): Comparison84 => ({
+  ...comparison,
+  self: comparison.peer,
+  peer: comparison.self,
+  resolveConflicts: !comparison.resolveConflicts,
+});
+
+/** The result as DRBD 8.4 logs it. */
+export function resultNumber(strategy: Strategy): number {
+  if (strategy.kind === 'source' || strategy.kind === 'target')
+    return (strategy.kind === 'source' ? 1 : -1) * (strategy.how === 'set-bitmap' ? 2 : 1);
+  if (strategy.kind === 'requires-proto') return -1000 - strategy.protocol;
+  if (strategy.kind === 'split-brain-auto-recover') return 100;
+  if (strategy.kind === 'split-brain-disconnect') return -100;
+  return strategy.kind === 'unrelated-data' ? -1000 : 0;
+}

@@ -1,0 +1,73 @@
+/**
+ * Connecting without a two-phase commit (wire-protocol.md 7.9). Each side sends sizes, UUIDs and state of all volumes unasked, and
+ * decides by itself. DRBD 8.4 connects volume by volume; we collect the results and commit them together.
+ */
+import { isSuccess, StateCode } from '../../control/contract/codes';
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { type HandlerResult } from '../connection/packet-handler';
+import { type Connection, type PeerDevice, type StagedPeerState } from '../objects';
+import { noteRefusal } from '../refusals';
+import { isOrBecomesSyncTarget } from '../state/derived';
+import { raiseDisk } from '../state/raise-disk';
+import { changeState } from '../state/transaction';
+import { isBetweenGenerations } from '../twopc/resource-view';
+import { uuidsOfCurrent } from '../uuid/peer-uuids';
+import { createUuidForDisklessPrimary } from './diskless-primary';
+import { beginSession, giveUp, pauseReading, peerRoleOf } from './session';
+
+/** Milliseconds between two looks at whether a new current UUID has been stored. */
+const LOOK_AGAIN = 5;
+
+/** Authenticated, and P_PROTOCOL is out. */
+export function beginConnecting(connection: Connection): void {
+  const { resource, link } = connection;
+  const { generation } = link;
+  beginSession(connection);
+  const readOn = pauseReading(connection);
+  const announce = (): void => {
+    if (generation !== link.generation) return;
+    if (isBetweenGenerations(resource))
+      return void resource.host.ports.scheduler.after(LOOK_AGAIN, { onTimer: announce });
+    resource.host.peerActions.beginHandshake(connection);
+    if (connection.peerDevices.length === 0) commitConnect(connection);
+    readOn();
+  };
+  announce();
+}
+
+/** Volumes without a result stay Off: the peer does not have them. */
+export function commitConnect(connection: Connection): HandlerResult {
+  const { resource, peerDevices } = connection;
+  const code = changeState(resource, { tag: 'connected', verbose: true }, () => {
+    connection.next.cstate = ConnectionState.Connected;
+    connection.next.peerRole = peerRoleOf(connection);
+    for (const peerDevice of peerDevices) if (peerDevice.staged) applyVolume(peerDevice, peerDevice.staged);
+  });
+  if (!isSuccess(code)) {
+    noteRefusal(
+      connection,
+      code === StateCode.TwoPrimaries ? { kind: 'two-primaries' } : { kind: 'state-refused', code },
+    );
+    return giveUp(connection);
+  }
+  resource.host.peerActions.handshakeCommitted(connection);
+  peerDevices.forEach(createUuidForDisklessPrimary);
+  return 'ok';
+}
+
+/** Within a transaction. */
+export function applyVolume(peerDevice: PeerDevice, { repl, pdsk, resyncSuspPeer }: StagedPeerState): void {
+  const { next, device } = peerDevice;
+  next.repl = repl;
+  next.pdsk = pdsk;
+  next.resyncSuspPeer = resyncSuspPeer;
+  // There is no third disk that could be newer, and the peer counts on ours from now on.
+  const isDoubted = device.next.disk === DiskState.Outdated || device.next.disk === DiskState.Consistent;
+  const isTarget = isOrBecomesSyncTarget(repl) || repl === ReplicationState.WFSyncUUID;
+  if (isDoubted && !isTarget && pdsk >= DiskState.Inconsistent) raiseDisk(device, 'equal-peer');
+}
+
+/** A diskless Primary sends no UUID. It only stays connected if it works on ours. */
+export function noteAcceptedByDisklessPrimary(peerDevice: PeerDevice): void {
+  peerDevice.uuids = uuidsOfCurrent(peerDevice.announced.currentUuid, 0n);
+}

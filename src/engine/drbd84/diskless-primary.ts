@@ -1,0 +1,40 @@
+/**
+ * A new current UUID for a Primary without a disk. In DRBD 9 that Primary creates it. In 8.4 the Secondary does, when it learns that the
+ * Primary has no disk, and the Primary exposes what it is told.
+ */
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type PeerDevice } from '../objects';
+import { whenStateChanges } from '../state/waiters';
+import { slotOf, superblockOf } from '../uuid/generation';
+import { newCurrentUuid } from '../uuid/new-current-uuid';
+import { hasOwnData, servesData } from '../uuid/node-data';
+import { connectAgain, pauseReading, volumeOf } from './session';
+
+/** We are that Secondary. The Primary's next write is not read before the UUID is stored. */
+export function createUuidForDisklessPrimary(peerDevice: PeerDevice): void {
+  const { device, connection, now, peerNodeId } = peerDevice;
+  if (volumeOf(peerDevice).peerRole !== Role.Primary || connection.now.cstate !== ConnectionState.Connected)
+    return;
+  if (now.repl === ReplicationState.Off || now.pdsk > DiskState.Failed || !hasOwnData(device)) return;
+  if (slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n) return;
+  newCurrentUuid(device, false, pauseReading(connection));
+}
+
+/** We are that Primary: no write completes before the peer has reported a bitmap UUID for our disk. `done(false)`: it is gone. */
+export function awaitUuidOfPeer(peerDevice: PeerDevice, done: (settled: boolean) => void): void {
+  const { connection, resource, device } = peerDevice;
+  const hasRotated = (): boolean => (peerDevice.uuids?.bitmapUuids[resource.nodeId] ?? 0n) !== 0n;
+  // A disk that is there, or is being attached, is compared by its state.
+  const isSettled = (): boolean => device.now.disk >= DiskState.Negotiating || hasRotated();
+  if (isSettled()) return done(true);
+  const { koCount, timeout } = connection.options;
+  const timer = resource.host.ports.scheduler.after(Math.max(1, koCount) * timeout * 100, {
+    onTimer: () => connectAgain(connection, 'The peer has not created a new current UUID'),
+  });
+  whenStateChanges(resource, () => {
+    if (servesData(peerDevice) && !isSettled()) return false;
+    timer.cancel();
+    done(servesData(peerDevice));
+    return true;
+  });
+}

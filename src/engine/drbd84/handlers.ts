@@ -1,0 +1,84 @@
+/** What is done with each packet of a DRBD 8.4 peer. Writes, reads, resync and verify have the handlers of DRBD 9. */
+import { ConnectionState } from '../../control/contract/states';
+import { PROTOCOL_84_MAX } from '../../wire/features';
+import { type PacketName, packetSpec } from '../../wire/packet-table';
+import { type PacketOf } from '../../wire/packets';
+import { onConnection, onVolume, receiveSyncParameters } from '../connection/handlers';
+import { type HandlerResult, type HandlerTable } from '../connection/packet-handler';
+import { plainName } from '../connection/plain-name';
+import { type PeerDevice } from '../objects';
+import { peerFault } from '../peer-fault';
+import { noteRefusal } from '../refusals';
+import { logLine } from '../state/object-log';
+import { answerRequest } from './answer-request';
+import { receiveState } from './receive-state';
+import { receiveUuids } from './receive-uuids';
+import { receiveReply } from './request-change';
+import { receiveSizes } from './resize';
+import { giveUp } from './session';
+import { receiveSyncUuid } from './sync-uuid';
+
+/** DRBD 8.4 refuses another verify-alg, so connecting again would end the same way. */
+function receiveAlgorithms(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARAM89'>): HandlerResult {
+  const { connection } = peerDevice;
+  const { verifyAlg } = connection.options;
+  const theirs = plainName(packet.verifyAlg);
+  if (connection.now.cstate >= ConnectionState.Connected || theirs === verifyAlg)
+    return receiveSyncParameters(peerDevice, packet);
+  logLine(connection, 'error', `Different verify-alg settings. me="${verifyAlg}" peer="${theirs}"`);
+  noteRefusal(connection, { kind: 'setting', option: 'verify-alg' });
+  return giveUp(connection);
+}
+
+function receiveEarlyParameters(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARAM'>): HandlerResult {
+  const { capabilities, options } = peerDevice.connection;
+  const verifyAlg = capabilities.verifies ? packet.verifyAlg : options.verifyAlg;
+  return receiveAlgorithms(peerDevice, {
+    ...packet,
+    type: 'P_SYNC_PARAM89',
+    verifyAlg,
+    csumsAlg: options.csumsAlg,
+    controller: null,
+  });
+}
+
+/** Two Primaries wrote to one block at the same time. DRBD 8.4 would pick one write; as in DRBD 9, the connection ends. */
+const concurrentWrites = (
+  peerDevice: PeerDevice,
+  { sector, size }: { sector: number; size: number },
+): HandlerResult =>
+  peerFault(
+    peerDevice,
+    'concurrent-writes',
+    `Concurrent writes detected by the peer: ${sector}s +${size}`,
+    'alert',
+  );
+
+const connectionHandlers = [
+  onConnection('P_STATE_CHG_REQ', answerRequest),
+  onConnection('P_CONN_ST_CHG_REQ', answerRequest),
+  onConnection('P_STATE_CHG_REPLY', (connection, { code }) => receiveReply(connection, code)),
+  onConnection('P_CONN_ST_CHG_REPLY', (connection, { code }) => receiveReply(connection, code)),
+  onConnection('P_DELAY_PROBE', () => 'ok'),
+];
+
+const volumeHandlers = [
+  onVolume('P_SYNC_PARAM', receiveEarlyParameters),
+  onVolume('P_SYNC_PARAM89', receiveAlgorithms),
+  onVolume('P_SIZES', receiveSizes),
+  onVolume('P_UUIDS', receiveUuids),
+  onVolume('P_STATE', receiveState),
+  onVolume('P_SYNC_UUID', receiveSyncUuid),
+  onVolume('P_SUPERSEDED', concurrentWrites),
+  onVolume('P_RETRY_WRITE', concurrentWrites),
+];
+
+/** `drbd9`: the table for a DRBD 9 peer. */
+export function handlerTable84(drbd9: HandlerTable): HandlerTable {
+  const isShared = ([name]: readonly [PacketName, unknown]): boolean =>
+    name !== 'P_STATE' && packetSpec(name).since <= PROTOCOL_84_MAX;
+  return {
+    connection: new Map([...[...drbd9.connection].filter(isShared), ...connectionHandlers]),
+    volume: new Map([...[...drbd9.volume].filter(isShared), ...volumeHandlers]),
+  };
+}

@@ -1,0 +1,43 @@
+/** What DRBD 8.4 cannot do. */
+import { type Connection, type Resource } from '../objects';
+import { QUORUM_OFF, type ResourceOptions } from '../options';
+
+export interface Limit {
+  readonly text: string;
+  readonly remedy: string;
+}
+
+export const limitText = ({ text, remedy }: Limit): string => `${text}: ${remedy}`;
+
+export const SECOND_PEER: Limit = {
+  text: 'DRBD 8.4 supports no third node, so this resource can have only one connection',
+  remedy: 'do without the other connections, or replace DRBD 8.4 on the peer first',
+};
+
+const QUORUM: Limit = {
+  text: 'DRBD 8.4 has no quorum, and would write on where this node counts on it to stop',
+  remedy: "set 'quorum off', or replace DRBD 8.4 on the peer first",
+};
+
+export const quorumLimit = ({ quorum }: ResourceOptions): Limit | undefined =>
+  quorum === QUORUM_OFF ? undefined : QUORUM;
+
+/** The protocol version has just been agreed. */
+export function limitOnConnect({
+  resource,
+  capabilities,
+  dryRun,
+  agreedProtocol,
+}: Connection): Limit | undefined {
+  if (resource.connections.length > 1) return SECOND_PEER;
+  const remedy = 'upgrade the peer';
+  if (dryRun && !capabilities.connectsTentatively)
+    return { text: '--dry-run is not supported by peer', remedy };
+  if (!capabilities.hasVolumes && resource.devices.some(({ vnr }) => vnr !== 0))
+    return { text: `Protocol ${agreedProtocol} supports no volume but 0`, remedy };
+  return quorumLimit(resource.options);
+}
+
+/** Its streams are up, and the version is agreed. */
+export const peerWith84 = ({ connections }: Resource): Connection | undefined =>
+  connections.find(({ capabilities, link }) => capabilities.speaks84 && link.up && link.phase !== 'features');

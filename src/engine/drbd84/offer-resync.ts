@@ -1,0 +1,71 @@
+/** Comparisons that we start while connected. DRBD 8.4 compares again when a state says Negotiating or WFBitMapS/T. */
+import { isSuccess, StateCode } from '../../control/contract/codes';
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { expectBitmap } from '../connection/expect-bitmap';
+import { isSplitBrain } from '../handshake/strategy';
+import { type PeerDevice } from '../objects';
+import { logLine } from '../state/object-log';
+import { changeState } from '../state/transaction';
+import { sendState, sendUuids } from './announce';
+import { byDiskStates, compareUuids84 } from './compare-uuids';
+import { volumeOf } from './session';
+import { comparisonWith } from './sync-handshake';
+
+/** A resync of the out-of-sync bits that no handshake has asked for. */
+export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): number {
+  const { resource, connection, now } = peerDevice;
+  if (now.repl !== ReplicationState.Established || peerDevice.considerResync) return StateCode.ResyncRunning;
+  const code = changeState(resource, { tag: 'resync', verbose: true }, () => {
+    peerDevice.next.repl = repl;
+  });
+  if (!isSuccess(code)) return code;
+  sendUuids(peerDevice, 0n, repl === ReplicationState.WFBitMapS);
+  sendState(peerDevice);
+  expectBitmap(connection, [peerDevice]);
+  return code;
+}
+
+/** One disk is Inconsistent beside an UpToDate one, and no resync runs. */
+export function resyncByDiskStates(peerDevice: PeerDevice): void {
+  const disks = [peerDevice.device.now.disk, peerDevice.now.pdsk];
+  if (!disks.includes(DiskState.Inconsistent) || !disks.includes(DiskState.UpToDate)) return;
+  offerResync(
+    peerDevice,
+    disks[0] === DiskState.UpToDate ? ReplicationState.WFBitMapS : ReplicationState.WFBitMapT,
+  );
+}
+
+/** Milliseconds. A peer that accepts the disk may have to write its whole bitmap first. */
+const PATIENCE = { likelyRefused: 2000, otherwise: 60_000 };
+
+/** A peer that refuses the disk which we are about to attach does not answer at all. */
+export function awaitAttachAnswer(peerDevice: PeerDevice): void {
+  const { resource, device } = peerDevice;
+  const { scheduler } = resource.host.ports;
+  const { backing } = device;
+  const volume = volumeOf(peerDevice);
+  volume.attachAnswered = false;
+  const isOpen = (): boolean =>
+    device.backing === backing && device.now.disk === DiskState.Negotiating && !volume.attachAnswered;
+  const giveUp = (): void => {
+    if (!isOpen()) return;
+    logLine(peerDevice, 'error', 'The peer has not accepted this disk: see its kernel log.');
+    peerDevice.negotiationResult = 'no-result';
+    changeState(resource, { tag: 'attach', hard: true }, () => undefined);
+  };
+  scheduler.after(PATIENCE.likelyRefused, {
+    onTimer: () => {
+      if (isOpen() && isLikelyRefused(peerDevice)) giveUp();
+      else if (isOpen()) scheduler.after(PATIENCE.otherwise, { onTimer: giveUp });
+    },
+  });
+}
+
+/** By the UUIDs that the peer sent last. */
+function isLikelyRefused(peerDevice: PeerDevice): boolean {
+  const comparison = comparisonWith(peerDevice, peerDevice.now.pdsk);
+  if (comparison === undefined) return false;
+  const strategy = byDiskStates(comparison, compareUuids84(comparison).strategy);
+  const isOlderPrimary = strategy.kind === 'source' && comparison.peer.isPrimary;
+  return isOlderPrimary || isSplitBrain(strategy) || strategy.kind === 'unrelated-data';
+}

@@ -1,0 +1,192 @@
+/** P_STATE of a DRBD 8.4 peer (engine.md 18.1). */
+import { isSuccess } from '../../control/contract/codes';
+import {
+  ConnectionState,
+  DiskState,
+  diskStateName,
+  ReplicationState,
+  Role,
+} from '../../control/contract/states';
+import { type PacketOf } from '../../wire/packets';
+import { type HandlerResult } from '../connection/packet-handler';
+import { parseState, type PeerState, settleNegotiating } from '../connection/receive-state';
+import { disklessHandshake } from '../handshake/diskless';
+import { type HandshakeResult } from '../handshake/sync-handshake';
+import { type PeerDevice, type StagedPeerState } from '../objects';
+import { noteRefusal, noteVolumeRefusal } from '../refusals';
+import { isOtherThanExposed } from '../state/data-trust';
+import { isSyncSource } from '../state/derived';
+import { setExposedUuid } from '../state/exposed-uuid';
+import { logLine } from '../state/object-log';
+import { changeState, refreshDerivedState } from '../state/transaction';
+import { sendInitialParameters, sendState, sendUuids } from './announce';
+import { applyVolume, commitConnect, noteAcceptedByDisklessPrimary } from './connect';
+import { createUuidForDisklessPrimary } from './diskless-primary';
+import { connectAgain, giveUp, pauseReading, peerRoleOf, volumeOf } from './session';
+import { syncHandshake } from './sync-handshake';
+import { targetReportedEnd } from './sync-uuid';
+
+const { Off, Established, WFBitMapS, WFBitMapT } = ReplicationState;
+
+type Outcome = StagedPeerState | Exclude<HandshakeResult['kind'], 'go-on'>;
+
+export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
+  const { connection, device, resource } = peerDevice;
+  const state = parseState(connection, packet.state);
+  if (state.disk > DiskState.Diskless && !peerDevice.options.bitmap) {
+    logLine(
+      peerDevice,
+      'warning',
+      `The peer is configured to be diskless but presents ${diskStateName(state.disk)}`,
+    );
+    noteVolumeRefusal(peerDevice, 'client-has-disk');
+    return giveUp(connection);
+  }
+  if (connection.now.cstate < ConnectionState.Connected) {
+    if (peerDevice.staged === undefined) return firstState(peerDevice, state);
+    // A second state of a volume comes after the first of all that the peer has.
+    const result = commitConnect(connection);
+    return result === 'ok' ? 'again' : result;
+  }
+  if (device.storingCurrentUuid && device.now.disk >= DiskState.Negotiating) {
+    resource.host.dataActions.syncMetadata(device, pauseReading(connection));
+    return 'again';
+  }
+  return laterState(peerDevice, state);
+}
+
+function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
+  const { connection } = peerDevice;
+  volumeOf(peerDevice).peerRole = state.role;
+  if (connection.link.sizesError) return giveUp(connection);
+  if (state.disk < DiskState.Negotiating) {
+    peerDevice.uuids = undefined;
+    if (state.role === Role.Primary && state.conn <= Off) return 'ok';
+    if (state.role === Role.Primary) noteAcceptedByDisklessPrimary(peerDevice);
+  }
+  const outcome = decide(peerDevice, state, true);
+  if (outcome === 'retry') return connectAgain(connection, 'The handshake has to be repeated');
+  if (typeof outcome === 'string') return giveUp(connection);
+  peerDevice.staged = outcome;
+  peerDevice.initialStateReceived = true;
+  peerDevice.lastReplState = state.conn;
+  return connection.peerDevices.every(({ staged }) => staged !== undefined)
+    ? commitConnect(connection)
+    : 'ok';
+}
+
+function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
+  const { connection, device, now, resource } = peerDevice;
+  const volume = volumeOf(peerDevice);
+  volume.peerRole = state.role;
+  peerDevice.lastReplState = state.conn;
+  if (state.conn === now.repl && (now.repl === WFBitMapS || now.repl === WFBitMapT))
+    return connectAgain(connection, 'Both sides are at the same end of a resync');
+  const isEnd = state.conn === Established && state.disk >= DiskState.Inconsistent;
+  if (isEnd && isSyncSource(now.repl)) targetReportedEnd(peerDevice, state.disk);
+  if (isEnd && now.repl === ReplicationState.VerifyT)
+    resource.host.dataActions.peerFinishedVerify(peerDevice);
+  if (now.repl === Off && state.conn === Off) sendInitialParameters(peerDevice);
+  const isAttaching = device.now.disk === DiskState.Negotiating;
+  const peerAttaches = state.disk === DiskState.Negotiating;
+  const compares = isAttaching ? volume.attachAnswered : wantsComparison(peerDevice, state);
+  const answers = peerAttaches || (compares && !isAttaching && state.conn <= Established);
+  if (answers) sendUuids(peerDevice);
+  const outcome = decide(peerDevice, state, compares);
+  peerDevice.considerResync = false;
+  if (typeof outcome === 'string') return refused(peerDevice, outcome, peerAttaches);
+  const result = apply(peerDevice, isAttaching && compares ? negotiated(peerDevice, outcome) : outcome);
+  // Before the bitmap, which is a deferred action.
+  if (result === 'ok' && answers) sendState(peerDevice);
+  return result;
+}
+
+function wantsComparison({ now, considerResync }: PeerDevice, { conn, disk }: PeerState): boolean {
+  if (now.repl > Established) return false;
+  const getsDisk = now.pdsk < DiskState.Inconsistent && disk >= DiskState.Negotiating;
+  const awaitsBitmap = conn === WFBitMapS || conn === WFBitMapT;
+  return now.repl === Off || considerResync || getsDisk || awaitsBitmap;
+}
+
+function decide(peerDevice: PeerDevice, state: PeerState, compares: boolean): Outcome {
+  const { device, now } = peerDevice;
+  const { disk } = settleNegotiating(peerDevice, state);
+  let repl: ReplicationState = now.repl === Off ? Established : now.repl;
+  let pdsk = peerDiskState(peerDevice, disk);
+  if (state.conn === ReplicationState.Ahead && device.now.disk >= DiskState.Inconsistent)
+    repl = ReplicationState.Behind;
+  if (compares && pdsk >= DiskState.Inconsistent && device.now.disk >= DiskState.Negotiating) {
+    if (device.now.disk !== DiskState.Negotiating && isOtherThanExposed(peerDevice, pdsk)) {
+      noteVolumeRefusal(peerDevice, 'not-exposed-data');
+      return 'retry';
+    }
+    const result = syncHandshake(peerDevice, disk);
+    if (result.kind !== 'go-on') return result.kind;
+    repl = result.repl;
+  } else if (compares && pdsk === DiskState.UpToDate) {
+    const verdict = trustWithoutDisk(peerDevice);
+    if (typeof verdict === 'string') return verdict;
+    pdsk = verdict;
+  }
+  return { repl, pdsk, resyncSuspPeer: state.pausesResync, peerRole: state.role };
+}
+
+function peerDiskState({ now }: PeerDevice, disk: DiskState): DiskState {
+  if (disk < DiskState.Inconsistent) return disk;
+  // What the target said before it got P_SYNC_UUID may come late.
+  if (isSyncSource(now.repl)) return DiskState.Inconsistent;
+  // A connected DRBD 8.4 makes such a disk UpToDate, unless it is a target, and does not say so.
+  return disk === DiskState.Inconsistent ? disk : DiskState.UpToDate;
+}
+
+/** A Secondary takes whatever the only other disk holds. */
+function trustWithoutDisk(peerDevice: PeerDevice): DiskState | 'retry' | 'disconnect' {
+  const { resource, device, uuids } = peerDevice;
+  if (resource.now.role === Role.Primary) return disklessHandshake(peerDevice, DiskState.UpToDate);
+  if (uuids !== undefined) setExposedUuid(device, uuids.currentUuid, true);
+  return DiskState.UpToDate;
+}
+
+/** The result of an attach takes effect together with the disk's state (state/sanitize-attach.ts). */
+function negotiated(peerDevice: PeerDevice, outcome: StagedPeerState): StagedPeerState {
+  peerDevice.negotiationResult = outcome.repl;
+  return { ...outcome, repl: Established };
+}
+
+function refused(peerDevice: PeerDevice, why: string, peerAttaches: boolean): HandlerResult {
+  const { connection, device, resource } = peerDevice;
+  if (device.now.disk === DiskState.Negotiating) {
+    peerDevice.negotiationResult = 'no-result';
+    changeState(resource, { tag: 'peer-state', hard: true }, () => undefined);
+    return 'ok';
+  }
+  if (why === 'retry') return connectAgain(connection, 'The UUIDs have to be compared again');
+  if (!peerAttaches) return giveUp(connection);
+  // The peer comes to the same result, and detaches.
+  logLine(peerDevice, 'error', 'Disk attach process on the peer node was aborted.');
+  sendState(peerDevice);
+  return 'ok';
+}
+
+function apply(peerDevice: PeerDevice, staged: StagedPeerState): HandlerResult {
+  const { connection, resource, device } = peerDevice;
+  const wasAttaching = device.now.disk === DiskState.Negotiating;
+  // The peer has made this change already. Only a second Primary is refused.
+  const peerRole = peerRoleOf(connection);
+  const hard = peerRole !== Role.Primary || connection.now.peerRole === Role.Primary;
+  const code = changeState(resource, { tag: 'peer-state', verbose: true, hard }, () => {
+    connection.next.peerRole = peerRole;
+    applyVolume(peerDevice, staged);
+  });
+  if (!isSuccess(code)) {
+    noteRefusal(connection, { kind: 'state-refused', code });
+    return giveUp(connection);
+  }
+  if (wasAttaching)
+    changeState(resource, { tag: 'peer-state', hard: true }, () =>
+      applyVolume(peerDevice, { ...staged, repl: peerDevice.now.repl }),
+    );
+  refreshDerivedState(resource, 'peer-state');
+  createUuidForDisklessPrimary(peerDevice);
+  return 'ok';
+}

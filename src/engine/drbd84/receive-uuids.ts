@@ -1,0 +1,45 @@
+/** P_UUIDS (wire-protocol.md 7.6). */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { type PacketOf } from '../../wire/packets';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { type HandlerResult } from '../connection/packet-handler';
+import { adoptPostponedSizes } from '../connection/receive-sizes';
+import { NO_NODES } from '../node-mask';
+import { type PeerDevice } from '../objects';
+import { setExposedUuid } from '../state/exposed-uuid';
+import { refreshDerivedState } from '../state/transaction';
+import { wakeStateWaiters } from '../state/waiters';
+import { servesData } from '../uuid/node-data';
+import { uuidsOfCurrent } from '../uuid/peer-uuids';
+import { acceptInitialUuid, skipsInitialSync } from '../uuid/receive-uuids';
+import { logOwnUuids } from '../uuid/uuid-log';
+import { volumeOf } from './session';
+
+export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>): HandlerResult {
+  const { device, resource } = peerDevice;
+  const sized = adoptPostponedSizes(peerDevice, packet.current);
+  if (sized !== 'ok') return sized;
+  const volume = volumeOf(peerDevice);
+  volume.heard = packet;
+  volume.attachAnswered = device.now.disk === DiskState.Negotiating;
+  const uuids = uuidsOfCurrent(packet.current, NO_NODES);
+  uuids.bitmapUuids[resource.nodeId] = packet.bitmap;
+  uuids.historyUuids.splice(0, 2, packet.history0, packet.history1);
+  uuids.dirtyBits = packet.dirtyBits;
+  // No third node can write to its disk.
+  uuids.flags = (packet.flags & 0xfn) | UUID_FLAG.STABLE;
+  peerDevice.uuids = uuids;
+  peerDevice.uuidsReceived = true;
+  if (device.now.disk >= DiskState.Inconsistent && skipsInitialSync(peerDevice, uuids)) {
+    acceptInitialUuid(peerDevice, uuids);
+    uuids.bitmapUuids[resource.nodeId] = 0n;
+    logOwnUuids(peerDevice, 'receiver updated UUIDs to');
+  } else if (device.now.disk < DiskState.UpToDate && servesData(peerDevice)) {
+    if (device.now.disk <= DiskState.Negotiating || peerDevice.now.repl > ReplicationState.Established)
+      setExposedUuid(device, packet.current, true);
+  }
+  refreshDerivedState(resource, 'receive-uuids');
+  wakeStateWaiters(resource);
+  resource.host.notices.peerDeviceChanged(peerDevice);
+  return 'ok';
+}

@@ -1,0 +1,118 @@
+/**
+ * Resizing without a two-phase commit (wire-protocol.md 7.5). Whoever gets P_SIZES looks at its disk again, takes the smaller of both, and
+ * answers if the sender's size differs from that. Both then start the resync of the new storage by themselves.
+ */
+import { StateCode } from '../../control/contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type PacketOf } from '../../wire/packets';
+import { sendSizes, sizesPacket } from '../connection/announce';
+import { type HandlerResult } from '../connection/packet-handler';
+import { receiveSizes as receiveFirstSizes } from '../connection/receive-sizes';
+import { type PeerDevice } from '../objects';
+import { noteRefusal } from '../refusals';
+import { adoptAgreedSize } from '../size/cluster-resize';
+import { logLine } from '../state/object-log';
+import { changeState } from '../state/transaction';
+import { whenStateChanges } from '../state/waiters';
+import { type ResizePlan } from '../twopc/cluster-change';
+import { type ChangeDone } from '../twopc/coordinator';
+import { sendUuids } from './announce';
+import { connectAgain, giveUp, pauseReading, volumeOf } from './session';
+import { awaitSyncUuid, storeSyncUuid } from './sync-uuid';
+
+/** A current size of 0 makes the peer answer in any case. */
+export function requestResize(
+  peerDevice: PeerDevice,
+  { userSize, ddsFlags }: ResizePlan,
+  done: ChangeDone,
+): void {
+  const { connection, resource } = peerDevice;
+  const volume = volumeOf(peerDevice);
+  sendUuids(peerDevice);
+  connection.link.sendData({ ...sizesPacket(peerDevice, ddsFlags), userSize, currentSize: 0 });
+  const timer = resource.host.ports.scheduler.after(resource.options.twopcTimeout * 100, {
+    onTimer: () => connectAgain(connection, 'The peer has not answered a resize'),
+  });
+  const end = (code: number): void => {
+    volume.onSizes = undefined;
+    timer.cancel();
+    waiter.remove();
+    done(code, []);
+  };
+  const waiter = whenStateChanges(resource, () => {
+    if (connection.now.cstate !== ConnectionState.Connected) end(StateCode.NeedConnection);
+    return false;
+  });
+  volume.onSizes = () => end(StateCode.Success);
+}
+
+export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
+  const { connection, device, now, resource } = peerDevice;
+  const { onSizes } = volumeOf(peerDevice);
+  const isResize =
+    now.repl >= ReplicationState.Established && (now.pdsk >= DiskState.Inconsistent || onSizes !== undefined);
+  if (!isResize || device.now.disk < DiskState.Inconsistent) {
+    const result = receiveFirstSizes(peerDevice, packet);
+    if (result === 'ok' && isResize && packet.currentSize === 0) sendSizes(peerDevice, packet.ddsFlags);
+    return result;
+  }
+  const { generation } = connection.link;
+  const room = device.backing?.maxSectors;
+  const readOn = pauseReading(connection);
+  const goOn = (): void => {
+    if (generation === connection.link.generation) followSizes(peerDevice, packet, room);
+    readOn();
+  };
+  if (now.repl > ReplicationState.Established) goOn();
+  else resource.host.dataActions.followDisks(device, { sectors: device.size }, goOn);
+  return 'ok';
+}
+
+function followSizes(
+  peerDevice: PeerDevice,
+  packet: PacketOf<'P_SIZES'>,
+  roomBefore: number | undefined,
+): void {
+  const { connection, device, sizes } = peerDevice;
+  const { diskSize, userSize, currentSize, ddsFlags } = packet;
+  const volume = volumeOf(peerDevice);
+  const room = device.backing?.maxSectors;
+  if (room === undefined) return volume.onSizes?.();
+  // A diskless peer has the size that it has taken from us, or that of the disk which it is going to attach again.
+  const possible = Math.min(room, diskSize || sizes.maxSize || room);
+  const size = userSize > 0 && userSize <= possible ? userSize : possible;
+  if (size < device.size && size !== userSize) {
+    logLine(peerDevice, 'error', `The peer's disk size is too small! (${size} < ${device.size} sectors)`);
+    noteRefusal(connection, {
+      kind: 'peer-disk-too-small',
+      volume: device.vnr,
+      available: size,
+      needed: device.size,
+    });
+    return void giveUp(connection);
+  }
+  Object.assign(sizes, { dSize: diskSize, uSize: userSize, cSize: size, maxSize: diskSize || sizes.maxSize });
+  const hasNewStorage = adoptAgreedSize(device, { size, userSize, ddsFlags });
+  if (currentSize !== size || room !== roomBefore) sendSizes(peerDevice, ddsFlags);
+  if (hasNewStorage) resyncNewStorage(peerDevice);
+  volume.onSizes?.();
+}
+
+function resyncNewStorage(peerDevice: PeerDevice): void {
+  const { connection, resource, now, device } = peerDevice;
+  if (now.repl !== ReplicationState.Established || now.pdsk < DiskState.Inconsistent) return;
+  logLine(peerDevice, 'info', 'Resync of new storage after online grow');
+  const { role } = resource.now;
+  const isSource =
+    role === volumeOf(peerDevice).peerRole ? connection.resolveConflicts : role === Role.Primary;
+  if ((isSource ? device.now.disk : now.pdsk) !== DiskState.UpToDate)
+    return void connectAgain(connection, 'The source of the new storage is not UpToDate');
+  if (!isSource) return awaitSyncUuid(peerDevice);
+  const { generation } = connection.link;
+  storeSyncUuid(peerDevice, () => {
+    if (generation !== connection.link.generation || now.repl !== ReplicationState.Established) return;
+    changeState(resource, { tag: 'resize', hard: true, verbose: true }, () => {
+      peerDevice.next.repl = ReplicationState.SyncSource;
+    });
+  });
+}

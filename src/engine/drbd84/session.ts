@@ -1,0 +1,89 @@
+/** What is kept about a DRBD 8.4 peer while its streams are up. */
+import { ConnectionState, Role } from '../../control/contract/states';
+import { type HandlerResult } from '../connection/packet-handler';
+import { type Connection, type PeerDevice } from '../objects';
+import { logLine } from '../state/object-log';
+import { whenStateChanges } from '../state/waiters';
+import { type UuidSet } from './compare-uuids';
+
+class VolumeSession {
+  /** The last P_UUIDS in either direction, as on the wire. */
+  told: UuidSet | undefined;
+  heard: UuidSet | undefined;
+  /** Our state word when it was last sent, or found not worth sending. */
+  stateWord: number | undefined;
+  /** DRBD 8.4 has a role for each volume. */
+  peerRole: Role = Role.Unknown;
+  /** Our disk is Negotiating, and the peer's UUIDs have come since we said so. */
+  attachAnswered = false;
+  /** Waits for the P_SIZES that answers our resize. */
+  onSizes: (() => void) | undefined;
+}
+
+class Session {
+  /** Waits for the reply to our state change request. Replies carry no id, so there is one at a time. */
+  onReply: ((code: number) => void) | undefined;
+  readonly volumes = new WeakMap<PeerDevice, VolumeSession>();
+}
+
+const sessions = new WeakMap<Connection, Session>();
+
+export function beginSession(connection: Connection): Session {
+  const session = new Session();
+  sessions.set(connection, session);
+  return session;
+}
+
+export const sessionOf = (connection: Connection): Session =>
+  sessions.get(connection) ?? beginSession(connection);
+
+export function volumeOf(peerDevice: PeerDevice): VolumeSession {
+  const { volumes } = sessionOf(peerDevice.connection);
+  const volume = volumes.get(peerDevice) ?? new VolumeSession();
+  volumes.set(peerDevice, volume);
+  return volume;
+}
+
+/** The connection's peer is Primary as long as one of its volumes is. */
+export const peerRoleOf = ({ peerDevices }: Connection): Role =>
+  peerDevices.some((peerDevice) => volumeOf(peerDevice).peerRole === Role.Primary)
+    ? Role.Primary
+    : Role.Secondary;
+
+/** DRBD 8.4 cannot repeat a handshake on the same streams. */
+export function connectAgain(connection: Connection, reason: string): HandlerResult {
+  logLine(connection, 'warning', `${reason}, connecting again.`);
+  connection.link.pauseBeforeRetry = true;
+  connection.resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+  return 'handled-drop';
+}
+
+export function giveUp(connection: Connection): HandlerResult {
+  connection.resource.host.peerActions.giveUpConnection(connection);
+  return 'handled-drop';
+}
+
+/** No further packet of the data stream is handled until the returned function is called. */
+export function pauseReading(connection: Connection): () => void {
+  const { link, resource } = connection;
+  const { generation } = link;
+  link.pauseData();
+  return () =>
+    resource.host.ports.scheduler.soon({
+      run: () => {
+        if (generation === link.generation) resource.host.peerActions.resumeReading(connection);
+      },
+    });
+}
+
+/** The packet is handled again once `isReady`. */
+export function handleWhen(connection: Connection, isReady: () => boolean): HandlerResult {
+  const { generation } = connection.link;
+  const readOn = pauseReading(connection);
+  whenStateChanges(connection.resource, () => {
+    if (generation === connection.link.generation && !isReady()) return false;
+    readOn();
+    return true;
+  });
+  return 'again';
+}

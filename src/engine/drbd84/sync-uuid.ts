@@ -1,0 +1,144 @@
+/**
+ * A resync has a UUID of its own (wire-protocol.md 7.7). The source stores it as its bitmap UUID and sends it; the target waits in
+ * WFSyncUUID, takes it as its current UUID, and begins.
+ */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { type PacketOf } from '../../wire/packets';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { type HandlerResult } from '../connection/packet-handler';
+import { type PeerDevice } from '../objects';
+import { isSyncSource } from '../state/derived';
+import { logLine } from '../state/object-log';
+import { changeState } from '../state/transaction';
+import {
+  pushHistory,
+  rememberCurrent,
+  setBitmapUuid,
+  setBitmapUuidWithHistory,
+  setCurrentUuid,
+  slotOf,
+  superblockOf,
+} from '../uuid/generation';
+import { sameUuid } from '../uuid/lineage';
+import { logOwnUuids } from '../uuid/uuid-log';
+import { sendUuids } from './announce';
+import { SYNC_UUID_STEP } from './compare-uuids';
+import { connectAgain, handleWhen, pauseReading, sessionOf, volumeOf } from './session';
+
+const { Established, WFSyncUUID, Behind } = ReplicationState;
+
+// --- the source
+
+export function storeSyncUuid(peerDevice: PeerDevice, stored: () => void): void {
+  const { device, peerNodeId, connection, resource } = peerDevice;
+  if (device.backing === undefined) return;
+  const { bitmapUuid } = slotOf(superblockOf(device), peerNodeId);
+  const derives =
+    connection.capabilities.derivesSyncUuid && bitmapUuid !== 0n && bitmapUuid !== UUID_JUST_CREATED;
+  const uuid = derives ? BigInt.asUintN(64, bitmapUuid + SYNC_UUID_STEP) : resource.host.ports.random.u64();
+  setBitmapUuidWithHistory(device, peerNodeId, uuid);
+  logOwnUuids(peerDevice, 'updated sync UUID');
+  resource.host.dataActions.syncMetadata(device, (error) => {
+    if (error === 0) stored();
+  });
+}
+
+/** *In commit*, so before the first write that is replicated to the target. */
+export function sendSyncUuid(peerDevice: PeerDevice): void {
+  const { device, peerNodeId, connection } = peerDevice;
+  const superblock = superblockOf(device);
+  // The target ends with the current UUID that it was last told.
+  if (!sameUuid(volumeOf(peerDevice).told?.current ?? 0n, superblock.currentUuid)) sendUuids(peerDevice);
+  const uuid = slotOf(superblock, peerNodeId).bitmapUuid;
+  connection.link.sendData({ type: 'P_SYNC_UUID', volume: device.vnr, uuid });
+}
+
+/** Milliseconds between two looks at the bitmap, and how many looks may find nothing new. */
+const LOOK_AGAIN = 50;
+const IDLE_LOOKS = 100;
+
+/**
+ * The target reports no start of a resync, so its state may be from before this one. It is believed once our bitmap agrees. The last bits
+ * may wait for a barrier ack.
+ */
+export function targetReportedEnd(peerDevice: PeerDevice, disk: DiskState): void {
+  const { io, resource, connection } = peerDevice;
+  const { dataActions, ports } = resource.host;
+  const run = io.resync;
+  const look = (before: number, idle: number): void => {
+    if (io.resync !== run || !isSyncSource(peerDevice.now.repl)) return;
+    const bits = dataActions.outOfSyncBits(peerDevice);
+    const failed = run?.failed ?? 0;
+    if (bits === 0 && disk === DiskState.UpToDate) return finishAsSource(peerDevice);
+    if (failed > 0 && bits <= failed)
+      return dataActions.peerFinishedResync(peerDevice, DiskState.Inconsistent);
+    if (disk !== DiskState.UpToDate || peerDevice.lastReplState !== Established) return;
+    if (idle >= IDLE_LOOKS) return void connectAgain(connection, 'The peer has ended the resync too early');
+    ports.scheduler.after(LOOK_AGAIN, { onTimer: () => look(bits, bits === before ? idle + 1 : 0) });
+  };
+  look(-1, 0);
+}
+
+function finishAsSource(peerDevice: PeerDevice): void {
+  const { device, peerNodeId, resource, uuids } = peerDevice;
+  setBitmapUuidWithHistory(device, peerNodeId, 0n);
+  logOwnUuids(peerDevice, 'updated UUIDs');
+  // The target does not send its new UUIDs.
+  if (uuids !== undefined) {
+    uuids.currentUuid = superblockOf(device).currentUuid;
+    uuids.bitmapUuids[resource.nodeId] = 0n;
+    uuids.dirtyBits = 0;
+    uuids.flags = UUID_FLAG.STABLE;
+  }
+  resource.host.dataActions.peerFinishedResync(peerDevice, DiskState.UpToDate);
+}
+
+// --- the target
+
+export function awaitSyncUuid(peerDevice: PeerDevice): void {
+  peerDevice.io.bitmapReceived = false;
+  changeState(peerDevice.resource, { hard: true, verbose: true, tag: 'start-sync' }, () => {
+    peerDevice.next.repl = WFSyncUUID;
+  });
+}
+
+/** The bitmap is being written, or the reply to our request, which travels on the other stream, has not come yet. */
+const isOnItsWay = ({ now: { repl }, connection }: PeerDevice): boolean =>
+  repl === ReplicationState.WFBitMapT ||
+  repl === ReplicationState.StartingSyncT ||
+  (repl === Established && sessionOf(connection).onReply !== undefined);
+
+export function receiveSyncUuid(peerDevice: PeerDevice, { uuid }: PacketOf<'P_SYNC_UUID'>): HandlerResult {
+  const { connection, device, now, resource } = peerDevice;
+  if (isOnItsWay(peerDevice)) return handleWhen(connection, () => !isOnItsWay(peerDevice));
+  if (device.now.disk < DiskState.Inconsistent) {
+    logLine(peerDevice, 'error', 'Ignoring SyncUUID packet!');
+    return 'ok';
+  }
+  if (now.repl !== WFSyncUUID && now.repl !== Behind)
+    return connectAgain(connection, 'The peer has begun a resync that was not agreed on');
+  resource.host.dataActions.catchUpFromBehind(peerDevice, pauseReading(connection), () =>
+    adoptSyncUuid(peerDevice, uuid),
+  );
+  return 'ok';
+}
+
+/** In the same write of the superblock that calls the disk Inconsistent. */
+function adoptSyncUuid(peerDevice: PeerDevice, uuid: bigint): void {
+  const { device, peerNodeId, resource, uuids } = peerDevice;
+  const { exposedUuid } = device;
+  setCurrentUuid(device, uuid);
+  // Applications read the source's data meanwhile.
+  device.exposedUuid = uuids?.currentUuid ?? exposedUuid;
+  setBitmapUuid(device, peerNodeId, 0n);
+  if (uuids !== undefined) {
+    // The source's history, oldest first, as DRBD 8.4 has it at the end.
+    for (const former of [uuids.historyUuids[0] ?? 0n, uuids.bitmapUuids[resource.nodeId] ?? 0n])
+      if (!sameUuid(former, uuids.currentUuid)) pushHistory(device, former);
+    uuids.historyUuids.fill(0n);
+    uuids.bitmapUuids[resource.nodeId] = uuid;
+  }
+  rememberCurrent(device);
+  logOwnUuids(peerDevice, 'updated sync uuid');
+}
