@@ -20,6 +20,8 @@ import { logLine } from './state/object-log';
 export interface HostSettings {
   /** `uname -n`, for messages. */
   readonly nodeName: string;
+  /** The highest protocol to offer: with 101 two engines talk to each other as to DRBD 8.4, for the simulator. */
+  readonly protocolMax?: number | undefined;
   readonly exportListener?: ExportListener;
   /** Where a close is not told, as with a loop device: closes what nobody has open any more. `done` is an input of its own. */
   readonly lookAtOpeners?: (done: () => void) => void;

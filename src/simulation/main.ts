@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
 import { writeOutput } from '../control/program/write-output';
 import { type Mix, mixes, randomHosts } from './cluster/cluster-settings';
-import { drbdEngine } from './cluster/drbd-engine';
+import { engineSpeaking } from './cluster/drbd-engine';
 import { Histogram } from './cluster/histogram';
 import { type RunOptions } from './cluster/run-seed';
 import { shrink } from './cluster/shrink';
@@ -21,6 +21,7 @@ const usage = `usage: simulate [--seed N | --from N --seeds K] [--hosts H] [--st
               reopen: wide, and roles follow who has the device open; large: basic on disks of terabytes;
               fenced: several volumes, fencing, two Primaries, resync by checksum;
               slow: wide under protocol A with on-congestion, on narrow and long links
+  --protocol P the highest that hosts offer: 86 to 101 for that of DRBD 8.4, with two hosts and no quorum
   --trace     everything that happens, with the packets that hosts receive
   --watch B   in the trace also: what each disk has of the block of 4 KiB number B, and who has marked it for whom
   --first     end with the first run that fails
@@ -37,6 +38,7 @@ interface Run {
   readonly hosts: number;
   readonly mix: Mix;
   readonly steps: number;
+  readonly protocol?: number | undefined;
 }
 interface Command {
   readonly runs: readonly Run[];
@@ -79,6 +81,7 @@ function readCommand(args: readonly string[]): Command {
       hosts: text,
       steps: text,
       mix: text,
+      protocol: text,
       only: text,
       runs: text,
       watch: text,
@@ -98,6 +101,7 @@ function readCommand(args: readonly string[]): Command {
       hosts: hosts ?? randomHosts(from + i),
       mix,
       steps,
+      protocol: values.protocol === undefined ? undefined : readNumber(values.protocol, 0, 86),
     }));
   const only = values.only?.split(',').map((step) => readNumber(step, 0, 0));
   return {
@@ -137,9 +141,10 @@ function outcomesOf({ runs, only, trace, watch, onlyFirst }: Command): AsyncGene
 function tellOfFailure(run: Run, failure: string, shrinks: boolean): void {
   const { seed, hosts, steps, mix } = run;
   print(`seed ${seed} FAILED: ${failure}\n`);
-  const replay = `npm run simulate -- --seed ${seed} --hosts ${hosts} --steps ${steps} --mix ${mix}`;
+  const protocol = run.protocol === undefined ? '' : ` --protocol ${run.protocol}`;
+  const replay = `npm run simulate -- --seed ${seed} --hosts ${hosts} --steps ${steps} --mix ${mix}${protocol}`;
   print(`  replay: ${replay} --trace\n`);
-  const shrunk = shrinks ? shrink(run, drbdEngine) : undefined;
+  const shrunk = shrinks ? shrink(run, engineSpeaking(run.protocol)) : undefined;
   if (shrunk === undefined) return;
   print(`  ${shrunk.steps.length} steps are enough (${shrunk.runs} runs): ${shrunk.failure}\n`);
   print(`  replay: ${replay} --only ${shrunk.steps.join(',')} --trace\n`);

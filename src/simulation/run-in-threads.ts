@@ -1,6 +1,6 @@
 /** Runs of the simulation on several processors. Each is a history of its own, so they do not care who plays them. */
 import { parentPort, Worker } from 'node:worker_threads';
-import { drbdEngine } from './cluster/drbd-engine';
+import { engineSpeaking } from './cluster/drbd-engine';
 import { type RunOptions, runSeed } from './cluster/run-seed';
 
 export interface Outcome {
@@ -18,7 +18,7 @@ export interface Outcome {
 
 export function play(options: RunOptions): Outcome {
   const began = performance.now();
-  const { histogram, ...result } = runSeed(options, drbdEngine);
+  const { histogram, ...result } = runSeed(options, engineSpeaking(options.protocol));
   return { ...result, counts: [...histogram.entries()], took: performance.now() - began };
 }
 

@@ -1,4 +1,4 @@
-import { FEATURE, type ProtocolOffer } from '../../wire/features';
+import { FEATURE, PROTOCOL_84_MAX, type ProtocolOffer } from '../../wire/features';
 import { type Connection } from '../objects';
 
 /** What this engine speaks: every flag named here works. */
@@ -14,11 +14,20 @@ export const OFFER = {
     FEATURE.TWOPC_V2,
 } as const;
 
+const FEATURES_84 = FEATURE.TRIM | FEATURE.THIN_RESYNC | FEATURE.WSAME | FEATURE.WZEROES;
+
+/** Those of the last release with this protocol. */
+const featuresOf = (protocol: number): number =>
+  protocol > PROTOCOL_84_MAX ? OFFER.features : protocol === PROTOCOL_84_MAX ? FEATURES_84 : 0;
+
 /**
  * A resync without replication saves bandwidth on a long link, so it is offered under protocol A. With a third node the target would
  * have to agree with several peers on when replication is back, and there it is not offered.
  */
 export function offerTo({ options, peerDevices, resource }: Connection): ProtocolOffer {
+  const { protocolMax } = resource.host.settings;
+  if (protocolMax !== undefined)
+    return { ...OFFER, protocolMax, features: OFFER.features & featuresOf(protocolMax) };
   const isWanted = peerDevices.some((peerDevice) => peerDevice.options.resyncWithoutReplication);
   if (!isWanted || options.protocol !== 'A' || resource.connections.length > 1) return OFFER;
   return { ...OFFER, features: OFFER.features | FEATURE.RESYNC_WITHOUT_REPLICATION };

@@ -118,6 +118,7 @@ export function receiveSyncUuid(peerDevice: PeerDevice, { uuid }: PacketOf<'P_SY
   }
   if (now.repl !== WFSyncUUID && now.repl !== Behind)
     return connectAgain(connection, 'The peer has begun a resync that was not agreed on');
+  peerDevice.lastReplState = ReplicationState.SyncSource;
   resource.host.dataActions.catchUpFromBehind(peerDevice, pauseReading(connection), () =>
     adoptSyncUuid(peerDevice, uuid),
   );

@@ -130,5 +130,9 @@ function isUndecided({ io, resource }: Device, block: number): boolean {
   return resource.connections.some((connection) => connection.io.unacked.all().some(overlaps));
 }
 
-export const drbdEngine: EngineFactory = (ports, nodeName, exportListener, onPeerFault) =>
-  new DrbdEngine(createHost(ports, { nodeName, exportListener, onPeerFault }));
+export const engineSpeaking =
+  (protocolMax: number | undefined): EngineFactory =>
+  (ports, nodeName, exportListener, onPeerFault) =>
+    new DrbdEngine(createHost(ports, { nodeName, protocolMax, exportListener, onPeerFault }));
+
+export const drbdEngine = engineSpeaking(undefined);

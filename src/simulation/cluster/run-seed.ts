@@ -14,6 +14,8 @@ import { judgeAtRest } from './judge-at-rest';
 import { FencedCluster } from '../fenced/fenced-cluster';
 
 export interface RunOptions {
+  /** The highest that the hosts offer. */
+  readonly protocol?: number | undefined;
   readonly seed: number;
   readonly hosts: number;
   readonly steps: number;
@@ -41,7 +43,7 @@ export function runSeed(options: RunOptions, makeEngine: EngineFactory): RunResu
   const settings = randomSettings(random.split('settings'), options.hosts, options.mix);
   const cluster =
     options.mix === 'fenced'
-      ? new FencedCluster(world, settings, random)
+      ? new FencedCluster(world, settings, options.protocol, random)
       : new Cluster(world, settings, makeEngine);
   let failure: string | undefined;
   try {

@@ -47,6 +47,7 @@ export class FencedCluster implements Surroundings {
   constructor(
     readonly world: World,
     readonly settings: ClusterSettings,
+    readonly protocol: number | undefined,
     private readonly random: RandomStream,
   ) {
     this.volumes = [0, 1, 2].slice(0, random.between(1, 3));

@@ -25,6 +25,7 @@ export interface Surroundings {
   readonly world: World;
   readonly histogram: Histogram;
   readonly settings: ClusterSettings;
+  readonly protocol: number | undefined;
   /** Their numbers, which are those of their minors. */
   readonly volumes: readonly number[];
 }
@@ -106,6 +107,7 @@ export class FencedHost implements NodeAddress {
     this.machine.input(() => {
       this.engine = createHost(ports, {
         nodeName: this.name,
+        protocolMax: this.around.protocol,
         exportListener: {
           onDeviceAppeared: (device) => (this.devices[device.volume] = device),
           onDeviceResized: () => undefined,
