@@ -378,6 +378,8 @@ export class PeerDevice {
   /** Counts the resyncs that were decided on. */
   resyncsDecided = 0;
   resyncAgain = 0;
+  /** A resync from here has begun, and its disk has been Inconsistent and ours UpToDate ever since: our bitmap covers all that differs. */
+  isOurTarget = false;
   /** Our current UUID when the running resync (we being target) began. */
   rsStartUuid = 0n;
   /** The generation that it was being synced to by us when the connection was lost; 0 when there is no such doubt. */

@@ -89,6 +89,9 @@ function decideConnected(view: View, byDisks: boolean): Strategy {
   const demanded = byDisks
     ? overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol)
     : undefined;
+  // The target of two sources has no bitmap UUID for either, which would cost a full sync.
+  if (demanded?.kind === 'source' && view.peerDevice.isOurTarget)
+    return { kind: 'source', how: 'use-bitmap' };
   return afterUnstoredUuid(view, decision.rule, demanded ?? decision.strategy);
 }
 /** What a comparison with this connected peer would lead to; nothing is done about it. */
