@@ -53,11 +53,16 @@ async function checkDisks({ lab, blocks }: Surroundings): Promise<void> {
   expect(read().map(blocks.checker()).filter(Boolean)).toEqual([]);
 }
 
-function checkLogs(cluster: Cluster): void {
-  const isWrong = (line: string): boolean =>
-    /Split-Brain detected.*unresolved|Unrelated data/.test(line) ||
-    Number(/\[(\d+) bits set/.exec(line)?.[1]) > 2 * BLOCKS;
-  expect(cluster.logs(Infinity).split('\n').filter(isWrong)).toEqual([]);
+const isSplitBrain = (line: string): boolean => /Split-Brain detected.*unresolved|Unrelated data/.test(line);
+const isFullSync = (line: string): boolean => Number(/\[(\d+) bits set/.exec(line)?.[1]) > 2 * BLOCKS;
+
+/** A full sync fails the test at its end only, since worse may follow. Its logs are printed at once. */
+function checkLogs(cluster: Cluster, fullSyncs: Set<string>): void {
+  const lines = cluster.logs(Infinity).split('\n');
+  expect(lines.filter(isSplitBrain)).toEqual([]);
+  const known = fullSyncs.size;
+  for (const line of lines.filter(isFullSync)) fullSyncs.add(line);
+  if (fullSyncs.size > known) log(`a full sync:\n${cluster.logs(300)}`);
 }
 
 test.each(chosen)(
@@ -85,6 +90,7 @@ test.each(chosen)(
           index === manager ? 100 : 400 + 100 * index,
         ),
     );
+    const fullSyncs = new Set<string>();
     try {
       await startDaemons(lab);
       await makeReady(lab);
@@ -97,7 +103,7 @@ test.each(chosen)(
         await Promise.all(promoters.map((promoter) => promoter.stop()));
         expect(around.failures).toEqual([]);
         await checkDisks(around);
-        checkLogs(cluster);
+        checkLogs(cluster, fullSyncs);
       }
       log(`${name}: ${faults} faults, ${around.blocks.flushes} flushes`);
     } catch (error) {
@@ -107,6 +113,7 @@ test.each(chosen)(
       await Promise.all(promoters.map((promoter) => promoter.stop(true)));
       await cluster.destroy();
     }
+    expect([...fullSyncs]).toEqual([]);
   },
   (SECONDS + 600) * 1000,
 );
