@@ -38,12 +38,10 @@ function planOf(directory: string, wishes: Wishes): LabPlan {
     return { ...common, ...ownLabPlan(directory, wishes.config, (text) => say(1, text)) };
   if (hosts + clients > MOST_HOSTS) throw new LabError(`A lab has ${MOST_HOSTS} hosts at most.`);
   const slowSync = wishes.slowSync === undefined ? [] : ['c-plan-ahead=0', `resync-rate=${wishes.slowSync}`];
-  // The daemon runs no further ahead of its peer than this, however large the proxy's buffer is.
-  const proxied = wishes.proxy === true ? ['max-buffers=131072'] : [];
   const shape: LabShape = {
     resources,
     volumes,
-    options: [...slowSync, ...proxied, ...wishes.option],
+    options: [...slowSync, ...wishes.option],
     ...(wishes.proxy === true && { proxy: true }),
   };
   shape.options.forEach(optionStatement);

@@ -88,6 +88,9 @@ export class ConnectionIo {
   readonly epochs: ReceiveEpoch[] = [];
   /** Writes received and not peer-acked, oldest first. */
   readonly unacked = new Fifo<PeerWrite>();
+  /** Data of received writes that are not on the disk yet, and the pause of the data stream while they exceed max-buffers. */
+  bufferedBytes = 0;
+  bufferPause: { readonly generation: number; timer: TimerHandle } | undefined;
   /** Submitted peer writes and reads whose disk I/O is in flight. */
   activeDiskIo = 0;
   /** The cleanup of a lost connection waits for `activeDiskIo` to become 0. */

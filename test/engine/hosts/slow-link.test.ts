@@ -27,12 +27,19 @@ test('it goes on when the peer is lost', () => {
   expect(a.inSyncWith(b)).toBe(false);
 });
 
-test('one that is faster than the disk of the peer is ahead by the send buffer and max-buffers', () => {
-  const { a, b } = twoInSync(1, { protocol: 'A', 'max-buffers': 256 });
-  const file = a.open(true);
-  b.machine.faults('/dev/sda').slowest = 200;
-  for (let i = 0; i < 16; i++) {
-    expect(a.write(file, i * MIB, bytes)).toBe(0);
-    expect(peerOf(b, a).io.unacked).toBeLessThan(8);
-  }
-});
+test.each(['A', 'B'] as const)(
+  'protocol %s: a peer whose disk is slow holds max-buffers, and then pushes back',
+  (protocol) => {
+    const { world, a, b } = twoInSync(1, { protocol, 'max-buffers': 256 });
+    const file = a.open(true);
+    b.machine.faults('/dev/sda').slowest = 80;
+    for (let i = 0; i < 32; i++) {
+      expect(a.write(file, (i % 16) * MIB, bytes.with(0, i))).toBe(0);
+      expect(peerOf(b, a).io.unacked).toBeLessThan(4);
+      expect(peerOf(a, b).connection.link.queuedDataBytes).toBeLessThan(6 * MIB);
+    }
+    world.run(20_000);
+    expect(Buffer.compare(a.contents(), b.contents())).toBe(0);
+    expect(a.kernelLog()).not.toContain('Connected ->');
+  },
+);

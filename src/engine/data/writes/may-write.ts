@@ -23,16 +23,15 @@ const sendBuffer = ({ options }: Connection): number => Math.max(SEND_BUFFER, op
 export const isQueueFull = (connection: Connection): boolean =>
   connection.link.queuedDataBytes > sendBuffer(connection);
 
-/** Under protocol A no ack holds a writer back: full buffers do, ours and the peer's, or a slow link or disk would fill the memory. */
+/** Under protocol A no ack holds a writer back: a full send buffer does. A peer whose disk is slow stops reading (receive-buffers.ts). */
 export const isSendBufferFull = ({ peerDevices }: Device): boolean => peerDevices.some(holdsWriterBack);
 
 function holdsWriterBack({ connection, now, resource }: PeerDevice): boolean {
-  const { options, link, io } = connection;
+  const { options, link } = connection;
   if (options.protocol !== 'A' || connection.now.cstate !== ConnectionState.Connected) return false;
   if (resource.io.logLength > MOST_IN_LOG) return true;
-  const room = sendBuffer(connection) + options.maxBuffers * 4096;
   // Only P_OUT_OF_SYNC is added to what was queued before, and to the data of a resync.
-  if (now.repl === ReplicationState.Ahead || !now.replication) return link.queuedDataBytes > 4 * room;
-  const allowed = options.onCongestion === 'block' ? room : Math.max(room, options.congestionFill * 512);
-  return isQueueFull(connection) || io.unconfirmedSectors * 512 > allowed;
+  if (now.repl === ReplicationState.Ahead || !now.replication)
+    return link.queuedDataBytes > 4 * (sendBuffer(connection) + options.maxBuffers * 4096);
+  return isQueueFull(connection);
 }

@@ -16,6 +16,7 @@ import { type LocalWrite, writeLocally } from '../disk/local-write';
 import { sendBlockAck, sendOutOfSync } from '../packet-sender';
 import { DP } from '../../../wire/packets';
 import { takesOurMarks } from '../marks/peer-marks';
+import { releaseBuffer, takeBuffer } from './receive-buffers';
 import { finishEpochs } from './receive-epochs';
 import { type WriteOperation } from './write-request';
 
@@ -104,6 +105,7 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
   start(): void {
     const { io } = this.peerDevice.connection;
     io.activeDiskIo++;
+    takeBuffer(this.peerDevice.connection, this.data.length);
     this.peerDevice.io.unacked++;
     this.peerDevice.device.io.intervals.insert(this);
     // A disk that is detached stays until this write is done, whatever it waits for.
@@ -187,6 +189,7 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     const { connection, device } = peerDevice;
     this.finished = true;
     this.failed = error !== 0;
+    releaseBuffer(connection, this.data.length);
     if (this.retained === undefined) giveBack(this.data);
     else this.retained.release();
     this.retained = undefined;
