@@ -3,7 +3,8 @@
  * The figures of docs/long-distance.md:
  *   node bench/long-distance.cjs [--only CASE,...] [--plugins lz4,zstd,...] [--tls FOLDER]
  * An ext4 image of 96 MiB, with C headers and programs, is written under protocol A over a link of 20 Mbit/s and 50 ms each way.
- * direct, pull-ahead, proxy, proxy+pull-ahead: speed of the burst against that without a peer, and seconds until the peer's disk has it.
+ * direct, pull-ahead, proxy, proxy+pull-ahead: speed of the burst against that without a peer, seconds until the peer's disk has it,
+ * and the processor time of each process during the burst (medians).
  * pipe: the image through `zstd -3` over the same link.
  * fast: MiB/s and peak memory of a pair of proxies on the loopback device, between stand-ins for DRBD. FOLDER has their certificates,
  * for the address 127.0.0.1. Needs mkfs.ext4, nbdcopy and zstd.
@@ -63,12 +64,34 @@ async function untilDiskHolds(disk, bytes) {
   fs.closeSync(fd);
 }
 
+/** Milliseconds of processor time: of the lab's processes, with all their threads, and of the programs that were run from here. */
+function processorTimes(directory) {
+  const read = (file) => fs.readFileSync(file, 'latin1');
+  const [user, system] = read('/proc/self/stat').split(' ').slice(15, 17);
+  const times = { nbdcopy: 10 * (Number(user) + Number(system)) };
+  for (const host of ['alpha', 'beta'])
+    for (const name of ['drbdd', 'drbd-proxy']) {
+      const pidFile = path.join(directory, host, `run/${name}.pid`);
+      if (!fs.existsSync(pidFile)) continue;
+      const tasks = `/proc/${read(pidFile).trim()}/task`;
+      const nanoseconds = fs.readdirSync(tasks).map((task) => parseInt(read(`${tasks}/${task}/schedstat`)));
+      times[`${host}'s ${name}`] = nanoseconds.reduce((sum, one) => sum + one) / 1e6;
+    }
+  return times;
+}
+
+const timesText = (writes) =>
+  Object.keys(writes[0].times)
+    .map((name) => `${name} ${median(writes.map(({ times }) => times[name])).toFixed(0)}`)
+    .join(', ');
+
 async function replicate(name, image, flags, options) {
   const directory = path.join(folder, 'lab');
   const lab = (command, ...words) => run(program('udrbd'), ['lab', command, '--dir', directory, ...words]);
   const exec = (host, ...words) => lab('exec', host, '--', ...words);
   const disk = path.join(directory, 'beta/disk');
   const write = (file) => {
+    const before = processorTimes(directory);
     const began = performance.now();
     run('nbdcopy', [
       '--no-extents',
@@ -79,7 +102,9 @@ async function replicate(name, image, flags, options) {
       file,
       `nbd+unix:///?socket=${directory}/alpha/run/drbd0.sock`,
     ]);
-    return began;
+    const [seconds, times] = [secondsSince(began), processorTimes(directory)];
+    for (const name of Object.keys(times)) times[name] -= before[name];
+    return { began, seconds, times };
   };
   const settle = () =>
     lab('wait', '--timeout', '120s', '--for', 'replication=Established', '--for', 'disk=UpToDate');
@@ -96,23 +121,22 @@ async function replicate(name, image, flags, options) {
       settle();
       lab('slow', 'alpha', 'beta', '--rate', '20mbit', '--delay', `${DELAY}ms`);
       await pause(1100);
-      const began = write(imageFile);
-      bursts.push(secondsSince(began));
+      bursts.push(write(imageFile));
       if (round > 0) lab('heal');
       await untilDiskHolds(disk, image);
-      whole ??= secondsSince(began);
+      whole ??= secondsSince(bursts[0].began);
       lab('heal');
     }
     exec('alpha', 'drbdadm', 'disconnect', 'r0');
-    const [burst, alone] = [bursts, Array.from({ length: ROUNDS }, () => secondsSince(write(imageFile)))].map(
-      median,
-    );
+    const solos = Array.from({ length: ROUNDS }, () => write(imageFile));
+    const [burst, alone] = [bursts, solos].map((writes) => median(writes.map(({ seconds }) => seconds)));
     const speed = (seconds) => `${(SIZE / MIB / seconds).toFixed(1)} MiB/s`;
     const share = (alone / burst).toFixed(2);
     say(
       name,
       `burst ${speed(burst)}, ${share} of ${speed(alone)} without a peer; all there after ${whole.toFixed(1)} s`,
     );
+    say('', `ms of processor time: ${timesText(bursts)}; without a peer: ${timesText(solos)}`);
   } finally {
     lab('down');
   }

@@ -4,7 +4,7 @@ import net from 'node:net';
 
 const ATTEMPTS = 50;
 
-function isFree(host: string, port: number): Promise<boolean> {
+export function isFree(host: string, port: number): Promise<boolean> {
   const server = net.createServer();
   return new Promise((resolve) => {
     server.once('error', () => resolve(false));

@@ -7,6 +7,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { freeAddresses } from '../../src/lab/free-addresses';
 import { ask } from '../../src/proxy/control/client';
+import { addressText } from '../../src/proxy/sockets/address';
 import { until } from '../until';
 
 export const programs = path.resolve(__dirname, '../../bin');
@@ -60,7 +61,11 @@ export class Site {
   private server: net.Server | undefined;
   private streams: Partial<Record<Stream, End>> = {};
 
-  constructor(readonly host: string) {}
+  /** `shift` is added to its ports. */
+  constructor(
+    readonly host: string,
+    readonly shift = 0,
+  ) {}
 
   static async several(count: number): Promise<readonly Site[]> {
     return (await freeAddresses(count, DRBD)).map((host) => new Site(host));
@@ -107,11 +112,11 @@ export class Site {
     );
   }
   /** The connection `r0`, anew. */
-  async add(far: Pick<Site, 'host'>, options = ''): Promise<void> {
-    const { host } = this;
+  async add(far: Site, options = ''): Promise<void> {
+    const at = ({ host, shift }: Site, port: number): string => addressText({ host, port: port + shift });
     await this.ctl('del connection r0');
     this.log = '';
-    const addresses = `${host}:${INSIDE} ${far.host}:${OUTSIDE} ${host}:${OUTSIDE} ${host}:${DRBD}`;
+    const addresses = `${at(this, INSIDE)} ${at(far, OUTSIDE)} ${at(this, OUTSIDE)} ${at(this, DRBD)}`;
     await this.ctl(`add connection r0 ${addresses} ${options}`);
   }
 
@@ -127,7 +132,7 @@ export class Site {
         this.openStream(isData ? 'control' : 'data', accepted);
       });
     });
-    this.server.listen(DRBD, this.host);
+    this.server.listen(DRBD + this.shift, this.host);
   }
   private openStream(name: Stream, after: End): void {
     const held = this.streams[name];
@@ -138,7 +143,9 @@ export class Site {
         held.socket.once('close', (failed) => failed && this.openStream(name, after));
       return;
     }
-    const opened = new End(net.connect({ host: this.host, port: INSIDE, localAddress: this.host }));
+    const opened = new End(
+      net.connect({ host: this.host, port: INSIDE + this.shift, localAddress: this.host }),
+    );
     opened.socket.write(INITIAL[name]);
     this.streams[name] = opened;
   }

@@ -48,6 +48,18 @@ test('every plugin shrinks text and zeros, adds next to nothing to random data, 
   expect(a.log).not.toMatch(/in place of/);
 });
 
+test('while data waits for the link, zstd refers to the block before', async () => {
+  const [left, right] = await connect(a, b, '--memlimit=64M --bwlimit=1k');
+  await a.ctl('set plugin r0 0 zstd');
+  // Alone, no block of this shrinks.
+  const burst = Buffer.alloc(24 * MiB, randomBytes(MiB));
+  left.data.socket.write(burst);
+  await until('nearly all is compressed', async () => (await a.metric('original_bytes_total')) > 22 * MiB);
+  await a.ctl('set bwlimit r0 0');
+  expect((await right.data.read(burst.length)).equals(burst)).toBe(true);
+  expect(await a.metric('compression_ratio')).toBeGreaterThan(2);
+});
+
 test('a full buffer pushes back, pings overtake it, and bwlimit holds', async () => {
   const began = performance.now();
   const [left, right] = await connect(a, b, '--memlimit=8M --bwlimit=100k');
@@ -138,6 +150,7 @@ test.each([
     '03' + '00000001' + '7fffffff' + '00000000' + '41',
     /claims to hold 2147483647/,
   ],
+  ['a reference to nothing', '83' + '00000001' + '00001000' + '00000000' + '41', /refers to an earlier one/],
   [
     'damaged contents',
     '03' + '00000001' + '00001000' + '00000000' + '41',

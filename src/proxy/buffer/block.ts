@@ -1,6 +1,7 @@
 /**
  * DRBD's data stream travels in blocks that are compressed one by one, so that several threads can work on it.
  * A block is: u8 codec, u32 bytes that follow the head, u32 bytes of the original, u32 CRC-32 of the original.
+ * With FOLLOWS added to its codec, it refers to the original of the block before it, which has to be a whole page.
  */
 import zlib from 'node:zlib';
 import { codecOf } from '../codecs/codecs';
@@ -10,10 +11,11 @@ import { ProtocolError } from '../proxy-error';
 import { borrow, type Loan, PAGE } from './pages';
 
 export const BLOCK_HEAD = 13;
-const STORED = 0;
+const [STORED, FOLLOWS] = [0, 0x80];
 
 export interface BlockHead {
   readonly codec: number;
+  readonly follows: boolean;
   readonly packedLength: number;
   readonly length: number;
   readonly checksum: number;
@@ -36,18 +38,30 @@ export function readBlockHead(bytes: Buffer): BlockHead {
   const [packedLength, length] = [bytes.readUInt32BE(1), bytes.readUInt32BE(5)];
   if (packedLength === 0 || packedLength > length || length > PAGE)
     throw new ProtocolError(`a block of ${packedLength} bytes claims to hold ${length}`);
-  return { codec: bytes.readUInt8(0), packedLength, length, checksum: bytes.readUInt32BE(9) };
+  const codec = bytes.readUInt8(0);
+  return {
+    codec: codec % FOLLOWS,
+    follows: codec >= FOLLOWS,
+    packedLength,
+    length,
+    checksum: bytes.readUInt32BE(9),
+  };
 }
 
-/** Takes over `original`. What does not shrink is stored. */
-export async function packBlock(original: Loan, compression: Compression | undefined): Promise<PackedBlock> {
+/** Takes over `original`. What does not shrink is stored. `previous`: the block before, for a codec that can refer to it. */
+export async function packBlock(
+  original: Loan,
+  compression: Compression | undefined,
+  previous?: Buffer,
+): Promise<PackedBlock> {
   const { bytes } = original;
-  const codec = compression && codecOf(compression.codec);
-  if (compression !== undefined && codec !== undefined) {
+  const alone = compression && codecOf(compression.codec);
+  if (compression !== undefined && alone !== undefined) {
+    const codec = (previous && alone.after?.(previous)) ?? alone;
     const target = borrow(bytes.length - 1);
     const size = await inTurn(compression, () => codec.pack(bytes, target.bytes, compression.level));
     if (size > 0) {
-      const head = headOf(PLUGINS[compression.codec].id, size, bytes);
+      const head = headOf(PLUGINS[compression.codec].id + (codec === alone ? 0 : FOLLOWS), size, bytes);
       original.release();
       return { head, body: { bytes: target.bytes.subarray(0, size), release: () => target.release() } };
     }
@@ -56,10 +70,12 @@ export async function packBlock(original: Loan, compression: Compression | undef
   return { head: headOf(STORED, bytes.length, bytes), body: original };
 }
 
-async function expand(head: BlockHead, body: Loan): Promise<Loan> {
+async function expand(head: BlockHead, body: Loan, previous: Buffer | undefined): Promise<Loan> {
   const name = CODEC_NAMES.find((one) => PLUGINS[one].id === head.codec);
-  const codec = name && codecOf(name);
-  if (codec === undefined) throw new ProtocolError(`a block has the unknown codec ${head.codec}`);
+  const alone = name && codecOf(name);
+  if (alone === undefined) throw new ProtocolError(`a block has the unknown codec ${head.codec}`);
+  const codec = head.follows ? previous && alone.after?.(previous) : alone;
+  if (codec === undefined) throw new ProtocolError('a block refers to an earlier one, which it cannot');
   const target = borrow(head.length);
   const size = await codec.unpack(body.bytes, target.bytes);
   body.release();
@@ -68,8 +84,8 @@ async function expand(head: BlockHead, body: Loan): Promise<Loan> {
 }
 
 /** Takes over `body`. Rejects with a ProtocolError unless the result is what was packed. */
-export async function unpackBlock(head: BlockHead, body: Loan): Promise<Loan> {
-  const original = head.codec === STORED ? body : await expand(head, body);
+export async function unpackBlock(head: BlockHead, body: Loan, previous?: Buffer): Promise<Loan> {
+  const original = head.codec === STORED ? body : await expand(head, body, previous);
   if (original.bytes.length !== head.length || zlib.crc32(original.bytes) !== head.checksum)
     throw new ProtocolError('a block has a wrong checksum: it was damaged on the way');
   return original;

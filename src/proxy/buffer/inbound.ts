@@ -1,7 +1,7 @@
 /** What the far proxy has sent for DRBD's data stream. It stays compressed until DRBD takes it. */
 import { BLOCK_HEAD, type BlockHead, readBlockHead, unpackBlock } from './block';
 import { ByteQueue } from './byte-queue';
-import { type Loan } from './pages';
+import { type Loan, PAGE, split } from './pages';
 
 /** Blocks that are being decompressed or written at a time. */
 const AT_ONCE = 3;
@@ -13,11 +13,18 @@ export interface InboundOwner {
   onDamaged(error: unknown): void;
 }
 
+interface Job {
+  readonly head: BlockHead;
+  original?: Loan;
+}
+
 export class Inbound {
   private readonly packed = new ByteQueue();
   private next: BlockHead | undefined;
   /** In the order of the stream. */
-  private readonly jobs: { readonly head: BlockHead; original?: Loan }[] = [];
+  private readonly jobs: Job[] = [];
+  /** The last block that was delivered, if the next one may refer to it. */
+  private previous: Loan | undefined;
   private writing = 0;
   private isStarted = false;
   /** Compressed bytes that have come and are not delivered. */
@@ -43,6 +50,7 @@ export class Inbound {
     this.isStarted = false;
     this.packed.clear();
     this.jobs.length = 0;
+    this.remember(undefined);
   }
 
   private unpack(): void {
@@ -50,6 +58,7 @@ export class Inbound {
       while (this.isStarted && this.jobs.length + this.writing < AT_ONCE) {
         const head = (this.next ??= this.readHead());
         if (head === undefined || this.packed.length < head.packedLength) return;
+        if (head.follows && this.jobs.length > 0) return;
         this.next = undefined;
         this.begin(head);
       }
@@ -65,20 +74,31 @@ export class Inbound {
     return head;
   }
   private begin(head: BlockHead): void {
-    const job: (typeof this.jobs)[number] = { head };
+    const job: Job = { head };
+    const { previous } = this;
+    this.previous = undefined;
     this.jobs.push(job);
-    unpackBlock(head, this.packed.takeWhole(head.packedLength)).then(
+    unpackBlock(head, this.packed.takeWhole(head.packedLength), previous?.bytes).then(
       (original) => {
+        previous?.release();
         job.original = original;
         this.deliver();
+        this.unpack();
       },
       (error: unknown) => this.owner.onDamaged(error),
     );
   }
 
+  private remember(block: Loan | undefined): void {
+    this.previous?.release();
+    this.previous = block;
+  }
+
   private deliver(): void {
     for (let job = this.jobs[0]; job?.original !== undefined; job = this.jobs[0]) {
-      const { head, original } = job;
+      const { head } = job;
+      const [original, kept] = head.length === PAGE ? split(job.original) : [job.original];
+      this.remember(kept);
       this.jobs.shift();
       this.writing++;
       this.owner.write(original.bytes, () => {

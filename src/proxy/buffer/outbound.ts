@@ -1,21 +1,23 @@
 /**
  * What the local DRBD has sent on its data stream and the link has not taken yet. Blocks are compressed just ahead of
- * the link, so that a burst has the processors to itself. The rest is compressed when room is short, or in a pause.
+ * what the link takes, so that a burst has the processors to itself. The rest is compressed when room is short, or in a pause.
  */
 import { type Compression } from '../codecs/plugins';
 import { THREADS } from '../codecs/threads';
 import { packBlock, type PackedBlock } from './block';
 import { ByteQueue } from './byte-queue';
-import { type Loan, PAGE } from './pages';
+import { type Loan, PAGE, split } from './pages';
 
-/** Compressed bytes that are kept ready for the link. */
-const AHEAD = 2 * PAGE;
+/** Compressed bytes that are kept ready for the fastest link. */
+const MOST_AHEAD = 2 * PAGE;
 /** Milliseconds without input that count as a pause. */
 const PAUSE = 100;
 
 export interface OutboundOwner {
   compressionOf(block: Buffer): Compression | undefined;
   isRoomShort(): boolean;
+  /** Bytes that the link is expected to take in so many milliseconds. */
+  linkTakes(time: number): number;
   /** A block of `length` bytes is ready, as `packedLength` bytes. */
   onPacked(length: number, packedLength: number): void;
 }
@@ -26,6 +28,12 @@ export class Outbound {
   /** In the order of the stream. */
   private readonly jobs: { readonly length: number; block?: PackedBlock }[] = [];
   private lastInput = 0;
+  /** The last block that was cut, if the next one may refer to it. */
+  private previous: Loan | undefined;
+  /** Of the last whole page: the milliseconds until it was compressed, and the share that was left of it. */
+  private recent = { took: 0, share: 1 / 4 };
+  /** Whole pages in a row that the link had to wait for. */
+  private late = 0;
 
   constructor(private readonly owner: OutboundOwner) {}
 
@@ -47,26 +55,38 @@ export class Outbound {
     this.raw.clear();
     this.packed.clear();
     this.jobs.length = 0;
+    this.previous?.release();
+    this.previous = undefined;
   }
 
   compress(): void {
-    while (this.raw.length > 0 && this.jobs.length < THREADS && this.isBlockDue()) {
-      const original = this.raw.take(PAGE);
-      const job: (typeof this.jobs)[number] = { length: original.bytes.length };
-      this.jobs.push(job);
-      void packBlock(original, this.owner.compressionOf(original.bytes)).then((block) => {
-        job.block = block;
-        this.collect();
-      });
-    }
+    while (this.raw.length > 0 && this.jobs.length < THREADS && this.isBlockDue()) this.cutBlock();
+  }
+  private cutBlock(): void {
+    const [block, began, { previous }] = [this.raw.take(PAGE), performance.now(), this];
+    const job: (typeof this.jobs)[number] = { length: block.bytes.length };
+    const [original, kept] = job.length === PAGE ? split(block) : [block];
+    this.previous = kept;
+    this.jobs.push(job);
+    // A reference saves 8 % for 70 % more processor time: worth it while data waits for the link, and DRBD for nobody.
+    const refers = this.packed.length > 0 && !this.owner.isRoomShort();
+    const compression = this.owner.compressionOf(original.bytes);
+    void packBlock(original, compression, refers ? previous?.bytes : undefined).then((packed) => {
+      previous?.release();
+      this.late = kept && this.packed.length === 0 ? this.late + 1 : 0;
+      if (kept) this.recent = { took: performance.now() - began, share: packed.body.bytes.length / PAGE };
+      job.block = packed;
+      this.collect();
+    });
   }
 
   /** Small blocks compress badly: one is cut only if the link would else stand idle. */
   private isBlockDue(): boolean {
     if (!this.raw.hasFullPage) return this.packed.length === 0 && this.jobs.length === 0;
-    return (
-      this.packed.length < AHEAD || this.owner.isRoomShort() || performance.now() - this.lastInput > PAUSE
-    );
+    if (this.owner.isRoomShort() || performance.now() - this.lastInput > PAUSE) return true;
+    const { took, share } = this.recent;
+    const expected = this.packed.length + (this.late > 1 ? 0 : this.jobs.length * share * PAGE);
+    return this.packed.length < MOST_AHEAD && expected < this.owner.linkTakes(2 * took);
   }
 
   private collect(): void {

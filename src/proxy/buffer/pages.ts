@@ -44,3 +44,10 @@ export function borrow(length: number): Loan {
   const page = new Page();
   return { bytes: page.bytes.subarray(0, length), release: () => page.release() };
 }
+
+/** Takes over `loan`, whose bytes stay valid until both results are released. */
+export function split(loan: Loan): readonly [Loan, Loan] {
+  let users = 2;
+  const part = { bytes: loan.bytes, release: () => void (--users === 0 && loan.release()) };
+  return [part, part];
+}

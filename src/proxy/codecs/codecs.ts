@@ -13,6 +13,8 @@ import { CODEC_NAMES, type CodecName } from './plugins';
 export interface Codec {
   pack(source: Buffer, target: Buffer, level: number): Promise<number>;
   unpack(source: Buffer, target: Buffer): Promise<number>;
+  /** The same codec for data that may refer to the bytes before it. */
+  after?(previous: Buffer): Codec;
 }
 
 export const LIBRARIES = { zlib: 'Node', lz4: 'liblz4.so.1', zstd: 'libzstd.so.1', lzma: 'liblzma.so.5' };
@@ -60,15 +62,45 @@ function lz4(): Codec {
   };
 }
 
+const [ZSTD_LEVEL, ZSTD_HASH_LOG, ZSTD_CHAIN_LOG] = [100, 102, 103];
+
+/** The higher levels' own tables would take up to 32 MiB; these take 10. From level 13 on zstd searches in trees. */
+function zstdParameters(level: number): readonly (readonly [number, number])[] {
+  const own = [ZSTD_LEVEL, level] as const;
+  return level < 9 ? [own] : [own, [ZSTD_HASH_LOG, level < 13 ? 21 : 19], [ZSTD_CHAIN_LOG, 21]];
+}
+
+/** `previous` is passed as a prefix: a dictionary would be parsed if it happened to begin with zstd's magic number. */
 function zstd(): Codec {
-  const pack = threaded('zstd', 'size_t ZSTD_compress(void *, size_t, void *, size_t, int)');
-  const unpack = threaded('zstd', 'size_t ZSTD_decompress(void *, size_t, void *, size_t)');
-  return {
-    pack: async (source, target, level) =>
-      within(target, await pack(target, target.length, source, source.length, level)),
-    unpack: async (source, target) =>
-      within(target, await unpack(target, target.length, source, source.length)),
+  const library = ffi().load(LIBRARIES.zstd);
+  const setParameter = library.func('size_t ZSTD_CCtx_setParameter(void *, int, int)');
+  const direction = (kind: string, name: string) => {
+    const create = library.func(`void *ZSTD_create${kind}()`);
+    const free = library.func(`size_t ZSTD_free${kind}(void *)`);
+    const refer = library.func(`size_t ZSTD_${kind}_refPrefix(void *, void *, size_t)`);
+    const call = threaded('zstd', `size_t ${name}(void *, void *, size_t, void *, size_t)`);
+    return async (
+      previous: Buffer | undefined,
+      source: Buffer,
+      target: Buffer,
+      level?: number,
+    ): Promise<number> => {
+      const context: unknown = create();
+      if (context === null) return 0;
+      for (const parameter of level === undefined ? [] : zstdParameters(level))
+        setParameter(context, ...parameter);
+      if (previous !== undefined) refer(context, previous, previous.length);
+      const size = await call(context, target, target.length, source, source.length);
+      free(context);
+      return within(target, size);
+    };
   };
+  const [pack, unpack] = [direction('CCtx', 'ZSTD_compress2'), direction('DCtx', 'ZSTD_decompressDCtx')];
+  const after = (previous?: Buffer): Codec => ({
+    pack: (source, target, level) => pack(previous, source, target, level),
+    unpack: (source, target) => unpack(previous, source, target),
+  });
+  return { ...after(), after };
 }
 
 const [LZMA2_FILTER, LAST_FILTER] = [0x21n, 2n ** 64n - 1n];

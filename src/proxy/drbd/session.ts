@@ -65,6 +65,7 @@ export class Session {
     this.outbound = new Outbound({
       compressionOf: (block) => chooseCompression(block, settings.compression, link.peer.codecs),
       isRoomShort: () => this.held + 2 * PAGE > settings.memlimit,
+      linkTakes: (time) => link.takes(time),
       onPacked: (length, packedLength) => {
         counters.original += length;
         counters.compressed += packedLength;
@@ -166,6 +167,8 @@ export class Session {
     else this.giveControl(Buffer.from(bytes));
   }
   onDelivered([packed = 0, original = 0, control = 0]: readonly number[]): void {
+    if (packed > this.undelivered.data || control > this.undelivered.control || original > this.backlog.bytes)
+      throw new ProtocolError('it confirms more than was sent');
     this.undelivered.data -= packed;
     this.undelivered.control -= control;
     this.backlog.remove(original);

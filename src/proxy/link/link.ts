@@ -64,6 +64,11 @@ export class Link implements Receiver, FrameHandler {
     return this.window.roundTrip;
   }
 
+  /** Bytes that it is expected to take in so many milliseconds. */
+  takes(time: number): number {
+    return this.window.takes(time);
+  }
+
   say(name: Message, ...numbers: readonly number[]): void {
     this.write([messageFrame(name, ...numbers)]);
   }

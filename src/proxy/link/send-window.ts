@@ -50,6 +50,15 @@ export class SendWindow {
     return Math.min(LONGEST_PIECE, Math.floor(this.size / 8));
   }
 
+  /** Bytes that may be sent within `time`: a window at least. */
+  takes(time: number): number {
+    return this.size * Math.max(1, time / this.allowed);
+  }
+  /** The round trip with the longest queue. */
+  private get allowed(): number {
+    return this.roundTrip + Math.max(QUEUE, this.roundTrip / 4);
+  }
+
   onSent(length: number, now: number): void {
     const isAlone = this.sent === this.confirmed;
     if (isAlone) this.measuredAt = now;
@@ -75,7 +84,7 @@ export class SendWindow {
 
   private learn(piece: Piece, took: number): void {
     this.roundTrip = piece.isAlone ? took : Math.min(this.roundTrip, took);
-    const allowed = this.roundTrip + Math.max(QUEUE, this.roundTrip / 4);
+    const { allowed } = this;
     const fitting = (piece.end - piece.confirmed) * Math.min(2, allowed / took);
     // A piece that was quick says nothing against a larger window: there may have been little to send.
     const size = took > allowed ? Math.min(this.size, fitting) : Math.max(this.size, fitting);
