@@ -7,6 +7,11 @@ export interface NamedNode {
   readonly nodeId: number;
 }
 
+export interface ConfiguredPeer extends NamedNode {
+  /** The host that runs this side's drbd-proxy, if the connection goes through one. */
+  readonly proxyOn?: string;
+}
+
 /** The generation identifiers of a disk. */
 export interface Generation {
   readonly current: Hex64;
@@ -27,7 +32,7 @@ export interface Configured {
   readonly nodeId: number;
   readonly hosts: readonly NamedNode[];
   /** By the name of the connection. */
-  readonly peers: readonly NamedNode[];
+  readonly peers: readonly ConfiguredPeer[];
   readonly volumes: readonly ConfiguredVolume[];
   /** Options of the resource and of its connections that run with another value: `quorum (off, not majority)`. */
   readonly otherOptions?: readonly string[];

@@ -144,16 +144,51 @@ export const addressesOf = ({ paths }: ConnectionSnapshot): string =>
   paths.map(({ remote }) => `${remote.host}:${remote.port}`).join(' and ') ||
   'any address: no path is configured';
 
+/** Where this side's proxy runs, if the connection goes through one: its paths then end at that proxy, not at the peer. */
+export const proxyHostOf = (
+  { configured }: Pick<Case, 'configured'>,
+  { peerNodeId }: ConnectionSnapshot,
+): string | undefined => configured?.peers.find(({ nodeId }) => nodeId === peerNodeId)?.proxyOn;
+
+function silence(subject: Case, connection: ConnectionSnapshot): string {
+  const [peer, proxyHost] = [peerName(connection), proxyHostOf(subject, connection)];
+  const at = `at ${addressesOf(connection)} (${connectionStateName(connection.info.connection)})`;
+  const causes =
+    'the resource is not up there, the resource was disconnected there, or the network blocks the connection.';
+  return proxyHost === undefined
+    ? `${peer} does not answer ${at}. That host is off, ${causes}`
+    : `${peer} does not answer through the proxy on ${proxyHost}, which is ${at}. One of the two proxies does not run or lacks the connection, ${peer} is off, ${causes}`;
+}
+
+function proxySteps(subject: Case, connection: ConnectionSnapshot): readonly Step[] {
+  const proxyHost = proxyHostOf(subject, connection);
+  if (proxyHost === undefined) return [];
+  const place = proxyHost === subject.host ? {} : { where: proxyHost };
+  return [
+    {
+      ...place,
+      command: drbdadm('proxy-up', subject.resource.name),
+      effect: 'starts the proxy and gives it the connection, unless it has it',
+    },
+    {
+      ...place,
+      command: 'drbd-proxy-ctl show hconnections',
+      effect: 'tells what the proxy waits for; changes nothing',
+    },
+  ];
+}
+
 function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
   const { resource, events } = subject;
   const about = { peer: connection.name };
   const peer = peerName(connection);
-  const turnedAway = lastLine(events, TURNED_AWAY, about);
+  // A proxy, too, closes sockets that it has taken.
+  const turnedAway =
+    proxyHostOf(subject, connection) === undefined ? lastLine(events, TURNED_AWAY, about) : undefined;
   const state =
     turnedAway !== undefined && isLater(events, turnedAway, lastLine(events, CONNECTED, about))
       ? `${peer} last answered at ${clock(turnedAway.at)}, but closed the connection during the handshake. Its log has the reason.`
-      : `${peer} does not answer at ${addressesOf(connection)} (${connectionStateName(connection.info.connection)}). That host is off, ` +
-        'the resource is not up there, the resource was disconnected there, or the network blocks the connection.';
+      : silence(subject, connection);
   return {
     id: 'waiting-for-peer',
     weight: Weight.Degraded,
@@ -162,6 +197,7 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
     meaning: `${state} This host keeps trying to connect.`,
     data: apart(subject, connection),
     steps: [
+      ...proxySteps(subject, connection),
       askThere(subject, peer),
       {
         where: peer,

@@ -1,7 +1,11 @@
 /** A resource of drbd.conf as `why` compares it with what runs, and the meta-data of its disks that are not attached. */
-import { type Host, type OptionList, type Resource, type Volume } from '../../config/model';
+import { type Connection, type Host, type OptionList, type Resource, type Volume } from '../../config/model';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { type Configured, type ConfiguredVolume } from '../../control/diagnosis/host-state';
+import {
+  type Configured,
+  type ConfiguredPeer,
+  type ConfiguredVolume,
+} from '../../control/diagnosis/host-state';
 import { configuration } from '../bundles/configuration';
 import { type runDrbdmeta } from '../../drbdmeta/run';
 import { metaDataDevice, metaDataIndexForDrbdmeta } from '../planning/back-end-words';
@@ -78,6 +82,18 @@ function otherOptions({ options, connections }: Resource, running: ResourceSnaps
 const hostName = ({ kind, names, address }: Host): string =>
   utf8((kind === 'floating' ? address?.address : names[0]) ?? '');
 
+function peerOf({ ignore, peer, name, paths }: Connection): readonly ConfiguredPeer[] {
+  if (ignore || peer === undefined) return [];
+  const proxyHosts = paths[0]?.localProxy?.hostNames;
+  return [
+    {
+      name: name === undefined ? hostName(peer) : utf8(name),
+      nodeId: Number(peer.nodeId),
+      ...(proxyHosts && { proxyOn: utf8(proxyHosts.join(' or ')) }),
+    },
+  ];
+}
+
 /** Undefined where the configuration is too faulty to tell. */
 export async function configuredOf(
   resource: Resource,
@@ -102,11 +118,7 @@ export async function configuredOf(
   return {
     nodeId: Number(me.nodeId),
     hosts: resource.hosts.map((host) => ({ name: hostName(host), nodeId: Number(host.nodeId) })),
-    peers: resource.connections.flatMap(({ ignore, peer, name }) =>
-      ignore || peer === undefined
-        ? []
-        : [{ name: name === undefined ? hostName(peer) : utf8(name), nodeId: Number(peer.nodeId) }],
-    ),
+    peers: resource.connections.flatMap(peerOf),
     volumes,
     ...(running && { otherOptions: otherOptions(resource, running) }),
   };

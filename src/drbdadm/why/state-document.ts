@@ -38,6 +38,7 @@ const isGeneration = shape({
   isConsistent: isFlag,
 });
 const isNode = shape({ name: isText, nodeId: Number.isInteger });
+const isPeer: Check = (value) => isNode(value) && shape({ proxyOn: optional(isText) })(value);
 const isVolume = shape({
   volume: Number.isInteger,
   hasDisk: isFlag,
@@ -56,7 +57,7 @@ const isState = shape({
     shape({
       nodeId: Number.isInteger,
       hosts: listOf(isNode),
-      peers: listOf(isNode),
+      peers: listOf(isPeer),
       volumes: listOf(isVolume),
       otherOptions: optional(listOf(isText)),
     }),

@@ -19,7 +19,7 @@ import {
   refusalBetween,
 } from './cluster-view';
 import { descendsFrom, isBlankUuid, isSameUuid } from './generations';
-import { addressesOf } from '../not-connected';
+import { addressesOf, proxyHostOf } from '../not-connected';
 
 const storedOf = ({ configured }: HostState, volume: number): unknown =>
   configured?.volumes.find((one) => one.volume === volume)?.stored;
@@ -161,6 +161,8 @@ export function remedyBetween(one: HostState, other: HostState): string | undefi
 
 export function networkRemedy(one: HostState, other: HostState): string {
   const connection = connectionTo(one, other);
+  if (connection !== undefined && proxyHostOf(one, connection) !== undefined)
+    return `run '${drbdadm('proxy-up', one.name)}' for both proxies, and repair what 'drbd-proxy-ctl show hconnections' names: ${one.host} does not reach ${other.host} through them`;
   const at = connection === undefined ? '' : ` at ${addressesOf(connection)}`;
   return `repair the network, unless the hosts have only just been started: ${one.host} does not reach ${other.host}${at}`;
 }
