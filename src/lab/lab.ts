@@ -212,3 +212,7 @@ export async function undoneOnInterrupt<T>(work: () => Promise<T>, undo: () => P
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.off(signal, interrupted);
   }
 }
+
+/** The commands of drbdadm that bring a host up. The user's own drbd.conf may have proxies; `proxy-up` does nothing if it has none. */
+export const startCommands = ({ shape }: Lab): readonly string[] =>
+  shape === undefined || shape.proxy === true ? ['up', 'proxy-up'] : ['up'];

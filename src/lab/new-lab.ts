@@ -31,7 +31,9 @@ function planOf(directory: string, wishes: Wishes): LabPlan {
     throw new LabError('--block-devices needs root. Without it each host exports its devices over NBD.');
   const common = { directory, size, blockDevices, canFail: true };
   if (wishes.proxy === true && wishes.config !== undefined)
-    throw new LabError('--proxy cannot be used with --config.');
+    throw new LabError(
+      "With --config the lab starts the proxies that the file has in 'proxy on' sections: leave --proxy out.",
+    );
   if (wishes.proxy === true && resources > MOST_PROXIED_RESOURCES)
     throw new LabError(`A lab with --proxy has ${MOST_PROXIED_RESOURCES} resources at most.`);
   if (wishes.config !== undefined)

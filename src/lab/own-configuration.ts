@@ -44,6 +44,14 @@ function ownersOf(config: Config): ReadonlyMap<string, string | undefined> {
   return owners;
 }
 
+const hasProxies = ({ resources }: Config): boolean =>
+  resources
+    .flatMap(({ hosts, connections }) => [
+      ...hosts,
+      ...connections.flatMap(({ paths }) => paths.flatMap(({ ends }) => ends)),
+    ])
+    .some(({ proxy }) => proxy !== undefined);
+
 /** Every address becomes that of its host. One that had several has them on different ports. */
 class Addresses {
   private readonly shared: string[] = [];
@@ -53,8 +61,7 @@ class Addresses {
     private readonly owners: ReadonlyMap<string, string | undefined>,
     private readonly hosts: readonly Pick<LabHost, 'name' | 'address'>[],
   ) {}
-  instead(address: string, port: string): string {
-    const owner = this.owners.get(address);
+  instead(address: string, port: string, owner = this.owners.get(address)): string {
     const place = this.hosts.find(({ name }) => name === owner)?.address ?? this.sharedAddress(address);
     for (let free = Number.parseInt(port, 10); ; free += 1000) {
       const end = `${place}:${free}`;
@@ -107,6 +114,7 @@ export function ownLabPlan(
   const names = [...new Set(sections.flatMap((host) => host.names))];
   if (names.length === 0) throw new LabError(`${file} has no resource with hosts.`);
   const owners = ownersOf(config);
+  const isProxied = hasProxies(config);
   /** One character a byte. */
   const textFor = (host: string, hosts: readonly HostPlace[], told: (line: string) => void): string => {
     const addresses = new Addresses(owners, hosts);
@@ -115,7 +123,9 @@ export function ownLabPlan(
     return replacePlaces(file, machineFiles, {
       disk: (resource, volume, section) => place(section, `disk-${resource}-${volume}`),
       metaDisk: (original, section) => place(section, `meta-${path.basename(original)}`),
-      address: (address, port) => addresses.instead(address, port),
+      // Behind proxies all hosts may have the same address, 127.0.0.1.
+      address: (address, port, named) =>
+        addresses.instead(address, port, isProxied && names.includes(named ?? '') ? named : undefined),
       handler: (command) => handlerInstead(command, directory, host),
       replaced: (before, after) => told(`${fromBytes(before)} -> ${fromBytes(after)}`),
     });

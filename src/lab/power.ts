@@ -1,7 +1,7 @@
 /** Hosts of a lab that crash, freeze, lose their power and come back. */
 import { hostState, killKeeper, killPrograms, markOff, signalHost } from './daemons';
 import { askDaemon, drbdadm, startDaemons } from './in-this-process';
-import { type Lab, LabError } from './lab';
+import { type Lab, LabError, startCommands } from './lab';
 import { type LabHost } from './lab-host';
 import { changePower } from './links';
 import { lookAgain, tell } from './tell-daemon';
@@ -58,7 +58,7 @@ export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   markOff(host, false);
   // On a busy machine the start of a daemon can take longer than drbdadm waits for its first command.
   await startDaemons({ ...lab, hosts: [host] });
-  for (const command of lab.shape?.proxy === true ? ['up', 'proxy-up'] : ['up']) {
+  for (const command of startCommands(lab)) {
     const { exitCode, stdout, stderr } = await drbdadm(lab, host, command, 'all');
     if (exitCode !== 0)
       throw new LabError(

@@ -1,6 +1,6 @@
 /** Brings the hosts of a fresh lab to connected, up-to-date resources by the commands that an administrator types. */
 import { type Condition, whyNot } from './conditions';
-import { type Lab, LabError } from './lab';
+import { type Lab, LabError, startCommands } from './lab';
 import { disksOf, type LabHost } from './lab-host';
 import { labStatus, type LabStatus } from './lab-status';
 import { isObject, type Member, membersByResource } from './resource-members';
@@ -26,8 +26,7 @@ async function must(run: Drbdadm, lab: Lab, host: LabHost, ...words: readonly st
 export async function beginHost(lab: Lab, host: LabHost, maxPeers: number, run = asProgram): Promise<void> {
   if (disksOf(host).length > 0)
     await must(run, lab, host, 'create-md', '--force', `--max-peers=${maxPeers}`, 'all');
-  await must(run, lab, host, 'up', 'all');
-  if (lab.shape?.proxy === true) await must(run, lab, host, 'proxy-up', 'all');
+  for (const command of startCommands(lab)) await must(run, lab, host, command, 'all');
 }
 
 export async function makeReady(

@@ -14,22 +14,20 @@ import {
   type HostNode,
   type OptionsNode,
   type PairNode,
+  type ProxyNode,
   type ResourceItem,
   type ResourceNode,
   type VolumeItem,
 } from '../language/tree';
 import { LabError } from './lab-error';
 
-const NO_OWN_PROXY =
-  "A lab has no DRBD Proxy with --config: leave its sections out, or use 'udrbd lab up --proxy'.";
-
 /** What the lab has instead. */
 export interface Places {
   /** `host` is the one whose section it stands in; undefined: it counts for all. */
   disk(resource: string, volume: number, host: string | undefined): string;
   metaDisk(original: string, host: string | undefined): string;
-  /** With a port. */
-  address(address: string, port: string): string;
+  /** With a port. `host`: the one that it is written for, if that is named. */
+  address(address: string, port: string, host: string | undefined): string;
   /** Undefined: it may run as it is. */
   handler(command: string): string | undefined;
   /** Tells what was replaced. */
@@ -118,17 +116,18 @@ class Rewriter {
   private host({ form, names, address, items }: HostNode, context: Context): void {
     if (form === 'floating')
       throw new LabError("A lab needs host names, which 'floating' sections lack: write 'on NAME'.");
-    if (address !== undefined) this.address(address);
     const [name] = form === 'on' ? names.map(textOf) : [];
+    if (address !== undefined) this.address(address, name);
     for (const item of items) this.hostItem(item, { ...context, ...(name !== undefined && { host: name }) });
   }
   private hostItem(item: HostItem | VolumeItem, context: Context): void {
     switch (item.kind) {
       case 'address':
-        this.address(item.address);
+        this.address(item.address, context.host);
         break;
       case 'proxy':
-        throw new LabError(NO_OWN_PROXY);
+        this.proxy(item, context.host);
+        break;
       case 'volume':
         for (const one of item.items) this.hostItem(one, { ...context, volume: Number(textOf(item.number)) });
         break;
@@ -164,13 +163,25 @@ class Rewriter {
     if (item.kind === 'pair') this.pair(item);
     else if (item.kind === 'path') for (const one of item.items) if (one.kind === 'pair') this.pair(one);
   }
-  private pair({ address, via }: PairNode): void {
-    if (via !== undefined) throw new LabError(NO_OWN_PROXY);
-    if (address !== undefined) this.address(address);
+  private pair({ name, address, via }: PairNode): void {
+    const host = name && textOf(name);
+    if (address !== undefined) this.address(address, host);
+    if (via?.kind === 'proxy') this.proxy(via, host);
+    else if (via !== undefined)
+      throw new LabError("A lab does not translate addresses: leave 'via outside-address' out.");
   }
-  private address({ family, address, port }: AddressNode): void {
+  /** A lab has no machines for proxies: each runs on the host that it serves. */
+  private proxy({ names, items }: ProxyNode, host: string | undefined): void {
+    if (host === undefined)
+      throw new LabError("A lab runs a proxy only for a named host: in 'on NAME { }', or after 'host NAME'.");
+    const [first, last] = [names[0], names.at(-1)];
+    if (first && last && !names.map(textOf).includes(host))
+      this.replace(first.startOffset, endOf(last), quoted(host));
+    for (const item of items) if (item.kind === 'proxy-address') this.address(item.address, host);
+  }
+  private address({ family, address, port }: AddressNode, host: string | undefined): void {
     const start = (family ?? address).startOffset;
-    this.replace(start, endOf(port), this.places.address(textOf(address), textOf(port)));
+    this.replace(start, endOf(port), this.places.address(textOf(address), textOf(port), host));
   }
 }
 

@@ -58,6 +58,9 @@ export class QuickLab {
     if (lab === undefined) throw new Error('the lab is not up');
     return lab;
   }
+  get configFile(): string {
+    return this.lab.configFile;
+  }
   host(name: string): LabHost {
     const host = this.lab.hosts.find((one) => one.name === name);
     if (host === undefined) throw new Error(`no host ${name}`);
