@@ -2,7 +2,6 @@
 import { type Config, type OptionList, type Origin, type Resource } from '../../config/model';
 import { type Diagnostic } from '../../language/diagnostic';
 import { reviewHost } from './review-host';
-import { reviewPeer84 } from './review-peer-84';
 import { thisMachine } from './this-machine';
 
 export function setting(
@@ -182,7 +181,6 @@ export function reviewConfiguration(config: Config, machine = thisMachine): read
     ...reviewRedundancy(resource),
     ...reviewFencing(resource),
     ...reviewUnused(resource),
-    ...reviewPeer84(resource),
     ...reviewConditions(resource.options.resource),
     ...netOptionsOf(resource).flatMap((net) => reviewConnection(resource, net)),
   ]);

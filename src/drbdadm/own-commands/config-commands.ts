@@ -16,6 +16,7 @@ import { reviewConfiguration } from '../check/review';
 import { reviewAccess } from '../check/review-access';
 import { reviewFstab } from '../check/review-fstab';
 import { reviewOptions } from '../check/review-options';
+import { reviewPeer84 } from '../check/review-peer-84';
 import { lossesOf } from '../plan/plan-losses';
 
 export interface ExtraIo {
@@ -71,6 +72,7 @@ function check(extra: ExtraCommandLine, io: ExtraIo, services: ExtraServices): n
   const advice = [
     ...reviewOptions(config),
     ...reviewConfiguration(config),
+    ...config.resources.flatMap(reviewPeer84),
     ...reviewAccess(config),
     ...reviewFstab(config),
   ];
