@@ -5,7 +5,7 @@ import { STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { announcedFlags, sendSizes, sendSyncParameters, stateWord } from '../connection/announce';
 import { type PeerDevice } from '../objects';
-import { slotOf, superblockOf } from '../uuid/generation';
+import { setBitmapUuidWithHistory, slotOf, superblockOf } from '../uuid/generation';
 import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../uuid/lineage';
 import { SYNC_UUID_STEP, type UuidSet } from './compare-uuids';
 import { volumeOf } from './session';
@@ -16,13 +16,14 @@ const KNOWN_FLAGS =
   UUID_FLAG.INCONSISTENT |
   UUID_FLAG.SKIP_INITIAL_SYNC;
 
-/** Two of our 32 fit. The peer recognises a lost P_SYNC_UUID only by the first. */
-function historyFor({ device }: PeerDevice, bitmap: bigint): readonly bigint[] {
-  const superblock = superblockOf(device);
-  const history = superblock.historyUuids.filter((uuid) => !sameUuid(uuid, superblock.currentUuid));
-  const beforeSync = withoutPrimaryBit(BigInt.asUintN(64, bitmap - SYNC_UUID_STEP));
-  if (!remembers(lineageOf(superblock), beforeSync)) return history;
-  return [beforeSync, ...history.filter((uuid) => !sameUuid(uuid, beforeSync))];
+/** Two of our 32 fit. The peer's current UUID comes first, or else the one by which it would recognise a lost P_SYNC_UUID. */
+function historyFor(peerDevice: PeerDevice, bitmap: bigint): readonly bigint[] {
+  const superblock = superblockOf(peerDevice.device);
+  const beforeSync = BigInt.asUintN(64, bitmap - SYNC_UUID_STEP);
+  const theirs = volumeOf(peerDevice).heard?.current ?? 0n;
+  const first = [theirs, beforeSync].filter((uuid) => !sameUuid(uuid, bitmap) && remembers(lineageOf(superblock), uuid));
+  const all = [...first, ...superblock.historyUuids].filter((uuid) => !sameUuid(uuid, superblock.currentUuid));
+  return [...new Set(all.map(withoutPrimaryBit))];
 }
 
 /**
@@ -112,9 +113,33 @@ export function sendStateIfNews(peerDevice: PeerDevice): void {
   else volume.stateWord = word;
 }
 
+/** Milliseconds. DRBD 8.4 itself never waits. */
+const FOR_PEERS_UUIDS = 500;
+
+/** Where the peer is behind, what it has to be told of our history depends on its UUIDs: we wait for them. */
 export function sendInitialParameters(peerDevice: PeerDevice): void {
+  const { connection, device, resource, peerNodeId, inHandshake } = peerDevice;
   sendSyncParameters(peerDevice);
   sendSizes(peerDevice, 0);
+  peerDevice.initialStateSent = false;
+  if (!inHandshake || (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid ?? 0n) === 0n) return sendFirstState(peerDevice);
+  const { generation } = connection.link;
+  resource.host.ports.scheduler.after(FOR_PEERS_UUIDS, {
+    onTimer: () => {
+      if (generation === connection.link.generation) sendFirstState(peerDevice);
+    },
+  });
+}
+
+export function sendFirstState(peerDevice: PeerDevice): void {
+  const { device, peerNodeId, mayHaveReached, initialStateSent } = peerDevice;
+  if (initialStateSent) return;
+  const { heard } = volumeOf(peerDevice);
+  const current = device.backing?.superblock.currentUuid;
+  // It ended our last resync unheard, and our bitmap covers all that it lacks since.
+  const hasReached = heard !== undefined && mayHaveReached !== 0n && sameUuid(heard.current, mayHaveReached);
+  if (hasReached && current !== undefined && !sameUuid(current, mayHaveReached))
+    setBitmapUuidWithHistory(device, peerNodeId, mayHaveReached);
   sendUuids(peerDevice);
   sendState(peerDevice);
   peerDevice.initialStateSent = true;

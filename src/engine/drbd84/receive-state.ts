@@ -19,7 +19,7 @@ import { isSyncSource } from '../state/derived';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { logLine } from '../state/object-log';
 import { changeState, refreshDerivedState } from '../state/transaction';
-import { sendInitialParameters, sendState, sendUuids } from './announce';
+import { sendFirstState, sendInitialParameters, sendState, sendUuids } from './announce';
 import { applyVolume, commitConnect, noteAcceptedByDisklessPrimary } from './connect';
 import { createUuidForDisklessPrimary } from './diskless-primary';
 import { connectAgain, giveUp, pauseReading, peerRoleOf, volumeOf } from './session';
@@ -58,6 +58,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
 function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const { connection } = peerDevice;
   volumeOf(peerDevice).peerRole = state.role;
+  sendFirstState(peerDevice);
   if (connection.link.sizesError) return giveUp(connection);
   if (state.disk < DiskState.Negotiating) {
     peerDevice.uuids = undefined;
