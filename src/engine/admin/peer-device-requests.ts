@@ -32,6 +32,13 @@ export function changePeerDeviceOptions(host: Host, request: ChangePeerDeviceOpt
   if (refusal !== undefined) return answer(refuse(refusal.code, refusal.info));
   peerDevice.options = options;
   host.dataActions.resyncOptionsChanged(peerDevice);
+  // DRBD 8.4 takes the rates over.
+  if (
+    peerDevice.connection.capabilities.speaks84 &&
+    peerDevice.now.repl > ReplicationState.Off &&
+    peerDevice.device.backing
+  )
+    host.peerActions.sendSyncParameters(peerDevice);
   answer(OK);
 }
 

@@ -2,7 +2,7 @@
 import { ReplicationState } from '../../control/contract/states';
 import { describeFault, type WireFault } from '../../wire/fault';
 import { type PacketName, type Stream } from '../../wire/packet-table';
-import { ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID, type Packet } from '../../wire/packets';
+import { DP, ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID, type Packet } from '../../wire/packets';
 import {
   BlockHead,
   DATA_HEAD_BYTES,
@@ -39,6 +39,7 @@ import { knowsHoles, MOST_HOLE_BLOCKS } from './resync/source-holes';
 import { scheduleTick } from './resync/resync-target';
 import { type Verdict } from './verify/verify-run';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
+import { LIMIT } from '../../wire/features';
 
 type Of<N extends PacketName> = Extract<Packet, { readonly type: N }>;
 const isOf = <N extends PacketName>(packet: { readonly type: string }, name: N): packet is Of<N> =>
@@ -125,6 +126,25 @@ const handleTrim = onVolume('P_TRIM', (peerDevice, packet) =>
 const handleZeroes = onVolume('P_ZEROES', (peerDevice, packet) =>
   receiveWrite(peerDevice, { ...packet, operation: 'zero-out', sectors: packet.size / 512, data: NO_DATA }),
 );
+
+/** One block for a whole range. We announce that we cannot do that, but DRBD 8.4 forgets it when its disk options change. */
+const handleWriteSame = onVolume('P_WSAME', (peerDevice, packet) => {
+  const { sector, size } = packet;
+  const block = checkedData(
+    peerDevice,
+    packet.data,
+    (bytes) => `Digest integrity check FAILED: ${sector}s +${bytes}`,
+  );
+  if (isFault(block)) return block;
+  if (size > LIMIT.MAX_DISCARD || size % block.length !== 0)
+    return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
+  const range = { ...packet, sectors: size / 512, flags: packet.flags | DP.WSAME };
+  if (block.every((byte) => byte === 0))
+    return receiveWrite(peerDevice, { ...range, operation: 'zero-out', data: NO_DATA });
+  const data = new Uint8Array(size);
+  for (let at = 0; at < size; at += block.length) data.set(block, at);
+  return receiveWrite(peerDevice, { ...range, operation: 'write', data });
+});
 
 const handleDataReply = onVolume('P_DATA_REPLY', (peerDevice, packet) => {
   const { sector, idHigh, idLow } = packet;
@@ -328,6 +348,7 @@ const volumeRows: readonly VolumeRow[] = [
   handleData,
   handleTrim,
   handleZeroes,
+  handleWriteSame,
   handleDataReply,
   handleResyncData,
   onVolume('P_RS_DEALLOCATED', (peerDevice, { sector, size }) =>

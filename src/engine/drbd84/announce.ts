@@ -1,7 +1,7 @@
 /** What a DRBD 8.4 peer is told of us, and when (wire-protocol.md 7.6, 7.8, 7.9). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
-import { STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
+import { packState, STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { announcedFlags, sendSizes, sendSyncParameters, stateWord } from '../connection/announce';
 import { type PeerDevice } from '../objects';
@@ -21,8 +21,10 @@ function historyFor(peerDevice: PeerDevice, bitmap: bigint): readonly bigint[] {
   const superblock = superblockOf(peerDevice.device);
   const beforeSync = BigInt.asUintN(64, bitmap - SYNC_UUID_STEP);
   const theirs = volumeOf(peerDevice).heard?.current ?? 0n;
-  const first = [theirs, beforeSync].filter((uuid) => !sameUuid(uuid, bitmap) && remembers(lineageOf(superblock), uuid));
-  const all = [...first, ...superblock.historyUuids].filter((uuid) => !sameUuid(uuid, superblock.currentUuid));
+  const first = [theirs, beforeSync].filter((uuid) => remembers(lineageOf(superblock), uuid));
+  const all = [...first, ...superblock.historyUuids].filter(
+    (uuid) => !sameUuid(uuid, superblock.currentUuid) && !sameUuid(uuid, bitmap),
+  );
   return [...new Set(all.map(withoutPrimaryBit))];
 }
 
@@ -35,7 +37,11 @@ function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): Uui
   const superblock = superblockOf(device);
   const { bitmapUuid } = slotOf(superblock, peerDevice.peerNodeId);
   const flags = announcedFlags(peerDevice, false, extra);
-  const hasMore = inHandshake && (flags & UUID_FLAG.PRIMARY_LOST_QUORUM) !== 0n;
+  // The peer reads this flag only beside the disk state Negotiating.
+  const known =
+    device.now.disk === DiskState.Negotiating ? KNOWN_FLAGS : KNOWN_FLAGS & ~UUID_FLAG.INCONSISTENT;
+  const hasMore =
+    inHandshake && device.now.disk >= DiskState.Consistent && (flags & UUID_FLAG.PRIMARY_LOST_QUORUM) !== 0n;
   const isPrimary = resource.now.role === Role.Primary;
   // Before 8.4.7 a crashed Primary refuses a Primary that has not created a UUID yet.
   const mayBeRefused = inHandshake && (connection.agreedFeatures & FEATURE.WSAME) === 0;
@@ -48,7 +54,7 @@ function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): Uui
     history0,
     history1,
     dirtyBits: resource.host.dataActions.outOfSyncBits(peerDevice),
-    flags: (flags & KNOWN_FLAGS) | (hasMore && !isPrimary ? UUID_FLAG.CRASHED_PRIMARY : 0n),
+    flags: (flags & known) | (hasMore && !isPrimary ? UUID_FLAG.CRASHED_PRIMARY : 0n),
   };
 }
 
@@ -80,19 +86,27 @@ export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
     sameUuid(volumeOf(peerDevice).told?.current ?? 0n, current) ||
     (now.pdsk >= DiskState.Inconsistent && sameUuid(uuids?.currentUuid ?? 0n, current));
   const isCompared = device.now.disk === DiskState.Negotiating || now.repl === ReplicationState.Off;
-  if (!isKnown || isCompared || (extra & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n) sendUuids(peerDevice, extra);
+  const skips = (extra & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n;
+  if (!isKnown || isCompared || skips) sendUuids(peerDevice, extra);
+  if (skips) noteSkippedSync(peerDevice);
+}
+
+/** Each side knows without a state that the other one is UpToDate now. */
+export function noteSkippedSync(peerDevice: PeerDevice): void {
+  const volume = volumeOf(peerDevice);
+  volume.stateWord = packState({ ...unpackState(volume.stateWord ?? 0), disk: DiskState.UpToDate });
 }
 
 const wordFor84 = (peerDevice: PeerDevice): number => (stateWord(peerDevice) & ~STATE_MASK.quorum) >>> 0;
 
-export function sendState(peerDevice: PeerDevice): void {
-  const { connection, device, now } = peerDevice;
-  let word = wordFor84(peerDevice);
-  // WFReportParams has the number of Connected.
-  if (now.repl === ReplicationState.Off) word = (word & ~STATE_MASK.conn) | (ReplicationState.Off << 4);
-  const state = stateToWire(word >>> 0, connection.agreedProtocol);
+/** `asTarget`: a resync is wanted even if the current UUIDs are equal. Only an Inconsistent disk gets one from DRBD 8.4 then. */
+export function sendState(peerDevice: PeerDevice, asTarget = false): void {
+  const { connection, device } = peerDevice;
+  const word = wordFor84(peerDevice);
+  const told = asTarget ? packState({ ...unpackState(word), disk: DiskState.Inconsistent }) : word;
+  const state = stateToWire(told, connection.agreedProtocol);
   connection.link.sendData({ type: 'P_STATE', volume: device.vnr, state });
-  volumeOf(peerDevice).stateWord = word >>> 0;
+  volumeOf(peerDevice).stateWord = word;
   peerDevice.announced = { ...peerDevice.announced, disk: device.now.disk };
 }
 
@@ -122,7 +136,8 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   sendSyncParameters(peerDevice);
   sendSizes(peerDevice, 0);
   peerDevice.initialStateSent = false;
-  if (!inHandshake || (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid ?? 0n) === 0n) return sendFirstState(peerDevice);
+  if (!inHandshake || (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid ?? 0n) === 0n)
+    return sendFirstState(peerDevice);
   const { generation } = connection.link;
   resource.host.ports.scheduler.after(FOR_PEERS_UUIDS, {
     onTimer: () => {

@@ -82,7 +82,7 @@ function makeChange(connection: Connection, volumes: readonly PeerDevice[], word
       peerDevice.considerResync = true;
   }
   refreshDerivedState(resource, 'remote');
-  return code;
+  return isSuccess(code) ? StateCode.Success : code;
 }
 
 const MAY_BE_REQUESTED: readonly number[] = [

@@ -3,7 +3,7 @@
  * decides by itself. DRBD 8.4 connects volume by volume; we collect the results and commit them together.
  */
 import { isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type HandlerResult } from '../connection/packet-handler';
 import { type Connection, type PeerDevice, type StagedPeerState } from '../objects';
 import { noteRefusal } from '../refusals';
@@ -14,6 +14,9 @@ import { isBetweenGenerations } from '../twopc/resource-view';
 import { uuidsOfCurrent } from '../uuid/peer-uuids';
 import { createUuidForDisklessPrimary } from './diskless-primary';
 import { beginSession, giveUp, pauseReading, peerRoleOf } from './session';
+import { UUID_JUST_CREATED, setCurrentUuid, superblockOf } from '../uuid/generation';
+import { hasOwnData } from '../uuid/node-data';
+import { resyncLeftoverBits } from './offer-resync';
 
 /** Milliseconds between two looks at whether a new current UUID has been stored. */
 const LOOK_AGAIN = 5;
@@ -38,6 +41,7 @@ export function beginConnecting(connection: Connection): void {
 /** Volumes without a result stay Off: the peer does not have them. */
 export function commitConnect(connection: Connection): HandlerResult {
   const { resource, peerDevices } = connection;
+  const outdated = peerDevices.filter(({ device }) => device.now.disk === DiskState.Outdated);
   const code = changeState(resource, { tag: 'connected', verbose: true }, () => {
     connection.next.cstate = ConnectionState.Connected;
     connection.next.peerRole = peerRoleOf(connection);
@@ -52,6 +56,8 @@ export function commitConnect(connection: Connection): HandlerResult {
   }
   resource.host.peerActions.handshakeCommitted(connection);
   peerDevices.forEach(createUuidForDisklessPrimary);
+  peerDevices.forEach(notePrimaryInUuid);
+  for (const peerDevice of peerDevices) resyncLeftoverBits(peerDevice, outdated.includes(peerDevice));
   return 'ok';
 }
 
@@ -70,4 +76,11 @@ export function applyVolume(peerDevice: PeerDevice, { repl, pdsk, resyncSuspPeer
 /** A diskless Primary sends no UUID. It only stays connected if it works on ours. */
 export function noteAcceptedByDisklessPrimary(peerDevice: PeerDevice): void {
   peerDevice.uuids = uuidsOfCurrent(peerDevice.announced.currentUuid, 0n);
+}
+
+/** After a split brain, the lowest bit of each side's bitmap UUID tells who was Primary before it (`discard-younger-primary`). */
+export function notePrimaryInUuid({ device, resource }: PeerDevice): void {
+  if (resource.now.role !== Role.Primary || !hasOwnData(device)) return;
+  const { currentUuid } = superblockOf(device);
+  if (currentUuid !== UUID_JUST_CREATED) setCurrentUuid(device, currentUuid);
 }

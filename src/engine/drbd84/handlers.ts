@@ -1,5 +1,5 @@
 /** What is done with each packet of a DRBD 8.4 peer. Writes, reads, resync and verify have the handlers of DRBD 9. */
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { PROTOCOL_84_MAX } from '../../wire/features';
 import { type PacketName, packetSpec } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
@@ -18,16 +18,41 @@ import { receiveSizes } from './resize';
 import { giveUp } from './session';
 import { receiveSyncUuid } from './sync-uuid';
 
+/** The most that c-plan-ahead may be. */
+const LONGEST_PLAN = 300;
+
 /** DRBD 8.4 refuses another verify-alg, so connecting again would end the same way. */
 function receiveAlgorithms(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARAM89'>): HandlerResult {
   const { connection } = peerDevice;
   const { verifyAlg } = connection.options;
+  adoptRates(peerDevice, packet);
   const theirs = plainName(packet.verifyAlg);
   if (connection.now.cstate >= ConnectionState.Connected || theirs === verifyAlg)
     return receiveSyncParameters(peerDevice, packet);
   logLine(connection, 'error', `Different verify-alg settings. me="${verifyAlg}" peer="${theirs}"`);
   noteRefusal(connection, { kind: 'setting', option: 'verify-alg' });
   return giveUp(connection);
+}
+
+/** In DRBD 8.4 a rate that is changed on one node holds on both. */
+function adoptRates(peerDevice: PeerDevice, { resyncRate, controller }: PacketOf<'P_SYNC_PARAM89'>): void {
+  if (
+    peerDevice.now.repl === ReplicationState.Off ||
+    peerDevice.now.pdsk < DiskState.Inconsistent ||
+    resyncRate === 0
+  )
+    return;
+  peerDevice.options = {
+    ...peerDevice.options,
+    resyncRate,
+    ...(controller !== null && {
+      cPlanAhead: Math.min(controller.planAhead, LONGEST_PLAN),
+      cDelayTarget: controller.delayTarget,
+      cFillTarget: controller.fillTarget,
+      cMaxRate: controller.maxRate,
+    }),
+  };
+  peerDevice.resource.host.dataActions.resyncOptionsChanged(peerDevice);
 }
 
 function receiveEarlyParameters(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARAM'>): HandlerResult {

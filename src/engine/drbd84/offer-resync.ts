@@ -1,6 +1,6 @@
 /** Comparisons that we start while connected. DRBD 8.4 compares again when a state says Negotiating or WFBitMapS/T. */
 import { isSuccess, StateCode } from '../../control/contract/codes';
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { expectBitmap } from '../connection/expect-bitmap';
 import { isSplitBrain } from '../handshake/strategy';
 import { type PeerDevice } from '../objects';
@@ -20,9 +20,25 @@ export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): num
   });
   if (!isSuccess(code)) return code;
   sendUuids(peerDevice, 0n, repl === ReplicationState.WFBitMapS);
-  sendState(peerDevice);
+  sendState(peerDevice, repl === ReplicationState.WFBitMapT);
   expectBitmap(connection, [peerDevice]);
   return code;
+}
+
+/**
+ * The handshake has found equal UUIDs, and blocks are out of sync all the same: a Primary was demoted before it noticed that its peer was
+ * gone or Behind. DRBD 8.4 would leave it at that. `wasOutdated`: our disk, before the handshake.
+ */
+export function resyncLeftoverBits(peerDevice: PeerDevice, wasOutdated: boolean): void {
+  const { device, resource, connection, now, uuids, reportedDisk } = peerDevice;
+  const own = resource.host.dataActions.outOfSyncBits(peerDevice);
+  const theirs = uuids?.dirtyBits ?? 0;
+  if (own + theirs === 0 || now.pdsk !== DiskState.UpToDate || device.now.disk < DiskState.Outdated) return;
+  const isPeerOutdated = reportedDisk === DiskState.Outdated;
+  if (resource.now.role === Role.Primary || (isPeerOutdated && !wasOutdated)) {
+    if (connection.now.peerRole !== Role.Primary) offerResync(peerDevice, ReplicationState.WFBitMapS);
+  } else if (!isPeerOutdated && (wasOutdated || connection.now.peerRole === Role.Primary || theirs > 0))
+    offerResync(peerDevice, ReplicationState.WFBitMapT);
 }
 
 /** One disk is Inconsistent beside an UpToDate one, and no resync runs. */

@@ -70,6 +70,7 @@ function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   if (typeof outcome === 'string') return giveUp(connection);
   peerDevice.staged = outcome;
   peerDevice.initialStateReceived = true;
+  peerDevice.reportedDisk = state.disk;
   peerDevice.lastReplState = state.conn;
   return connection.peerDevices.every(({ staged }) => staged !== undefined)
     ? commitConnect(connection)

@@ -14,6 +14,7 @@ import { uuidsOfCurrent } from '../uuid/peer-uuids';
 import { acceptInitialUuid, skipsInitialSync } from '../uuid/receive-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { volumeOf } from './session';
+import { noteSkippedSync } from './announce';
 
 export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>): HandlerResult {
   const { device, resource } = peerDevice;
@@ -32,6 +33,7 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   peerDevice.uuidsReceived = true;
   if (device.now.disk >= DiskState.Inconsistent && skipsInitialSync(peerDevice, uuids)) {
     acceptInitialUuid(peerDevice, uuids);
+    noteSkippedSync(peerDevice);
     uuids.bitmapUuids[resource.nodeId] = 0n;
     logOwnUuids(peerDevice, 'receiver updated UUIDs to');
   } else if (device.now.disk < DiskState.UpToDate && servesData(peerDevice)) {

@@ -17,6 +17,7 @@ import { awaitAttachAnswer, offerResync } from './offer-resync';
 import { requestResize } from './resize';
 import { connectAgain, sessionOf } from './session';
 import { whyUnsafe } from './unsafe-changes';
+import { notePrimaryInUuid } from './connect';
 
 interface Request {
   /** Undefined: it concerns the connection. */
@@ -52,7 +53,8 @@ export function requestChange(
   const requests = requestsFor(connection, change, word);
   askInTurn(connection, requests, (reply, granted) => {
     const code = isSuccess(reply) ? commit() : reply;
-    if (!isSuccess(code)) takeBack(connection, requests.slice(0, granted));
+    if (isSuccess(code)) connection.peerDevices.forEach(notePrimaryInUuid);
+    else takeBack(connection, requests.slice(0, granted));
     if (isSuccess(reply) || reply === StateCode.ConcurrentStateChange) return done(code, []);
     const text = `Requested state change failed by peer: ${stateCodeText(reply) ?? '?'} (${reply})`;
     logLine(connection, 'error', text);

@@ -132,7 +132,7 @@ function adoptSyncUuid(peerDevice: PeerDevice, uuid: bigint): void {
   setCurrentUuid(device, uuid);
   // Applications read the source's data meanwhile.
   device.exposedUuid = uuids?.currentUuid ?? exposedUuid;
-  setBitmapUuid(device, peerNodeId, 0n);
+  for (const node of [peerNodeId, resource.nodeId]) setBitmapUuid(device, node, 0n);
   if (uuids !== undefined) {
     // The source's history, oldest first, as DRBD 8.4 has it at the end.
     for (const former of [uuids.historyUuids[0] ?? 0n, uuids.bitmapUuids[resource.nodeId] ?? 0n])

@@ -36,9 +36,9 @@ export function whyUnsafe({ device, now, connection }: PeerDevice, repl: number)
         return unsupported('A DRBD 8.4 Primary cannot be the target of a resync by bitmap: demote it first');
       return isOwnGood ? undefined : NO_SOURCE;
     case ReplicationState.WFBitMapT:
-      if (device.now.disk !== DiskState.Inconsistent)
+      if (device.resource.now.role === Role.Primary && device.now.disk !== DiskState.Inconsistent)
         return unsupported(
-          'DRBD 8.4 cannot be asked for a resync by bitmap: disconnect and connect while it is Primary',
+          'With DRBD 8.4 as the peer, a Primary cannot be the target of a resync by bitmap: demote it first',
         );
       return isPeersGood ? undefined : NO_SOURCE;
     default:

@@ -36,10 +36,38 @@ const MIB = 1 << 20;
 const DISKS: Readonly<Record<string, number>> = { '/dev/vda': 16 * MIB, '/dev/vdb': 8 * MIB };
 /** How long the engine may take to say what the kernel said, in milliseconds of the simulated clock. */
 const PATIENCE = 1500;
-const agreed: WireContext = { protocol: OFFER.protocolMax, features: OFFER.features };
+
+/** How the recordings of one version of DRBD are read. */
+export interface Dialect {
+  readonly agreed: WireContext;
+  deedsOf(line: string): RecordedDeed[];
+  comparable(packet: Packet): string;
+  /** Recorded packets that are neither expected nor delivered, because `answer` stands in for them. */
+  isLeftOut?(packet: Packet, isOwn: boolean): boolean;
+  /** What the peer says to a packet of the engine that the recording cannot answer. */
+  answer?(packet: Packet): readonly [Stream, Packet] | undefined;
+  /** The node that resolved conflicts in the recording does so again. */
+  readonly keepsResolver?: boolean;
+  /** The engine's random UUIDs, in their order. */
+  readonly uuids?: bigint[];
+  /** Makes the engine do now what the kernel has done by now. */
+  catchUp?(host: Host): void;
+}
+
+const drbd9: Dialect = {
+  agreed: { protocol: OFFER.protocolMax, features: OFFER.features },
+  deedsOf,
+  comparable,
+};
 
 /** It ends when the kernel has said something that the engine has not: that it began to sync, most likely. */
 const SLOW_HELPER = 'before-resync-target';
+
+/** Milliseconds in which writes, barriers and helpers end. */
+const CATCHING_UP = 250;
+
+/** What the fence-peer handler of the recordings answers. */
+const PEER_OUTDATED = 4;
 
 export interface Replay {
   /** By `PEER data` and `PEER control`: what was said to whom. */
@@ -54,7 +82,16 @@ export interface Replay {
  * it is made to forget, and not told of the peer's marks.
  */
 export function replayOneSide(run: string, node: string, forgetsMarks = false): Replay {
-  const player = new OneSidedPlayer(node, eventsFor(node, recordedEvents(run)), forgetsMarks);
+  return replayEvents(node, eventsFor(node, recordedEvents(`90/${run}`)), drbd9, forgetsMarks);
+}
+
+export function replayEvents(
+  node: string,
+  events: readonly RecordedEvent[],
+  dialect: Dialect,
+  forgetsMarks = false,
+): Replay {
+  const player = new OneSidedPlayer(node, events, dialect, forgetsMarks);
   player.play();
   return player;
 }
@@ -73,16 +110,18 @@ class OneSidedPlayer implements Replay, Network {
   private readonly ids = new BlockIds();
   private readonly deeds: RecordedDeed[] = [];
   private busy = false;
+  private isRunning = false;
   private readonly sessions = new Map<string, number>();
   private flushSequence = 0;
   private readonly unreachable = new Set<string>();
   /** Programs that run. */
-  private readonly helpers: HelperWaiter[] = [];
+  private readonly helpers: { readonly command: string; readonly waiter: HelperWaiter }[] = [];
   private readonly ports = new Map<string, number>();
 
   constructor(
     readonly node: string,
     private readonly events: readonly RecordedEvent[],
+    private readonly dialect: Dialect,
     private readonly forgetsMarks: boolean,
   ) {
     this.machine = this.world.addHost(node, ['10.0.2.15']);
@@ -96,6 +135,7 @@ class OneSidedPlayer implements Replay, Network {
   }
   private boot(): Host {
     const ports = this.machine.start();
+    this.isRunning = true;
     return createHost(
       {
         ...ports,
@@ -104,7 +144,7 @@ class OneSidedPlayer implements Replay, Network {
         helpers: {
           program: ports.helpers.program,
           run: (command, _resource, _environment, waiter) => {
-            this.helpers.push(waiter);
+            this.helpers.push({ command, waiter });
             if (command !== SLOW_HELPER) this.world.later(0.02, () => this.endHelpers());
           },
         },
@@ -125,6 +165,7 @@ class OneSidedPlayer implements Replay, Network {
   /** All that was not on the disks is gone; what the engine had not said it will never say. */
   private losePower(): void {
     this.machine.stop('process-killed');
+    this.isRunning = false;
     this.streams.clear();
     this.listeners.clear();
     this.devices.clear();
@@ -135,7 +176,7 @@ class OneSidedPlayer implements Replay, Network {
   private randomPort(real: Random): Random {
     const { tids, uuids, challenges } = randomNumbers(this.events, this.node);
     return {
-      u64: () => uuids.shift() ?? real.u64(),
+      u64: () => (this.dialect.uuids ?? uuids).shift() ?? real.u64(),
       below: (limit) => (limit === 0x1_0000_0000 ? (tids.shift() ?? real.below(limit)) : real.below(limit)),
       fill: (into) => {
         const challenge = challenges.shift();
@@ -166,9 +207,16 @@ class OneSidedPlayer implements Replay, Network {
     for (const event of this.events) {
       this.pause(event.t - clock);
       clock = event.t;
+      if (event.kind === 'command') this.catchUp();
       this.happen(event);
     }
     this.world.run(3000);
+  }
+  private catchUp(): void {
+    if (this.dialect.catchUp === undefined || !this.isRunning) return;
+    this.waitForAnswers();
+    this.machine.input(() => this.dialect.catchUp?.(this.host));
+    this.pause(CATCHING_UP);
   }
   /** In pauses of the recording timers do their work, and programs end. */
   private pause(milliseconds: number): void {
@@ -187,7 +235,8 @@ class OneSidedPlayer implements Replay, Network {
         this.mishap(event.node, event.what);
         return;
       case 'session':
-        if (event.nodes.includes(this.node)) this.session(event.nodes.find((one) => one !== this.node) ?? '');
+        if (event.nodes.includes(this.node))
+          this.session(event.nodes.find((one) => one !== this.node) ?? '', event.resolver);
         return;
       case 'packet':
         if (event.by === this.node) this.expect(event.to, event.stream, event.packet);
@@ -233,10 +282,10 @@ class OneSidedPlayer implements Replay, Network {
     return found;
   }
   private expect(peer: string, stream: Stream, packet: Packet): void {
-    if (dropped(packet)) return;
+    if (dropped(packet) || this.dialect.isLeftOut?.(packet, true)) return;
     const said = this.sayings(peer, stream);
     this.ids.kernelSaid(`${peer} ${stream} ${this.sessions.get(peer)}`, packet);
-    said.kernelSays(comparable(packet));
+    said.kernelSays(this.dialect.comparable(packet));
   }
   /** Everything that the kernel had said before is said, or will not be. */
   private waitForAnswers(): void {
@@ -251,11 +300,12 @@ class OneSidedPlayer implements Replay, Network {
   /** True if there were any. */
   private endHelpers(): boolean {
     const ended = this.helpers.splice(0);
-    for (const waiter of ended) this.machine.input(() => waiter.onHelperDone(0, 0));
+    for (const { command, waiter } of ended)
+      this.machine.input(() => waiter.onHelperDone(command === 'fence-peer' ? PEER_OUTDATED : 0, 0));
     return ended.length > 0;
   }
 
-  private session(peer: string): void {
+  private session(peer: string, resolver: string | undefined): void {
     this.waitForAnswers();
     this.endHelpers();
     if (this.forgetsMarks) this.forgetMarks();
@@ -283,6 +333,8 @@ class OneSidedPlayer implements Replay, Network {
     const data = this.streams.get(`${peer} data`);
     const patience = this.world.now() + 9000;
     while (data !== undefined && !data.spoken && !data.ended && this.world.step(patience));
+    const connection = this.host.resources.get('r0')?.connections[0];
+    if (connection && this.dialect.keepsResolver) connection.resolveConflicts = resolver === this.node;
   }
   private forgetMarks(): void {
     for (const device of this.host.minors.values())
@@ -290,21 +342,24 @@ class OneSidedPlayer implements Replay, Network {
         if (isMarkedThoughInSync(peerDevice)) this.host.dataActions.clearSlot(device, peerDevice.bitmapSlot);
   }
   private engineSaid(peer: string, kind: Stream, packet: Packet): void {
-    if (packet.type === 'P_PING') this.answerPing(peer);
+    if (packet.type === 'P_PING') this.answerLater(peer, 'control', { type: 'P_PING_ACK', volume: 0xffff });
     if (packet.type === 'P_FLUSH_REQUESTS') this.flushSequence = packet.flushSequence;
-    if (dropped(packet)) return;
+    const answer = this.dialect.answer?.(packet);
+    if (answer !== undefined) this.answerLater(peer, ...answer);
+    if (dropped(packet) || this.dialect.isLeftOut?.(packet, true)) return;
     this.ids.engineSaid(`${peer} ${kind} ${this.sessions.get(peer)}`, packet);
-    this.sayings(peer, kind).engineSays(comparable(packet));
+    this.sayings(peer, kind).engineSays(this.dialect.comparable(packet));
   }
-  private answerPing(peer: string): void {
+  private answerLater(peer: string, kind: Stream, packet: Packet): void {
     if (this.unreachable.has(peer) || this.unreachable.has(this.node)) return;
-    const stream = this.streams.get(`${peer} control`);
+    const stream = this.streams.get(`${peer} ${kind}`);
     this.world.later(0.5, () => {
-      const ack = packetBytes({ type: 'P_PING_ACK', volume: 0xffff }, agreed);
-      this.machine.input(() => stream?.deliver(ack));
+      const bytes = packetBytes(packet, this.dialect.agreed);
+      if (this.isRunning) this.machine.input(() => stream?.deliver(bytes));
     });
   }
   private deliver(peer: string, kind: Stream, packet: Packet): void {
+    if (this.dialect.isLeftOut?.(packet, false)) return;
     this.waitForAnswers();
     const stream = this.streams.get(`${peer} ${kind}`);
     if (stream === undefined) return;
@@ -313,8 +368,10 @@ class OneSidedPlayer implements Replay, Network {
     if (this.forgetsMarks && translated.type === 'P_UUIDS110' && translated.current !== UUID_JUST_CREATED)
       translated = { ...translated, dirtyBits: 0 };
     const before = packet.type === 'P_CONNECTION_FEATURES';
-    const bytes = packetBytes(translated, before ? BEFORE_FEATURES : agreed);
-    if (before) for (const one of ['data', 'control']) this.streams.get(`${peer} ${one}`)?.setContext(agreed);
+    const bytes = packetBytes(translated, before ? BEFORE_FEATURES : this.dialect.agreed);
+    if (before)
+      for (const one of ['data', 'control'])
+        this.streams.get(`${peer} ${one}`)?.setContext(this.dialect.agreed);
     this.machine.input(() => stream.deliver(bytes));
     this.world.run(0.05);
   }
@@ -330,7 +387,7 @@ class OneSidedPlayer implements Replay, Network {
 
   private command(text: string): void {
     this.waitForAnswers();
-    this.deeds.push(...deedsOf(text));
+    this.deeds.push(...this.dialect.deedsOf(text));
     this.next();
     this.world.run(2);
   }

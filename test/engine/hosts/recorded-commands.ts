@@ -53,11 +53,11 @@ const withoutShell = (part: string): string => /^\((.*)\) >/.exec(part)?.[1] ?? 
 /** `i=0; while [ $i -lt N ]; do BODY; i=$((i+1)); done` */
 function expandLoops(line: string): string {
   return line.replace(
-    /i=0; while \[ \$i -lt (\d+) \]; do (.*?); i=\$\(\(i\+1\)\); done/g,
+    /i=0; while \[ \$i -lt (\d+) \]; do (.*?); i=\$\(\(i\+1\)\);.*? done/g,
     (_whole, count: string, body: string) =>
       Array.from({ length: Number(count) }, (_, i) =>
-        body.replace(/\$\(\((\d+)\+i\*(\d+)\)\)/g, (_sum, base: string, step: string) =>
-          String(Number(base) + i * Number(step)),
+        body.replace(/\$\(\((?:(\d+)\+)?i\*(\d+)\)\)/g, (_sum, base: string | undefined, step: string) =>
+          String(Number(base ?? 0) + i * Number(step)),
         ),
       ).join('; '),
   );
@@ -134,7 +134,8 @@ function requestOf(words: readonly string[]): ControlRequest | undefined {
   const minor = Number(first);
   const peer = { ...resource, peerNodeId: Number(second) };
   const peerDevice = { ...peer, volume: Number(third) };
-  const change = { options, setDefaults: false };
+  const { 'set-defaults': setDefaults, ...values } = options;
+  const change = { options: values, setDefaults: setDefaults === true };
   const force = options.force === true;
   const resetBitmap = options['reset-bitmap'] !== false;
   switch (verb) {
@@ -173,6 +174,8 @@ function requestOf(words: readonly string[]): ControlRequest | undefined {
     case 'primary':
     case 'secondary':
       return { command: verb, ...resource, force };
+    case 'outdate':
+      return { command: verb, minor };
     case 'down':
       return { command: verb, ...resource };
     case 'new-current-uuid':

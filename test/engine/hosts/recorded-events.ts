@@ -25,7 +25,13 @@ export type RecordedEvent =
   /** Something happened to a node that no program of its own did. */
   | { readonly kind: 'mishap'; readonly t: number; readonly node: string; readonly what: Mishap }
   /** Features are about to cross between the two: both streams exist. */
-  | { readonly kind: 'session'; readonly t: number; readonly nodes: readonly [string, string] }
+  | {
+      readonly kind: 'session';
+      readonly t: number;
+      readonly nodes: readonly [string, string];
+      /** Who accepted the control stream. */
+      readonly resolver: string | undefined;
+    }
   | {
       readonly kind: 'packet';
       readonly t: number;
@@ -92,9 +98,9 @@ class Wire {
   }
 }
 
-/** `run` as in `01`. */
+/** `run`: a folder of fixtures/wire. */
 export function recordedEvents(run: string): RecordedEvent[] {
-  const directory = join(__dirname, '../../../fixtures/wire/90', run);
+  const directory = join(__dirname, '../../../fixtures/wire', run);
   const bytes = gunzipSync(readFileSync(join(directory, 'wire.bin.gz')));
   const lines = gunzipSync(readFileSync(join(directory, 'wire.jsonl.gz')))
     .toString()
@@ -126,6 +132,8 @@ class Events {
     const command = /^step \d+ on (\w): (.*)$/s.exec(text);
     if (command?.[1] !== undefined && command[2] !== undefined)
       this.found.push({ kind: 'command', t, node: command[1], text: command[2].trim() });
+    if (text === 'relay: reset all connections')
+      this.found.push({ kind: 'command', t, node: 'relay', text: 'reset' });
     const change = /^changed (\d+) bytes at (\d+) of disk (\d) of (\w) /.exec(text);
     if (change?.[4] !== undefined) {
       const [length = 0, offset = 0, disk = 0] = change.slice(1, 4).map(Number);
@@ -153,7 +161,12 @@ class Events {
     if (packet.type === 'P_INITIAL_DATA' || packet.type === 'P_INITIAL_META') return;
     const to = wire.other(by);
     if (!wire.began && wire.stream === 'data') {
-      this.found.push({ kind: 'session', t, nodes: [by, to] });
+      this.found.push({
+        kind: 'session',
+        t,
+        nodes: [by, to],
+        resolver: this.live(wire).findLast(({ stream }) => stream === 'control')?.to,
+      });
       for (const one of this.live(wire)) one.began = true;
     }
     this.found.push({ kind: 'packet', t, by, to, stream: wire.stream, packet });
@@ -173,7 +186,9 @@ class Events {
         live.direction(node).reader.setContext(agreed.agreed ? agreed : BEFORE_FEATURES);
   }
   private end(wire: Wire, { by, t, ev }: Line): void {
-    if (!wire.began) return;
+    const isSpare =
+      wire.stream === 'data' && [...wire.directions.values()].every(({ offer }) => offer === undefined);
+    if (!wire.began || isSpare) return;
     this.found.push({ kind: 'end', t, by, to: wire.other(by), stream: wire.stream, reset: ev === 'reset' });
   }
 }

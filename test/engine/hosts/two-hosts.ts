@@ -23,6 +23,8 @@ export class TestHost {
   readonly log: string[] = [];
   /** What its peers did wrong: kind and text. */
   readonly peerFaults: string[] = [];
+  /** The highest protocol that it offers from its next start. */
+  protocolMax: number | undefined;
 
   constructor(
     private readonly world: World,
@@ -55,6 +57,7 @@ export class TestHost {
         },
         {
           nodeName: this.name,
+          protocolMax: this.protocolMax,
           onPeerFault: ({ kind, text }) => void this.peerFaults.push(`${kind}: ${text}`),
           exportListener: {
             onDeviceAppeared: (device) => (this.device = device),

@@ -24,6 +24,8 @@ import {
 } from './peer-write';
 import { finishEpochs } from './receive-epochs';
 import { reviewRetainedWrites } from './retained-writes';
+import { DP } from '../../../wire/packets';
+import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 
 function openEpoch(connection: Connection): ReceiveEpoch {
   const { epochs } = connection.io;
@@ -38,7 +40,12 @@ function openEpoch(connection: Connection): ReceiveEpoch {
 export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerResult {
   const { device, connection, io } = peerDevice;
   const { sector, sectors, operation } = packet;
-  const limit = operation === 'write' ? 1 << 20 : maxDiscardSize(connection.agreedFeatures);
+  if (sectors === 0 && packet.flags & DP.FLUSH && connection.capabilities.speaks84)
+    return receiveFlush(peerDevice, packet);
+  const limit =
+    operation === 'write' && (packet.flags & DP.WSAME) === 0
+      ? 1 << 20
+      : maxDiscardSize(connection.agreedFeatures);
   if (!Number.isInteger(sectors) || sectors <= 0 || sectors * 512 > limit)
     return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${sectors * 512}`);
   if (sector + sectors > device.size) {
@@ -69,6 +76,37 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   dagtagReached(connection.io.dagtagWaiters, connection.lastDagtag);
   return 'ok';
 }
+/** Before 8.4.3 a flush comes as a write without data. A barrier has preceded it if any write has completed since the last one. */
+function receiveFlush(
+  peerDevice: PeerDevice,
+  { sector, idHigh, idLow, flags }: ReceivedWrite,
+): HandlerResult {
+  const { device, connection } = peerDevice;
+  const { life } = connection.io;
+  const epoch = openEpoch(connection);
+  const backing = writableBacking(device);
+  epoch.size++;
+  epoch.active++;
+  const finish = (ok: boolean): void => {
+    if (life !== connection.io.life) return;
+    const name = !ok ? 'P_NEG_ACK' : flags & DP.SEND_WRITE_ACK ? 'P_WRITE_ACK' : 'P_RECV_ACK';
+    if (!ok || flags & (DP.SEND_WRITE_ACK | DP.SEND_RECEIVE_ACK))
+      sendBlockAck(peerDevice, name, sector, idHigh, idLow, 0);
+    epoch.active--;
+    finishEpochs(connection);
+  };
+  if (backing === undefined) finish(false);
+  backing?.hold();
+  backing?.dataDisk.flush({
+    onDiskDone: (error) => {
+      handleFlushError(device, error);
+      finish(error === 0 || flushUnsupported(error));
+      backing.release();
+    },
+  });
+  return 'ok';
+}
+
 /**
  * A Primary is demoted when its writes are done or their peers are lost: it has given up this connection, and gone on without us. Others may
  * have brought us what came after.
