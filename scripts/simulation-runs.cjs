@@ -21,6 +21,10 @@ const RUNS = [
   { mix: 'slow', hosts: 2, from: 1, seeds: 40 },
   { mix: 'slow', hosts: 3, from: 1, seeds: 20 },
   { mix: 'fenced', from: 1, seeds: 200 },
+  { mix: 'full', hosts: 2, protocol: 101, from: 1, seeds: 100 },
+  { mix: 'grow', hosts: 2, protocol: 101, from: 1, seeds: 20 },
+  { mix: 'slow', hosts: 2, protocol: 101, from: 1, seeds: 10 },
+  { mix: 'fenced', hosts: 2, protocol: 101, from: 1, seeds: 40 },
 ];
 
 const program = path.join(__dirname, '../dist/simulate.cjs');

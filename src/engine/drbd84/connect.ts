@@ -13,7 +13,7 @@ import { changeState } from '../state/transaction';
 import { isBetweenGenerations } from '../twopc/resource-view';
 import { uuidsOfCurrent } from '../uuid/peer-uuids';
 import { createUuidForDisklessPrimary } from './diskless-primary';
-import { beginSession, giveUp, pauseReading, peerRoleOf } from './session';
+import { beginSession, connectAgain, giveUp, pauseReading, peerRoleOf } from './session';
 import { UUID_JUST_CREATED, setCurrentUuid, superblockOf } from '../uuid/generation';
 import { hasOwnData } from '../uuid/node-data';
 import { resyncLeftoverBits } from './offer-resync';
@@ -47,6 +47,8 @@ export function commitConnect(connection: Connection): HandlerResult {
     connection.next.peerRole = peerRoleOf(connection);
     for (const peerDevice of peerDevices) if (peerDevice.staged) applyVolume(peerDevice, peerDevice.staged);
   });
+  if (code === StateCode.PrimaryReader)
+    return connectAgain(connection, 'The peer is Primary, and a device is open here');
   if (!isSuccess(code)) {
     noteRefusal(
       connection,
