@@ -206,6 +206,14 @@ export class PeerLink {
     this.data?.end();
     this.forget();
   }
+  /** As `closeGently`, but the control stream stays open until the returned function is called. */
+  closeDataFirst(): () => void {
+    const { control } = this;
+    this.control = undefined;
+    this.closeGently();
+    return () => control?.end();
+  }
+
   /** The connection is about to be ended by force: an ack that is stuck on the way must not complete a write when we are long gone. */
   withdrawAcks(): void {
     this.control?.reset?.();

@@ -44,6 +44,7 @@ import { noteRefusal } from '../refusals';
 
 /** After a handshake that may be tried again, milliseconds. */
 const RETRY_PAUSE = 1000;
+const FOR_PEERS_DECISION = 10_000;
 
 /** Packets about a volume we do not have that are skipped with a warning; all others break the protocol. */
 const IGNORED_FOR_UNKNOWN_VOLUME: ReadonlySet<PacketName> = new Set<PacketName>([
@@ -161,8 +162,7 @@ export class Receiver {
     link.balanced?.stop();
     link.balanced = undefined;
     link.endTurn();
-    if (connection.now.cstate === ConnectionState.Disconnecting) link.closeGently();
-    else link.close();
+    this.closeStreams(connection);
     link.cancelTimers();
     releasePingWaiters(connection);
     this.pathsDown(connection);
@@ -180,6 +180,14 @@ export class Receiver {
       });
     });
   }
+  private closeStreams({ link, now, capabilities, peerDevices }: Connection): void {
+    if (now.cstate !== ConnectionState.Disconnecting) link.close();
+    // DRBD 8.4 is told no reason. It finds the same one in our packets, unless the end of the control stream stops it first.
+    else if (capabilities.speaks84 && peerDevices.some(({ inHandshake }) => inHandshake))
+      this.host.ports.scheduler.after(FOR_PEERS_DECISION, { onTimer: link.closeDataFirst() });
+    else link.closeGently();
+  }
+
   private pathUp(connection: Connection, path: Path): void {
     path.established = true;
     this.events.onPathChanged(connection, path);
