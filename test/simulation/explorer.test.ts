@@ -23,6 +23,13 @@ test('a tiebreaker survives every single fault', () => {
   expect(runs).toBeGreaterThanOrEqual(14);
 });
 
+test('a limited run says how many histories it has left', () => {
+  const layout = layoutOf(parseHistory('hosts 2; manager a').settings, 0);
+  const whole = explore(layout, { faults: 1, placement: 'none' });
+  const part = explore(layout, { faults: 1, placement: 'none', histories: 2 });
+  expect([whole.left, part.runs, part.left]).toEqual([0, 2, whole.runs - 2]);
+});
+
 test('a cluster that stays split up needs an operator', () => {
   expect(playHistory(parseHistory('hosts 3; quorum majority; manager a; isolate a; heal'))).toMatch(
     /a stays StandAlone/,

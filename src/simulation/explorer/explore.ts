@@ -27,12 +27,16 @@ export interface Failure extends Finding {
 interface Exploration {
   readonly runs: number;
   readonly states: number;
+  /** Histories that were found and not played, because of `histories`. Playing them would find more. */
+  readonly left: number;
   /** Shortest first. Only a stale read and a full sync are explored beyond. */
   readonly failures: readonly Failure[];
 }
 interface ExploreOptions {
   readonly faults: number;
   readonly placement: Placement;
+  /** At most so many are played. */
+  readonly histories?: number;
   readonly onFailure?: (failure: Failure) => void;
 }
 
@@ -67,6 +71,7 @@ class Explorer {
     let runs = 0;
     for (const [faults, branches] of this.branches.entries())
       for (const branch of branches) {
+        if (runs === this.options.histories) break;
         this.run(branch, faults);
         runs++;
       }
@@ -75,6 +80,7 @@ class Explorer {
     return {
       runs,
       states: this.states.size,
+      left: this.branches.reduce((sum, { length }) => sum + length, 0) - runs,
       failures: this.failures.sort((one, two) => cost(one) - cost(two)),
     };
   }

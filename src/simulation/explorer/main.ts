@@ -8,13 +8,14 @@ import { layoutOf } from '../managed/layout';
 import { explore, type Failure, type Placement } from './explore';
 import { layouts } from './layouts';
 
-const usage = `usage: explore [--layout NAME]... [--faults N] [--placement P] [--known FILE [--pin]] [--all]
+const usage = `usage: explore [--layout NAME]... [--faults N] [--placement P] [--histories N] [--known FILE [--pin]] [--all]
        explore --layout NAME --play 'STEP; STEP; ...' [--trace]
   --layout NAME  default: all of ${[...layouts.keys()].join(', ')}
   --faults N     at most so many in a history (default 2)
   --placement P  none: faults only in a settled cluster, or together with the step before;
                  involved (default): also at each packet, those that hit its sender, receiver or link;
                  all: every fault at each packet, also in the aftermath of one placed so
+  --histories N  stop after so many for each layout, fewest faults first, and say how many were left
   --known FILE   the histories in it may fail, in the way it says; --pin writes this run's failures there
   --all          print every failure when it is found, not only the shortest of each sort
   --play STEPS   one history; --trace prints all that happens
@@ -54,6 +55,7 @@ function readArguments() {
       layout: { ...text, multiple: true },
       faults: text,
       placement: text,
+      histories: text,
       known: text,
       play: text,
       pin: flag,
@@ -66,15 +68,21 @@ function readArguments() {
   if (placement === undefined) throw new Error(`no such placement: ${values.placement}`);
   if (!Number.isInteger(faults) || faults < 1 || faults > 9)
     throw new Error(`not 1 to 9 faults: ${values.faults}`);
+  const histories = Number(values.histories ?? Number.MAX_SAFE_INTEGER);
+  if (!Number.isInteger(histories) || histories < 1)
+    throw new Error(`not a number of histories: ${values.histories}`);
+  if (values.pin && values.histories !== undefined)
+    throw new Error('--pin needs a whole run: leave out --histories');
   const names = values.layout ?? [...layouts.keys()];
   names.forEach(settingsOf);
-  return { ...values, names, faults, placement };
+  return { ...values, names, faults, placement, histories };
 }
 
 function main({
   names,
   faults,
   placement,
+  histories,
   known,
   pin,
   all,
@@ -99,7 +107,8 @@ function main({
     const onFailure = (failure: Failure): void => {
       if (all) printFailures(name, [failure]);
     };
-    const { runs, states, failures } = explore(layoutOf(settings, manager), { faults, placement, onFailure });
+    const options = { faults, placement, histories, onFailure };
+    const { runs, states, left, failures } = explore(layoutOf(settings, manager), options);
     if (pin) {
       for (const line of pinned) if (line.startsWith(`${name} |`)) pinned.delete(line);
       for (const failure of failures) pinned.add(lineOf(name, failure));
@@ -107,7 +116,7 @@ function main({
     const unknown = failures.filter((failure) => !pinned.has(lineOf(name, failure)));
     if (!all) printFailures(name, pin ? failures : unknown);
     failed += unknown.length;
-    const counts = `${runs} histories, ${states} states, ${unknown.length} failed, ${failures.length - unknown.length} known failures`;
+    const counts = `${runs} histories${left > 0 ? ` (${left} more not played)` : ''}, ${states} states, ${unknown.length} failed, ${failures.length - unknown.length} known failures`;
     print(`${name}: up to ${faults} faults: ${counts}, ${Math.round((performance.now() - began) / 1000)} s`);
   }
   if (pin && known !== undefined)
