@@ -1,85 +1,29 @@
 /** The side of a two-phase commit that is asked (engine.md 7.3). */
-import { StateCode, stateCodeText } from '../../control/contract/codes';
+import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { type PacketOf } from '../../wire/packets';
-import { commitReachableNodes, commitResize, TWOPC_FLAG } from '../../wire/twopc';
-import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import { commitReachableNodes, TWOPC_FLAG } from '../../wire/twopc';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../objects';
-import { type TimerHandle } from '../ports';
-import { openersInShort } from '../roles/opener-texts';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
-import { changedField, type ChangeWord, describeChange, inReceiversView } from './change-words';
-import { editRemoteChange, isOfferOfOtherData, type RemoteEdit, takesCopiesFromPrimary } from './remote-edit';
-import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
+import { changedField, describeChange } from './change-words';
+import { editRemoteChange } from './remote-edit';
+import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import {
-  type ClusterOutcome,
-  anyVote,
-  emptyOutcome,
-  MAX_SEEN_ABORTS,
-  type Vote,
-  type Votes,
-} from './twopc-state';
-
-export type Prepare = PacketOf<'P_TWOPC_PREPARE'>;
-type PrepareResize = PacketOf<'P_TWOPC_PREP_RSZ'>;
-type Verdict = PacketOf<'P_TWOPC_COMMIT'> | PacketOf<'P_TWOPC_ABORT'>;
-type Reply = PacketOf<'P_TWOPC_YES'> | PacketOf<'P_TWOPC_NO'> | PacketOf<'P_TWOPC_RETRY'>;
-type ReplyType = Reply['type'];
+  type Prepare,
+  type PrepareResize,
+  RemoteTransaction,
+  type Reply,
+  type ReplyType,
+  type Verdict,
+} from './remote-transaction';
+import { validate } from './remote-vote';
+import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
+import { type ClusterOutcome, emptyOutcome, MAX_SEEN_ABORTS, type Vote } from './twopc-state';
 
 const keyOf = (packet: { initiatorNodeId: number; tid: number }): string =>
   `${packet.initiatorNodeId}/${packet.tid}`;
-
-export class RemoteTransaction {
-  readonly votes: Votes = new Map();
-  readonly parents: Connection[] = [];
-  readonly outcome: ClusterOutcome;
-  readonly word: ChangeWord;
-  timer: TimerHandle | undefined;
-  /** Our own answer to the change; undefined while it is being found. */
-  own: Vote = 'pending';
-  answered: ReplyType | undefined;
-  edit: RemoteEdit;
-  isConnect: boolean;
-
-  constructor(
-    readonly resource: Resource,
-    readonly packet: Prepare,
-    parent: Connection,
-    /** The direct, concerned connection to the initiator; undefined: far away. */
-    readonly affected: Connection | undefined,
-    /** A size is agreed on: `packet` then changes nothing. */
-    readonly resize?: PrepareResize,
-  ) {
-    this.parents.push(parent);
-    this.word = inReceiversView(packet);
-    this.outcome = emptyOutcome(NO_NODES);
-    this.isConnect =
-      changedField(packet, 'conn') === ConnectionState.Connected && packet.volume === NO_VOLUME;
-    this.edit = { resource, packet, word: this.word, affected, isConnect: this.isConnect };
-  }
-
-  /** Everybody below has answered, and for a connect aimed at us the handshake is through. */
-  get ready(): boolean {
-    if (this.own === 'pending') return false;
-    if (this.own === 'retry' || anyVote(this.votes, 'retry')) return true;
-    if (this.isConnect && this.affected !== undefined && this.own === 'yes') {
-      const { link } = this.affected;
-      if (link.handshakeRetry || link.handshakeDisconnect || link.sizesError) return true;
-      if (anyVote(this.votes, 'no')) return true;
-      return link.handshakeReady && !anyVote(this.votes, 'pending');
-    }
-    return !anyVote(this.votes, 'pending');
-  }
-  get verdict(): ReplyType {
-    const link = this.isConnect ? this.affected?.link : undefined;
-    if (this.own === 'retry' || anyVote(this.votes, 'retry') || link?.handshakeRetry) return 'P_TWOPC_RETRY';
-    if (this.own === 'no' || anyVote(this.votes, 'no')) return 'P_TWOPC_NO';
-    return link?.handshakeDisconnect || link?.sizesError ? 'P_TWOPC_NO' : 'P_TWOPC_YES';
-  }
-}
 
 function reply(
   to: Connection,
@@ -285,97 +229,6 @@ function judge(remote: RemoteTransaction, from: Connection): void {
   if (remote.own === 'retry') return answerIfReady(remote);
   forwardPrepare(remote, from);
   answerIfReady(remote);
-}
-
-/** How large the device may become depends on what its disks are now. */
-function lookAtDisks(remote: RemoteTransaction, next: () => void): void {
-  const { resource, packet } = remote;
-  const device = resource.volume(packet.volume);
-  if (device?.backing === undefined) return next();
-  resource.host.dataActions.followDisks(device, { sectors: device.size }, () => {
-    if (resource.twopc.remote === remote) next();
-  });
-}
-/** The answer carries our maximum size and, in place of the Primaries, those with a disk (wire-protocol.md 13.2). */
-function prepareResize(remote: RemoteTransaction, from: Connection): void {
-  const { resource, packet, outcome } = remote;
-  const device = resource.volume(packet.volume);
-  const maximum = device === undefined ? undefined : maximumSize(device);
-  outcome.weakNodes = BigInt(maximum ?? 0);
-  outcome.primaryNodes = device && isDiskfulPrimary(device) ? ownNode(resource) : NO_NODES;
-  const text = `Preparing remote state change ${packet.tid} (local_max_size = ${(maximum ?? 0) / 2} KiB)`;
-  logLine(from, 'info', text);
-}
-function voteOnResize({ resource, packet, parents }: RemoteTransaction, { ddsFlags }: PrepareResize): Vote {
-  const device = resource.volume(packet.volume);
-  return device !== undefined && agreesToResize(device, ddsFlags, parents) ? 'yes' : 'no';
-}
-function commitAgreedSize(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
-  const { resource, resize } = remote;
-  const device = resource.volume(packet.volume);
-  const agreed = commitResize(packet);
-  if (device === undefined || agreed === null || resize === undefined) return;
-  const maximum = maximumSize(device);
-  if (agreed.exposedSize > maximum) {
-    logLine(
-      device,
-      'error',
-      `Refusing a size of ${agreed.exposedSize} sectors: ${maximum} are the most possible here`,
-    );
-    return;
-  }
-  applyAgreedSize(device, {
-    size: agreed.exposedSize,
-    userSize: resize.userSize,
-    ddsFlags: resize.ddsFlags,
-    diskfulPrimaries: agreed.diskfulPrimaryNodes,
-    isTowardsInitiator: (peerDevice) => peerDevice.connection === from,
-  });
-}
-
-/** Would the change be possible here? (engine.md 7.3 step 5) */
-function validate(remote: RemoteTransaction): Vote {
-  const { resource, affected } = remote;
-  if (remote.resize !== undefined) return voteOnResize(remote, remote.resize);
-  if (affected === undefined && isFarPromotion(remote)) {
-    if (resource.now.role !== Role.Primary) return 'yes';
-    const twoPrimaries = resource.connections.some((connection) => connection.options.allowTwoPrimaries);
-    const diskful = resource.devices.some((device) => device.now.disk > DiskState.Diskless);
-    const code = !twoPrimaries
-      ? StateCode.TwoPrimaries
-      : diskful
-        ? StateCode.WeaklyConnected
-        : StateCode.Success;
-    return vote(remote, code);
-  }
-  if (affected !== undefined && isOfferOfOtherData(remote.edit, affected)) return 'no';
-  if (affected === undefined && takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
-  const code = changeState(
-    resource,
-    { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
-    () => editRemoteChange(remote.edit, 'prepare', undefined),
-  );
-  // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
-  if (
-    code === StateCode.TwoPrimaries &&
-    remote.isConnect &&
-    affected !== undefined &&
-    resource.now.suspQuorum
-  )
-    resource.host.peerActions.yieldToPrimary(affected);
-  return vote(remote, code);
-}
-const isFarPromotion = (remote: RemoteTransaction): boolean =>
-  changedField(remote.packet, 'role') === Role.Primary && !remote.isConnect;
-
-function vote(remote: RemoteTransaction, code: number): Vote {
-  if (code >= StateCode.Success) return 'yes';
-  const { resource } = remote;
-  logLine(resource, 'info', `State change failed: ${stateCodeText(code)} (${code})`);
-  if (code === StateCode.NoUpToDateDisk || code === StateCode.PrimaryReader)
-    for (const device of resource.devices)
-      if (device.openCount > 0) logLine(device, 'info', `Held open by${openersInShort(device)}`);
-  return code === StateCode.InTransientState ? 'retry' : 'no';
 }
 
 function forwardPrepare(remote: RemoteTransaction, from: Connection): void {

@@ -2,7 +2,7 @@ import { type NodeMask, NO_NODES } from '../node-mask';
 import { type Connection } from '../objects';
 import { type TimerHandle } from '../ports';
 import { type LocalTransaction } from './coordinator';
-import { type RemoteTransaction } from './participant';
+import { type RemoteTransaction } from './remote-transaction';
 
 /** What the nodes of a transaction know together (engine.md 7.2 step 5). */
 export interface ClusterOutcome {

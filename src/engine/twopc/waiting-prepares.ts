@@ -3,7 +3,8 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { type Connection, type Resource } from '../objects';
 import { whenStateChanges } from '../state/waiters';
 import { changedField } from './change-words';
-import { askToRetry, onPrepare, type Prepare } from './participant';
+import { askToRetry, onPrepare } from './participant';
+import { type Prepare } from './remote-transaction';
 
 export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   const { resource } = from;

@@ -1,0 +1,57 @@
+/** A participant's part in a cluster-wide size change (engine.md 7.5). */
+import { commitResize } from '../../wire/twopc';
+import { NO_NODES } from '../node-mask';
+import { type Connection, ownNode } from '../objects';
+import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import { logLine } from '../state/object-log';
+import { type PrepareResize, type RemoteTransaction, type Verdict } from './remote-transaction';
+import { type Vote } from './twopc-state';
+
+/** How large the device may become depends on what its disks are now. */
+export function lookAtDisks(remote: RemoteTransaction, next: () => void): void {
+  const { resource, packet } = remote;
+  const device = resource.volume(packet.volume);
+  if (device?.backing === undefined) return next();
+  resource.host.dataActions.followDisks(device, { sectors: device.size }, () => {
+    if (resource.twopc.remote === remote) next();
+  });
+}
+/** The answer carries our maximum size and, in place of the Primaries, those with a disk (wire-protocol.md 13.2). */
+export function prepareResize(remote: RemoteTransaction, from: Connection): void {
+  const { resource, packet, outcome } = remote;
+  const device = resource.volume(packet.volume);
+  const maximum = device === undefined ? undefined : maximumSize(device);
+  outcome.weakNodes = BigInt(maximum ?? 0);
+  outcome.primaryNodes = device && isDiskfulPrimary(device) ? ownNode(resource) : NO_NODES;
+  const text = `Preparing remote state change ${packet.tid} (local_max_size = ${(maximum ?? 0) / 2} KiB)`;
+  logLine(from, 'info', text);
+}
+export function voteOnResize(
+  { resource, packet, parents }: RemoteTransaction,
+  { ddsFlags }: PrepareResize,
+): Vote {
+  const device = resource.volume(packet.volume);
+  return device !== undefined && agreesToResize(device, ddsFlags, parents) ? 'yes' : 'no';
+}
+export function commitAgreedSize(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
+  const { resource, resize } = remote;
+  const device = resource.volume(packet.volume);
+  const agreed = commitResize(packet);
+  if (device === undefined || agreed === null || resize === undefined) return;
+  const maximum = maximumSize(device);
+  if (agreed.exposedSize > maximum) {
+    logLine(
+      device,
+      'error',
+      `Refusing a size of ${agreed.exposedSize} sectors: ${maximum} are the most possible here`,
+    );
+    return;
+  }
+  applyAgreedSize(device, {
+    size: agreed.exposedSize,
+    userSize: resize.userSize,
+    ddsFlags: resize.ddsFlags,
+    diskfulPrimaries: agreed.diskfulPrimaryNodes,
+    isTowardsInitiator: (peerDevice) => peerDevice.connection === from,
+  });
+}

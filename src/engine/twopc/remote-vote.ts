@@ -1,0 +1,56 @@
+/** A participant's own vote. */
+import { StateCode, stateCodeText } from '../../control/contract/codes';
+import { DiskState, Role } from '../../control/contract/states';
+import { openersInShort } from '../roles/opener-texts';
+import { logLine } from '../state/object-log';
+import { changeState } from '../state/transaction';
+import { changedField } from './change-words';
+import { editRemoteChange, isOfferOfOtherData, takesCopiesFromPrimary } from './remote-edit';
+import { voteOnResize } from './remote-resize';
+import { type RemoteTransaction } from './remote-transaction';
+import { type Vote } from './twopc-state';
+
+/** Would the change be possible here? (engine.md 7.3 step 5) */
+export function validate(remote: RemoteTransaction): Vote {
+  const { resource, affected } = remote;
+  if (remote.resize !== undefined) return voteOnResize(remote, remote.resize);
+  if (affected === undefined && isFarPromotion(remote)) {
+    if (resource.now.role !== Role.Primary) return 'yes';
+    const twoPrimaries = resource.connections.some((connection) => connection.options.allowTwoPrimaries);
+    const diskful = resource.devices.some((device) => device.now.disk > DiskState.Diskless);
+    const code = !twoPrimaries
+      ? StateCode.TwoPrimaries
+      : diskful
+        ? StateCode.WeaklyConnected
+        : StateCode.Success;
+    return vote(remote, code);
+  }
+  if (affected !== undefined && isOfferOfOtherData(remote.edit, affected)) return 'no';
+  if (affected === undefined && takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
+  const code = changeState(
+    resource,
+    { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
+    () => editRemoteChange(remote.edit, 'prepare', undefined),
+  );
+  // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
+  if (
+    code === StateCode.TwoPrimaries &&
+    remote.isConnect &&
+    affected !== undefined &&
+    resource.now.suspQuorum
+  )
+    resource.host.peerActions.yieldToPrimary(affected);
+  return vote(remote, code);
+}
+const isFarPromotion = (remote: RemoteTransaction): boolean =>
+  changedField(remote.packet, 'role') === Role.Primary && !remote.isConnect;
+
+function vote(remote: RemoteTransaction, code: number): Vote {
+  if (code >= StateCode.Success) return 'yes';
+  const { resource } = remote;
+  logLine(resource, 'info', `State change failed: ${stateCodeText(code)} (${code})`);
+  if (code === StateCode.NoUpToDateDisk || code === StateCode.PrimaryReader)
+    for (const device of resource.devices)
+      if (device.openCount > 0) logLine(device, 'info', `Held open by${openersInShort(device)}`);
+  return code === StateCode.InTransientState ? 'retry' : 'no';
+}
