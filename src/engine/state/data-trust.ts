@@ -116,7 +116,10 @@ export function isOtherThanExposed(peerDevice: PeerDevice, peerDisk: DiskState):
   const { device, resource, uuids } = peerDevice;
   const { disk } = device.now;
   if (resource.now.role !== Role.Primary || hasLetGo(disk) || disk >= DiskState.Consistent) return false;
-  if (device.exposedUuid === 0n || uuids === undefined || peerDisk < DiskState.Consistent) return false;
+  if (device.exposedUuid === 0n || uuids === undefined) return false;
+  // An Outdated disk with newer data would be our source, too.
+  const isAhead = peerDisk === DiskState.Outdated && hasGoneOnFrom(peerDevice, device.exposedUuid);
+  if (peerDisk < DiskState.Consistent && !isAhead) return false;
   return !sameUuid(uuids.currentUuid, device.exposedUuid) && !isUnwritten(device, uuids.currentUuid);
 }
 

@@ -10,6 +10,7 @@ test.each([
   ['tiebreaker', 'power-off b; up b,; fail a; mend a'],
   ['tiebreaker', 'fail a,; fail b; mend a; mend b'],
   ['tiebreaker', 'isolate a; power-off b; heal a b; heal a c; up b,; fail b'],
+  ['tiebreaker-both', 'isolate a; power-off b; heal a b; up b,; fail b'],
   ['three-disks', 'power-off a; up a, until packet 25; power-off a; up a'],
   ['three-disks', 'power-off b, until packet 3; unplug a c; up b'],
   ['three-disks', 'power-off b, until packet 5; fail a; mend a'],
