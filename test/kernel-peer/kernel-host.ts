@@ -16,8 +16,11 @@ export function onKernel(suite: string): { readonly lab: KernelLab | undefined; 
   return image === undefined ? { lab: undefined, test: test.skip } : { lab: { image }, test };
 }
 
+/** Debian's drbdsetup does not know --load-balance-paths. */
 export const hasBalancingTransport = (): boolean =>
-  fs.existsSync(path.join(process.env.UDRBD_KERNEL_MODULES ?? '', 'drbd_transport_lb-tcp.ko'));
+  ['drbd_transport_lb-tcp.ko', 'drbdsetup'].every((file) =>
+    fs.existsSync(path.join(process.env.UDRBD_KERNEL_MODULES ?? '', file)),
+  );
 
 export class KernelHost {
   private constructor(

@@ -1,7 +1,8 @@
 /** A virtual machine with the kernel module and Debian's drbd-utils. */
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
 import { type GuestImage } from '../vm/guest-image';
 import { type Answer, Machine } from '../vm/machine';
-import { createHash } from 'node:crypto';
 import { type Address, contentOf, MiB, Node, type Piece } from './node';
 
 /** All peers come from 10.0.2.2, so each needs a port of its own. */
@@ -16,6 +17,8 @@ const writing = (piece: Piece, blockBytes: number): string =>
 export class KernelNode extends Node {
   private machine: Machine | undefined;
   private outsidePorts: number[] = [];
+  /** Of a disk that has grown; the next start restores it. */
+  private firstSize: number | undefined;
 
   constructor(
     name: string,
@@ -28,6 +31,8 @@ export class KernelNode extends Node {
   async start(): Promise<void> {
     if (this.machine === undefined) await this.boot();
     else await this.sh('[ ! -e /etc/drbd.conf ] || drbdadm down all');
+    if (this.firstSize !== undefined) await this.resizeDisk(this.firstSize);
+    this.firstSize = undefined;
     await this.clearLog();
   }
   async crash(): Promise<void> {
@@ -57,7 +62,11 @@ export class KernelNode extends Node {
       createHash('md5').update(contentOf(piece)).digest('hex'),
     );
   }
-  async growDisk(bytes: number): Promise<void> {
+  growDisk(bytes: number): Promise<void> {
+    this.firstSize ??= fs.statSync(this.disks[0] ?? '').size;
+    return this.resizeDisk(bytes);
+  }
+  private async resizeDisk(bytes: number): Promise<void> {
     await this.running().command(`block_resize disk0 ${bytes}B`);
     await this.sh(`until [ $(blockdev --getsize64 /dev/vda) = ${bytes} ]; do usleep 50000; done`);
   }

@@ -1,5 +1,6 @@
 /** Debian's kernel with DRBD 8.4 on host alpha, and udrbd on host beta. The tests of one file share the machine. */
-import { until } from '../../until';
+import { areInstalled } from '../../programs';
+import { pause, until } from '../../until';
 import { Cluster, DISK_BYTES, type Software } from '../cluster/cluster';
 import { KiB, type Node, type Piece } from '../cluster/node';
 import { imageWithDrbd84 } from '../vm/available';
@@ -23,13 +24,17 @@ export const piece = (label: string, offsetKiB: number, sizeKiB: number, volume 
   volume,
 });
 
-export async function shows(node: Node, wanted: RegExp): Promise<void> {
-  await until(`${node.name} shows ${wanted}`, async () => wanted.test(await node.state()), 120_000);
+/** Each look costs processor time that the nodes need for what is awaited, so it does not look often. */
+function untilMatch(what: string, look: () => Promise<string>, wanted: RegExp): Promise<void> {
+  const matches = async (): Promise<boolean> => wanted.test(await look()) || pause(200).then(() => false);
+  return until(`${what} ${wanted}`, matches, 45_000);
 }
 
-export async function logs(node: Node, wanted: RegExp): Promise<void> {
-  await until(`${node.name} logs ${wanted}`, async () => wanted.test(await node.log()), 120_000);
-}
+export const shows = (node: Node, wanted: RegExp): Promise<void> =>
+  untilMatch(`${node.name} shows`, () => node.state(), wanted);
+
+export const logs = (node: Node, wanted: RegExp): Promise<void> =>
+  untilMatch(`${node.name} logs`, () => node.log(), wanted);
 
 export class Pair {
   private volumes = [0];
@@ -55,13 +60,16 @@ export class Pair {
     return this.onBoth((node) => shows(node, wanted));
   }
 
+  configure(options: Options): Promise<void> {
+    return this.cluster.configure(resourceText(options));
+  }
   /** Empty disks with new meta-data, and nothing up. */
   async created(options: Options = {}, onBeta = ON_BETA): Promise<void> {
     this.volumes = options.secondDisk === 'volume' ? [0, 1] : [0];
     this.cluster.network.repair();
     await Promise.all([this.cluster.start('alpha', 'kernel'), this.cluster.start('beta', onBeta)]);
     this.cluster.wipeDisks();
-    await this.cluster.configure(resourceText(options));
+    await this.configure(options);
     await this.onBoth('drbdadm create-md --force r0');
   }
   /** Two Inconsistent Secondaries. */
@@ -130,8 +138,8 @@ export class Pair {
 type Scenario = (name: string, play: (pair: Pair) => Promise<void>) => void;
 
 /** How a file declares its tests. A failure shows both logs, and the next test gets a new machine. */
-export function withDrbd84(): Scenario {
-  const image = imageWithDrbd84();
+export function withDrbd84(...programs: readonly string[]): Scenario {
+  const image = areInstalled(...programs) ? imageWithDrbd84() : undefined;
   if (image === undefined) return (name) => test.skip(name, () => undefined);
   let cluster: Cluster;
   beforeAll(async () => {

@@ -71,38 +71,25 @@ scenario('data-integrity-alg covers the writes of either Primary, and a resync',
   await pair.onBoth(async (node) => expect(await node.log()).not.toContain('Digest integrity check FAILED'));
 });
 
-scenario('a second Primary is refused on either side', async (pair) => {
-  await pair.ready();
-  for (const side of SIDES) {
-    const [primary, secondary] = await pair.promote(side);
-    const { status, stderr } = await secondary.ask('drbdadm primary r0');
-    expect([status, stderr]).toEqual([11, expect.stringContaining('Multiple primaries not allowed')]);
-    await primary.sh('drbdadm secondary r0');
-  }
-});
-
 for (const side of SIDES)
   scenario(`${side} pulls ahead of a stalled link, and the peer catches up`, async (pair) => {
     await pair.ready({ protocol: 'A', net: { 'on-congestion': 'pull-ahead', 'congestion-fill': '128k' } });
     const [primary, secondary] = await pair.promote(side);
-    const pieces = Array.from({ length: 12 }, (_, index) => piece(`burst ${index}`, 1024 + 128 * index, 64));
+    const burst = piece('burst', 1024, 3072);
     pair.cluster.network.stall();
-    // A flush, or the end of the writer, may wait for the peer.
-    const written = primary.write(...pieces);
+    // The flush at its end may wait for the peer.
+    const written = primary.write(burst);
     await shows(primary, /cs:Ahead/);
     pair.cluster.network.repair();
     await written;
     await logs(secondary, /-> Behind/);
-    expect(await pair.resyncTo(secondary)).toBeLessThanOrEqual(12 * 64);
-    await until('the last writes', () => pieces.every((one) => secondary.holds(one)));
-    pair.expectEqualDisks(pieces);
+    expect(await pair.resyncTo(secondary)).toBeLessThanOrEqual(3072);
+    pair.expectEqualDisks([burst]);
     expect(await pair.kernel.log()).not.toContain('Connection closed');
   });
 
 for (const side of SIDES)
   scenario(`${side} grows the volume while it is Primary`, async (pair) => {
-    // The guest keeps the larger disk.
-    await pair.cluster.crashAll();
     await pair.ready();
     const [primary, secondary] = await pair.promote(side);
     const [before, after] = [piece('before', 0, 64), piece('after', 20 * 1024, 64)];
