@@ -43,7 +43,7 @@ test('a pair of kernels gets a udrbd node, and one of them becomes udrbd and goe
     await untilUpToDate(cluster, ALL);
     await reader.noteResyncs('beta');
     expect(reader.resyncs.length).toBeGreaterThanOrEqual(2);
-    for (const { size } of reader.resyncs) expect(size * KiB).toBeLessThan(MiB);
+    for (const size of reader.resyncs) expect(size * KiB).toBeLessThan(MiB);
     for (const name of ALL)
       expect(reader.written.filter((piece) => !cluster.node(name).holds(piece))).toEqual([]);
   } catch (error) {

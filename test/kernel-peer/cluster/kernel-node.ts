@@ -29,8 +29,9 @@ export class KernelNode extends Node {
   }
 
   async start(): Promise<void> {
-    if (this.machine === undefined) await this.boot();
-    else await this.sh('[ ! -e /etc/drbd.conf ] || drbdadm down all');
+    // The peer goes away at the same time, which can make `down` fail.
+    const down = await this.machine?.run('[ ! -e /etc/drbd.conf ] || drbdadm down all');
+    if (down?.status !== 0) await this.boot();
     if (this.firstSize !== undefined) await this.resizeDisk(this.firstSize);
     this.firstSize = undefined;
     await this.clearLog();
@@ -48,7 +49,9 @@ export class KernelNode extends Node {
       cat >/etc/drbd.d/r0.res <<'END'\n${text}\nEND`);
   }
   async write(...pieces: readonly Piece[]): Promise<void> {
-    await this.sh(pieces.map((piece) => writing(piece, Math.min(piece.bytes, MiB))).join('\n'));
+    await this.sh(
+      pieces.map((piece) => writing(piece, piece.blockBytes ?? Math.min(piece.bytes, MiB))).join('\n'),
+    );
   }
   async writeUntilCrash(piece: Piece): Promise<void> {
     await this.ask(`while ${writing(piece, 16384)}; do :; done`).catch(() => undefined);
@@ -87,6 +90,7 @@ export class KernelNode extends Node {
   }
 
   private async boot(): Promise<void> {
+    await this.crash();
     const forwards = PORTS.map((inside) => ({ outside: 0, inside }));
     this.outsidePorts = [];
     this.machine = await Machine.boot(this.image, { name: this.name, disks: this.disks, forwards });

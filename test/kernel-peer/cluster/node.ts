@@ -11,6 +11,8 @@ export interface Piece {
   readonly offset: number;
   readonly bytes: number;
   readonly volume?: number;
+  /** Of each request that writes it; 1 MiB if not given. */
+  readonly blockBytes?: number;
 }
 
 export const contentOf = ({ label, bytes }: Piece): Buffer => Buffer.alloc(bytes, `${label}\n`);

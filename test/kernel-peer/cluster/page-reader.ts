@@ -18,8 +18,8 @@ export class PageReader {
   readonly configuration: string;
   /** What was written between the commands. */
   readonly written: Piece[] = [];
-  /** Of every resync, the node that logged it and the size in KiB. */
-  readonly resyncs: { readonly node: string; readonly size: number }[] = [];
+  /** The size of every resync in KiB, as its target logged it. */
+  readonly resyncs: number[] = [];
   private readonly steps: readonly Typing[];
   private primary: string | undefined = 'alpha';
 
@@ -57,7 +57,7 @@ export class PageReader {
   async noteResyncs(name: string): Promise<void> {
     const node = this.cluster.node(name);
     for (const [, size] of (await node.log()).matchAll(/Began resync as SyncTarget \(will sync (\d+) KB/g))
-      this.resyncs.push({ node: name, size: Number(size) });
+      this.resyncs.push(Number(size));
     await node.clearLog();
   }
 

@@ -69,7 +69,7 @@ export class UdrbdNode extends Node {
       await fs.promises.writeFile(path.join(this.folder, name), content);
   }
   async write(...pieces: readonly Piece[]): Promise<void> {
-    for (const piece of pieces) await this.writeInBlocks(piece, MiB);
+    for (const piece of pieces) await this.writeInBlocks(piece, piece.blockBytes ?? MiB);
   }
   async writeUntilCrash(piece: Piece): Promise<void> {
     try {

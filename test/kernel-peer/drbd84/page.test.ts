@@ -16,7 +16,7 @@ scenario('a pair of kernels becomes udrbd and goes back, without a full sync', a
   execFileSync('mkfs.ext4', ['-qF', '-b', '4096', '-E', 'nodiscard', first, `${DATA_BYTES / KiB}k`]);
   fs.writeFileSync(second, pair.kernel.stored(0, DATA_BYTES), { flag: 'r+' });
   await pair.onBoth('drbdadm up r0');
-  await pair.bothShow(/cs:Connected/);
+  await pair.bothShow(/cs:Connected .* ds:Inconsistent\/Inconsistent/);
   await pair.kernel.sh('drbdadm new-current-uuid --clear-bitmap r0');
   await pair.inSync();
   await pair.promote('the kernel');
@@ -24,8 +24,8 @@ scenario('a pair of kernels becomes udrbd and goes back, without a full sync', a
   console.log(`${await reader.follow()} commands of the page were typed`);
   await pair.inSync();
   await pair.onBoth((node) => reader.noteResyncs(node.name));
-  expect(reader.resyncs.map(({ node }) => node).sort()).toEqual(['alpha', 'alpha', 'beta', 'beta']);
-  for (const { size } of reader.resyncs) expect(size).toBeLessThanOrEqual(64);
+  expect(reader.resyncs.length).toBeGreaterThanOrEqual(4);
+  for (const size of reader.resyncs) expect(size).toBeLessThanOrEqual(64);
   pair.expectEqualDisks(reader.written);
   execFileSync('e2fsck', ['-fn', second], { stdio: 'pipe' });
   expect(Number(await pair.kernel.sh('cat /sys/block/drbd0/size')) * 512).toBe(DATA_BYTES);

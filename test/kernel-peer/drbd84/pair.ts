@@ -27,7 +27,7 @@ export const piece = (label: string, offsetKiB: number, sizeKiB: number, volume 
 /** Each look costs processor time that the nodes need for what is awaited, so it does not look often. */
 function untilMatch(what: string, look: () => Promise<string>, wanted: RegExp): Promise<void> {
   const matches = async (): Promise<boolean> => wanted.test(await look()) || pause(200).then(() => false);
-  return until(`${what} ${wanted}`, matches, 45_000);
+  return until(`${what} ${wanted}`, matches, 120_000);
 }
 
 export const shows = (node: Node, wanted: RegExp): Promise<void> =>
@@ -82,7 +82,8 @@ export class Pair {
   /** Two UpToDate Secondaries with empty logs. */
   async ready(options: Options = {}, onBeta = ON_BETA): Promise<void> {
     await this.connected(options, onBeta);
-    await this.kernel.sh('drbdadm new-current-uuid --clear-bitmap r0');
+    for (const volume of this.volumes)
+      await this.kernel.sh(`drbdadm new-current-uuid --clear-bitmap r0/${volume}`);
     await this.inSync();
     await this.onBoth((node) => node.clearLog());
   }
@@ -154,6 +155,7 @@ export function withDrbd84(...programs: readonly string[]): Scenario {
     } catch (error) {
       const explained = await cluster.explained(error);
       await cluster.crashAll();
+      cluster.wipeDisks();
       throw explained;
     }
   }

@@ -75,7 +75,7 @@ for (const side of SIDES)
   scenario(`${side} pulls ahead of a stalled link, and the peer catches up`, async (pair) => {
     await pair.ready({ protocol: 'A', net: { 'on-congestion': 'pull-ahead', 'congestion-fill': '128k' } });
     const [primary, secondary] = await pair.promote(side);
-    const burst = piece('burst', 1024, 3072);
+    const burst = { ...piece('burst', 1024, 1024), blockBytes: 32 * KiB };
     pair.cluster.network.stall();
     // The flush at its end may wait for the peer.
     const written = primary.write(burst);
@@ -83,7 +83,7 @@ for (const side of SIDES)
     pair.cluster.network.repair();
     await written;
     await logs(secondary, /-> Behind/);
-    expect(await pair.resyncTo(secondary)).toBeLessThanOrEqual(3072);
+    expect(await pair.resyncTo(secondary)).toBeLessThanOrEqual(1024);
     pair.expectEqualDisks([burst]);
     expect(await pair.kernel.log()).not.toContain('Connection closed');
   });

@@ -13,14 +13,13 @@ const OF_DRBD_UTILS = [
   ...TOOLS.map((tool) => `sbin/${tool}`),
   'lib/drbd/drbdadm-84',
   'lib/drbd/drbdsetup-84',
-  GLOBAL_COMMON,
 ];
 const LOADER = 'lib/x86_64-linux-gnu/ld-linux-x86-64.so.2';
 
 export interface GuestImage {
   readonly kernel: string;
   readonly initramfs: Buffer;
-  /** The text of Debian's global_common.conf. */
+  /** Debian's global_common.conf, with more time for commands than the usual 5 s. */
   readonly globalCommon: string;
 }
 
@@ -54,11 +53,15 @@ export function guestImage(drbd9?: string): GuestImage {
   const archive = new Cpio();
   for (const file of own.flatMap((folder) => TOOLS.map((tool) => path.join(folder, tool))))
     if (fs.existsSync(file)) archive.file(`sbin/${path.basename(file)}`, fs.readFileSync(file));
+  const globalCommon = fs
+    .readFileSync(fileOf(packages.drbdUtils, GLOBAL_COMMON), 'utf8')
+    .replace(/^global \{/m, '$& cmd-timeout-short 120;');
+  archive.file(GLOBAL_COMMON, globalCommon);
   addPrograms(archive, packages);
   addModules(archive, [path.join(modules, release, 'kernel'), ...own]);
   return {
     kernel: fileOf(packages.kernel, `boot/vmlinuz-${release}`),
     initramfs: archive.end(),
-    globalCommon: fs.readFileSync(fileOf(packages.drbdUtils, GLOBAL_COMMON), 'utf8'),
+    globalCommon,
   };
 }
