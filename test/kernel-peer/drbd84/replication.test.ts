@@ -76,6 +76,8 @@ for (const side of SIDES)
     await pair.ready({ protocol: 'A', net: { 'on-congestion': 'pull-ahead', 'congestion-fill': '128k' } });
     const [primary, secondary] = await pair.promote(side);
     const burst = { ...piece('burst', 1024, 1024), blockBytes: 32 * KiB };
+    // Before its first write, udrbd waits for the answer to a ping.
+    await primary.write(piece('first', 0, 4));
     pair.cluster.network.stall();
     // The flush at its end may wait for the peer.
     const written = primary.write(burst);
@@ -83,7 +85,7 @@ for (const side of SIDES)
     pair.cluster.network.repair();
     await written;
     await logs(secondary, /-> Behind/);
-    expect(await pair.resyncTo(secondary)).toBeLessThanOrEqual(1024);
+    expect(await pair.resyncTo(secondary)).toBeLessThanOrEqual(1024 + 4);
     pair.expectEqualDisks([burst]);
     expect(await pair.kernel.log()).not.toContain('Connection closed');
   });
