@@ -22,6 +22,7 @@ const RUNS = [
   { mix: 'slow', hosts: 3, from: 1, seeds: 20 },
   { mix: 'fenced', from: 1, seeds: 200 },
   { mix: 'full', hosts: 2, protocol: 101, from: 1, seeds: 100 },
+  { mix: 'full', hosts: 2, protocol: 101, from: 1281, seeds: 1 },
   { mix: 'grow', hosts: 2, protocol: 101, from: 1, seeds: 20 },
   { mix: 'slow', hosts: 2, protocol: 101, from: 1, seeds: 10 },
   { mix: 'fenced', hosts: 2, protocol: 101, from: 1, seeds: 40 },

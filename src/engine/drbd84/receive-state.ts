@@ -94,6 +94,15 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const compares = isAttaching ? volume.attachAnswered : wantsComparison(peerDevice, state);
   const answers = peerAttaches || (compares && !isAttaching && state.conn <= Established);
   if (answers) sendUuids(peerDevice);
+  // From now on its disk's UUID counts, not the one that it has exposed.
+  if (
+    compares &&
+    now.pdsk <= DiskState.Failed &&
+    peerDevice.uuids &&
+    volume.heard &&
+    state.disk >= DiskState.Negotiating
+  )
+    peerDevice.uuids.currentUuid = volume.heard.current;
   const outcome = decide(peerDevice, state, compares);
   peerDevice.considerResync = false;
   if (typeof outcome === 'string') return refused(peerDevice, outcome, peerAttaches);

@@ -7,7 +7,7 @@ import { adoptPostponedSizes } from '../connection/receive-sizes';
 import { NO_NODES } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { refreshDerivedState } from '../state/transaction';
+import { changeState, refreshDerivedState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
 import { servesData } from '../uuid/node-data';
 import { uuidsOfCurrent } from '../uuid/peer-uuids';
@@ -15,6 +15,8 @@ import { acceptInitialUuid, skipsInitialSync } from '../uuid/receive-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { volumeOf } from './session';
 import { noteSkippedSync } from './announce';
+import { hasLetGo } from '../state/data-trust';
+import { sameUuid } from '../uuid/lineage';
 
 export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>): HandlerResult {
   const { device, resource } = peerDevice;
@@ -31,7 +33,12 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   uuids.flags = (packet.flags & 0xfn) | UUID_FLAG.STABLE;
   peerDevice.uuids = uuids;
   peerDevice.uuidsReceived = true;
-  if (device.now.disk >= DiskState.Inconsistent && skipsInitialSync(peerDevice, uuids)) {
+  if (hasFinishedUnnoticed(peerDevice, packet.bitmap)) {
+    setExposedUuid(device, packet.current, true);
+    changeState(resource, { tag: 'receive-uuids', hard: true }, () => {
+      peerDevice.next.pdsk = DiskState.UpToDate;
+    });
+  } else if (device.now.disk >= DiskState.Inconsistent && skipsInitialSync(peerDevice, uuids)) {
     acceptInitialUuid(peerDevice, uuids);
     noteSkippedSync(peerDevice);
     uuids.bitmapUuids[resource.nodeId] = 0n;
@@ -45,3 +52,11 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   resource.host.notices.peerDeviceChanged(peerDevice);
   return 'ok';
 }
+
+/** We lost our disk before we believed the end of its resync (sync-uuid.ts). Only an UpToDate disk creates a UUID that follows ours. */
+const hasFinishedUnnoticed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>
+  hasLetGo(device.now.disk) &&
+  now.repl === ReplicationState.Established &&
+  now.pdsk === DiskState.Inconsistent &&
+  bitmap !== 0n &&
+  sameUuid(bitmap, device.exposedUuid);

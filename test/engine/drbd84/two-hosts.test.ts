@@ -110,6 +110,21 @@ test('a target that is lost at the very end of a resync needs no full sync', () 
   pair.expectEqualDisks();
 });
 
+test('a Primary that loses its disk just after a resync works on through its target', () => {
+  const pair = new Pair().ready();
+  const { ours, old } = pair;
+  const opener = ours.open(true);
+  ours.must({ command: 'invalidate-remote', ...r0, peerNodeId: old.nodeId, volume: 0 });
+  pair.until(() => marks(ours, old) < 1000);
+  // As for a write whose barrier ack is still missing.
+  mark(ours, old, 0);
+  pair.until(() => old.disk === DiskState.UpToDate);
+  pair.world.run(100);
+  ours.must({ command: 'detach', minor: 0, force: true, diskless: false });
+  pair.world.run(100);
+  expect(ours.write(opener, 0, block(3))).toBe(0);
+});
+
 test('discard-younger-primary keeps the data of the node that was Primary before the split', () => {
   const pair = new Pair().ready({ 'after-sb-0pri': 'discard-younger-primary' });
   const { ours, old } = pair;
