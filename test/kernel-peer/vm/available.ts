@@ -3,7 +3,7 @@ import { areInstalled, reportMissing } from '../../programs';
 import { type GuestImage, guestImage } from './guest-image';
 import { QEMU } from './qemu-arguments';
 
-const hasPrograms = (): boolean => areInstalled(QEMU, 'apt-get', 'dpkg');
+const hasPrograms = (): boolean => areInstalled(QEMU, 'setpriv', 'apt-get', 'dpkg');
 
 export function imageWithDrbd84(): GuestImage | undefined {
   if (!hasPrograms()) return undefined;

@@ -52,7 +52,8 @@ export class Machine {
     const initramfs = path.join(folder, 'initramfs');
     fs.writeFileSync(initramfs, image.initramfs);
     const stdio = Array<'pipe'>(MONITOR_FD + 1 + CONTROL_PORTS).fill('pipe');
-    const machine = new Machine(spawn(QEMU, qemuArguments(hardware, image.kernel, initramfs), { stdio }));
+    const command = [QEMU, ...qemuArguments(hardware, image.kernel, initramfs)];
+    const machine = new Machine(spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { stdio }));
     try {
       const greetings = [machine.monitor, ...machine.idlePorts].map((channel) => channel.next());
       await machine.within(BOOT_MS, `boot of ${hardware.name}`, Promise.all(greetings));
