@@ -111,7 +111,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   }
   if (device.openCount > 0 && !device.writable && hadData && !hasData) return StateCode.NoUpToDateDisk;
   if (
-    (change.old.role === Role.Secondary || node.old.haveQuorum) &&
+    (change.old.role === Role.Secondary || (node.old.haveQuorum && !gainsDisk(node))) &&
     change.new.role === Role.Primary &&
     change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
@@ -124,3 +124,8 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   for (const peer of node.peers) if (peer.new.pdsk === DiskState.Negotiating) negotiating++;
   return negotiating > 1 ? StateCode.InTransientState : OK;
 }
+
+/** One more disk may raise the number of copies that quorum needs. Refused for that, it would never be resynced. */
+const gainsDisk = ({ old, new: now, peers }: DeviceChange): boolean =>
+  (old.disk === DiskState.Attaching && now.disk === DiskState.Negotiating) ||
+  peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.repl !== ReplicationState.Off);
