@@ -213,6 +213,11 @@ export async function undoneOnInterrupt<T>(work: () => Promise<T>, undo: () => P
   }
 }
 
-/** The commands of drbdadm that bring a host up. The user's own drbd.conf may have proxies; `proxy-up` does nothing if it has none. */
-export const startCommands = ({ shape }: Lab): readonly string[] =>
-  shape === undefined || shape.proxy === true ? ['up', 'proxy-up'] : ['up'];
+/** The commands of drbdadm that bring a host up. `proxy-up` fails on a host that has no proxy. */
+export function startCommands({ configFile }: Lab, { name }: LabHost): readonly string[] {
+  const text = fs.readFileSync(configFile, 'utf8').replace(/^\s*#.*/gm, '');
+  const proxyHosts = [...text.matchAll(/\bproxy\s+on\s([^{]*)\{/g)].flatMap(([, names = '']) =>
+    names.split(/[\s"]+/),
+  );
+  return proxyHosts.includes(name) ? ['up', 'proxy-up'] : ['up'];
+}

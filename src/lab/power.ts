@@ -58,7 +58,7 @@ export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   markOff(host, false);
   // On a busy machine the start of a daemon can take longer than drbdadm waits for its first command.
   await startDaemons({ ...lab, hosts: [host] });
-  for (const command of startCommands(lab)) {
+  for (const command of startCommands(lab, host)) {
     const { exitCode, stdout, stderr } = await drbdadm(lab, host, command, 'all');
     if (exitCode !== 0)
       throw new LabError(

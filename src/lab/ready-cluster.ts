@@ -26,7 +26,7 @@ async function must(run: Drbdadm, lab: Lab, host: LabHost, ...words: readonly st
 export async function beginHost(lab: Lab, host: LabHost, maxPeers: number, run = asProgram): Promise<void> {
   if (disksOf(host).length > 0)
     await must(run, lab, host, 'create-md', '--force', `--max-peers=${maxPeers}`, 'all');
-  for (const command of startCommands(lab)) await must(run, lab, host, command, 'all');
+  for (const command of startCommands(lab, host)) await must(run, lab, host, command, 'all');
 }
 
 export async function makeReady(
