@@ -23,6 +23,7 @@ const RUNS = [
   { mix: 'fenced', from: 1, seeds: 200 },
   { mix: 'full', hosts: 2, protocol: 101, from: 1, seeds: 100 },
   { mix: 'full', hosts: 2, protocol: 101, from: 1281, seeds: 1 },
+  { mix: 'wide', hosts: 2, protocol: 101, from: 2362, seeds: 8 },
   { mix: 'grow', hosts: 2, protocol: 101, from: 1, seeds: 20 },
   { mix: 'slow', hosts: 2, protocol: 101, from: 1, seeds: 10 },
   { mix: 'fenced', hosts: 2, protocol: 101, from: 1, seeds: 40 },

@@ -81,6 +81,8 @@ export function sendUuids(peerDevice: PeerDevice, extra = 0n, asSource = false):
 /** The engine tells its UUIDs at many occasions that only concern third nodes. */
 export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   const { device, now, uuids } = peerDevice;
+  // It is announced when it is stored.
+  if (device.storingCurrentUuid) return;
   const current = device.backing?.superblock.currentUuid ?? 0n;
   const isKnown =
     sameUuid(volumeOf(peerDevice).told?.current ?? 0n, current) ||

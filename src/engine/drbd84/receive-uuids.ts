@@ -43,6 +43,8 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
     noteSkippedSync(peerDevice);
     uuids.bitmapUuids[resource.nodeId] = 0n;
     logOwnUuids(peerDevice, 'receiver updated UUIDs to');
+  } else if (followsExposed(peerDevice, packet.bitmap)) {
+    setExposedUuid(device, packet.current, true);
   } else if (device.now.disk < DiskState.UpToDate && servesData(peerDevice)) {
     if (device.now.disk <= DiskState.Negotiating || peerDevice.now.repl > ReplicationState.Established)
       setExposedUuid(device, packet.current, true);
@@ -58,5 +60,12 @@ const hasFinishedUnnoticed = ({ device, now }: PeerDevice, bitmap: bigint): bool
   hasLetGo(device.now.disk) &&
   now.repl === ReplicationState.Established &&
   now.pdsk === DiskState.Inconsistent &&
+  bitmap !== 0n &&
+  sameUuid(bitmap, device.exposedUuid);
+
+/** A peer that has just connected counts as Consistent until its next state, which may come after the UUID that it creates for us. */
+const followsExposed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>
+  hasLetGo(device.now.disk) &&
+  now.pdsk === DiskState.Consistent &&
   bitmap !== 0n &&
   sameUuid(bitmap, device.exposedUuid);
