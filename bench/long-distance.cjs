@@ -1,10 +1,11 @@
 'use strict';
 /*
  * The figures of docs/long-distance.md:
- *   node bench/long-distance.cjs [--only CASE,...] [--plugins lz4,zstd,...] [--tls FOLDER]
+ *   node bench/long-distance.cjs [--only CASE,...] [--plugins lz4,zstd,...] [--tls FOLDER] [--disk FOLDER]
  * An ext4 image of 96 MiB, with C headers and programs, is written under protocol A over a link of 20 Mbit/s and 50 ms each way.
  * direct, pull-ahead, proxy, proxy+pull-ahead: speed of the burst against that without a peer, seconds until the peer's disk has it,
  * and the processor time of each process during the burst (medians).
+ * The hosts' disks are in memory, or with --disk in that folder of a real disk.
  * pipe: the image through `zstd -3` over the same link.
  * fast: MiB/s and peak memory of a pair of proxies on the loopback device, between stand-ins for DRBD. FOLDER has their certificates,
  * for the address 127.0.0.1. Needs mkfs.ext4, nbdcopy and zstd.
@@ -26,9 +27,11 @@ const {
   only,
   plugins = 'lz4,zstd',
   tls,
-} = parseArgs({ options: { only: text, plugins: text, tls: text } }).values;
+  disk: diskFolder,
+} = parseArgs({ options: { only: text, plugins: text, tls: text, disk: text } }).values;
 const program = (name) => path.join(__dirname, '../bin', name);
 const folder = fs.mkdtempSync('/dev/shm/udrbd-bench-');
+const labFolder = fs.mkdtempSync(path.join(diskFolder ?? folder, 'udrbd-bench-'));
 const [imageFile, zerosFile] = ['image', 'zeros'].map((name) => path.join(folder, name));
 const run = (command, words, env) =>
   execFileSync(command, words, { stdio: 'pipe', env: { ...process.env, ...env } });
@@ -86,7 +89,7 @@ const timesText = (writes) =>
     .join(', ');
 
 async function replicate(name, image, flags, options) {
-  const directory = path.join(folder, 'lab');
+  const directory = path.join(labFolder, 'lab');
   const lab = (command, ...words) => run(program('udrbd'), ['lab', command, '--dir', directory, ...words]);
   const exec = (host, ...words) => lab('exec', host, '--', ...words);
   const disk = path.join(directory, 'beta/disk');
@@ -224,4 +227,6 @@ async function main() {
   };
   for (const name of only?.split(',') ?? Object.keys(cases)) await cases[name](name);
 }
-main().finally(() => fs.rmSync(folder, { recursive: true }));
+main().finally(() => {
+  for (const one of [labFolder, folder]) fs.rmSync(one, { recursive: true });
+});
