@@ -175,15 +175,22 @@ const awaitsQuorum = ({ resource, cachedErrIo }: Device): boolean => resource.no
 
 /**
  * Nobody owes anything, as when a peer is to get it by a resync, but there may be fewer copies than quorum promises. Only the answer waits:
- * the resync that brings quorum back needs these blocks.
+ * the resync that brings quorum back needs these blocks. If the last disk that has them is lost meanwhile, the write starts afresh.
  */
 function answerWithQuorum(request: WriteRequest): void {
-  const { device } = request;
+  const { device, keeps } = request;
   whenStateChanges(device.resource, () => {
-    if (awaitsQuorum(device) || device.resource.now.suspUuid) return false;
-    answer(request, device.cachedErrIo ? Errno.EIO : 0);
+    if (!keeps && !isOnDisk(request)) startAfresh(request.successor());
+    else if (awaitsQuorum(device) || device.resource.now.suspUuid) return false;
+    else answer(request, device.cachedErrIo ? Errno.EIO : 0);
     return true;
   });
+}
+
+function startAfresh(request: WriteRequest): void {
+  const { device } = request;
+  device.io.waiting.push(request);
+  if (!isBlocked(device)) device.resource.host.dataActions.requestsMayGoOn(device);
 }
 
 export function answer(request: WriteRequest, error: ErrnoCode): void {
@@ -200,8 +207,7 @@ function finishWrite(request: WriteRequest): void {
     releaseExtents(request);
     // No second attempt follows: the peers that have it must set out-of-sync bits for those that do not.
     if (isToFail(device)) notePeerAck(request);
-    device.io.waiting.push(renewed(request));
-    if (!isBlocked(device)) device.resource.host.dataActions.requestsMayGoOn(device);
+    startAfresh(renewed(request));
     return;
   }
   forgetLeft(request);

@@ -8,7 +8,7 @@ import { type Connection, type Device } from '../../objects';
 import { logLine } from '../../state/object-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { giveBack, pooledCopy } from '../disk/buffer-pool';
-import { WriteRequest } from './write-request';
+import { type WriteRequest } from './write-request';
 
 /** Bytes that a resource keeps. What is beyond is answered when it is durable. */
 const MOST_KEPT = 32 << 20;
@@ -68,17 +68,13 @@ export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boo
 
 /** The last disk that had it is out of reach: it is written again as soon as there is one. */
 export function keepForReturn(request: WriteRequest): void {
-  const { device, flow, operation, sector, sectors } = request;
+  const { device } = request;
   if (!request.keeps || device.resource.now.role !== Role.Primary) return;
-  const again = new WriteRequest(flow, device, operation, sector, sectors, NOBODY);
-  again.data = request.data;
-  again.fua = request.fua;
-  again.mayUnmap = request.mayUnmap;
+  const again = request.successor(NOBODY);
   noteRepeated(request);
   again.repeats = true;
   again.keeps = true;
   request.repeats = request.keeps = false;
-  request.data = NO_DATA;
   device.io.unsafe.push(again);
 }
 const NOBODY = { onIoDone: (): void => undefined };
