@@ -21,8 +21,11 @@ export const LIBRARIES = { zlib: 'Node', lz4: 'liblz4.so.1', zstd: 'libzstd.so.1
 
 type Call = (...parameters: readonly unknown[]) => Promise<number>;
 
+/** Node 22 and later export a zstd of their own. Unless bound deeply, the system's library would call into that one, and crash. */
+const libraryOf = (codec: CodecName) => ffi().load(LIBRARIES[codec], { deep: true });
+
 function threaded(codec: CodecName, prototype: string): Call {
-  const call = ffi().load(LIBRARIES[codec]).func(prototype);
+  const call = libraryOf(codec).func(prototype);
   return (...parameters) =>
     new Promise((resolve, reject) => {
       call.async(...parameters, (error: Error | null, result: unknown) =>
@@ -72,7 +75,7 @@ function zstdParameters(level: number): readonly (readonly [number, number])[] {
 
 /** `previous` is passed as a prefix: a dictionary would be parsed if it happened to begin with zstd's magic number. */
 function zstd(): Codec {
-  const library = ffi().load(LIBRARIES.zstd);
+  const library = libraryOf('zstd');
   const setParameter = library.func('size_t ZSTD_CCtx_setParameter(void *, int, int)');
   const direction = (kind: string, name: string) => {
     const create = library.func(`void *ZSTD_create${kind}()`);
@@ -111,7 +114,7 @@ const LZMA_OPTIONS = 64;
 function lzma(): Codec {
   const filter = ffi().struct({ id: 'uint64_t', options: 'void *' });
   ffi().alias('lzma_filter', filter);
-  const preset = ffi().load(LIBRARIES.lzma).func('uint8_t lzma_lzma_preset(void *, uint32_t)');
+  const preset = libraryOf('lzma').func('uint8_t lzma_lzma_preset(void *, uint32_t)');
   const head = 'lzma_filter *, void *, void *';
   const tail = 'size_t, void *, _Inout_ size_t *, size_t';
   const pack = threaded('lzma', `int lzma_raw_buffer_encode(${head}, ${tail})`);
