@@ -48,18 +48,6 @@ test('every plugin shrinks text and zeros, adds next to nothing to random data, 
   expect(a.log).not.toMatch(/in place of/);
 });
 
-test('while data waits for the link, zstd refers to the block before', async () => {
-  const [left, right] = await connect(a, b, '--memlimit=64M --bwlimit=1k');
-  await a.ctl('set plugin r0 0 zstd');
-  // Alone, no block of this shrinks.
-  const burst = Buffer.alloc(24 * MiB, randomBytes(MiB));
-  left.data.socket.write(burst);
-  await until('nearly all is compressed', async () => (await a.metric('original_bytes_total')) > 22 * MiB);
-  await a.ctl('set bwlimit r0 0');
-  expect((await right.data.read(burst.length)).equals(burst)).toBe(true);
-  expect(await a.metric('compression_ratio')).toBeGreaterThan(2);
-});
-
 test('a full buffer pushes back, pings overtake it, and bwlimit holds', async () => {
   const began = performance.now();
   const [left, right] = await connect(a, b, '--memlimit=8M --bwlimit=100k');
@@ -78,6 +66,19 @@ test('a full buffer pushes back, pings overtake it, and bwlimit holds', async ()
   expect((await right.data.read(burst.length)).equals(burst)).toBe(true);
   await until('nothing is behind', async () => (await a.metric('behind_bytes')) === 0);
   expect(Math.max(a.peakMemory, b.peakMemory)).toBeLessThan(116 * MiB);
+});
+
+// After the test of peak memory, whose bound is for a smaller memlimit.
+test('while data waits for the link, zstd refers to the block before', async () => {
+  const [left, right] = await connect(a, b, '--memlimit=64M --bwlimit=1k');
+  await a.ctl('set plugin r0 0 zstd');
+  // Alone, no block of this shrinks.
+  const burst = Buffer.alloc(24 * MiB, randomBytes(MiB));
+  left.data.socket.write(burst);
+  await until('nearly all is compressed', async () => (await a.metric('original_bytes_total')) > 22 * MiB);
+  await a.ctl('set bwlimit r0 0');
+  expect((await right.data.read(burst.length)).equals(burst)).toBe(true);
+  expect(await a.metric('compression_ratio')).toBeGreaterThan(2);
 });
 
 test('a DRBD that does not read holds up its data stream alone', async () => {
