@@ -167,7 +167,7 @@ export class Daemon {
     await this.restarts.beforeEnd();
     await afterLastUsers(devices, parting);
     this.restarts.end();
-    this.exports.closeAll();
+    await this.exports.closeAll();
     const stubborn: string[] = [];
     // What was made last may be stacked on what was made before.
     for (const resource of [...this.host.resources.keys()].reverse()) {

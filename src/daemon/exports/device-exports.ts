@@ -15,6 +15,9 @@ import { type KeptSocket, NbdServer } from '../nbd/nbd-server';
 import { type NetworkSettings, warningOf } from '../nbd/network-settings';
 import { type OwnDevices } from '../disk/stacked-disks';
 
+/** Milliseconds that the daemon's end waits for requests in flight. Suspended I/O never ends. */
+const LAST_REQUESTS = 2000;
+
 export const exportSocketName = (minor: number): string => `drbd${minor}.sock`;
 const linkName = ({ resourceName, volume }: ExportedDevice): string =>
   path.join('by-res', resourceName, `${volume}.sock`);
@@ -136,10 +139,17 @@ export class DeviceExports implements ExportListener {
     if (this.network !== undefined) servers.push(this.network);
     return servers.flatMap((server) => server.unflushedDevices());
   }
-  /** Ends the NBD exports; block devices go with their devices. */
-  closeAll(): void {
+  /**
+   * Ends the NBD exports; block devices go with their devices. Resolves when the requests in flight are answered, so that
+   * the devices can be demoted without force.
+   */
+  async closeAll(): Promise<void> {
+    const servers = [...this.servers, ...(this.network ? [this.network] : [])];
     this.network?.close();
     for (const { device } of [...this.exports.values()]) this.endExport(device);
+    const deadline = performance.now() + LAST_REQUESTS;
+    while (servers.some(({ hasConnections }) => hasConnections) && performance.now() < deadline)
+      await new Promise((resolve) => setTimeout(resolve, 5));
   }
 
   // --- from one daemon to the next

@@ -188,6 +188,9 @@ export class NbdServer {
     for (const socket of this.arriving) socket.destroy();
     for (const connection of [...this.connections]) connection.end();
   }
+  get hasConnections(): boolean {
+    return this.connections.size > 0;
+  }
   get isClosed(): boolean {
     return this.closed;
   }
