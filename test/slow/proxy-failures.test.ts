@@ -94,14 +94,15 @@ for (const protocol of ['A', 'C']) {
         const before = writer.acknowledged.length;
         await cause(lab);
         const survivor = name.startsWith("alpha's daemon") ? 'beta' : 'alpha';
-        await lab.until(`${survivor}.connection!=Connected`);
+        // One name alone would also match the other host's connection to it, which may end first.
+        await lab.until(`${survivor}.${survivor === 'alpha' ? 'beta' : 'alpha'}.connection!=Connected`);
         await writer.stop();
         // While the Primary is down, or has gone on alone, the peer has what protocol C promised until then.
         const promised = survivor === 'beta' ? Infinity : before;
         if (protocol === 'C')
           expect(writer.missingIn(diskOf(lab, 'beta')).filter((index) => index < promised)).toEqual([]);
         if (survivor === 'alpha') {
-          const status = await lab.on('alpha', 'status', '--statistics', 'r0');
+          const status = await lab.on('alpha', 'status', '--verbose', '--statistics', 'r0');
           const outOfSync = 1024 * Number(/out-of-sync:(\d+)/.exec(status)?.[1]);
           expect(outOfSync).toBeLessThanOrEqual(writer.acknowledged.length * PIECE);
         }
