@@ -12,7 +12,9 @@ const ASK_AGAIN = 1_000;
 const LOOKS = 4;
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-const usesRunDirectory = (pid: number, host: LabHost): boolean => {
+type Place = Pick<LabHost, 'runDirectory'>;
+
+const usesRunDirectory = (pid: number, host: Place): boolean => {
   try {
     // A process that ended, or another user's, has no readable environment.
     const environment = fs.readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
@@ -69,7 +71,7 @@ function isOurProgram(pid: number, names: RegExp): boolean {
 }
 
 /** Our programs on that host: the daemon, one that is just starting, commands that may start one. */
-function programsOf(host: LabHost, names = PROGRAMS): readonly number[] {
+function programsOf(host: Place, names = PROGRAMS): readonly number[] {
   return fs
     .readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -120,7 +122,7 @@ export async function killKeeper(host: LabHost): Promise<void> {
   }
 }
 
-async function stopPrograms(host: LabHost, patience: number): Promise<void> {
+async function stopPrograms(host: Place, patience: number): Promise<void> {
   const deadline = Date.now() + patience;
   const asked = new Map<number, number>();
   for (let quiet = 0; quiet < LOOKS;) {
@@ -143,6 +145,6 @@ export async function stopDaemons(hosts: readonly LabHost[]): Promise<void> {
   for (const host of hosts) await stopPrograms(host, PATIENCE);
 }
 /** Ends them at once, with all that they would still have had to do. */
-export async function dropDaemons(hosts: readonly LabHost[]): Promise<void> {
+export async function dropDaemons(hosts: readonly Place[]): Promise<void> {
   await Promise.all(hosts.map((host) => stopPrograms(host, 0)));
 }

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { dropDaemons } from '../../src/lab/daemons';
 import { freeAddresses } from '../../src/lab/free-addresses';
 import { endDaemons } from '../end-daemons';
 import { until } from '../until';
@@ -85,7 +86,10 @@ export class Machines {
   }
 
   async destroy(): Promise<void> {
-    await endDaemons(...[...this.used].map((host) => this.file(`run-${host}`)));
+    const directories = [...this.used].map((host) => this.file(`run-${host}`));
+    await endDaemons(...directories);
+    // Another daemon may just be starting, and has no pid file yet.
+    await dropDaemons(directories.map((runDirectory) => ({ runDirectory })));
     fs.rmSync(this.folder, { recursive: true, force: true });
   }
 }
