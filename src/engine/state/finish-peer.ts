@@ -81,7 +81,8 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   if (isSyncSource(peer.old.repl) && peer.new.repl === ReplicationState.Off)
     peerDevice.mayHaveReached = peerDevice.announced.currentUuid;
   if (peer.new.pdsk < DiskState.UpToDate) peerDevice.gotNegAck = false;
-  else if (peer.old.pdsk < DiskState.UpToDate) peerDevice.lacksRefused = peerDevice.lacksCompleted = false;
+  else if (peer.old.pdsk < DiskState.UpToDate)
+    peerDevice.gotNegAck = peerDevice.lacksRefused = peerDevice.lacksCompleted = false;
   // A resync that was postponed is off with either disk.
   if (node.new.disk < DiskState.Inconsistent || peer.new.pdsk < DiskState.Inconsistent)
     peerDevice.resyncAgain = 0;

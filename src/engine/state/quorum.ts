@@ -152,6 +152,8 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     voters !== 0 &&
     voters % 2 === 0 &&
     visible === quorumAt - 1 &&
+    // It replaces a vote, not a copy (stricter than engine.md 3.2).
+    counts.upToDate >= votesNeeded(input.minimumRedundancy, visible) &&
     counts.diskless >= Math.floor((counts.diskless + counts.missingDiskless) / 2) + 1 &&
     input.quorumNow;
   return {

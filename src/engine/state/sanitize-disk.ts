@@ -4,7 +4,7 @@ import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../uuid/lineage';
 import { currentUuidOf, hasLetGo, hasReconcileHold, mayReturnToUpToDate } from './data-trust';
-import { isSyncTarget } from './derived';
+import { isOrBecomesSyncTarget } from './derived';
 import { waitsForMarks } from './marks-within-generation';
 import { adoptDiskState, raiseDisk } from './raise-disk';
 import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
@@ -91,7 +91,7 @@ export function compareWithDisklessPrimary(
   if (!connectedPrimary || !hasLetGo(peer.new.pdsk)) return;
   if (node.new.disk < DiskState.Negotiating) return;
   const { device } = node;
-  const targetElsewhere = node.peers.some((other) => other !== peer && isSyncTarget(other.new.repl));
+  const targetElsewhere = node.peers.some((other) => other !== peer && isOrBecomesSyncTarget(other.new.repl));
   if (hasPeersCurrentUuid(node, peer) && !targetElsewhere) {
     // Half a resync, or a disk that was invalidated, bears the name of its generation, too.
     if (

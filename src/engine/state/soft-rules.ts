@@ -111,7 +111,8 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   }
   if (device.openCount > 0 && !device.writable && hadData && !hasData) return StateCode.NoUpToDateDisk;
   if (
-    (change.old.role === Role.Secondary || (node.old.haveQuorum && !gainsDisk(node))) &&
+    (change.old.role === Role.Secondary ||
+      (node.old.haveQuorum && !gainsDisk(node) && !waitsForResync(node))) &&
     change.new.role === Role.Primary &&
     change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
@@ -128,4 +129,13 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
 /** One more disk may raise the number of copies that quorum needs. Refused for that, it would never be resynced. */
 const gainsDisk = ({ old, new: now, peers }: DeviceChange): boolean =>
   (old.disk === DiskState.Attaching && now.disk === DiskState.Negotiating) ||
-  peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.repl !== ReplicationState.Off);
+  peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.repl !== ReplicationState.Off) ||
+  peers.some((peer) => peer.old.pdsk === DiskState.Diskless && peer.new.pdsk === DiskState.Negotiating);
+
+/** Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would differ for good. */
+const waitsForResync = ({ device, peers }: DeviceChange): boolean =>
+  device.resource.options.onNoQuorum === 'suspend-io' &&
+  peers.some(
+    ({ old, new: now }) =>
+      old.repl === ReplicationState.Established && now.repl === ReplicationState.WFBitMapS,
+  );

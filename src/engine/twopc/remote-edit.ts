@@ -117,13 +117,16 @@ function foreseeTarget(edit: RemoteEdit): void {
   const target = foreseenTarget(edit);
   if (target && target.next.pdsk > DiskState.Outdated) target.next.pdsk = DiskState.Outdated;
 }
-/** So does one without: its peers tell it whether they have quorum, and they would not have enough copies. */
+/**
+ * So does one without: its peers tell it whether they have quorum, and they would not have enough copies. If it can suspend I/O it waits
+ * for the resync instead: its peers settle their out-of-sync bits only after they have connected, and would never get another chance.
+ */
 export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
   const { now, options } = edit.resource;
   const target = foreseenTarget(edit);
   if (now.role !== Role.Primary || target === undefined || !target.device.now.haveQuorum) return false;
   const { device } = target;
-  if (!hasLetGo(device.now.disk)) return false;
+  if (!hasLetGo(device.now.disk) || options.onNoQuorum === 'suspend-io') return false;
   const voters = device.peerDevices.filter(wantsBitmap);
   const left = voters.filter((peer) => peer !== target && peer.now.pdsk === DiskState.UpToDate);
   return left.length < votesNeeded(options.quorumMinimumRedundancy, voters.length);

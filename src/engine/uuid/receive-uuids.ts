@@ -36,6 +36,8 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   const lackedWrites = peerMayLackWrites(peerDevice);
   peerDevice.uuids = received;
   peerDevice.uuidsReceived = true;
+  // It works on its own disk, and what it once sent as P_CURRENT_UUID is out of date.
+  if (peerDevice.now.pdsk === DiskState.UpToDate) peerDevice.primaryWorksOn = 0n;
   // Somebody has brought it the last writes since both met: it is no longer we who have more.
   if (lackedWrites && peerDevice.marksCount === 'ours' && whoLacksWrites(peerDevice) === 'we')
     peerDevice.marksCount = 'theirs';

@@ -9,7 +9,7 @@ import { currentUuidOf } from '../state/data-trust';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
 import { oweNewCurrentUuid, pushHistory, setBitmapUuid, setCurrentUuid, superblockOf } from './generation';
-import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from './lineage';
+import { lineageOf, relationTo, remembers, sameUuid, withoutPrimaryBit } from './lineage';
 
 // --- without a disk
 
@@ -87,9 +87,16 @@ function storePredecessor(device: Device, predecessor: bigint): void {
   if (slot !== undefined) slot.bitmapUuid = withoutPrimaryBit(predecessor ^ currentUuidOf(device));
 }
 
-/** The disk that is being attached had stored one when it failed, and the device has gone on from its predecessor. */
+/** The disk that is being attached had stored one when it failed, and this device or its peers have gone on from its predecessor. */
 export function takeBackOnAttach(device: Device): void {
-  if (sameUuid(predecessorOfUnused(device) ?? 0n, device.exposedUuid)) takeBackOnDisk(device);
+  const predecessor = predecessorOfUnused(device);
+  if (predecessor === undefined) return;
+  const reports = device.peerDevices.flatMap(({ now, uuids }) =>
+    now.repl > ReplicationState.Off && now.pdsk >= DiskState.Inconsistent ? (uuids ?? []) : [],
+  );
+  const isKnown = (uuid: bigint): boolean => reports.some((report) => relationTo(report, uuid) !== 'unknown');
+  if (sameUuid(predecessor, device.exposedUuid) || (isKnown(predecessor) && !isKnown(currentUuidOf(device))))
+    takeBackOnDisk(device);
 }
 
 /** Undefined: the current UUID of our disk has been used, or may have been. */

@@ -1,3 +1,4 @@
+import { healthyDisk } from '../world/simulated-disk';
 import { DiskState } from '../../control/contract/states';
 import { type RandomStream } from '../world/random-stream';
 import { type Cluster } from './cluster';
@@ -178,7 +179,7 @@ export class RareDeeds {
 }
 
 export function mendDisk(node: ClusterNode): void {
-  Object.assign(node.host.faults(diskPath), { readError: 0, writeError: 0, flushError: 0, slowest: 0.4 });
+  Object.assign(node.host.faults(diskPath), { ...healthyDisk(), losesCache: false });
 }
 /** An operator paused the resync with that peer here, this one or the next: one that waits for its turn is not his. */
 export const isPaused = (node: ClusterNode, peer: ClusterNode): boolean =>

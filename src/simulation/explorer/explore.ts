@@ -35,6 +35,8 @@ interface Exploration {
 interface ExploreOptions {
   readonly faults: number;
   readonly placement: Placement;
+  /** Every history begins with these steps, whose faults are not counted. The last one has to settle. */
+  readonly after?: readonly Step[];
   /** At most so many are played. */
   readonly histories?: number;
   readonly onFailure?: (failure: Failure) => void;
@@ -47,6 +49,14 @@ interface Branch {
   /** The state in which the last settled step ended. */
   readonly origin: string;
 }
+
+/** A disk fails in two ways: it takes the writes all the same, or it takes none and loses its cache. */
+const withPulledDisks = (faults: readonly Step[]): Step[] =>
+  faults.flatMap((step) => (step.verb === 'fail' ? [step, { ...step, verb: 'pull' }] : step));
+
+const UNFLUSHED: Step = { ...stepOf('write'), pause: 0 };
+/** Those that can cost a disk a write that it has acknowledged. */
+const losesWrites = ({ verb }: Step): boolean => ['power-off', 'pull', 'isolate'].includes(verb);
 
 class Explorer {
   private readonly classes: readonly number[];
@@ -66,8 +76,14 @@ class Explorer {
   }
 
   explore(): Exploration {
-    const start = withCluster(this.layout, (cluster) => this.visit(cluster, [], this.keyOf(cluster), 0));
-    for (const finding of start.findings) this.failures.push({ ...finding, steps: [] });
+    const { after: before = [] } = this.options;
+    const start = withCluster(this.layout, (cluster) => {
+      for (const step of before) playStep(cluster, step);
+      const origin = this.keyOf(cluster);
+      const step = this.visit(cluster, before, origin, 0);
+      if (step !== undefined) this.branches[0]?.push({ before, step, origin });
+    });
+    for (const finding of start.findings) this.fail(finding, before);
     let runs = 0;
     for (const [faults, branches] of this.branches.entries())
       for (const branch of branches) {
@@ -124,7 +140,8 @@ class Explorer {
     const involved = new InvolvedFaults(cluster);
     const interrupt = (pause: Step['pause'], choices: readonly Step[]): void => {
       const interrupted = [...before, { ...step, pause }];
-      for (const fault of choices) interruptions.push({ before: interrupted, step: fault, origin });
+      for (const fault of withPulledDisks(choices))
+        interruptions.push({ before: interrupted, step: fault, origin });
     };
     playStep(
       cluster,
@@ -155,7 +172,12 @@ class Explorer {
     this.states.add(origin);
     const [first, ...others] = possibleReturns(cluster);
     for (const step of others) this.branches[faults]?.push({ before, step, origin });
-    for (const step of possibleFaults(cluster)) this.branches[faults + 1]?.push({ before, step, origin });
+    const next = this.branches[faults + 1];
+    const choices = withPulledDisks(possibleFaults(cluster));
+    for (const step of choices) next?.push({ before, step, origin });
+    if (cluster.nodes.some(({ application }) => application.isServing))
+      for (const step of choices.filter(losesWrites))
+        next?.push({ before: [...before, UNFLUSHED], step, origin });
     return first;
   }
 }

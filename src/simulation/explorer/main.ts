@@ -8,13 +8,14 @@ import { layoutOf } from '../managed/layout';
 import { explore, type Failure, type Placement } from './explore';
 import { layouts } from './layouts';
 
-const usage = `usage: explore [--layout NAME]... [--faults N] [--placement P] [--histories N] [--known FILE [--pin]] [--all]
+const usage = `usage: explore [--layout NAME]... [--faults N] [--placement P] [--after STEPS] [--histories N] [--known FILE [--pin]] [--all]
        explore --layout NAME --play 'STEP; STEP; ...' [--trace]
   --layout NAME  default: all of ${[...layouts.keys()].join(', ')}
   --faults N     at most so many in a history (default 2)
   --placement P  none: faults only in a settled cluster, or together with the step before;
                  involved (default): also at each packet, those that hit its sender, receiver or link;
                  all: every fault at each packet, also in the aftermath of one placed so
+  --after STEPS  begin each history with these steps; their faults do not count
   --histories N  stop after so many for each layout, fewest faults first, and say how many were left
   --known FILE   the histories in it may fail, in the way it says; --pin writes this run's failures there
   --all          print every failure when it is found, not only the shortest of each sort
@@ -56,6 +57,7 @@ function readArguments() {
       faults: text,
       placement: text,
       histories: text,
+      after: text,
       known: text,
       play: text,
       pin: flag,
@@ -66,8 +68,8 @@ function readArguments() {
   const placement = PLACEMENTS.find((one) => one === (values.placement ?? 'involved'));
   const faults = Number(values.faults ?? 2);
   if (placement === undefined) throw new Error(`no such placement: ${values.placement}`);
-  if (!Number.isInteger(faults) || faults < 1 || faults > 9)
-    throw new Error(`not 1 to 9 faults: ${values.faults}`);
+  if (!Number.isInteger(faults) || faults < 0 || faults > 9)
+    throw new Error(`not 0 to 9 faults: ${values.faults}`);
   const histories = Number(values.histories ?? Number.MAX_SAFE_INTEGER);
   if (!Number.isInteger(histories) || histories < 1)
     throw new Error(`not a number of histories: ${values.histories}`);
@@ -83,6 +85,7 @@ function main({
   faults,
   placement,
   histories,
+  after = '',
   known,
   pin,
   all,
@@ -103,11 +106,11 @@ function main({
   let failed = 0;
   for (const name of names) {
     const began = performance.now();
-    const { settings, manager = 0 } = parseHistory(settingsOf(name));
+    const { settings, manager = 0, steps } = parseHistory(`${settingsOf(name)}; ${after}`);
     const onFailure = (failure: Failure): void => {
       if (all) printFailures(name, [failure]);
     };
-    const options = { faults, placement, histories, onFailure };
+    const options = { faults, placement, after: steps, histories, onFailure };
     const { runs, states, left, failures } = explore(layoutOf(settings, manager), options);
     if (pin) {
       for (const line of pinned) if (line.startsWith(`${name} |`)) pinned.delete(line);

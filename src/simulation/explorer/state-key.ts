@@ -45,6 +45,7 @@ function describe(
     // A killed daemon leaves its cache to the machine.
     withFlags && machine.running,
     node.diskFails,
+    node.diskIsPulled && machine.openDisks > 0,
     node.pending,
     cluster.fenceAgent.isBanned(node),
     application.isOpen,

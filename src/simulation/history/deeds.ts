@@ -80,6 +80,8 @@ const ofMachines: Record<string, Deed> = {
   kill: (node) => node.alive && node.stop('process-killed'),
   'power-off': (node) => node.alive && node.stop('power-lost'),
   fail: ({ host }, words) => void (host.faults(requests.diskPath)[words.oneOf(diskErrors)] = 1),
+  'refuse-writes': ({ host }) =>
+    void Object.assign(host.faults(requests.diskPath), { writeError: 1, losesCache: true }),
   // Without chance an operation takes half of the longest time.
   'slow-disk': ({ host }, words) => void (host.faults(requests.diskPath).slowest = 2 * words.number()),
   mend: mendDisk,

@@ -8,6 +8,8 @@ import { WRITTEN_AREA } from './write-ledger';
 export class ManagedApplication {
   /** It got an I/O error, and does nothing more. */
   hasFailed = false;
+  /** The write of the present commit has completed, and its flush has not. */
+  isFlushing = false;
   private opener: Opener | undefined;
   private isReading = false;
   private isCommitting = false;
@@ -76,11 +78,12 @@ export class ManagedApplication {
     const write = cluster.ledger.issue();
     cluster.world.trace.line(() => `${node.letter} application: write ${write.id}`);
     const ended = (ok: boolean): void => {
-      this.isCommitting = false;
+      this.isCommitting = this.isFlushing = false;
       cluster.commitEnded(node, write, ok);
       if (this.wantsCommit) this.commit();
     };
     const written = this.waiter((ok) => {
+      this.isFlushing = ok;
       if (ok) node.machine.input(() => opener.flush(this.waiter(ended)));
       else ended(false);
     });

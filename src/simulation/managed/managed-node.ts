@@ -64,9 +64,13 @@ export class ManagedNode {
   get diskFails(): boolean {
     return !this.layout.diskless && this.machine.faults(diskPath).writeError > 0;
   }
-  set diskFails(fails: boolean) {
-    const chance = Number(fails);
+  get diskIsPulled(): boolean {
+    return this.diskFails && this.machine.faults(diskPath).losesCache === true;
+  }
+  setDisk(condition: 'works' | 'fails' | 'pulled'): void {
+    const chance = Number(condition !== 'works');
     Object.assign(this.machine.faults(diskPath), {
+      losesCache: condition === 'pulled',
       readError: chance,
       writeError: chance,
       flushError: chance,

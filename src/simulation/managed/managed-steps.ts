@@ -23,18 +23,28 @@ function setLinks(
     }
 }
 
+/** Ends when a write has completed and is not durable yet. */
+function writeWithoutFlush(cluster: ManagedCluster): void {
+  const { world, nodes, patience } = cluster;
+  cluster.commit();
+  const end = world.now() + patience;
+  while (!nodes.some(({ application }) => application.isFlushing) && world.step(end));
+}
+
 export const managedSteps: Readonly<Record<string, Action>> = {
   wait: () => undefined,
+  write: (_, cluster) => writeWithoutFlush(cluster),
   kill: (words, cluster) => cluster.stop(words.host(), 'process-killed'),
   'power-off': (words, cluster) => cluster.stop(words.host(), 'power-lost'),
   up: (words) => {
     const node = words.host();
     if (!node.alive) node.start();
   },
-  fail: (words) => void (words.host().diskFails = true),
+  fail: (words) => words.host().setDisk('fails'),
+  pull: (words) => words.host().setDisk('pulled'),
   mend: (words) => {
     const node = words.host();
-    node.diskFails = false;
+    node.setDisk('works');
     if (node.alive && node.pending === 0) node.attach();
   },
   unplug: (words, cluster) => setLinks(cluster, [words.host()], [words.host()], true),
@@ -51,6 +61,10 @@ export const managedSteps: Readonly<Record<string, Action>> = {
   heal: (words, cluster) => {
     if (words.isAtEnd) setLinks(cluster, cluster.nodes, cluster.nodes, false);
     else setLinks(cluster, [words.host()], [words.host()], false);
+  },
+  demoted: (words, cluster) => {
+    const node = words.host();
+    if (node.isPrimary) cluster.report('needs-operator', `expected ${node.letter} to be demoted`);
   },
   'break-fencing': (words, { fenceAgent }) => void (fenceAgent.brokenAnswer = words.number()),
   'mend-fencing': (_, { fenceAgent }) => void (fenceAgent.brokenAnswer = undefined),

@@ -88,6 +88,14 @@ export class DiskMedium {
     this.cache.length = 0;
     this.entered = 0;
   }
+  /** Only what was flushed or written through is left. */
+  loseCache(): void {
+    if (this.cache.length === 0) return;
+    this.version++;
+    const lost = this.cache.splice(0);
+    for (const write of lost) if (write.stable) put(this.stable, write.offset, write.length, write.bytes);
+    for (const write of lost) this.visible.copyRange(this.stable, write.offset, write.length);
+  }
   /** A write of which only some sectors were done: each sector is old or new as a whole. */
   tear(write: CachedWrite, random: RandomStream): void {
     for (let done = 0; done < write.length; done += sector) {

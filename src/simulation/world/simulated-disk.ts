@@ -19,6 +19,8 @@ export interface DiskFaults {
   readError: number;
   writeError: number;
   flushError: number;
+  /** A failed write changes nothing, and any failure loses the cache: as with a disk that has lost its own power. */
+  losesCache?: boolean;
   /** Milliseconds a usual operation takes at most; some take ten times as long. */
   slowest: number;
 }
@@ -185,7 +187,7 @@ export class SimulatedDisk implements Disk {
     const random = this.randomFor(operation.bytes);
     switch (operation.action) {
       case 'read':
-        if (faults.readError > 0 && random.chance(faults.readError)) return Errno.EIO;
+        if (faults.readError > 0 && random.chance(faults.readError)) return this.failure();
         if (operation.bytes !== undefined) medium.visible.read(operation.offset, operation.bytes);
         return 0;
       case 'write':
@@ -193,12 +195,12 @@ export class SimulatedDisk implements Disk {
       case 'zero-out': {
         const fails = faults.writeError > 0 && random.chance(faults.writeError);
         // A failed write may have changed the disk or not.
-        if (fails && random.chance(0.5)) return Errno.EIO;
+        if (fails && (faults.losesCache === true || random.chance(0.5))) return this.failure();
         medium.write(operation.offset, operation.length, operation.bytes, operation.fua && !fails);
         return fails ? Errno.EIO : 0;
       }
       case 'flush':
-        if (faults.flushError > 0 && random.chance(faults.flushError)) return Errno.EIO;
+        if (faults.flushError > 0 && random.chance(faults.flushError)) return this.failure();
         medium.flushUpTo(operation.flushMark);
         return 0;
       case 'refresh-size':
@@ -210,6 +212,11 @@ export class SimulatedDisk implements Disk {
         this.whenClosed();
         return 0;
     }
+  }
+
+  private failure(): number {
+    if (this.faults.losesCache === true) this.medium.loseCache();
+    return Errno.EIO;
   }
 
   /** Writes the host had asked for and that had not completed when it stopped, oldest first. */

@@ -76,6 +76,13 @@ describe('quorum', () => {
     ['enough UpToDate copies', [upToDate, syncing], { minimumRedundancy: QUORUM_MAJORITY }, true],
     ['a peer nobody reads from does not vote', [peer({ allowRemoteRead: false })], {}, true],
     ['tiebreaker client keeps quorum', [absent, client], {}, true],
+    ['a tiebreaker is no second copy', [absent, client], { minimumRedundancy: 2 }, false],
+    [
+      'a majority of the copies that are left',
+      [absent, client],
+      { minimumRedundancy: QUORUM_MAJORITY },
+      true,
+    ],
     ['tiebreaker client grants none', [absent, client], { quorumNow: false }, false],
     ['the client is away too', [absent, absentClient], {}, false],
     ['one of two clients is no majority of clients', [absent, client, absentClient], {}, false],

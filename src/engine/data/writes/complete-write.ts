@@ -120,10 +120,11 @@ function isOnDisk(request: WriteRequest): boolean {
 
 /** No resync brings a diskless Primary's write to a disk that has returned with the same current UUID while the write was waiting. */
 const missesReturnedDisk = ({ device, backing, sentMask, okMask }: WriteRequest): boolean =>
-  backing === undefined &&
-  device.peerDevices.some(
-    ({ now, peerNodeId }) =>
-      now.pdsk >= DiskState.UpToDate && ((sentMask | okMask) & bitOf(peerNodeId)) === 0,
+  backing === undefined && hasUpToDatePeerBesides(device, sentMask | okMask);
+
+const hasUpToDatePeerBesides = ({ peerDevices }: Device, nodes: number): boolean =>
+  peerDevices.some(
+    ({ now, peerNodeId }) => now.pdsk >= DiskState.UpToDate && (nodes & bitOf(peerNodeId)) === 0,
   );
 
 /** The last look at a write that has succeeded. False: it starts afresh. */
@@ -161,13 +162,13 @@ function complete(request: WriteRequest): void {
     keepForReturn(request);
     return;
   }
+  if (ok && awaitsQuorum(device)) return answerWithQuorum(request);
   if (ok) keepData(request);
   if (!ok && (resource.cachedSuspended || isOnLostDisk || request.restarts)) {
     // The kernel restarts such requests when the suspension ends (engine.md 10.2).
     request.postponed = true;
     return;
   }
-  if (ok && awaitsQuorum(device)) return answerWithQuorum(request);
   answer(request, ok && !device.cachedErrIo ? 0 : Errno.EIO);
 }
 
@@ -175,17 +176,24 @@ const awaitsQuorum = ({ resource, cachedErrIo }: Device): boolean => resource.no
 
 /**
  * Nobody owes anything, as when a peer is to get it by a resync, but there may be fewer copies than quorum promises. Only the answer waits:
- * the resync that brings quorum back needs these blocks. If the last disk that has them is lost meanwhile, the write starts afresh.
+ * the resync that brings quorum back needs these blocks. The write starts afresh if the last disk that has it is lost meanwhile, or one
+ * that may lack it returns. What is being repeated must not overtake later writes, and has its own way back (unsafe-writes.ts).
  */
 function answerWithQuorum(request: WriteRequest): void {
-  const { device, keeps } = request;
+  const { device } = request;
+  const again = request.repeats ? undefined : request.copy();
+  keepData(request);
   whenStateChanges(device.resource, () => {
-    if (!keeps && !isOnDisk(request)) startAfresh(request.successor());
+    if (again && (!isOnDisk(request) || missesSomeDisk(request))) startAfresh(again);
     else if (awaitsQuorum(device) || device.resource.now.suspUuid) return false;
     else answer(request, device.cachedErrIo ? Errno.EIO : 0);
     return true;
   });
 }
+
+/** Only the out-of-sync bits on our own disk would bring it there for certain. */
+const missesSomeDisk = ({ device, backing, okMask }: WriteRequest): boolean =>
+  (backing === undefined || backing !== writableBacking(device)) && hasUpToDatePeerBesides(device, okMask);
 
 function startAfresh(request: WriteRequest): void {
   const { device } = request;

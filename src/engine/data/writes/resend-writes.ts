@@ -2,11 +2,12 @@
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type Connection, type PeerDevice } from '../../objects';
+import { hasLetGo } from '../../state/data-trust';
 import { settle } from './complete-write';
 import { losePart } from './lost-peer-writes';
 import { closeSentEpoch } from './transfer-log';
-import { hasUndurable } from './undurable-writes';
-import { noteRepeated } from './unsafe-writes';
+import { hasUndurable, hasUnsent } from './undurable-writes';
+import { keepForReturn, noteRepeated } from './unsafe-writes';
 import { sendToPeer } from './submit-write';
 import { stableOnPeer } from './peer-verdicts';
 import { bitOf, type WriteRequest } from './write-request';
@@ -17,12 +18,18 @@ export function resendRequests(connection: Connection): void {
   const { io } = connection;
   const bit = bitOf(connection.peerNodeId);
   const kept = io.sentWrites.all();
+  const detached = connection.peerDevices.filter(mayAttachWithoutThem);
   io.sentWrites.clear();
   io.appInFlight = io.unconfirmedSectors = 0;
   for (const request of kept) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
     if (peerDevice === undefined || (request.completed && !request.keeps)) {
       stableOnPeer(connection, request);
+    } else if (detached.includes(peerDevice)) {
+      if (request.completed) keepForReturn(request);
+      else request.restarts = true;
+      losePart(connection, request, bit);
+      settle(request);
     } else if (holdsOtherData(peerDevice)) {
       losePart(connection, request, bit);
       settle(request);
@@ -36,6 +43,13 @@ export function resendRequests(connection: Connection): void {
   }
   if (io.openEpochWrites > 0 && io.openEpoch !== connection.resource.io.epoch) closeSentEpoch(connection);
 }
+
+/**
+ * Its disk is gone, and may return with our current UUID before I/O resumes: the writes are made again then. Once a write has gone on
+ * without that disk a new UUID tells that it is behind, and a repeated write could undo a later one.
+ */
+const mayAttachWithoutThem = (peer: PeerDevice): boolean =>
+  peer.device.backing === undefined && hasLetGo(peer.now.pdsk) && !hasUnsent(peer);
 
 /** A disk that was being synced when it took the write may have got the older block since, from the host that returns without it. */
 function forgetTargets(request: WriteRequest): void {

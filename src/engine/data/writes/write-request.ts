@@ -112,11 +112,15 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   }
   /** A new request that takes over the data and the answer, while this one may stay in the transfer log. */
   successor(waiter = this.waiter): WriteRequest {
+    const next = this.copy(waiter);
+    this.data = NO_DATA;
+    return next;
+  }
+  copy(waiter = this.waiter): WriteRequest {
     const next = new WriteRequest(this.flow, this.device, this.operation, this.sector, this.sectors, waiter);
     next.data = this.data;
     next.fua = this.fua;
     next.mayUnmap = this.mayUnmap;
-    this.data = NO_DATA;
     return next;
   }
   /** As a task: answers the application. */
