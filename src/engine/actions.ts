@@ -47,6 +47,8 @@ export interface PeerActions {
   /** Has every unreachable peer fenced whose policy demands it; `done(true)` if all are at most Outdated afterwards. */
   fencePeers(resource: Resource, tag: string, done: (all: boolean) => void): void;
   pingPeer(connection: Connection, done: () => void): void;
+  /** A ping whose answer may be late. It sets `link.answeredPingSentAt`, and wakes those who wait for a state. */
+  probePeer(connection: Connection): void;
   /** Drops the connection for an error on a stream: ProtocolError, NetworkFailure, ... (a ConnectionState). */
   failConnection(connection: Connection, reason: ConnectionState): void;
   /** StandAlone: trying again would end the same way. */

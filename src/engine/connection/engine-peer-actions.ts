@@ -27,7 +27,7 @@ import {
 } from './announce';
 import { beginConnecting } from './connect-transaction';
 import { evaluateFencing, fenceAll } from './fencing';
-import { requestPing } from './keep-alive';
+import { probePeer, requestPing } from './keep-alive';
 import { type HandlerTables } from './packet-handler';
 import { Receiver } from './receiver';
 import { afterLoss, primaryCameBack } from './reconcile';
@@ -120,6 +120,9 @@ export class EnginePeerActions implements PeerActions {
   }
   pingPeer(connection: Connection, done: () => void): void {
     requestPing(connection, done);
+  }
+  probePeer(connection: Connection): void {
+    probePeer(connection);
   }
   failConnection(connection: Connection, reason: ConnectionState): void {
     this.receiver?.fail(connection, reason);

@@ -3,6 +3,7 @@ import { ConnectionState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type Connection } from '../objects';
 import { logLine } from '../state/object-log';
+import { wakeStateWaiters } from '../state/waiters';
 
 /** Milliseconds. */
 const pingInterval = (connection: Connection): number => connection.options.pingInt * 1000;
@@ -11,6 +12,8 @@ const pingPatience = (connection: Connection): number => connection.options.ping
 export function startKeepAlive(connection: Connection): void {
   const { link } = connection;
   link.pingPending = false;
+  link.pingInFlight = undefined;
+  link.answeredPingSentAt = -Infinity;
   link.controlDeadline = now(connection) + pingInterval(connection);
   arm(connection);
 }
@@ -33,12 +36,23 @@ export function requestPing(connection: Connection, done: () => void): void {
   if (!link.pingPending) sendPing(connection);
 }
 
+/** A ping without a timeout of its own, for the read lease: a busy peer must not be lost because somebody reads. */
+export function probePeer(connection: Connection): void {
+  if (connection.link.phase === 'running') transmit(connection, true);
+}
+
 export function onPing(connection: Connection): void {
   connection.link.sendControl({ type: 'P_PING_ACK', volume: NO_VOLUME });
 }
 export function onPingAck(connection: Connection): void {
   const { link } = connection;
-  link.pingPending = false;
+  const ping = link.pingInFlight;
+  link.pingInFlight = undefined;
+  if (ping !== undefined) link.answeredPingSentAt = ping.sentAt;
+  if (connection.peerDevices.some(({ device }) => device.io.leaseWaiters.length > 0))
+    wakeStateWaiters(connection.resource);
+  // Who asked for a ping behind a probe relies on one that follows what he has sent.
+  if (ping?.isProbe === true && link.pingPending) return sendPing(connection);
   link.controlDeadline = now(connection) + pingInterval(connection);
   arm(connection);
   releasePingWaiters(connection);
@@ -55,11 +69,17 @@ const now = (connection: Connection): number => connection.resource.host.ports.s
 
 function sendPing(connection: Connection): void {
   const { link } = connection;
-  link.balanced?.beforePing();
-  link.sendControl({ type: 'P_PING', volume: NO_VOLUME });
+  transmit(connection, false);
   link.pingPending = true;
   link.controlDeadline = now(connection) + pingPatience(connection);
   arm(connection);
+}
+function transmit(connection: Connection, isProbe: boolean): void {
+  const { link } = connection;
+  if (link.pingInFlight !== undefined) return;
+  link.pingInFlight = { sentAt: now(connection), isProbe };
+  link.balanced?.beforePing();
+  link.sendControl({ type: 'P_PING', volume: NO_VOLUME });
 }
 function arm(connection: Connection): void {
   const { link } = connection;

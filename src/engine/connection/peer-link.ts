@@ -79,7 +79,12 @@ export class PeerLink {
   peerDiscardsItsData = false;
 
   // keep-alive, engine.md 6.3
+  /** The connection ends if no answer comes in time. */
   pingPending = false;
+  /** The one ping in flight: a kernel may answer two with one P_PING_ACK. */
+  pingInFlight: { readonly sentAt: number; readonly isProbe: boolean } | undefined;
+  /** Scheduler time. The peer had this connection then, or later. */
+  answeredPingSentAt = -Infinity;
   pingTimer: TimerHandle | undefined;
   readonly pingWaiters: (() => void)[] = [];
   /** Scheduler time by which something must come on the control stream. */

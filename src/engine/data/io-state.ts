@@ -150,6 +150,9 @@ export class DeviceIo {
   /** Round robin over peers for reads. */
   lastReadPeer = -1;
   readLocallyNext = false;
+  /** A read that began before this scheduler time has its lease (reads/read-lease.ts); the reads that wait for one. */
+  leaseReviewAt = -Infinity;
+  readonly leaseWaiters: (() => void)[] = [];
   readonly openFiles: OpenFile[] = [];
   /** Its last user has gone, and is still counted until what he wrote is safe. */
   lastIsClosing = false;

@@ -141,6 +141,7 @@ export class Node {
       checkPeers: (_resource, done) => soon(done),
       fencePeers: (_resource, _tag, done) => soon(() => done(true)),
       pingPeer: (_connection, done) => soon(done),
+      probePeer: () => undefined,
       failConnection: nothing,
       beginHandshake: nothing,
       endHandshake: nothing,

@@ -1,4 +1,4 @@
-/** The shortest histories in which two or three faults once lost a write, needed an operator or cost a full sync. */
+/** The shortest histories in which two or three faults once lost a write, read old data, needed an operator or cost a full sync. */
 import { layouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
@@ -17,6 +17,10 @@ test.each([
   ['three-disks', 'kill b, until packet 2; kill c; up b; up c'],
   ['three-disks', 'unplug a b, until packet 1; fail c; heal a b; mend c'],
   ['three-disks', 'isolate b; heal a b, until packet 12; unplug a b; heal b c'],
+  ['three-disks', 'power-off a; up a,; isolate b'],
+  ['three-disks-client', 'power-off d; up d,; isolate a'],
+  ['tiebreaker', 'unplug a c, until packet 4; unplug a b'],
+  ['two-disks-client', 'isolate c; heal b c, until packet 13; unplug a b'],
   ['two-disks-client', 'unplug a c, until packet 6; fail b'],
   ['two-disks-client', 'power-off a; up a, until packet 20; fail a; mend a'],
   ['two-disks-client', 'power-off a; up a, until packet 22; kill b; up b'],

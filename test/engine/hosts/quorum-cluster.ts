@@ -134,7 +134,7 @@ export class QuorumCluster {
     this.close(host);
     host.secondary();
   }
-  private openerOf(host: TestHost): Opener {
+  openerOf(host: TestHost): Opener {
     const opener = this.openers.get(host);
     if (opener === undefined) throw new Error(`${host.name} has not opened its device`);
     return opener;

@@ -3,10 +3,11 @@ import { DiskState } from '../../../control/contract/states';
 import { type Extent } from '../../application-io';
 import { type Device } from '../../objects';
 import { logicalBlockSize } from '../../size/device-limits';
+import { awaitReadLease, holdsReadLease } from './read-lease';
 
 /**
- * Up to `most` extents from `offset` on, none beyond `end`. Only an UpToDate disk of our own is asked: it has every
- * completed write. What is not known to be a hole is data. `done` is called within a later task.
+ * Up to `most` extents from `offset` on, none beyond `end`. Only an UpToDate disk of our own is asked: with quorum and
+ * a lease it has every completed write. What is not known to be a hole is data. `done` is called within a later task.
  */
 export function findExtents(
   device: Device,
@@ -14,12 +15,16 @@ export function findExtents(
   end: number,
   most: number,
   done: (extents: Extent[]) => void,
+  began = device.resource.host.ports.scheduler.now(),
 ): void {
   const { backing } = device;
-  const isUsable = (): boolean => device.backing === backing && device.now.disk === DiskState.UpToDate;
+  const isUsable = (): boolean =>
+    device.backing === backing && device.now.disk === DiskState.UpToDate && device.now.haveQuorum;
   const unknown = (): void => done([{ length: end - offset, isHole: false }]);
   if (backing === undefined || !isUsable())
     return device.resource.host.ports.scheduler.soon({ run: unknown });
+  if (!holdsReadLease(device, began))
+    return awaitReadLease(device, () => findExtents(device, offset, end, most, done, began));
   const block = logicalBlockSize(device);
   const extents: Extent[] = [];
   const add = (length: number, isHole: boolean): void => {

@@ -10,6 +10,7 @@ import { isConnected } from '../packet-sender';
 import { watchRequests } from '../writes/request-timer';
 import { bitOf } from '../writes/write-request';
 import { isBlocked } from '../writes/may-write';
+import { awaitReadLease, holdsReadLease } from './read-lease';
 
 /** Milliseconds between two tries, and at most until a peer that refuses reads has said what it has. */
 const PAUSE = 100;
@@ -28,6 +29,7 @@ export class ReadRequest implements DiskWaiter, Task {
   /** Asked just now. */
   peerDevice: PeerDevice | undefined;
   error: ErrnoCode = 0;
+  readonly began: number;
 
   constructor(
     readonly device: Device,
@@ -35,7 +37,9 @@ export class ReadRequest implements DiskWaiter, Task {
     readonly sectors: number,
     readonly into: Uint8Array,
     readonly waiter: IoWaiter,
-  ) {}
+  ) {
+    this.began = device.resource.host.ports.scheduler.now();
+  }
 
   onDiskDone(error: ErrnoCode): void {
     const { backing } = this;
@@ -52,7 +56,11 @@ export function startRead(request: ReadRequest): void {
   const { device } = request;
   if (device.cachedErrIo) answer(request, Errno.EIO);
   else if (isBlocked(device)) waitAtDoor(request);
-  else submitRead(request);
+  else if (holdsReadLease(device, request.began)) submitRead(request);
+  else waitForLease(request);
+}
+function waitForLease(request: ReadRequest): void {
+  awaitReadLease(request.device, () => startRead(request));
 }
 /** Whoever was asked before may have the data when it is let in. */
 function waitAtDoor(request: ReadRequest): void {

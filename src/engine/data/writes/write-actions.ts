@@ -3,6 +3,7 @@ import { ReplicationState } from '../../../control/contract/states';
 import { type WriteActions } from '../../actions';
 import { type Device } from '../../objects';
 import { type StateChange } from '../../state/state-change';
+import { forgetReadLease } from '../reads/read-lease';
 import { retryWaiting } from '../waiting-requests';
 import { repeatUnsafe } from './admit-write';
 import { answerConfirmed, answerWithheld, giveUpConfirmation } from './complete-write';
@@ -23,6 +24,7 @@ const waitsForBitmap = (repl: ReplicationState): boolean =>
 /** Waiting requests are looked at again; resends and cancellations noted in the commit are done. */
 function stateCommitted(change: StateChange): void {
   const { Off, WFBitMapT } = ReplicationState;
+  for (const { device } of change.devices) forgetReadLease(device);
   for (const { connection } of change.links) {
     const { io } = connection;
     if (io.cancelDue) loseRequests(connection);

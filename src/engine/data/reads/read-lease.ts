@@ -1,0 +1,109 @@
+/**
+ * A node that is cut off silently keeps its quorum until its own ping times out, and the others may have promoted a node by then. So a
+ * read needs a lease. A peer that has received our ping keeps the connection for at least `ping-timeout`, and no node is promoted through
+ * it without our vote: each answered ping binds that peer for half that time, from when it was sent. The lease holds while the nodes
+ * that are not bound cannot have quorum.
+ *
+ * The lease has to cover the moment at which the read began, not its end. A ping that was sent later always does, however slow the link.
+ */
+import { ConnectionState, ReplicationState, Role } from '../../../control/contract/states';
+import { hasNode } from '../../node-mask';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../../objects';
+import { QUORUM_MAJORITY, QUORUM_OFF } from '../../options';
+import { isDisconnectReason } from '../../state/derived';
+import { votesNeeded } from '../../state/quorum';
+import { whenStateChanges } from '../../state/waiters';
+
+/** Milliseconds after which the need for a lease is decided again: options change without a change of state. */
+const REVIEW = 1000;
+
+/** `began`: scheduler time. False: see `awaitReadLease`. */
+export const holdsReadLease = (device: Device, began: number): boolean =>
+  began < device.io.leaseReviewAt || reviewLease(device, began);
+
+/** `retry` is called when a ping was answered or the state has changed. A peer that stays silent is dropped no sooner than without reads. */
+export function awaitReadLease({ io, resource }: Device, retry: () => void): void {
+  if (io.leaseWaiters.push(retry) > 1) return;
+  whenStateChanges(resource, () => {
+    for (const waiter of io.leaseWaiters.splice(0)) waiter();
+    return true;
+  });
+}
+
+/** The state has changed: a peer that is lost is bound no more. */
+export function forgetReadLease({ io }: Device): void {
+  io.leaseReviewAt = -Infinity;
+}
+
+/** Renews the lease when half of it is over, so that steady reads never wait. */
+function reviewLease(device: Device, began: number): boolean {
+  const { resource, io } = device;
+  io.leaseReviewAt = began + REVIEW;
+  if (!needsLease(device)) return true;
+  const peers = device.peerDevices.filter(isAsked);
+  const end = leaseEnd(device, peers);
+  io.leaseReviewAt = Math.min(io.leaseReviewAt, end);
+  for (const peer of peers) {
+    const renewal = boundUntil(peer) - term(peer) / 2;
+    if (began < renewal) io.leaseReviewAt = Math.min(io.leaseReviewAt, renewal);
+    else resource.host.peerActions.probePeer(peer.connection);
+  }
+  return began < end;
+}
+
+const needsLease = (device: Device): boolean =>
+  device.resource.options.quorum !== QUORUM_OFF &&
+  device.peerDevices.length > 1 &&
+  othersMayHaveQuorum(device, []);
+
+const term = ({ connection }: PeerDevice): number => (connection.options.pingTimeout * 100) / 2;
+const boundUntil = (peer: PeerDevice): number => peer.connection.link.answeredPingSentAt + term(peer);
+
+const hasVote = (peer: PeerDevice): boolean => peer.connection.options.allowRemoteRead && wantsBitmap(peer);
+const isTiebreaker = (peer: PeerDevice): boolean =>
+  peer.connection.options.allowRemoteRead && !wantsBitmap(peer) && peer.options.peerTiebreaker;
+const isPrimary = ({ connection }: PeerDevice): boolean => connection.now.peerRole === Role.Primary;
+const countVotes = ({ options, peerDevices }: Device): number =>
+  peerDevices.filter(hasVote).length + (options.intentionalDiskless ? 0 : 1);
+
+const isAsked = (peer: PeerDevice): boolean =>
+  peer.now.repl > ReplicationState.Off &&
+  (hasVote(peer) || isPrimary(peer) || (isTiebreaker(peer) && countVotes(peer.device) % 2 === 0));
+
+/** At worst: every absent disk still votes (state/quorum.ts). A `quorum` below the majority excludes no second partition anyway. */
+function othersMayHaveQuorum(device: Device, bound: readonly PeerDevice[]): boolean {
+  const voters = countVotes(device);
+  const { quorum } = device.resource.options;
+  const needed = Math.max(votesNeeded(quorum, voters), votesNeeded(QUORUM_MAJORITY, voters));
+  const others = device.peerDevices.filter((peer) => !bound.includes(peer));
+  const votes = others.filter(hasVote).length;
+  if (votes >= needed) return true;
+  const tiebreakers =
+    device.peerDevices.filter(isTiebreaker).length + (device.options.intentionalDiskless ? 1 : 0);
+  return voters % 2 === 0 && votes === needed - 1 && others.filter(isTiebreaker).length > tiebreakers / 2;
+}
+
+/** The peers that answered last count first. Another Primary needs no promotion, so it has to be among them. */
+function leaseEnd(device: Device, peers: readonly PeerDevice[]): number {
+  const bound = peers.filter(isPrimary);
+  const rest = peers.filter((peer) => !isPrimary(peer));
+  while (othersMayHaveQuorum(device, bound)) {
+    if (rest.length > 0) {
+      const latest = rest.reduce((one, two) => (boundUntil(two) > boundUntil(one) ? two : one));
+      bound.push(...rest.splice(rest.indexOf(latest), 1));
+    } else if (isLossOpen(device.resource)) return -Infinity;
+    else break;
+  }
+  return Math.min(...bound.map(boundUntil));
+}
+
+/**
+ * With fewer peers than that, our quorum rests on a peer's report or on absent disks being Outdated. The peer may be cut off with us:
+ * the two-phase commit after a loss brings its report up to date, and outdates the disks that it still reaches.
+ */
+const isLossOpen = ({ twopc, connections, members }: Resource): boolean =>
+  twopc.asksAboutLostPeer ||
+  connections.some(
+    ({ now: { cstate }, peerNodeId }) =>
+      isDisconnectReason(cstate) && cstate !== ConnectionState.TearDown && hasNode(members, peerNodeId),
+  );
