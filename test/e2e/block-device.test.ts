@@ -314,6 +314,22 @@ onMachine('an aborted FUSE connection is made anew behind the same node, again a
   }
 });
 
+onMachine('a loop device that another program detaches is replaced', async () => {
+  const cluster = await start(1);
+  try {
+    const node = device(cluster, 0);
+    sh('mkfs.ext4', '-q', node);
+    sh('losetup', '-d', node);
+    await until('the device is there again', () => cluster.logs(1000).includes(`${node} works again`));
+    expect(cluster.logs(1000)).toContain(`another program has detached the loop device of ${node}`);
+    sh('e2fsck', '-fn', path.join(deviceDirectory(cluster, 0), 'drbd/by-res/r0/0'));
+    await cluster.run(0, 'drbdadm', 'down', 'r0');
+    expect(remains(cluster, 0)).toEqual([]);
+  } finally {
+    await end(cluster);
+  }
+});
+
 onMachine('a killed daemon leaves nothing that its successor does not clear away', async () => {
   const cluster = await start(1);
   try {

@@ -101,6 +101,9 @@ export class DeviceNode {
   /** Removes the links, and the node unless it has become another's. */
   remove(): void {
     for (const link of this.links.splice(0)) this.removeLink(link);
+    this.removeNode();
+  }
+  removeNode(): void {
     if (this.objection() === undefined) fs.rmSync(this.path, { force: true });
   }
   private removeLink(link: string): void {

@@ -1,7 +1,7 @@
 /** One `/dev/drbdN` made of a FUSE file, a loop device with direct I/O over it, and a node with the loop's number. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type DeviceNode } from './device-node';
-import { FuseSession, type FileServer } from './fuse-session';
+import { FuseSession, type FileServer, type SessionEvents } from './fuse-session';
 import {
   adoptFileSize,
   attachLoop,
@@ -20,6 +20,9 @@ export interface LoopOverFile {
   readonly blockSize: number;
 }
 
+/** `aborted`: the kernel has ended the FUSE connection. `detached`: somebody has taken the file from the loop device. */
+export type Loss = 'aborted' | 'detached';
+
 /** `start`, `rebuild`, `adoptSize` and `stop` come one at a time. The first two leave nothing behind when they reject. */
 export class FuseBlockDevice {
   private session: FuseSession | undefined;
@@ -31,13 +34,20 @@ export class FuseBlockDevice {
   private flagging: Promise<void> | undefined;
   private isEmpty = true;
   private hasNode = false;
+  /** The name under which the kernel showed our file behind the loop device. */
+  private shownAs: string | undefined;
+  private readonly events: SessionEvents = {
+    // What has never worked is not tried again and again.
+    onEnded: () => void (this.hasNode && this.onLost('aborted')),
+    onClosed: () => this.lookAtLoop(),
+  };
 
-  /** `file`: where the FUSE file is to be. `onLost`: the kernel has ended its connection; `rebuild` helps. */
+  /** `file`: where the FUSE file is to be. After `onLost`, `rebuild` helps. */
   constructor(
     private readonly file: string,
     private readonly server: FileServer,
     private readonly node: DeviceNode,
-    private readonly onLost: () => void,
+    private readonly onLost: (loss: Loss) => void,
   ) {}
 
   get loop(): number | undefined {
@@ -56,7 +66,15 @@ export class FuseBlockDevice {
     this.blockSize = blockSize;
     this.isEmpty = false;
     this.hasNode = true;
-    this.session = FuseSession.adopt(fd, this.file, this.server, this.onLost);
+    this.shownAs = loopFile(loop);
+    this.session = FuseSession.adopt(fd, this.file, this.server, this.events);
+  }
+  /** The number of a detached loop device goes to the next user, and our node would lead to that one's data. */
+  private lookAtLoop(): void {
+    if (this.attached === undefined || loopFile(this.attached) === this.shownAs) return;
+    this.attached = undefined;
+    this.node.removeNode();
+    this.onLost('detached');
   }
   hold(held: boolean): void {
     this.session?.hold(held);
@@ -91,13 +109,11 @@ export class FuseBlockDevice {
     const objection = this.node.objection();
     if (objection !== undefined) throw new Error(objection);
     try {
-      this.session = await FuseSession.mount(this.file, this.server, () => {
-        // What has never worked is not tried again and again.
-        if (this.hasNode) this.onLost();
-      });
+      this.session = await FuseSession.mount(this.file, this.server, this.events);
       this.blockSize = this.server.blockSize;
       this.isEmpty = this.server.size === 0;
       this.attached = await this.session.probed(() => attachLoop(this.file, this.blockSize));
+      this.shownAs = loopFile(this.attached);
       this.readOnly = false;
       this.hasNode = true;
       this.node.create(this.attached);

@@ -55,6 +55,13 @@ export interface FileServer {
   together(action: () => void): void;
 }
 
+export interface SessionEvents {
+  /** The kernel has ended the connection without having been asked by us; whoever uses the file gets errors. */
+  onEnded(): void;
+  /** Somebody who had the file open has closed it. */
+  onClosed(): void;
+}
+
 export class FuseSession {
   private readonly request = emptyRequest();
   private readonly channel: FuseChannel;
@@ -70,31 +77,28 @@ export class FuseSession {
     readonly fd: number,
     readonly file: string,
     private readonly server: FileServer,
-    onLost: () => void,
+    private readonly events: SessionEvents,
   ) {
     this.channel = new FuseChannel(fd, {
       onRequest: (slab, from, length) => this.onRequest(slab, from, length),
       together: (action) => server.together(action),
       onEnd: () => {
-        if (!this.unmounting) onLost();
+        if (!this.unmounting) events.onEnded();
       },
     });
   }
 
-  /**
-   * Mounts over `file`, which is made if need be. Rejects with what mount(2) says. `onLost`: the kernel has ended the
-   * connection without having been asked by us; whoever uses the file gets errors.
-   */
-  static async mount(file: string, server: FileServer, onLost: () => void): Promise<FuseSession> {
+  /** Mounts over `file`, which is made if need be. Rejects with what mount(2) says. */
+  static async mount(file: string, server: FileServer, events: SessionEvents): Promise<FuseSession> {
     fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
     fs.closeSync(fs.openSync(file, 'a', 0o600));
     const fd = await openFuse('udrbd', file, 'rootmode=100600');
-    return new FuseSession(fd, file, server, onLost);
+    return new FuseSession(fd, file, server, events);
   }
 
   /** Serves what another daemon has mounted. Requests that it had read and not answered come again. */
-  static adopt(fd: number, file: string, server: FileServer, onLost: () => void): FuseSession {
-    const session = new FuseSession(fd, file, server, onLost);
+  static adopt(fd: number, file: string, server: FileServer, events: SessionEvents): FuseSession {
+    const session = new FuseSession(fd, file, server, events);
     session.canResend = session.channel.writeOne(resendNotice());
     return session;
   }
@@ -142,6 +146,9 @@ export class FuseSession {
         else this.channel.write([statfsReply(request, size, discardGranularity || 4096)]);
         break;
       case Opcode.RELEASE:
+        this.answer(request, 0);
+        this.events.onClosed();
+        break;
       case Opcode.ACCESS:
       case Opcode.DESTROY:
         this.answer(request, 0);

@@ -8,7 +8,7 @@ import { type InputQueue } from '../network/input-queue';
 import { DeviceNode } from './device-node';
 import { DeviceRequests, type Use } from './device-requests';
 import { flushPageCache } from './device-use';
-import { FuseBlockDevice, type LoopOverFile } from './fuse-block-device';
+import { FuseBlockDevice, type LoopOverFile, type Loss } from './fuse-block-device';
 import { commandOf, findHolders, type Holder, hasOpenForWriting, usersAmong, type Wanted } from './openers';
 
 /** Processes whose names are remembered between their open and their close. */
@@ -80,7 +80,7 @@ export class ServedDevice {
       onUseChanged: () => context.onUseChanged(this),
       onRefused: (identity, write) => this.logRefusal(identity, write),
     });
-    this.block = new FuseBlockDevice(file, this.requests, this.node, () => this.onLost());
+    this.block = new FuseBlockDevice(file, this.requests, this.node, (loss) => this.onLost(loss));
   }
 
   get wanted(): Wanted | undefined {
@@ -209,13 +209,15 @@ export class ServedDevice {
   }
 
   /** Aborted by somebody, or by the kernel because a request took too long. */
-  private onLost(): void {
+  private onLost(loss: Loss): void {
     const { block, node } = this;
     if (this.gone) return;
     this.say(
       'warning',
-      `the kernel has ended the FUSE connection of ${node.path} (aborted, or a request took too long): ` +
-        'creating the device again; programs that have it open get I/O errors until they open it again',
+      loss === 'detached'
+        ? `another program has detached the loop device of ${node.path}: creating the device again`
+        : `the kernel has ended the FUSE connection of ${node.path} (aborted, or a request took too long): ` +
+            'creating the device again; programs that have it open get I/O errors until they open it again',
     );
     this.step(async () => {
       if (this.gone) return;
