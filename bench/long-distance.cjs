@@ -2,9 +2,11 @@
 /*
  * The figures of docs/long-distance.md:
  *   node bench/long-distance.cjs [--only CASE,...] [--plugins lz4,zstd,...] [--tls FOLDER] [--disk FOLDER]
+ *     [--flush] [--rounds NUMBER] [--rest SECONDS]
  * An ext4 image of 96 MiB, with C headers and programs, is written under protocol A over a link of 20 Mbit/s and 50 ms each way.
  * direct, pull-ahead, proxy, proxy+pull-ahead: speed of the burst against that without a peer, seconds until the peer's disk has it,
- * and the processor time of each process during the burst (medians).
+ * and the processor time of each process during the burst (medians). Each round writes the image to a second Primary, which has no
+ * peer, and then to the first; a rest comes before each write, and with --flush a flush ends it.
  * The hosts' disks are in memory, or with --disk in that folder of a real disk.
  * pipe: the image through `zstd -3` over the same link.
  * fast: MiB/s and peak memory of a pair of proxies on the loopback device, between stand-ins for DRBD. FOLDER has their certificates,
@@ -21,14 +23,27 @@ const { parseArgs } = require('node:util');
 const { withPlainDaemons } = require('./plain-daemons.cjs');
 
 const MIB = 2 ** 20;
-const [SIZE, RATE, DELAY, ROUNDS] = [96 * MIB, 20e6 / 8, 50, 3];
+const [SIZE, RATE, DELAY] = [96 * MIB, 20e6 / 8, 50];
 const text = { type: 'string' };
 const {
   only,
   plugins = 'lz4,zstd',
   tls,
   disk: diskFolder,
-} = parseArgs({ options: { only: text, plugins: text, tls: text, disk: text } }).values;
+  flush,
+  rounds = '9',
+  rest = '1.1',
+} = parseArgs({
+  options: {
+    only: text,
+    plugins: text,
+    tls: text,
+    disk: text,
+    flush: { type: 'boolean' },
+    rounds: text,
+    rest: text,
+  },
+}).values;
 const program = (name) => path.join(__dirname, '../bin', name);
 const folder = fs.mkdtempSync('/dev/shm/udrbd-bench-');
 const labFolder = fs.mkdtempSync(path.join(diskFolder ?? folder, 'udrbd-bench-'));
@@ -88,60 +103,83 @@ const timesText = (writes) =>
     .map((name) => `${name} ${median(writes.map(({ times }) => times[name])).toFixed(0)}`)
     .join(', ');
 
-async function replicate(name, image, flags, options) {
-  const directory = path.join(labFolder, 'lab');
-  const lab = (command, ...words) => run(program('udrbd'), ['lab', command, '--dir', directory, ...words]);
-  const exec = (host, ...words) => lab('exec', host, '--', ...words);
-  const disk = path.join(directory, 'beta/disk');
-  const write = (file) => {
-    const before = processorTimes(directory);
+/** A lab of two hosts, whose Primary is alpha. */
+class Lab {
+  constructor(name) {
+    this.directory = path.join(labFolder, name);
+  }
+  command(command, ...words) {
+    run(program('udrbd'), ['lab', command, '--dir', this.directory, ...words]);
+  }
+  exec = (host, ...words) => this.command('exec', host, '--', ...words);
+
+  up(flags, options) {
+    const optionFlags = ['protocol=A', ...options].flatMap((one) => ['--option', one]);
+    this.command('up', '--size', '128M', ...flags, ...optionFlags);
+    // Without proxies the daemons themselves have to slow the link down, which makes their disks slower too.
+    if (flags.includes('--proxy')) withPlainDaemons(this.directory, ['alpha', 'beta'], this.exec);
+    this.exec('alpha', 'drbdadm', 'primary', 'r0');
+  }
+  down() {
+    if (fs.existsSync(this.directory)) this.command('down');
+  }
+  write(file) {
+    const target = `nbd+unix:///?socket=${this.directory}/alpha/run/drbd0.sock`;
+    const before = processorTimes(this.directory);
     const began = performance.now();
-    run('nbdcopy', [
-      '--no-extents',
-      '-S',
-      '0',
-      '-C',
-      '1',
-      file,
-      `nbd+unix:///?socket=${directory}/alpha/run/drbd0.sock`,
-    ]);
-    const [seconds, times] = [secondsSince(began), processorTimes(directory)];
+    run('nbdcopy', ['--no-extents', '-S', '0', '-C', '1', ...(flush ? ['--flush'] : []), file, target]);
+    const [seconds, times] = [secondsSince(began), processorTimes(this.directory)];
     for (const name of Object.keys(times)) times[name] -= before[name];
     return { began, seconds, times };
-  };
-  const settle = () =>
-    lab('wait', '--timeout', '120s', '--for', 'replication=Established', '--for', 'disk=UpToDate');
-  lab('up', '--size', '128M', ...flags, ...['protocol=A', ...options].flatMap((one) => ['--option', one]));
+  }
+  async untilPeerHolds(bytes) {
+    await untilDiskHolds(path.join(this.directory, 'beta/disk'), bytes);
+  }
+}
+
+/** The same burst in both labs, each over zeros and after a rest. `isWaitedFor`: the link stays slow until the peer has it all. */
+async function round(paired, single, image, isWaitedFor) {
+  single.write(zerosFile);
+  paired.write(zerosFile);
+  await paired.untilPeerHolds(Buffer.alloc(SIZE));
+  paired.command('wait', '--timeout', '120s', '--for', 'replication=Established', '--for', 'disk=UpToDate');
+  paired.command('slow', 'alpha', 'beta', '--rate', '20mbit', '--delay', `${DELAY}ms`);
+  await pause(1000 * Number(rest));
+  const solo = single.write(imageFile);
+  await pause(1000 * Number(rest));
+  const burst = paired.write(imageFile);
+  if (!isWaitedFor) paired.command('heal');
+  await paired.untilPeerHolds(image);
+  const whole = secondsSince(burst.began);
+  if (isWaitedFor) paired.command('heal');
+  return { solo, burst, whole };
+}
+
+function report(name, results) {
+  const [bursts, solos] = ['burst', 'solo'].map((kind) => results.map((result) => result[kind]));
+  const speed = (writes) => `${(SIZE / MIB / median(writes.map(({ seconds }) => seconds))).toFixed(1)} MiB/s`;
+  const shares = results.map(({ solo, burst }) => solo.seconds / burst.seconds);
+  const whole = `all there after ${results[0].whole.toFixed(1)} s`;
+  say(
+    name,
+    `burst ${speed(bursts)}, ${median(shares).toFixed(2)} of ${speed(solos)} without a peer; ${whole}`,
+  );
+  say('', `in each round: ${shares.map((share) => share.toFixed(2)).join(' ')}`);
+  say('', `ms of processor time: ${timesText(bursts)}; without a peer: ${timesText(solos)}`);
+}
+
+async function replicate(name, image, flags, options) {
+  const [paired, single] = [new Lab('paired'), new Lab('single')];
   try {
-    // Without proxies the daemons themselves have to slow the link down, which makes their disks slower too.
-    if (flags.includes('--proxy')) withPlainDaemons(directory, ['alpha', 'beta'], exec);
-    exec('alpha', 'drbdadm', 'primary', 'r0');
-    const bursts = [];
-    let whole;
-    for (let round = 0; round < (name === 'direct' ? 1 : ROUNDS); round++) {
-      write(zerosFile);
-      await untilDiskHolds(disk, Buffer.alloc(SIZE));
-      settle();
-      lab('slow', 'alpha', 'beta', '--rate', '20mbit', '--delay', `${DELAY}ms`);
-      await pause(1100);
-      bursts.push(write(imageFile));
-      if (round > 0) lab('heal');
-      await untilDiskHolds(disk, image);
-      whole ??= secondsSince(bursts[0].began);
-      lab('heal');
-    }
-    exec('alpha', 'drbdadm', 'disconnect', 'r0');
-    const solos = Array.from({ length: ROUNDS }, () => write(imageFile));
-    const [burst, alone] = [bursts, solos].map((writes) => median(writes.map(({ seconds }) => seconds)));
-    const speed = (seconds) => `${(SIZE / MIB / seconds).toFixed(1)} MiB/s`;
-    const share = (alone / burst).toFixed(2);
-    say(
-      name,
-      `burst ${speed(burst)}, ${share} of ${speed(alone)} without a peer; all there after ${whole.toFixed(1)} s`,
-    );
-    say('', `ms of processor time: ${timesText(bursts)}; without a peer: ${timesText(solos)}`);
+    for (const lab of [paired, single]) lab.up(flags, options);
+    single.exec('alpha', 'drbdadm', 'disconnect', 'r0');
+    single.exec('beta', 'drbdadm', 'down', 'r0');
+    const results = [];
+    while (results.length < (name === 'direct' ? 1 : Number(rounds)))
+      results.push(await round(paired, single, image, results.length === 0));
+    report(name, results);
   } finally {
-    lab('down');
+    for (const lab of [paired, single]) lab.down();
   }
 }
 
