@@ -31,15 +31,18 @@ const SPARE_PIECES = 32;
 const MOST_PIECES = 512;
 
 /** Memory of joined pieces, and those to be used again; all streams share them. */
-const joined = new WeakSet<ArrayBufferLike>();
+const joined = new WeakMap<ArrayBufferLike, Buffer>();
 const spare: Buffer[] = [];
 function takePiece(): Buffer {
-  const piece = spare.pop() ?? Buffer.allocUnsafeSlow(PIECE);
-  joined.add(piece.buffer);
+  const used = spare.pop();
+  if (used !== undefined) return used;
+  const piece = Buffer.allocUnsafeSlow(PIECE);
+  joined.set(piece.buffer, piece);
   return piece;
 }
 function giveBack({ buffer }: Uint8Array): void {
-  if (spare.length < SPARE_PIECES && joined.has(buffer)) spare.push(Buffer.from(buffer));
+  const piece = joined.get(buffer);
+  if (piece !== undefined && spare.length < SPARE_PIECES) spare.push(piece);
 }
 /** What waits for the socket. */
 interface Waiting {
@@ -92,8 +95,10 @@ export class TcpStream implements ByteStream, RoundEnd {
     const onread: net.OnReadOpts = {
       buffer: () => memory.space(),
       callback: (length) => {
+        // A large write ends with a short read.
+        const isBulk = Math.max(length, this.arrived) >= BULK;
         this.arrived = length;
-        queue.data(this.delivery, length < BULK);
+        queue.data(this.delivery, !isBulk);
         return true;
       },
     };
