@@ -31,7 +31,7 @@ const {
   tls,
   disk: diskFolder,
   flush,
-  rounds = '9',
+  rounds = '15',
   rest = '1.1',
 } = parseArgs({
   options: {

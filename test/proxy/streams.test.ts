@@ -81,6 +81,20 @@ test('while data waits for the link, zstd refers to the block before', async () 
   expect(await a.metric('compression_ratio')).toBeGreaterThan(2);
 });
 
+test('the last few bytes behind a long queue arrive, whether DRBD stays or leaves', async () => {
+  for (const leaves of [false, true]) {
+    const [left, right] = await connect(a, b, '--memlimit=64M --bwlimit=1k');
+    const burst = randomBytes(20 * MiB);
+    await new Promise((written) => left.data.socket.write(burst, written));
+    await until('the queue is long', async () => (await a.metric('behind_bytes')) > 16 * MiB);
+    await new Promise((written) => left.data.socket.write('last', written));
+    if (leaves) left.data.socket.end();
+    await a.ctl('set bwlimit r0 0');
+    expect((await right.data.read(burst.length)).equals(burst)).toBe(true);
+    expect(String(await right.data.read(4))).toBe('last');
+  }
+});
+
 test('a DRBD that does not read holds up its data stream alone', async () => {
   const [left, right] = await connect(a, b, '--memlimit=4M');
   const burst = randomBytes(40 * MiB);

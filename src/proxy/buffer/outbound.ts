@@ -6,15 +6,16 @@ import { type Compression } from '../codecs/plugins';
 import { THREADS } from '../codecs/threads';
 import { packBlock, type PackedBlock } from './block';
 import { ByteQueue } from './byte-queue';
+import { Inflow } from './inflow';
 import { type Loan, PAGE, split } from './pages';
 
 /** Compressed bytes that are kept ready for the fastest link. */
 const MOST_AHEAD = 2 * PAGE;
-/** Milliseconds without input that count as a pause. */
-const PAUSE = 100;
+/** Uncompressed bytes behind which it makes no difference when new ones are read. */
+const LONG_QUEUE = 8 * PAGE;
 
 export interface OutboundOwner {
-  compressionOf(block: Buffer): Compression | undefined;
+  compressionOf(block: Buffer, isRush: boolean): Compression | undefined;
   isRoomShort(): boolean;
   /** Bytes that the link is expected to take in so many milliseconds. */
   linkTakes(time: number): number;
@@ -27,7 +28,7 @@ export class Outbound {
   private readonly packed = new ByteQueue();
   /** In the order of the stream. */
   private readonly jobs: { readonly length: number; block?: PackedBlock }[] = [];
-  private lastInput = 0;
+  private readonly inflow = new Inflow((time) => this.owner.linkTakes(time));
   /** The last block that was cut, if the next one may refer to it. */
   private previous: Loan | undefined;
   /** Of the last whole page: the milliseconds until it was compressed, and the share that was left of it. */
@@ -40,13 +41,16 @@ export class Outbound {
   get held(): number {
     return this.jobs.reduce((sum, { length }) => sum + length, this.raw.length + this.packed.length);
   }
+  get hasLongQueue(): boolean {
+    return this.raw.length >= LONG_QUEUE;
+  }
   get ready(): number {
     return this.packed.length;
   }
 
   push(bytes: Buffer): void {
     this.raw.push(bytes);
-    this.lastInput = performance.now();
+    this.inflow.add(bytes.length, performance.now());
   }
   take(most: number): Loan {
     return this.packed.take(most);
@@ -68,9 +72,11 @@ export class Outbound {
     const [original, kept] = job.length === PAGE ? split(block) : [block];
     this.previous = kept;
     this.jobs.push(job);
+    const isRoomShort = this.owner.isRoomShort();
+    const isRush = !isRoomShort && this.inflow.isRush(began);
     // A reference saves 8 % for 70 % more processor time: worth it while data waits for the link, and DRBD for nobody.
-    const refers = this.packed.length > 0 && !this.owner.isRoomShort();
-    const compression = this.owner.compressionOf(original.bytes);
+    const refers = this.packed.length > 0 && !isRoomShort && !isRush;
+    const compression = this.owner.compressionOf(original.bytes, isRush);
     void packBlock(original, compression, refers ? previous?.bytes : undefined).then((packed) => {
       previous?.release();
       this.late = kept && this.packed.length === 0 ? this.late + 1 : 0;
@@ -83,7 +89,7 @@ export class Outbound {
   /** Small blocks compress badly: one is cut only if the link would else stand idle. */
   private isBlockDue(): boolean {
     if (!this.raw.hasFullPage) return this.packed.length === 0 && this.jobs.length === 0;
-    if (this.owner.isRoomShort() || performance.now() - this.lastInput > PAUSE) return true;
+    if (this.owner.isRoomShort() || this.inflow.isPaused(performance.now())) return true;
     const { took, share } = this.recent;
     const expected = this.packed.length + (this.late > 1 ? 0 : this.jobs.length * share * PAGE);
     return this.packed.length < MOST_AHEAD && expected < this.owner.linkTakes(2 * took);

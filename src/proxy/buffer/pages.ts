@@ -3,8 +3,8 @@ import { noteGarbage } from './garbage';
 
 /** Also the largest block. */
 export const PAGE = 2 ** 20;
-/** Milliseconds after which pages that nobody needed are given back. */
-const UNUSED = 10_000;
+/** Milliseconds after which pages that nobody needed are given back. Bursts recur, and a fresh page costs more than filling it. */
+const UNUSED = 300_000;
 
 /** Bytes that stay valid until `release` is called, once. */
 export interface Loan {

@@ -27,6 +27,10 @@ const entropy = (shares: Float64Array): number =>
 export const usable = (wanted: Compression, shared: readonly CodecName[]): Compression =>
   shared.includes(wanted.codec) ? wanted : { codec: 'zlib', level: 1 };
 
+/** What takes the least processor time in place of `wanted`. */
+export const lightest = (wanted: Compression | undefined): Compression | undefined =>
+  wanted === undefined || wanted.codec === 'lz4' ? wanted : { codec: 'zstd', level: 1 };
+
 /** Undefined: the block travels as it is. `shared`: the codecs that both proxies have. */
 export function chooseCompression(
   block: Buffer,

@@ -6,7 +6,7 @@ import { Backlog } from '../buffer/backlog';
 import { Inbound } from '../buffer/inbound';
 import { Outbound } from '../buffer/outbound';
 import { PAGE } from '../buffer/pages';
-import { chooseCompression } from '../codecs/choose';
+import { chooseCompression, lightest } from '../codecs/choose';
 import { LONGEST_PIECE, type StreamName } from '../link/frames';
 import { type Link } from '../link/link';
 import { ProtocolError } from '../proxy-error';
@@ -63,8 +63,13 @@ export class Session {
     const { settings, counters } = owner;
     this.timer = setTimeout(() => this.endLocally('DRBD did not connect to the inside address'), OPENING);
     this.outbound = new Outbound({
-      compressionOf: (block) => chooseCompression(block, settings.compression, link.peer.codecs),
-      isRoomShort: () => this.held + 2 * PAGE > settings.memlimit,
+      compressionOf: (block, isRush) =>
+        chooseCompression(
+          block,
+          isRush ? lightest(settings.compression) : settings.compression,
+          link.peer.codecs,
+        ),
+      isRoomShort: () => this.isRoomShort,
       linkTakes: (time) => link.takes(time),
       onPacked: (length, packedLength) => {
         counters.original += length;
@@ -82,6 +87,9 @@ export class Session {
   /** Bytes that count against memlimit. */
   get held(): number {
     return this.outbound.held + this.inbound.held;
+  }
+  private get isRoomShort(): boolean {
+    return this.held + 2 * PAGE > this.owner.settings.memlimit;
   }
   get isConnected(): boolean {
     return this.hasBothSockets && !this.isEnding;
@@ -195,6 +203,9 @@ export class Session {
     const { memlimit } = this.owner.settings;
     // Half of the buffer is always open to DRBD: it may not read before it has written.
     this.sockets.data?.setPaused(this.held >= memlimit && this.outbound.held >= memlimit / 2);
+    this.sockets.data?.setGathering(
+      this.outbound.hasLongQueue && !this.isRoomShort && this.closed.size === 0,
+    );
     this.sockets.control?.setPaused(this.undelivered.control >= CONTROL_WINDOW);
     if (!this.saidClose && this.isEnding && this.outbound.held === 0) {
       this.saidClose = true;

@@ -1,5 +1,6 @@
 /** An open socket, plain or encrypted, whose receiver can be replaced. */
 import net from 'node:net';
+import { setOption } from '../../system/sockets';
 import { noteGarbage } from '../buffer/garbage';
 import { reasonOf } from './tcp';
 
@@ -22,16 +23,20 @@ export interface Channel {
 const LINGER = 10_000;
 
 /** Serves all sockets: every receiver copies what it keeps. */
-const readBuffer = Buffer.allocUnsafeSlow(256 * 1024);
+const readBuffer = Buffer.allocUnsafeSlow(1024 * 1024);
+const shortRead = readBuffer.subarray(0, 256 * 1024);
+/** Less than `readBuffer`, so that one read empties the socket. */
+const GATHERED = 768 * 1024;
 
 export class SocketChannel implements Channel {
   receiver: Receiver | undefined;
   readonly remoteHost: string;
   private readonly socket: net.Socket;
   private isPaused = false;
+  private isGathering = false;
 
   /** Takes over a descriptor, or a socket of Node's. */
-  constructor(source: number | net.Socket) {
+  constructor(private readonly source: number | net.Socket) {
     this.socket = typeof source === 'number' ? this.open(source) : this.adopt(source);
     this.remoteHost = this.socket.remoteAddress ?? 'a closed socket';
     this.socket.setNoDelay(true);
@@ -43,7 +48,8 @@ export class SocketChannel implements Channel {
       this.receiver?.onBytes(readBuffer.subarray(0, length));
       return true;
     };
-    const options = { fd, readable: true, writable: true, onread: { buffer: readBuffer, callback } };
+    const buffer = (): Buffer => (this.isGathering ? readBuffer : shortRead);
+    const options = { fd, readable: true, writable: true, onread: { buffer, callback } };
     return new net.Socket(options);
   }
   private adopt(socket: net.Socket): net.Socket {
@@ -68,6 +74,12 @@ export class SocketChannel implements Channel {
     this.isPaused = paused;
     if (paused) this.socket.pause();
     else this.socket.resume();
+  }
+  /** While it gathers, Linux holds bytes back until there are many, or the stream ends: that saves most wake-ups. */
+  setGathering(gathering: boolean): void {
+    if (gathering === this.isGathering || typeof this.source !== 'number' || this.socket.destroyed) return;
+    this.isGathering = gathering;
+    setOption(this.source, 'SO_RCVLOWAT', gathering ? GATHERED : 1);
   }
   /** Closes when everything written is sent. */
   end(): void {
