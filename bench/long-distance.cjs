@@ -32,7 +32,7 @@ const {
   disk: diskFolder,
   flush,
   rounds = '15',
-  rest = '1.1',
+  rest = '0.6',
 } = parseArgs({
   options: {
     only: text,
