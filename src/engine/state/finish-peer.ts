@@ -159,8 +159,13 @@ function noteOtherData(node: DeviceChange, { peerDevice, old, new: next }: PeerD
     if (isReplaced(old.pdsk, next.pdsk)) peerDevice.tookOtherData = true;
     if (isSettled(node.old.disk) && isReplaced(node.old.disk, node.new.disk))
       peerDevice.marksCount = isLeftBehind(node) && next.pdsk === DiskState.UpToDate ? 'theirs' : 'ours';
+    // Writes of a diskless Primary that failed, so that no new current UUID followed: only our bitmap knows of them.
+    if (risesBesideUs(node, old.pdsk, next.pdsk) && peerDevice.marksCount === 'not' && hasMarks(peerDevice))
+      peerDevice.marksCount = 'ours';
   }
 }
+const risesBesideUs = (node: DeviceChange, old: DiskState, now: DiskState): boolean =>
+  node.new.disk === DiskState.UpToDate && old < DiskState.UpToDate && now === DiskState.UpToDate;
 /** A Primary has gone on without us: nobody is about to give us anything. */
 const isLeftBehind = ({ new: { disk }, peers }: DeviceChange): boolean =>
   disk === DiskState.Outdated && !peers.some((peer) => peer.new.repl > ReplicationState.Established);

@@ -112,7 +112,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   if (device.openCount > 0 && !device.writable && hadData && !hasData) return StateCode.NoUpToDateDisk;
   if (
     (change.old.role === Role.Secondary ||
-      (node.old.haveQuorum && !gainsDisk(node) && !waitsForResync(node))) &&
+      (node.old.haveQuorum && !isCommit(options) && !gainsDisk(node) && !waitsForResync(node))) &&
     change.new.role === Role.Primary &&
     change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
@@ -125,6 +125,9 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   for (const peer of node.peers) if (peer.new.pdsk === DiskState.Negotiating) negotiating++;
   return negotiating > 1 ? StateCode.InTransientState : OK;
 }
+
+/** The other nodes have committed. If another disk has dropped out since our vote, a refusal would leave them waiting for ever. */
+const isCommit = ({ prepared }: ChangeOptions): boolean => prepared === true;
 
 /** One more disk may raise the number of copies that quorum needs. Refused for that, it would never be resynced. */
 const gainsDisk = ({ old, new: now, peers }: DeviceChange): boolean =>

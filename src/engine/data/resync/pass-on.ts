@@ -33,7 +33,8 @@ export function passOnLater(peerDevice: PeerDevice, waited = 0): void {
       // Announcements go on: they may make it needless.
       const fewer = (device.backing?.bitmap.count(bitmapSlot) ?? 0) < before;
       const turn = TURN * (1 + resource.nodeId);
-      if (fewer || (waited < turn && isOwedFirst(peerDevice))) passOnLater(peerDevice, waited + 1);
+      if (fewer || (waited < turn && (isPrimaryFirst(peerDevice) || isOwedFirst(peerDevice))))
+        passOnLater(peerDevice, waited + 1);
       else passOn(peerDevice);
     },
   });
@@ -42,6 +43,12 @@ export function passOnLater(peerDevice: PeerDevice, waited = 0): void {
 /** Somebody else is about to replace what we hold, or will be found not to. */
 const isAboutToGet = ({ device }: PeerDevice): boolean =>
   device.peerDevices.some((other) => isOrBecomesSyncTarget(other.now.repl));
+
+/** We are about to become a Primary's target. Two targets at a time would cost it its quorum. */
+const isPrimaryFirst = (peerDevice: PeerDevice): boolean =>
+  peerDevice.device.peerDevices.some(
+    (other) => other !== peerDevice && other.connection.now.peerRole === Role.Primary && owes(other),
+  );
 
 /**
  * What we hold may be replaced first, and would have to be passed on again. Of two that owe each other something the one with the lower id
