@@ -232,6 +232,8 @@ export class Device {
    * or Primary without data of their own.
    */
   mayBeOnCurrent: NodeMask = NO_NODES;
+  /** Nodes that got blocks of a later UUID than their bitmap's basis while they were sync targets (uuid/bitmap-basis.ts). */
+  servedAsTarget: NodeMask = NO_NODES;
   /**
    * Nodes that may have met others, which got writes all the time, since their slot's generation began: being in sync with one of these
    * does not mean that they got all that it has.
@@ -378,8 +380,6 @@ export class PeerDevice {
   /** Counts the resyncs that were decided on. */
   resyncsDecided = 0;
   resyncAgain = 0;
-  /** A resync from here has begun, and its disk has been Inconsistent and ours UpToDate ever since: our bitmap covers all that differs. */
-  isOurTarget = false;
   /** Our current UUID when the running resync (we being target) began. */
   rsStartUuid = 0n;
   /** The generation that it was being synced to by us when the connection was lost; 0 when there is no such doubt. */
@@ -387,8 +387,7 @@ export class PeerDevice {
   /** The current UUID that it last reported for its disk, and the one before. */
   reportedUuid = { uuid: 0n, former: 0n, since: 0 };
   /** It was lost when we `assumed` a UUID that it may not have stored (uuid/unstored-uuid.ts). */
-  unstoredUuid:
-    { readonly assumed: bigint; readonly stored: bigint; readonly isInconsistent: boolean } | undefined;
+  unstoredUuid: { readonly assumed: bigint; readonly stored: bigint } | undefined;
   resyncFinishedPdsk: DiskState = DiskState.DUnknown;
 
   /** Replaced whole, and by nobody but connection/announce.ts. */

@@ -42,6 +42,9 @@ export const DeviceFlag = {
 /** Which generation MAY_LACK_WRITES belongs to (generation-mark.ts). */
 export const GENERATION_TAG = 0x0ff00000;
 
+/** Ours alone, in the flags of a node-id slot (bitmap-basis.ts). */
+export const BASIS_TAG = 0x7ffe0000;
+
 /** Flags of a v09 node-id slot. HAVE_BITMAP exists in memory only and is never written. */
 export const PeerFlag = {
   CONNECTED: 0x1,

@@ -19,7 +19,15 @@ interface Fault {
   end(): Promise<unknown>;
 }
 
-function faultsOf({ lab, log }: Surroundings): Fault[] {
+/** A refusal is not in the daemon's log. */
+export async function attach({ lab, log }: Surroundings, host: LabHost): Promise<void> {
+  const { exitCode, stderr } = await drbdadm(lab, host, 'attach', 'r0');
+  if (exitCode !== 0)
+    log(`${host.name}: attach ends with ${exitCode}: ${stderr.trim().replaceAll('\n', ' ')}`);
+}
+
+function faultsOf(around: Surroundings): Fault[] {
+  const { lab, log } = around;
   const link = async (one: LabHost, two: LabHost, change: Change): Promise<void> => {
     for (const direction of between([one], [two])) changeDirection(direction, change);
     await lookAgain([one, two]);
@@ -38,7 +46,7 @@ function faultsOf({ lab, log }: Surroundings): Fault[] {
       });
     const mend = async (): Promise<void> => {
       await disk(host, 'mend');
-      if (hostState(host) === 'up') await drbdadm(lab, host, 'attach', 'r0');
+      if (hostState(host) === 'up') await attach(around, host);
     };
     return [
       { hits: name, name: `kill ${name}`, begin: () => killHost(host), end },

@@ -5,7 +5,7 @@
  */
 import fs from 'node:fs';
 import { complaints } from '../../src/lab/conditions';
-import { drbdadm, startDaemons } from '../../src/lab/in-this-process';
+import { startDaemons } from '../../src/lab/in-this-process';
 import { labConfiguration } from '../../src/lab/lab-configuration';
 import { disksOf } from '../../src/lab/lab-host';
 import { labStatus } from '../../src/lab/lab-status';
@@ -15,7 +15,7 @@ import { parseHistory } from '../../src/simulation/history/parse-history';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { Cluster } from '../e2e/cluster';
 import { pause, until } from '../until';
-import { playFaults } from './overlapping-faults';
+import { attach, playFaults } from './overlapping-faults';
 import { Promoter, type Surroundings } from './promoter';
 import { BLOCK_BYTES, WrittenBlocks } from './written-blocks';
 
@@ -30,14 +30,15 @@ const log = (line: string): void =>
   void process.stderr.write(`${new Date().toISOString().slice(11, 23)} ${line}\n`);
 
 /** A refused attach is tried again, as LINSTOR does; nothing else is done for the cluster. */
-async function becomeHealthy({ lab, blocks }: Surroundings): Promise<void> {
+async function becomeHealthy(around: Surroundings): Promise<void> {
+  const { lab, blocks } = around;
   let wrong: readonly string[] = [];
   await until(
     () => wrong.join('; '),
     async () => {
       wrong = complaints(await labStatus(lab));
       const detached = lab.hosts.filter(({ name }) => wrong.includes(`${name}: disk is Diskless`));
-      for (const host of detached) await drbdadm(lab, host, 'attach', 'r0').then(() => pause(1000));
+      for (const host of detached) await attach(around, host).then(() => pause(1000));
       return wrong.length === 0;
     },
   );

@@ -13,6 +13,7 @@ import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/generation';
 import { newCurrentUuidByAdmin } from '../uuid/new-current-uuid';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { type Answer, findMinor, OK, refuse } from './answer';
+import { forgetBasis } from '../uuid/bitmap-basis';
 
 export function newCurrentUuidRequest(host: Host, request: NewCurrentUuid, answer: Answer): void {
   const lookup = findMinor(host, request.minor);
@@ -30,6 +31,7 @@ export function newCurrentUuidRequest(host: Host, request: NewCurrentUuid, answe
     logLine(peer, 'info', clearBitmap ? 'Preparing to skip initial sync' : 'Preparing to force initial sync');
   }
   superblock.peers.forEach((slot, node) => {
+    forgetBasis(device, node);
     if (node !== device.resource.nodeId && slot.bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
   });
   newCurrentUuidByAdmin(device, () => afterRotation(device, request, fresh, diskful, answer));

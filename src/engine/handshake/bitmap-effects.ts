@@ -58,6 +58,17 @@ export function prepareBitmap(
   dataActions.writeBitmap(device);
 }
 
+/** For a source: would `prepareBitmap` do that? */
+export function setsAllBits({ device, peerNodeId }: PeerDevice, strategy: Strategy): boolean {
+  if (strategy.kind !== 'source' || device.backing === undefined) return false;
+  if (strategy.how !== 'copy-other-bitmap') return strategy.how === 'set-bitmap';
+  if (device.backing.slotOf(strategy.node) < 0) return unusedBitmapIndex(device.backing.superblock) < 0;
+  const { dataActions } = device.resource.host;
+  return slotsOfGeneration(device, strategy.node, peerNodeId).some((slot) =>
+    dataActions.isPartialSlot(device, slot),
+  );
+}
+
 function setBitmap(
   peerDevice: PeerDevice,
   side: 'source' | 'target',

@@ -17,7 +17,7 @@ import { overrideByDisks } from './override-by-disks';
 import { type Decision, isSource, isSplitBrain, type Strategy, strategyName } from './strategy';
 import { applyPolicies } from './sync-policies';
 import { afterUnheardEnd } from './unheard-end';
-import { afterUnstoredUuid } from './unstored-uuid-resync';
+import { avoidFullSync } from './avoid-full-sync';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
 export type HandshakeResult =
@@ -89,10 +89,7 @@ function decideConnected(view: View, byDisks: boolean): Strategy {
   const demanded = byDisks
     ? overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol)
     : undefined;
-  // The target of two sources has no bitmap UUID for either, which would cost a full sync.
-  if (demanded?.kind === 'source' && view.peerDevice.isOurTarget)
-    return { kind: 'source', how: 'use-bitmap' };
-  return afterUnstoredUuid(view, decision.rule, demanded ?? decision.strategy);
+  return avoidFullSync(view, decision.rule, demanded ?? decision.strategy, true);
 }
 /** What a comparison with this connected peer would lead to; nothing is done about it. */
 export function strategyWhileConnected(peerDevice: PeerDevice): Strategy | undefined {

@@ -19,7 +19,7 @@ import { overrideByDisks } from './override-by-disks';
 import { DiskState, diskStateName, Role } from '../../control/contract/states';
 import { QUORUM_OFF } from '../options';
 import { resolveSplitBrain } from './split-brain';
-import { afterUnstoredUuid } from './unstored-uuid-resync';
+import { avoidFullSync } from './avoid-full-sync';
 import { type PeerDevice } from '../objects';
 import { changeState } from '../state/transaction';
 import { StateCode } from '../../control/contract/codes';
@@ -36,7 +36,7 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
   }
   const unsolvable = missedEndWithoutBits(view, decision);
   if (unsolvable !== undefined) return unsolvable;
-  strategy = afterUnstoredUuid(view, decision.rule, asDisksDemand(view, decision));
+  strategy = avoidFullSync(view, decision.rule, asDisksDemand(view, decision));
   if (view.attach && strategy.kind === 'split-brain-auto-recover')
     strategy = replaceInconsistent(view) ?? strategy;
   const unstable = (view.self.flags & view.peer.flags & UUID_FLAG.STABLE) === 0n;

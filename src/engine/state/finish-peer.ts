@@ -86,10 +86,6 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   // A resync that was postponed is off with either disk.
   if (node.new.disk < DiskState.Inconsistent || peer.new.pdsk < DiskState.Inconsistent)
     peerDevice.resyncAgain = 0;
-  peerDevice.isOurTarget =
-    (peerDevice.isOurTarget || isSyncSource(peer.new.repl)) &&
-    peer.new.pdsk === DiskState.Inconsistent &&
-    node.new.disk === DiskState.UpToDate;
   noteOtherData(node, peer);
   if (isOutdatedBesideAttached(node, peer) && hasMarks(peerDevice)) peerDevice.marksCount = 'theirs';
   if (isSync(peer.old.repl) && !isSync(peer.new.repl)) peerDevice.syncSourceCrashedPrimary = false;

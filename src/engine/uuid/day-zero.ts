@@ -5,6 +5,7 @@
  */
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { type Device } from '../objects';
+import { forgetBasis } from './bitmap-basis';
 import { superblockOf } from './generation';
 
 /** The entry of the highest node id that is nobody's, or undefined if all have been somebody's. */
@@ -36,6 +37,7 @@ export function freeSlot(device: Device, slot: PeerSlot09): void {
   const other = unusedBitmapIndex(superblockOf(device));
   if (other >= 0) dataActions.copySlot(device, other, slot.bitmapIndex);
   else dataActions.setSlot(device, slot.bitmapIndex);
+  forgetBasis(device, superblockOf(device).peers.indexOf(slot));
   slot.bitmapIndex = -1;
   countFromDayZero(device, slot);
 }

@@ -6,6 +6,7 @@ import { hasNode, MAX_NODES } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
 import { hasThirdNode } from '../state/marks-within-generation';
 import { logLine } from '../state/object-log';
+import { hasBasis, noteCalledInSync, noteCaughtUp } from './bitmap-basis';
 import {
   markDirty,
   pushHistory,
@@ -123,6 +124,7 @@ function clearGeneration(peerDevice: PeerDevice, node: number): void {
     logOwnUuids(peerDevice, 'updated UUIDs');
     return;
   }
+  noteCalledInSync(device, node);
   const { dataActions } = device.resource.host;
   if (slot.bitmapIndex < 0) {
     logLine(device, 'info', `Clearing bitmap UUID for node ${node}`);
@@ -174,6 +176,7 @@ function copySlot(device: Device, from: number, to: number): void {
   const slots = slotsOfGeneration(device, from, to);
   setBitmapUuid(device, to, source.bitmapUuid, source.bitmapDagtag);
   pushHistory(device, previous);
+  noteCaughtUp(device, to);
   if (source.bitmapIndex < 0 || target.bitmapIndex < 0) {
     logLine(device, 'info', `Node ${to} synced up to node ${from}.`);
     return;
@@ -182,8 +185,11 @@ function copySlot(device: Device, from: number, to: number): void {
   const copying = `copying bitmap slot ${source.bitmapIndex} to ${target.bitmapIndex}.`;
   logLine(device, 'info', `${nodes} ${copying}`);
   const { dataActions } = device.resource.host;
-  if (slots.some((slot) => dataActions.isPartialSlot(device, slot))) {
-    dataActions.setSlot(device, target.bitmapIndex);
+  const partial = slots.find((slot) => dataActions.isPartialSlot(device, slot));
+  if (partial !== undefined) {
+    // Its own slot and the node's bitmap for us still cover all, unless a kernel module has cleared the latter.
+    if (hasBasis(device, to)) dataActions.mergeSlot(device, partial, target.bitmapIndex);
+    else dataActions.setSlot(device, target.bitmapIndex);
     return;
   }
   // Else what was marked stays: the node may have been synced while that other one still got our writes, of which it has none since then.

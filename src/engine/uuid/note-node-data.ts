@@ -10,6 +10,7 @@ import { type Device, type PeerDevice, wantsBitmap } from '../objects';
 import { currentUuidOf } from '../state/data-trust';
 import { mayHaveBecomeUpToDate } from '../state/lost-target';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../state/state-change';
+import { noteBasesLoaded, noteCompared } from './bitmap-basis';
 import { setBitmapUuid } from './generation';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
@@ -25,6 +26,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
     if (mayHaveBecomeUpToDate(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
       device.mayBeOnCurrent |= bit;
     noteUnstoredUuid(peer);
+    noteCompared(node, peer);
   }
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.lostDiskUuid =
@@ -58,8 +60,9 @@ function rejoins({ device, old, new: now, peers }: DeviceChange): boolean {
 }
 
 /** For a peer that was connected when the disk was last in use, the end of a resync may not have reached the meta-data. */
-export function noteAttached(device: Device, { peers }: Superblock09): void {
-  device.mayBeOnCurrent = peers.reduce(
+export function noteAttached(device: Device, superblock: Superblock09): void {
+  noteBasesLoaded(device, superblock);
+  device.mayBeOnCurrent = superblock.peers.reduce(
     (nodes, slot, node) =>
       (slot.flags & PeerFlag.CONNECTED) !== 0 && slot.bitmapUuid !== 0n ? nodes | nodeBit(node) : nodes,
     NO_NODES,

@@ -12,6 +12,7 @@ import { raiseDisk } from '../state/raise-disk';
 import { committedDevice, committedState } from '../state/state-change';
 import { changeState } from '../state/transaction';
 import { wakeStateWaiters } from '../state/waiters';
+import { noteReportedBasis } from './bitmap-basis';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
 import { markDirty, setBitmapUuid, setCurrentUuid, superblockOf, UUID_JUST_CREATED } from './generation';
 import { sameUuid } from './lineage';
@@ -32,6 +33,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     host.dataActions.generationStored(peerDevice);
   }
   noteReportedUuid(peerDevice, received);
+  noteReportedBasis(peerDevice, received);
   if (crossedOurGeneration(peerDevice, received)) received.currentUuid = device.exposedUuid;
   const lackedWrites = peerMayLackWrites(peerDevice);
   peerDevice.uuids = received;

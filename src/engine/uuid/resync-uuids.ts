@@ -6,6 +6,7 @@ import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type PeerDevice } from '../objects';
 import { hasGoneOnFrom } from '../state/data-trust';
 import { peerMayLackWrites } from '../state/marks-within-generation';
+import { noteCalledInSync } from './bitmap-basis';
 import {
   markDirty,
   pushHistory,
@@ -19,7 +20,6 @@ import {
   UUID_JUST_CREATED,
 } from './generation';
 import { lineageOf, relationTo, remembers, sameUuid } from './lineage';
-import { isOlder } from './node-data';
 import { type PeerUuids, readBitmapUuid } from './peer-uuids';
 import { rotateIntoBitmapSlots } from './rotate';
 import { logOwnUuids } from './uuid-log';
@@ -45,23 +45,6 @@ export function noteResyncStart(peerDevice: PeerDevice): void {
     peerDevice.syncSourceCrashedPrimary = true;
   }
   rotateIntoBitmapSlots(device, NO_NODES);
-  if (uuids !== undefined) advanceStaleSlots(peerDevice, uuids);
-}
-
-/**
- * A second source takes our bitmap UUID for it as the UUID at which this resync began (engine.md 5.8). For a node that has caught up with
- * the first source while we were away it names an earlier one, which would cost a full sync. The out-of-sync bits stay.
- */
-function advanceStaleSlots(source: PeerDevice, uuids: PeerUuids): void {
-  const { device, rsStartUuid } = source;
-  if ((uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n || !hasGoneOnFrom(source, rsStartUuid)) return;
-  for (const { peerNodeId: node, now } of device.peerDevices) {
-    const { bitmapUuid, bitmapDagtag } = slotOf(superblockOf(device), node);
-    if (node === source.peerNodeId || now.repl !== ReplicationState.Off) continue;
-    if (readBitmapUuid(uuids.bitmapUuids[node]) !== 'in-sync' || !isOlder(bitmapUuid, rsStartUuid)) continue;
-    setBitmapUuid(device, node, rsStartUuid, bitmapDagtag);
-    pushHistory(device, bitmapUuid);
-  }
 }
 
 /**
@@ -90,6 +73,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
       setBitmapUuid(device, node, 0n);
     } else if (atSource === 'in-sync' || isMarked || isOnCurrent(peerDevice, node)) {
       if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
+      noteCalledInSync(device, node);
     } else if (bitmapUuid === 0n && !goesBack && !isWithinGeneration) {
       // A slot in use counts from an older generation already: recorded kernels leave it alone.
       setBitmapUuid(device, node, peerDevice.rsStartUuid);

@@ -1,6 +1,6 @@
 /**
- * A peer can be lost after we have counted it as having a current UUID, and before it has stored that. Our bitmap UUID for it is then one
- * too new, which looks like a disk restored from a backup and costs a full sync. What it last reported tells the two apart.
+ * A sync target reports the end of its resync before it has stored that. Lost at that moment, it returns Inconsistent with the UUID that it had
+ * before, which is older than the basis of our bitmap (bitmap-basis.ts). What it last reported tells that from a disk that was set back.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -26,9 +26,7 @@ export function noteUnstoredUuid({ peerDevice: peer, old, new: now }: PeerDevice
   if (!hadDisk || (now.pdsk !== DiskState.Failed && now.repl !== ReplicationState.Off)) return;
   const { uuid, former } = peer.reportedUuid;
   const assumed = assumedUuid(peer);
-  if (!sameUuid(uuid, assumed)) peer.unstoredUuid ??= { assumed, stored: uuid, isInconsistent: false };
-  // The end of a resync is reported before it is stored.
-  else if (hasJustReported(peer)) peer.unstoredUuid = { assumed, stored: former, isInconsistent: true };
+  if (sameUuid(uuid, assumed) && hasJustReported(peer)) peer.unstoredUuid = { assumed, stored: former };
 }
 
 const assumedUuid = ({ device, peerNodeId }: PeerDevice): bigint =>
@@ -43,7 +41,7 @@ function hasJustReported({ reportedUuid, connection: { options }, resource }: Pe
 /** The peer is back with the disk as we lost it, at `uuid`: our out-of-sync bits cover all that it lacks. */
 export function isAsItWasLost(peer: PeerDevice, uuid: bigint, flags: bigint): boolean {
   if (peer.unstoredUuid === undefined || uuid === 0n) return false;
-  const { assumed, stored, isInconsistent } = peer.unstoredUuid;
-  if (isInconsistent && (flags & UUID_FLAG.INCONSISTENT) === 0n) return false;
+  const { assumed, stored } = peer.unstoredUuid;
+  if ((flags & UUID_FLAG.INCONSISTENT) === 0n) return false;
   return sameUuid(uuid, stored) && sameUuid(assumedUuid(peer), assumed);
 }

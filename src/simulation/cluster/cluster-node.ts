@@ -21,6 +21,7 @@ import { type Cluster } from './cluster';
 import { type DiskClaims, type EngineDoor, type PeerView } from './engine-door';
 import { attachRequest, diskPath, isDone, type NodeAddress, upRequests } from './requests';
 import { Violation } from './violation';
+import { takeBases } from '../../metadata/bitmap-basis';
 
 type SuperblockFinding = Readonly<Superblock09> | { readonly defect: string };
 interface SuperblockRead {
@@ -193,6 +194,7 @@ export class ClusterNode implements NodeAddress {
       superblock.peers.some((slot) => slot.bitmapIndex === index && (slot.flags & PeerFlag.FULL_SYNC) !== 0);
     return {
       superblock,
+      bases: takeBases(superblock),
       size: superblock.effectiveSize,
       isMarked: (slot, block) => {
         const { byte, mask } = bitmapBytePosition(block, slot, superblock.bmMaxPeers);

@@ -8,7 +8,7 @@ import { type Cluster } from './cluster';
 import { type ClusterNode } from './cluster-node';
 import { type DiskClaims } from './engine-door';
 import { Violation } from './violation';
-import { sameUuid } from '../../engine/uuid/lineage';
+import { lineageOf, relationTo, sameUuid } from '../../engine/uuid/lineage';
 
 const blockBytes = 4096;
 
@@ -47,14 +47,19 @@ function decidingSlots(one: Side, two: Side): readonly Slot[] | undefined {
   });
   const both = [slotFor(one, two), slotFor(two, one)];
   if (strategy.kind === 'no-sync') return both;
-  if ((strategy.kind !== 'source' && strategy.kind !== 'target') || strategy.how === 'set-bitmap')
-    return undefined;
-  if (!('node' in strategy)) return both;
+  if (strategy.kind !== 'source' && strategy.kind !== 'target') return undefined;
   const [source, target] = strategy.kind === 'source' ? [one, two] : [two, one];
+  const inPlaceOfAll = hasBeenThroughBasis(source, target) ? both : undefined;
+  if (strategy.how === 'set-bitmap') return inPlaceOfAll;
+  if (!('node' in strategy)) return both;
   const standIns = slotsThatStandIn(source, target, strategy.node);
   // One that may lack something is set as a whole.
-  if (standIns.some(({ claims, index }) => claims.isPartial(index))) return undefined;
+  if (standIns.some(({ claims, index }) => claims.isPartial(index))) return inPlaceOfAll;
   return [...standIns, ...both];
+}
+function hasBeenThroughBasis({ claims }: Side, target: Side): boolean {
+  const basis = claims.bases[target.node.nodeId];
+  return typeof basis === 'bigint' && relationTo(lineageOf(target.claims.superblock), basis) !== 'unknown';
 }
 /** The source has no slot that counts from where the target is, but for another node (engine.md 5.9 step 12). */
 function slotsThatStandIn({ claims }: Side, target: Side, nodeId: number): readonly Slot[] {

@@ -96,6 +96,7 @@ class DrbdEngine implements EngineDoor {
       return undefined;
     return {
       superblock: backing.superblock,
+      bases: backing.bases,
       size: device.size,
       isMarked: (slot, block) => backing.bitmap.anyInRange(slot, block * 8, 8),
       isPartial: (slot) => backing.bitmap.isPartial(slot),

@@ -9,6 +9,7 @@ import { type ExportListener } from '../../engine/application-io';
 import { type PeerFault } from '../../engine/peer-fault';
 import { type EnginePorts } from '../../engine/ports';
 import { type Superblock09 } from '../../metadata/superblock-09';
+import { type Bases } from '../../metadata/bitmap-basis';
 
 /** What a node says of its connection to one peer. */
 export interface PeerView {
@@ -27,6 +28,7 @@ export interface PeerView {
 /** What a host remembers of what the others' disks have and its own has not, or the other way round. */
 export interface DiskClaims {
   readonly superblock: Readonly<Superblock09>;
+  readonly bases: Readonly<Bases>;
   /** Size of the device in sectors. */
   readonly size: number;
   /** Is the block of 4 KiB marked in this slot of the bitmap? */

@@ -35,3 +35,47 @@ test.each(['loses power', 'detaches'])(
     expect(a.kernelLog()).toContain('source-set-bitmap');
   },
 );
+
+/** Beyond what the activity log of the snapshot covers. */
+const FAR_BLOCK = 3000;
+
+/** Bravo's snapshot has the UUID before the one that alpha's outage brings. Charlie is the only other disk in the end. */
+function setBackUnderClient(isLinkCut: boolean): QuorumCluster {
+  const cluster = new QuorumCluster({ disks: 3, clients: 1, resource: { quorum: 'off' } });
+  const [a, b, c, d] = cluster.named;
+  cluster.promote(d);
+  cluster.write(d, 0, 1);
+  cluster.settle();
+  const restore = snapshotOf(b);
+  if (isLinkCut) cluster.cut(b, c);
+  cluster.kill(a);
+  cluster.write(d, 0, 1);
+  cluster.write(d, FAR_BLOCK, 2);
+  cluster.start(a);
+  cluster.settle();
+  cluster.demote(d);
+  for (const host of [a, b]) cluster.kill(host);
+  restore();
+  applyActivityLog(placeOf(b));
+  return cluster;
+}
+
+describe.each(['has gone on', 'was restarted'])('from a source that %s', (how) => {
+  test.each(['saw', 'did not see'])(
+    'it gets all that it lacks, if the source %s it take the later UUID',
+    (sight) => {
+      const cluster = setBackUnderClient(sight !== 'saw');
+      const [, b, c] = cluster.named;
+      if (how === 'was restarted') {
+        cluster.powerOff(c);
+        applyActivityLog(placeOf(c));
+        cluster.start(c);
+      }
+      cluster.heal();
+      cluster.start(b);
+      cluster.until(() => b.disk === DiskState.UpToDate && c.inSyncWith(b));
+      expect(c.kernelLog()).toContain('bravo: Setting and writing one bitmap slot');
+      expect(b.machine.medium(DISK).readNow(FAR_BLOCK * 4096, 1)[0]).toBe(2);
+    },
+  );
+});

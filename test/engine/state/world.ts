@@ -196,7 +196,7 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
     slot.bitmapIndex = peerDevice.bitmapSlot;
     slot.flags = (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN) >>> 0;
   }
-  const backing = { superblock } as unknown as BackingDevice;
+  const backing = { superblock, bases: [] } as unknown as BackingDevice;
   device.backing = backing;
   device.exposedUuid = currentUuid === 4n ? 0n : currentUuid;
   device.diskOptions = diskOptions({});

@@ -3,6 +3,7 @@
  * The record `superblock` is changed by uuid/ and state/ too, each change followed by `markDirty()`.
  */
 import { attachCapacitySectors, INDEX_INTERNAL, type Layout } from '../../../metadata/layout';
+import { type Bases } from '../../../metadata/bitmap-basis';
 import { type Superblock09 } from '../../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../../metadata/superblock-flags';
 import { type DiskOptions } from '../../options';
@@ -134,6 +135,9 @@ export class BackingDevice implements MetaDataTarget {
 
   // --- superblock
 
+  get bases(): Bases {
+    return this.superblockWriter.bases;
+  }
   /** The superblock in memory was changed: it is written at the next sync, at the latest after 5 s. */
   markDirty(): void {
     this.superblockWriter.markDirty();

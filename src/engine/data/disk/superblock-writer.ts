@@ -2,6 +2,7 @@
  * The superblock of an attached disk and its way to the disk: changed in memory by uuid/, state/ and data/, written at
  * the next sync, at the latest 5 s after the change (engine.md 11.1). Never two writes at once.
  */
+import { type Bases, takeBases, withBases } from '../../../metadata/bitmap-basis';
 import { withGeneration } from '../../../metadata/generation-mark';
 import { DeviceFlag, PeerFlag } from '../../../metadata/superblock-flags';
 import { encodeSuperblock09, type Superblock09 } from '../../../metadata/superblock-09';
@@ -57,6 +58,9 @@ export class SuperblockWriter implements Task, TimerWaiter {
   private held = false;
   private holder: Task | undefined;
   private contentsLost = false;
+  private waitsForBitmap = false;
+  /** Stored with the superblock; changed by uuid/bitmap-basis.ts. */
+  readonly bases: Bases;
 
   constructor(
     private readonly target: MetaDataTarget,
@@ -67,6 +71,7 @@ export class SuperblockWriter implements Task, TimerWaiter {
     private readonly guard: PrimaryMarkGuard,
   ) {
     this.durableFlags = superblock.flags;
+    this.bases = takeBases(superblock);
   }
 
   /** PRIMARY_IND is on stable storage, and stays there. */
@@ -81,6 +86,10 @@ export class SuperblockWriter implements Task, TimerWaiter {
   markDirty(): void {
     this.dirty = true;
     this.timer ??= this.target.scheduler.after(DIRTY_MILLISECONDS, this);
+  }
+  /** Bits were set so that a slot covers an older UUID: the next superblock, which may say so, must not overtake them. */
+  followBitmap(): void {
+    this.waitsForBitmap = true;
   }
   onTimer(): void {
     this.timer = undefined;
@@ -132,7 +141,7 @@ export class SuperblockWriter implements Task, TimerWaiter {
   /** The superblock as it would be written now, but that a mark of being in use stays. */
   imageWithMark(): Superblock09 {
     const mark = this.durableFlags & DeviceFlag.PRIMARY_IND;
-    const { superblock } = this;
+    const superblock = withBases(this.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | mark }) };
   }
   /** Whoever holds the writer has written this. */
@@ -161,7 +170,9 @@ export class SuperblockWriter implements Task, TimerWaiter {
     const clearsMark =
       (this.durableFlags & ~this.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
       !this.guard.logIsNeeded();
-    if (!clearsMark) this.write(waiters);
+    const isBitmapFirst = clearsMark || this.waitsForBitmap;
+    this.waitsForBitmap = false;
+    if (!isBitmapFirst) this.write(waiters);
     else
       this.guard.writeBitmap(
         new WhenDone((error) => {
@@ -178,7 +189,7 @@ export class SuperblockWriter implements Task, TimerWaiter {
       flags |= DeviceFlag.PRIMARY_IND;
       if (flags !== superblock.flags) this.markDirty();
     }
-    const trusted = { ...superblock, flags };
+    const trusted = withBases({ ...superblock, flags }, this.bases);
     const image = this.contentsLost ? distrustful(trusted) : trusted;
     const bytes = encodeSuperblock09({ ...image, flags: withGeneration(image) });
     this.clearingMark = (image.flags & DeviceFlag.PRIMARY_IND) === 0;

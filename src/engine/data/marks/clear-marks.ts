@@ -5,6 +5,7 @@
  */
 import { ReplicationState } from '../../../control/contract/states';
 import { type Device, type PeerDevice } from '../../objects';
+import { noteCaughtUp } from '../../uuid/bitmap-basis';
 import { type ResyncRequest, type SectorRange, without } from '../resync/resync-run';
 import { type DeviceBitmap } from './device-bitmap';
 import { isToBeReplaced } from './peer-marks';
@@ -63,10 +64,9 @@ export function clearByWitness(
 export function clearByIdentifiers(witness: PeerDevice, node: number): void {
   const { backing } = witness.device;
   if (backing === undefined || !identifiersAreTrue(witness, node)) return;
-  clearByWitness(backing.bitmap, backing.slotOf(node), witness, {
-    sector: 0,
-    sectors: backing.bitmap.sectors,
-  });
+  const all = { sector: 0, sectors: backing.bitmap.sectors };
+  if (clearByWitness(backing.bitmap, backing.slotOf(node), witness, all) > 0)
+    noteCaughtUp(witness.device, node);
 }
 
 // --- the identifiers say so

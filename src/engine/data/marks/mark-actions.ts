@@ -5,10 +5,16 @@ import { WhenDone } from '../disk/meta-data-target';
 import { type MarkActions } from '../../actions';
 import { clearAllSlots, clearSlot, clearByIdentifiers, copySlot } from './clear-marks';
 import { writeBitmapLazily } from '../disk/lazy-bitmap';
+import { type DeviceBitmap } from './device-bitmap';
 import { announceNeighbour } from './peers-in-sync';
 import { passOnLater } from '../resync/pass-on';
 
 const bitmapOf = (device: Device) => device.backing?.bitmap;
+/** A slot is about to cover another UUID. */
+function widenedBitmap(device: Device): DeviceBitmap | undefined {
+  device.backing?.superblockWriter.followBitmap();
+  return bitmapOf(device);
+}
 export const bitsOf = (device: Device, slot: number): number =>
   slot >= 0 ? (bitmapOf(device)?.count(slot) ?? 0) : 0;
 function writeBitmap(device: Device, done?: (error: ErrnoCode) => void): void {
@@ -29,10 +35,10 @@ export const markActions: MarkActions = {
   slotBits: bitsOf,
   beginSlotGeneration: (device, slot) => bitmapOf(device)?.beginGeneration(slot),
   isPartialSlot: (device, slot) => bitmapOf(device)?.isPartial(slot) ?? true,
-  setSlot: (device, slot) => void bitmapOf(device)?.setAll(slot),
+  setSlot: (device, slot) => widenedBitmap(device)?.setAll(slot),
   clearSlot,
   copySlot,
-  mergeSlot: (device, from, to) => bitmapOf(device)?.mergeSlot(from, to),
+  mergeSlot: (device, from, to) => widenedBitmap(device)?.mergeSlot(from, to),
   noteMarksOnly: (device, slot) => bitmapOf(device)?.noteMarksOnly(slot),
   clearByIdentifiers,
   setAllSlots: (device) => bitmapOf(device)?.setEverything(),

@@ -14,6 +14,7 @@ import { MOST_SECTORS } from './peer-marks';
 import { shortPosition } from './recent-marks';
 import { type SectorRange } from '../resync/resync-run';
 import { flushPeerAck } from '../writes/transfer-log';
+import { noteHeldBlocks } from '../../uuid/bitmap-basis';
 import { lineageOf, relationTo, sameUuid } from '../../uuid/lineage';
 import { stillTrue } from './witness';
 
@@ -192,8 +193,10 @@ export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: Secto
   let cleared = 0;
   backing.superblock.peers.forEach(({ bitmapIndex }, nodeId) => {
     if (bitmapIndex < 0 || !hasNode(mask, nodeId)) return;
+    const before = cleared;
     for (const part of stillTrue(peerDevice, nodeId, range, asOf))
       cleared += clearByWitness(backing.bitmap, bitmapIndex, peerDevice, part);
+    if (cleared > before) noteHeldBlocks(device, nodeId);
   });
   if (cleared > 0) {
     // A mark that a power cut brings back looks like a difference.

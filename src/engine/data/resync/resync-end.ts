@@ -12,6 +12,7 @@ import { adoptDiskState } from '../../state/raise-disk';
 import { hasStableSource } from '../../state/stable-source';
 import { committedDevice } from '../../state/state-change';
 import { afterDeferred, changeState } from '../../state/transaction';
+import { settlePendingBases } from '../../uuid/bitmap-basis';
 import { lineageOf, remembers, sameUuid } from '../../uuid/lineage';
 import { readBitmapUuid } from '../../uuid/peer-uuids';
 import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
@@ -147,6 +148,7 @@ function finishAsTarget(run: ResyncRun, again: () => void): void {
     }
   });
   followPrimaryAfterSync(peerDevice);
+  settlePendingBases(device);
   for (const other of lacking) {
     other.marksCount = 'ours';
     device.resource.host.dataActions.passOnMarks(other);

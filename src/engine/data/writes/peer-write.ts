@@ -4,6 +4,8 @@
  */
 import { clearByWitness, clearWritten } from '../marks/clear-marks';
 import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { type Basis } from '../../../metadata/bitmap-basis';
+import { noteHeldBlocks, presentBasis } from '../../uuid/bitmap-basis';
 import { type Connection, type PeerDevice } from '../../objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Retained } from '../../ports';
 import { type ExtentWaiter } from '../disk/activity-log';
@@ -79,6 +81,8 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
   private readonly idHigh: number;
   private readonly idLow: number;
   private readonly life: number;
+  /** Its peer ack may come after the next current UUID. */
+  private readonly uuid: Basis;
   /** Holds the data where they were received. */
   private retained: Retained | undefined;
 
@@ -100,6 +104,7 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     this.fua = (received.flags & DP.FUA) !== 0;
     this.mayUnmap = (received.flags & DP.DISCARD) !== 0;
     this.life = peerDevice.connection.io.life;
+    this.uuid = presentBasis(peerDevice.device);
   }
 
   start(): void {
@@ -272,7 +277,10 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
         if ((this.markedFor & (1 << nodeId)) !== 0) continue;
         bitmap.setRange(slot, sector, sectors);
         tellSyncTarget(this, nodeId);
-      } else if (!this.failed) clearByWitness(bitmap, slot, peerDevice, this);
+      } else if (!this.failed) {
+        clearByWitness(bitmap, slot, peerDevice, this);
+        noteHeldBlocks(device, nodeId, this.uuid);
+      }
     }
     for (let slot = 0; slot < bitmap.slots; slot++)
       if ((taken & (1 << slot)) === 0) bitmap.setRange(slot, sector, sectors);

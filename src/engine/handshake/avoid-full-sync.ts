@@ -1,0 +1,30 @@
+/** A resync by bitmap where the bitmap UUIDs do not fit, and yet the two bitmaps are known to cover all that differs. */
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { hasBeenThroughBasis } from '../uuid/bitmap-basis';
+import { sameUuid } from '../uuid/lineage';
+import { isAsItWasLost } from '../uuid/unstored-uuid';
+import { setsAllBits } from './bitmap-effects';
+import { type View } from './handshake-view';
+import { type Rule, type Strategy } from './strategy';
+
+/** `isCompared`: both disks have been connected since their handshake. */
+export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isCompared = false): Strategy {
+  if (rule === 'just-created-self' || rule === 'just-created-peer') return strategy;
+  // A kernel module sets all bits as a target, or clears its own.
+  if ((view.peer.flags & OWN_UUID_FLAGS) === 0n) return strategy;
+  // Only the source knows. It sets all bits when it has to, and sends them.
+  if (strategy.kind === 'target' && strategy.how === 'set-bitmap')
+    return { kind: 'target', how: 'use-bitmap' };
+  if (strategy.kind !== 'source' || !setsAllBits(view.peerDevice, strategy)) return strategy;
+  return isCompared || bitmapsCover(view) ? { kind: 'source', how: 'use-bitmap' } : strategy;
+}
+
+function bitmapsCover({ peerDevice, self, peer }: View): boolean {
+  const isTarget = (peer.flags & UUID_FLAG.SYNC_TARGET) !== 0n;
+  // The target of another resync names its source's UUID, and has set the bits of that resync for us too.
+  if (isTarget && sameUuid(peer.current, self.current)) return true;
+  const lineage = { currentUuid: peer.current, historyUuids: peer.history, bitmapUuids: peer.bitmap };
+  if (hasBeenThroughBasis(peerDevice, lineage)) return true;
+  // Its bitmap UUID for us is where that resync began.
+  return isAsItWasLost(peerDevice, (isTarget ? peer.bitmap[self.nodeId] : peer.current) ?? 0n, peer.flags);
+}
