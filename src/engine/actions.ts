@@ -125,6 +125,8 @@ export interface WriteActions {
   markUnackedOutOfSync(peerDevice: PeerDevice): void;
   /** *In commit.* What others have written here and not yet peer-acked is out of sync for a target whose resync begins (2.6 step 10). */
   markUnackedForTarget(target: PeerDevice): void;
+  /** *In commit.* The same for the source of our own resync. */
+  markUnackedForSource(source: PeerDevice): void;
   /** *In commit.* Requests kept while suspended are queued for this peer again (10.6). */
   resendRequests(connection: Connection): void;
   /** *In commit.* Requests kept while suspended are given up for this peer (10.6). */

@@ -36,10 +36,11 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     if (to === ConnectionState.Connected) connection.lastReconnectTime = ports.scheduler.now();
   }
   finishKeptRequests(change, link);
-  const targets = peersOf(change, link).filter(
-    (peer) => peer.new.repl === ReplicationState.WFBitMapS && peer.old.repl !== ReplicationState.WFBitMapS,
-  );
-  for (const { peerDevice } of targets) dataActions.markUnackedForTarget(peerDevice);
+  for (const { peerDevice, old, new: now } of peersOf(change, link)) {
+    if (now.repl === old.repl) continue;
+    if (now.repl === ReplicationState.WFBitMapS) dataActions.markUnackedForTarget(peerDevice);
+    if (now.repl === ReplicationState.WFBitMapT) dataActions.markUnackedForSource(peerDevice);
+  }
 }
 
 /** We have ended the connection ourselves, by force: writes were under way as in an accident. */

@@ -158,6 +158,14 @@ export function markUnackedForTarget(target: PeerDevice): void {
   }
 }
 
+/** Our resync from `source` begins. A write that fails gets its peer ack late, and would stay on this disk alone. */
+export function markUnackedForSource({ resource, device, connection, bitmapSlot }: PeerDevice): void {
+  if (bitmapSlot < 0) return;
+  for (const { io } of resource.connections.filter((other) => other !== connection))
+    for (const { peerDevice, sector, sectors } of io.unacked.all())
+      if (peerDevice.device === device) device.backing?.bitmap.setRange(bitmapSlot, sector, sectors);
+}
+
 /** Steps 5 and 7-9 of engine.md 6.1: the streams are gone. */
 export function drainConnection(connection: Connection, done: () => void): void {
   const { io, resource } = connection;

@@ -11,7 +11,12 @@ import { beginUnconfirmedGeneration } from './confirm-generation';
 import { drainWrites } from './drain-writes';
 import { followFlushes } from './flush-requests';
 import { hasUnansweredWrites, hasWritesInLog, loseRequests, markUnackedOutOfSync } from './lost-peer-writes';
-import { announceDagtag, drainConnection, markUnackedForTarget } from './receive-writes';
+import {
+  announceDagtag,
+  drainConnection,
+  markUnackedForSource,
+  markUnackedForTarget,
+} from './receive-writes';
 import { mayLackAcknowledged, resendRequests } from './resend-writes';
 import { releaseRetainedWrites, restartAllWrites, reviewRetainedWrites } from './retained-writes';
 import { flushPeerAck, startNewEpoch } from './transfer-log';
@@ -70,6 +75,7 @@ export const writeActions: WriteActions = {
   hasUnansweredWrites,
   mayLackAcknowledged,
   markUnackedOutOfSync,
+  markUnackedForSource,
   markUnackedForTarget,
   resendRequests: (connection) => void (connection.io.resendDue = true),
   cancelRequests: (connection) => void (connection.io.cancelDue = true),
