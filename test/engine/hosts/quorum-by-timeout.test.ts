@@ -10,7 +10,8 @@ const leave = (host: TestHost, peer: TestHost): void =>
 
 /** Of four hosts `absent` is away, and `slow` is connected with the Primary alone. */
 function threeOfFour() {
-  const world = new World(1);
+  // Delays of the slow disk are drawn at random: with this seed the first one outlasts the timeout.
+  const world = new World(2);
   const host = (id: number): TestHost => new TestHost(world, `host${id}`, id, `10.0.0.${id + 1}`);
   const all = [host(0), host(1), host(2), host(3)] as const;
   const [primary, steady, absent, slow] = all;
