@@ -9,7 +9,6 @@ import { peerMayLackWrites } from '../state/marks-within-generation';
 import { noteCalledInSync } from './bitmap-basis';
 import {
   markDirty,
-  pushHistory,
   pushHistoryOf,
   rememberCurrent,
   setBitmapUuid,
