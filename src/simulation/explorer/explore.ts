@@ -39,6 +39,8 @@ interface ExploreOptions {
   readonly after?: readonly Step[];
   /** At most so many are played. */
   readonly histories?: number;
+  /** `found`: histories that are known by now, the played ones included. */
+  readonly onPlayed?: (runs: number, found: number) => void;
   readonly onFailure?: (failure: Failure) => void;
 }
 
@@ -90,15 +92,20 @@ class Explorer {
         if (runs === this.options.histories) break;
         this.run(branch, faults);
         runs++;
+        this.options.onPlayed?.(runs, this.found);
       }
     const cost = ({ steps }: Failure): number =>
       steps.length + steps.filter(({ pause }) => pause !== 'settle').length / 100;
     return {
       runs,
       states: this.states.size,
-      left: this.branches.reduce((sum, { length }) => sum + length, 0) - runs,
+      left: this.found - runs,
       failures: this.failures.sort((one, two) => cost(one) - cost(two)),
     };
+  }
+
+  private get found(): number {
+    return this.branches.reduce((sum, { length }) => sum + length, 0);
   }
 
   private keyOf(cluster: ManagedCluster): string {

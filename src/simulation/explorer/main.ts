@@ -18,7 +18,7 @@ const usage = `usage: explore [--layout NAME]... [--faults N] [--placement P] [-
   --after STEPS  begin each history with these steps; their faults do not count
   --histories N  stop after so many for each layout, fewest faults first, and say how many were left
   --known FILE   the histories in it may fail, in the way it says; --pin writes this run's failures there
-  --all          print every failure when it is found, not only the shortest of each sort
+  --all          print progress, and every failure when it is found, not only the shortest of each sort
   --play STEPS   one history; --trace prints all that happens
 `;
 const PLACEMENTS: readonly Placement[] = ['none', 'involved', 'all'];
@@ -110,7 +110,10 @@ function main({
     const onFailure = (failure: Failure): void => {
       if (all) printFailures(name, [failure]);
     };
-    const options = { faults, placement, after: steps, histories, onFailure };
+    const onPlayed = (runs: number, found: number): void => {
+      if (all && runs % 1000 === 0) print(`${name}: ${runs} of ${found} histories found so far are played`);
+    };
+    const options = { faults, placement, after: steps, histories, onPlayed, onFailure };
     const { runs, states, left, failures } = explore(layoutOf(settings, manager), options);
     if (pin) {
       for (const line of pinned) if (line.startsWith(`${name} |`)) pinned.delete(line);
