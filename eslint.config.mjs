@@ -15,7 +15,8 @@ const engineOwners = [
   },
   {
     files: ['src/engine/uuid/note-node-data.ts'],
-    selector: 'AssignmentExpression[left.property.name=/^(mayBeOnCurrent|lastDiskUuid|lostDiskUuid)$/]',
+    selector:
+      'AssignmentExpression[left.property.name=/^(mayBeOnCurrent|lastDiskUuid|lostDiskUuid|followedUuid)$/]',
     message: "What is known of a node's data is written in uuid/note-node-data.ts.",
   },
   {

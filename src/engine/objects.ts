@@ -211,6 +211,8 @@ export class Device {
   unusedUuids: readonly bigint[] = [];
   /** Of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
+  /** Under quorum: the UUID that this Secondary exposed before it attached a disk that does not know it. 0 once that disk is UpToDate. */
+  followedUuid = 0n;
   /** Of the UpToDate disk that a Primary has lost, until a write completes without it; 0 = none. */
   lostDiskUuid = 0n;
   /**

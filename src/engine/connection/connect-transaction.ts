@@ -9,6 +9,7 @@ import { changeState } from '../state/transaction';
 import { changeWord } from '../twopc/change-words';
 import { changeClusterWide, ownTurn } from '../twopc/coordinator';
 import { editConnect } from '../twopc/remote-edit';
+import { arePrimariesIncapable } from '../twopc/twopc-state';
 import { type Receiver } from './receiver';
 import { noteRefusal } from '../refusals';
 
@@ -48,7 +49,8 @@ function attemptConnect(receiver: Receiver, connection: Connection): void {
       edit: (phase, outcome) => {
         if (!stillConnecting()) return;
         editConnect(connection, Role.Unknown, phase, outcome);
-        if (outcome !== undefined) noteFarPrimaries(resource, outcome.primaryNodes, false);
+        if (outcome !== undefined)
+          noteFarPrimaries(resource, outcome.primaryNodes, arePrimariesIncapable(outcome));
       },
       word: () => changeWord({ role: resource.now.role, conn: ConnectionState.Connected }),
     },

@@ -11,7 +11,7 @@ import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { attachesEquivalentData, disklessHandshake, staysOlder } from '../handshake/diskless';
+import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
 import { yieldToNewerData } from '../handshake/force-secondary';
 import { afterAbortedHandshake, type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
 import { type Connection, type PeerDevice, type StagedPeerState } from '../objects';
@@ -95,6 +95,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
+  if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.peerQuorate = announced.quorum;
   peerDevice.reportedDisk = announced.disk;
   if (finishedByPeer(peerDevice, state)) return 'ok';

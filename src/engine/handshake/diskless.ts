@@ -17,6 +17,7 @@ export function disklessHandshake(
   peerDisk: DiskState,
 ): DiskState | 'retry' | 'disconnect' {
   const { device, resource, uuids } = peerDevice;
+  const { role } = resource.now;
   const exposed = device.exposedUuid;
   const peer = uuids?.currentUuid ?? 0n;
   logLine(peerDevice, 'info', `my exposed UUID: ${hex16(exposed)}`);
@@ -34,7 +35,11 @@ export function disklessHandshake(
     // The peer has compared with what we exposed before.
     return 'retry';
   }
-  if (peerDisk !== DiskState.UpToDate || uuids === undefined) return peerDisk;
+  if (uuids === undefined) return peerDisk;
+  if (peerDisk !== DiskState.UpToDate) {
+    if (isOvertakenBy(peerDevice, peerDisk)) yieldToNewerData(peerDevice);
+    return resource.now.role === role ? peerDisk : 'retry';
+  }
   if (exposed === 0n) {
     setExposedUuid(device, peer, true);
     return peerDisk;
@@ -83,6 +88,18 @@ export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskSta
   )
     return false;
   return hasEquivalentUuid(peerDevice, uuids.currentUuid) && servesForExposed(peerDevice, uuids.currentUuid);
+}
+
+/** A Primary without any data meets a disk that has gone on from its UUID. That disk cannot become UpToDate while we are Primary. */
+export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
+  const { device, resource, uuids } = peerDevice;
+  if (resource.now.role !== Role.Primary || !hasLetGo(device.now.disk) || device.cachedDataAccessible)
+    return false;
+  if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
+  const ours = equivalentUuids(device);
+  return (
+    !ours.some((uuid) => sameUuid(uuid, uuids.currentUuid)) && ours.some((uuid) => remembers(uuids, uuid))
+  );
 }
 
 /** Who is still at `former` need not see the peer that has gone on from there: it hears of that from us, and turns Outdated. */

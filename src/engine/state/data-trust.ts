@@ -25,6 +25,7 @@ export const currentUuidOf = (device: Device): bigint => device.backing?.superbl
  */
 export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
   if (holdsOlderData(node, side) || missesOnePrimary(node.device.resource)) return false;
+  if (hasSeenNewerData(node, side)) return false;
   return !node.peers.some((peer) => {
     const { pdsk } = peer[side];
     const { uuids, primaryWorksOn } = peer.peerDevice;
@@ -38,6 +39,14 @@ export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
 }
 const isOther = (device: Device, uuid: bigint): boolean =>
   uuid !== 0n && !sameUuid(uuid, currentUuidOf(device));
+
+/** Without its disk this node has followed a UUID that the disk does not know, and a disk that may have that UUID is missing. */
+export const hasSeenNewerData = ({ device, peers }: DeviceChange, side: Side): boolean =>
+  isUnknownTo(device, device.followedUuid) &&
+  peers.some(
+    ({ peerDevice, [side]: { repl, pdsk } }) =>
+      wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
+  );
 
 /** A generation that a disk was never at. */
 export function isUnknownTo({ backing }: Device, uuid: bigint): boolean {

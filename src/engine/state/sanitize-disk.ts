@@ -3,7 +3,13 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../uuid/lineage';
-import { currentUuidOf, hasLetGo, hasReconcileHold, mayReturnToUpToDate } from './data-trust';
+import {
+  currentUuidOf,
+  hasLetGo,
+  hasReconcileHold,
+  hasSeenNewerData,
+  mayReturnToUpToDate,
+} from './data-trust';
 import { isOrBecomesSyncTarget } from './derived';
 import { waitsForMarks } from './marks-within-generation';
 import { adoptDiskState, raiseDisk } from './raise-disk';
@@ -58,7 +64,8 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
   }
   const established =
     peer.old.repl < ReplicationState.Established && peer.new.repl >= ReplicationState.Established;
-  if (established && node.new.disk === DiskState.Consistent) raiseDisk(node.device, 'meta-data');
+  if (node.new.disk === DiskState.Consistent && (established || endsDoubt(node, peer)))
+    raiseDisk(node.device, 'meta-data');
   if (
     node.new.disk === DiskState.Consistent &&
     peer.old.pdsk === DiskState.Consistent &&
@@ -67,6 +74,13 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
   ) {
     raiseDisk(node.device, 'equal-peer');
   }
+}
+
+/** A diskless Primary with other data is demoted, or the last disk that could have been newer is here. */
+function endsDoubt(node: OpenDeviceChange, { link, new: { pdsk } }: OpenPeerDeviceChange): boolean {
+  const isDemoted = link.old.peerRole === Role.Primary && link.new.peerRole === Role.Secondary;
+  if (isDemoted && pdsk === DiskState.Diskless) return !mayReturnToUpToDate(node, 'old');
+  return hasSeenNewerData(node, 'old') && !hasSeenNewerData(node, 'new');
 }
 
 /**

@@ -1,13 +1,14 @@
 /**
- * The only writer of what the UUIDs do not tell about a node's data: `Device.mayBeOnCurrent`, `lastDiskUuid` and `lostDiskUuid`. Lint keeps
- * it so; node-data.ts draws the conclusions.
+ * The only writer of what the UUIDs do not tell about a node's data: `Device.mayBeOnCurrent`, `lastDiskUuid`, `lostDiskUuid` and
+ * `followedUuid`. Lint keeps it so; node-data.ts draws the conclusions.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { NO_NODES, nodeBit } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../objects';
-import { currentUuidOf } from '../state/data-trust';
+import { QUORUM_OFF } from '../options';
+import { currentUuidOf, isUnknownTo } from '../state/data-trust';
 import { mayHaveBecomeUpToDate } from '../state/lost-target';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../state/state-change';
 import { noteBasesLoaded, noteCompared } from './bitmap-basis';
@@ -28,6 +29,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
     noteUnstoredUuid(peer);
     noteCompared(node, peer);
   }
+  if (now.disk === DiskState.UpToDate) device.followedUuid = 0n;
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.lostDiskUuid =
       old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
@@ -67,6 +69,9 @@ export function noteAttached(device: Device, superblock: Superblock09): void {
       (slot.flags & PeerFlag.CONNECTED) !== 0 && slot.bitmapUuid !== 0n ? nodes | nodeBit(node) : nodes,
     NO_NODES,
   );
+  const { resource, exposedUuid } = device;
+  if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return;
+  if (isUnknownTo(device, exposedUuid)) device.followedUuid = exposedUuid;
 }
 
 export function noteDetached(device: Device, { currentUuid }: Superblock09): void {
