@@ -3,6 +3,7 @@ import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type Connection, type PeerDevice } from '../../objects';
 import { hasLetGo } from '../../state/data-trust';
+import { type PeerDeviceChange } from '../../state/state-change';
 import { settle } from './complete-write';
 import { losePart } from './lost-peer-writes';
 import { closeSentEpoch } from './transfer-log';
@@ -50,6 +51,15 @@ export function resendRequests(connection: Connection): void {
  */
 const mayAttachWithoutThem = (peer: PeerDevice): boolean =>
   peer.device.backing === undefined && hasLetGo(peer.now.pdsk) && !hasUnsent(peer);
+
+/** A disk that has taken writes as UpToDate is about to be resynced, perhaps by a node that has not got them yet. */
+export function noteNewTarget({ peerDevice, old, new: now }: PeerDeviceChange): void {
+  const { device, peerNodeId } = peerDevice;
+  const isTarget = now.pdsk === DiskState.Inconsistent || now.pdsk === DiskState.Outdated;
+  if (old.pdsk !== DiskState.UpToDate || !isTarget || device.peerDevices.length < 2) return;
+  for (let request = device.resource.io.logHead; request; request = request.next)
+    if (request.device === device) request.partialMask |= request.sentMask & bitOf(peerNodeId);
+}
 
 /** A disk that was being synced when it took the write may have got the older block since, from the host that returns without it. */
 function forgetTargets(request: WriteRequest): void {

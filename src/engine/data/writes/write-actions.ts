@@ -17,7 +17,7 @@ import {
   markUnackedForSource,
   markUnackedForTarget,
 } from './receive-writes';
-import { mayLackAcknowledged, resendRequests } from './resend-writes';
+import { mayLackAcknowledged, noteNewTarget, resendRequests } from './resend-writes';
 import { releaseRetainedWrites, restartAllWrites, reviewRetainedWrites } from './retained-writes';
 import { flushPeerAck, startNewEpoch } from './transfer-log';
 import { hasUnsent } from './undurable-writes';
@@ -38,6 +38,7 @@ function stateCommitted(change: StateChange): void {
   }
   reviewRetainedWrites(change.resource);
   for (const { device, peers } of change.devices) {
+    peers.forEach(noteNewTarget);
     for (const { peerDevice, old: before, new: after } of peers) {
       // A connect takes its time to commit: there it is what was compared.
       if (after.repl === WFBitMapT && before.repl !== WFBitMapT && before.repl !== Off)
