@@ -9,6 +9,7 @@ import { largestRequest, logicalBlockSize } from '../size/device-limits';
 import { peerDeviceOptions } from '../apply-options';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, type PeerDevice } from '../objects';
+import { isBlindVoter } from '../state/blind-voter';
 import { isInDoubt } from '../state/data-trust';
 import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../state/derived';
 import { hasMoreThanIdentifiersSay } from '../state/marks-within-generation';
@@ -148,7 +149,8 @@ function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
 export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask): void {
   const { device, connection } = peerDevice;
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
-    sendCurrentUuid(peerDevice, device.exposedUuid, weak ?? weakNodes(committedDevice(device), 'old'));
+    const exposed = isBlindVoter(device) ? 0n : device.exposedUuid;
+    sendCurrentUuid(peerDevice, exposed, weak ?? weakNodes(committedDevice(device), 'old'));
     return;
   }
   const { superblock } = device.backing;

@@ -22,6 +22,7 @@ function configuredPeer(peer: PeerDeviceChange, side: Side, slotFlags: number, l
     lost: hasNode(lost, peerDevice.peerNodeId),
     leftLast: hasNode(peerDevice.resource.leftTogether, peerDevice.peerNodeId),
     quorate: peerDevice.peerQuorate,
+    knowsNoUuid: (peerDevice.uuids?.currentUuid ?? 0n) === 0n,
   };
 }
 
@@ -36,6 +37,7 @@ function unconfiguredPeer(slotFlags: number, node: number, lost: NodeMask): Quor
     lost: hasNode(lost, node),
     leftLast: false,
     quorate: false,
+    knowsNoUuid: true,
   };
 }
 

@@ -18,6 +18,8 @@ export interface QuorumPeer {
   readonly leftLast: boolean;
   /** It announced quorum in its last state word. */
   readonly quorate: boolean;
+  /** It has named no current UUID (blind-voter.ts). */
+  readonly knowsNoUuid: boolean;
 }
 export interface QuorumInput {
   readonly quorum: QuorumSetting;
@@ -83,6 +85,17 @@ function countConnected(counts: QuorumCounts, peer: QuorumPeer, hasDisk: boolean
   }
 }
 
+/** Stricter than engine.md 3.1. */
+function votesBlindly({ quorumNow, peers }: QuorumInput, peer: QuorumPeer): boolean {
+  if (quorumNow || peer.pdsk !== DiskState.Diskless || peer.intentionalDiskless || !peer.knowsNoUuid)
+    return false;
+  const others = peers.filter((other) => other !== peer);
+  return (
+    others.every(({ intentionalDiskless }) => intentionalDiskless) &&
+    others.some(({ tiebreaker, connected }) => tiebreaker && !connected)
+  );
+}
+
 /** Engine.md 3.1. */
 export function countVoters(input: QuorumInput): QuorumCounts {
   const counts = emptyCounts();
@@ -94,8 +107,9 @@ export function countVoters(input: QuorumInput): QuorumCounts {
   for (const peer of input.peers) {
     if (!peer.allowRemoteRead) continue;
     if (peer.intentionalDiskless && !peer.tiebreaker) continue;
-    if (peer.connected) countConnected(counts, peer, hasDisk);
-    else countAbsent(counts, peer);
+    if (!peer.connected) countAbsent(counts, peer);
+    else if (votesBlindly(input, peer)) counts.unknown++;
+    else countConnected(counts, peer, hasDisk);
   }
   return counts;
 }

@@ -12,6 +12,7 @@ const peer = (given: Partial<QuorumPeer>): QuorumPeer => ({
   lost: false,
   leftLast: false,
   quorate: false,
+  knowsNoUuid: false,
   ...given,
 });
 const upToDate = peer({ connected: true, pdsk: DiskState.UpToDate });
@@ -22,6 +23,8 @@ const quorumless = peer({ lost: true });
 const client = peer({ connected: true, pdsk: DiskState.Diskless, intentionalDiskless: true });
 const absentClient = peer({ intentionalDiskless: true });
 const detached = peer({ connected: true, pdsk: DiskState.Diskless });
+
+const blind = peer({ ...detached, knowsNoUuid: true });
 
 const input = (peers: readonly QuorumPeer[], given: Partial<QuorumInput> = {}): QuorumInput => ({
   quorum: QUORUM_MAJORITY,
@@ -84,6 +87,11 @@ describe('quorum', () => {
       true,
     ],
     ['tiebreaker client grants none', [absent, client], { quorumNow: false }, false],
+    ['a node without disk and UUID, beside the tiebreaker', [blind, client], { quorumNow: false }, true],
+    ['such a node without the tiebreaker', [blind, absentClient], { quorumNow: false }, false],
+    ['such a node keeps quorum', [blind, absentClient], {}, true],
+    ['such a node votes among three disks', [blind, absent], { quorumNow: false }, true],
+    ['a detached peer that knows the UUID', [detached, absentClient], { quorumNow: false }, true],
     ['the client is away too', [absent, absentClient], {}, false],
     ['one of two clients is no majority of clients', [absent, client, absentClient], {}, false],
     ['a client that may not break ties', [absent, peer({ ...client, tiebreaker: false })], {}, false],
