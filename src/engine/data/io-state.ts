@@ -1,4 +1,5 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
+import { type WatchedDisk } from './disk/disk-watch';
 import { RequestDepth } from './request-depth';
 import { type IoWaiter } from '../application-io';
 import { type PeerDevice } from '../objects';
@@ -130,6 +131,10 @@ export class DeviceIo {
   /** Position in the stream of writes of the last one that was answered, and of the last one that was sent again. */
   answeredUpTo = 0;
   repeatedUpTo = 0;
+  /** The disk that took the last completed write, and its `flushMark` then (writes/own-cache.ts). */
+  cachedOn: WatchedDisk | undefined;
+  cachedMark = 0;
+  failsNextFlush = false;
   /** Answered writes that are to be sent again when a peer is back, oldest first (unsafe-writes.ts). */
   readonly unsafe: WriteRequest[] = [];
   /** Their number, and that of those which were sent again and are not durable yet. New requests wait. */

@@ -94,7 +94,8 @@ export function takeBackOnAttach(device: Device): void {
   const reports = device.peerDevices.flatMap(({ now, uuids }) =>
     now.repl > ReplicationState.Off && now.pdsk >= DiskState.Inconsistent ? (uuids ?? []) : [],
   );
-  const isKnown = (uuid: bigint): boolean => reports.some((report) => relationTo(report, uuid) !== 'unknown');
+  const isKnown = (uuid: bigint): boolean =>
+    sameUuid(uuid, device.exposedUuid) || reports.some((report) => relationTo(report, uuid) !== 'unknown');
   if (sameUuid(predecessor, device.exposedUuid) || (isKnown(predecessor) && !isKnown(currentUuidOf(device))))
     takeBackOnDisk(device);
 }

@@ -22,7 +22,7 @@ function resourceOptions(cluster: Cluster): string[] {
     'quorum majority;',
     ...(diskfulNodes(cluster).length < 3
       ? [
-          '# Three overlapping faults can lose writes that only one disk had. The next option',
+          '# Four overlapping faults can lose writes that only one disk had. The next option',
           '# prevents that, but stops I/O while either disk is missing: there is no fail-over.',
           '# quorum-minimum-redundancy 2;',
         ]

@@ -127,6 +127,8 @@ export class WatchedDisk implements Omit<Disk, 'abandon'> {
   /** Flushes that were asked for so far. */
   flushMark = 0;
   private flushedMark = 0;
+  /** What that flush has dropped no later one brings back. */
+  private hasFailedFlush = false;
 
   constructor(
     readonly port: Disk,
@@ -171,7 +173,8 @@ export class WatchedDisk implements Omit<Disk, 'abandon'> {
     const mark = ++this.flushMark;
     const watched = this.watch.begin({
       onDiskDone: (error) => {
-        if (error === 0) this.flushedMark = Math.max(this.flushedMark, mark);
+        this.hasFailedFlush ||= error !== 0;
+        if (!this.hasFailedFlush) this.flushedMark = Math.max(this.flushedMark, mark);
         waiter.onDiskDone(error);
       },
     });

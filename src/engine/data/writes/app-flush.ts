@@ -7,6 +7,7 @@ import { DiskState, Role } from '../../../control/contract/states';
 import { type IoWaiter } from '../../application-io';
 import { type Device, type PeerDevice } from '../../objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
+import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { type BackingDevice } from '../disk/backing-device';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { isConnected } from '../packet-sender';
@@ -15,6 +16,7 @@ import { hasLeftUndurable } from './undurable-writes';
 import { type WaitingFlush } from './waiting-flushes';
 import { askForNewUuid } from './admit-write';
 import { isBlocked } from './may-write';
+import { mayHaveLostCache } from './own-cache';
 
 export class AppFlush implements WaitingFlush, Task {
   /** Position in the stream of writes: what was answered lies before it, but for what is sent again since. */
@@ -46,6 +48,8 @@ export class AppFlush implements WaitingFlush, Task {
     const outcome = this.answered ? undefined : this.outcome();
     if (outcome === undefined) return;
     const { resource } = this.device;
+    // Now a promise rests on the peers alone: the disk that has failed is not current any more.
+    if (outcome === 0 && mayHaveLostCache(this.device)) noteCompletedWrite(this.device, false);
     this.answered = true;
     this.error = outcome;
     resource.io.flushes.splice(resource.io.flushes.indexOf(this), 1);
@@ -53,13 +57,14 @@ export class AppFlush implements WaitingFlush, Task {
   }
   /** As a task: answers the application. */
   run(): void {
+    if (this.error !== 0) this.device.io.failsNextFlush = false;
     this.waiter.onIoDone(this.error);
   }
 
   /** 0 or an errno; undefined: not yet. */
   private outcome(): ErrnoCode | undefined {
     const { device } = this;
-    if (device.cachedErrIo) return Errno.EIO;
+    if (device.cachedErrIo || device.io.failsNextFlush) return Errno.EIO;
     if (isBlocked(device) || this.awaitsGeneration()) return undefined;
     const backing = device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;
     if (backing !== undefined) {
@@ -79,7 +84,7 @@ export class AppFlush implements WaitingFlush, Task {
    */
   private awaitsGeneration(): boolean {
     const { device } = this;
-    if (device.newCurrentUuidOwed && hasLeftUndurable(device, this.upTo)) {
+    if (device.newCurrentUuidOwed && (hasLeftUndurable(device, this.upTo) || mayHaveLostCache(device))) {
       askForNewUuid(device);
       return true;
     }

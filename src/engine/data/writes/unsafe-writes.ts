@@ -8,6 +8,7 @@ import { type Connection, type Device } from '../../objects';
 import { logLine } from '../../state/object-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { giveBack, pooledCopy } from '../disk/buffer-pool';
+import { noteCachedWrite } from './own-cache';
 import { type WriteRequest } from './write-request';
 
 /** Bytes that a resource keeps. What is beyond is answered when it is durable. */
@@ -27,6 +28,7 @@ export function awaitsRoom(request: WriteRequest): boolean {
 /** The application is about to be answered, and may use its buffer for something else. */
 export function keepData(request: WriteRequest): void {
   noteCompletedWrite(request.device, request.localOk);
+  noteCachedWrite(request);
   if (request.barrierMask === 0 || isOnOurDisk(request)) return;
   request.keeps = true;
   if (request.repeats) return;

@@ -9,6 +9,7 @@ import { repeatUnsafe } from './admit-write';
 import { answerConfirmed, answerWithheld, giveUpConfirmation } from './complete-write';
 import { beginUnconfirmedGeneration } from './confirm-generation';
 import { drainWrites } from './drain-writes';
+import { followOwnCache } from './own-cache';
 import { followFlushes } from './flush-requests';
 import { hasUnansweredWrites, hasWritesInLog, loseRequests, markUnackedOutOfSync } from './lost-peer-writes';
 import {
@@ -30,6 +31,7 @@ const waitsForBitmap = (repl: ReplicationState): boolean =>
 function stateCommitted(change: StateChange): void {
   const { Off, WFBitMapT } = ReplicationState;
   for (const { device } of change.devices) forgetReadLease(device);
+  change.devices.forEach(followOwnCache);
   for (const { connection } of change.links) {
     const { io } = connection;
     if (io.cancelDue) loseRequests(connection);
