@@ -64,8 +64,9 @@ export class AppFlush implements WaitingFlush, Task {
   /** 0 or an errno; undefined: not yet. */
   private outcome(): ErrnoCode | undefined {
     const { device } = this;
-    if (device.cachedErrIo || device.io.failsNextFlush) return Errno.EIO;
+    if (device.cachedErrIo) return Errno.EIO;
     if (isBlocked(device) || this.awaitsGeneration()) return undefined;
+    if (device.io.failsNextFlush) return Errno.EIO;
     const backing = device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;
     if (backing !== undefined) {
       if (this.local?.backing !== backing) this.local = new LocalFlush(device, backing, this);

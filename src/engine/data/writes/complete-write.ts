@@ -120,7 +120,15 @@ function isOnDisk(request: WriteRequest): boolean {
 
 /** No resync brings a diskless Primary's write to a disk that has returned with the same current UUID while the write was waiting. */
 const missesReturnedDisk = ({ device, backing, sentMask, okMask }: WriteRequest): boolean =>
-  backing === undefined && hasUpToDatePeerBesides(device, sentMask | okMask);
+  (backing === undefined || backing !== writableBacking(device)) &&
+  hasUpToDatePeerBesides(device, okMask | (sentMask & failingDisks(device)));
+
+/** They have refused a write, and are about to say that they have lost their disk. */
+const failingDisks = ({ peerDevices }: Device): number =>
+  peerDevices.reduce(
+    (nodes, { gotNegAck, peerNodeId }) => (gotNegAck ? nodes | bitOf(peerNodeId) : nodes),
+    0,
+  );
 
 const hasUpToDatePeerBesides = ({ peerDevices }: Device, nodes: number): boolean =>
   peerDevices.some(

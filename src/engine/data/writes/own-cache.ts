@@ -6,6 +6,7 @@ import { DiskState, Role } from '../../../control/contract/states';
 import { type Device } from '../../objects';
 import { logLine } from '../../state/object-log';
 import { type DeviceChange } from '../../state/state-change';
+import { sameUuid } from '../../uuid/lineage';
 import { writableBacking } from './may-write';
 import { type WriteRequest } from './write-request';
 
@@ -22,21 +23,26 @@ export function mayHaveLostCache(device: Device): boolean {
   return !cachedOn.isFlushedSince(cachedMark);
 }
 
-/** After every change of state. A disk that returns beside an UpToDate peer gets these blocks from there, by the activity log. */
+/** A peer was lost with completed writes in its cache, and others may have taken its data for ours since. */
+const mayPeersLackWrites = ({ peerDevices, exposedUuid }: Device): boolean =>
+  peerDevices.some(({ io }) => io.undurableOf !== 0n && sameUuid(io.undurableOf, exposedUuid));
+
+/** After every change of state. With an UpToDate peer nothing is in doubt: it has all completed writes, and resyncs the disk. */
 export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
   const { io, resource } = device;
-  if (resource.now.role !== Role.Primary) io.failsNextFlush = false;
-  const isAttached = old.disk < DiskState.Inconsistent && now.disk >= DiskState.Inconsistent;
-  const isDetachedInOrder = old.disk === DiskState.Detaching && device.backing?.aborted === false;
-  const isServed = peers.some((peer) => peer.new.pdsk === DiskState.UpToDate);
-  if (isAttached && !isServed && resource.now.role === Role.Primary && mayHaveLostCache(device)) {
-    logLine(device, 'error', 'The disk failed with writes that were not flushed: the next flush fails.');
-    io.failsNextFlush = true;
-  }
-  if (
-    isAttached ||
-    (isDetachedInOrder && now.disk === DiskState.Diskless) ||
-    resource.now.role !== Role.Primary
-  )
+  if (resource.now.role !== Role.Primary) {
+    io.failsNextFlush = false;
     io.cachedOn = undefined;
+    return;
+  }
+  const isAttached = old.disk < DiskState.Inconsistent && now.disk >= DiskState.Inconsistent;
+  const isGone =
+    (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
+  if (isGone && device.backing?.aborted === false) io.cachedOn = undefined;
+  if ((isAttached || isGone) && !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate)) {
+    io.failsNextFlush = mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device));
+    if (io.failsNextFlush)
+      logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
+  }
+  if (isAttached) io.cachedOn = undefined;
 }
