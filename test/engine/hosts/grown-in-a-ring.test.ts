@@ -39,7 +39,8 @@ test.each([5, 8])('all of them get in sync (seed %d)', (seed) => {
 
   const standsAlone = (one: TestHost, two: TestHost): boolean =>
     one.engine.resources.get('r0')?.connectionTo(two.nodeId)?.now.cstate === 0;
-  for (let tries = 0; tries < 12 && !world.runUntil(inSync, 10_000); tries++)
+  // At 50 KiB/s the resync of z alone takes up to 200 s.
+  for (let tries = 0; tries < 30 && !world.runUntil(inSync, 10_000); tries++)
     for (const [one, two] of pairs) if (standsAlone(one, two)) one.connect(two);
   expect(inSync()).toBe(true);
   expect(hosts.map(sizeOf)).toEqual(hosts.map(() => sizeOf(y)));
