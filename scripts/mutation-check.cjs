@@ -54,8 +54,8 @@ const mutations = [
   {
     name: 'mark-cleared-before-the-bitmap',
     file: 'data/disk/superblock-writer.ts',
-    find: 'if (!clearsMark) this.write(waiters);',
-    replace: 'if (!clearsMark || clearsMark) this.write(waiters);',
+    find: 'const isBitmapFirst = clearsMark || this.waitsForBitmap;',
+    replace: 'const isBitmapFirst = this.waitsForBitmap;',
   },
   {
     name: 'stale-read-of-a-target',
