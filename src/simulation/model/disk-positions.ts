@@ -232,13 +232,14 @@ export class DiskPositions {
   }
   /**
    * A disk whose data are not consistent takes those of whom it meets, be they older (engine.md 5.8): it is bound to
-   * nothing any more, as long as another one has what it had.
+   * nothing any more, as long as another one has what it had, or is the crashed Primary that lost it unflushed.
    */
   inconsistent(node: string): void {
     const { current } = this.disk(node);
     if (samePosition(current, this.history.root)) return;
     for (const [name, disk] of this.disks) {
-      if (name === node || !isAncestor(current, disk.current)) continue;
+      const held = disk.crashedFor.has(node) ? disk.possible : disk.current;
+      if (name === node || !isAncestor(current, held)) continue;
       this.invalidated(node);
       return;
     }
