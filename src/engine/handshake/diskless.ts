@@ -90,7 +90,7 @@ export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskSta
   return hasEquivalentUuid(peerDevice, uuids.currentUuid) && servesForExposed(peerDevice, uuids.currentUuid);
 }
 
-/** A Primary without any data meets a disk that has gone on from its UUID. That disk cannot become UpToDate while we are Primary. */
+/** A Primary without any data meets a disk with a newer current UUID. That disk cannot become UpToDate while we are Primary. */
 export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, uuids } = peerDevice;
   if (resource.now.role !== Role.Primary || !hasLetGo(device.now.disk) || device.cachedDataAccessible)

@@ -87,7 +87,7 @@ function storePredecessor(device: Device, predecessor: bigint): void {
   if (slot !== undefined) slot.bitmapUuid = withoutPrimaryBit(predecessor ^ currentUuidOf(device));
 }
 
-/** The disk that is being attached had stored one when it failed, and this device or its peers have gone on from its predecessor. */
+/** The disk that is being attached had stored one when it failed, and this device or its peers know only its predecessor. */
 export function takeBackOnAttach(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;

@@ -46,7 +46,7 @@ export function resendRequests(connection: Connection): void {
 }
 
 /**
- * Its disk is gone, and may return with our current UUID before I/O resumes: the writes are made again then. Once a write has gone on
+ * Its disk is gone, and may return with our current UUID before I/O resumes: the writes are made again then. Once a write has completed
  * without that disk a new UUID tells that it is behind, and a repeated write could undo a later one.
  */
 const mayAttachWithoutThem = (peer: PeerDevice): boolean =>
