@@ -32,14 +32,21 @@ const firstBytes = async (host: string, count: number): Promise<readonly (number
   await client.close();
   return Array.from({ length: count }, (_, index) => bytes[index * 4096]);
 };
+const logOf = (host: string): Promise<string> =>
+  user.must('exec', host, '--', 'sh', '-c', 'cat "$UDRBD_RUN_DIR/drbdd.log"');
 const well = ['disk=UpToDate', 'replication=Established'];
 
-test('a link is cut: both ends find silence, quorum holds, and it heals', async () => {
+test('a link is cut: both ends notice, quorum holds, and it heals', async () => {
   expect(await user.lab('status', '--check')).toEqual({ code: 0, text: '' });
   await user.must('cut', 'alpha', 'beta');
   await user.until('alpha.beta.connection=Connecting', 'beta.alpha.connection=Connecting');
-  const log = await user.must('exec', 'alpha', '--', 'sh', '-c', 'cat "$UDRBD_RUN_DIR/drbdd.log"');
-  expect(log).toMatch(/r0 beta: PingAck did not arrive in time/);
+  // Both pings run out at about the same time. The slower node may hear of the loss by way of gamma first.
+  const logs = (await logOf('alpha')) + (await logOf('beta'));
+  const causes = logs.match(
+    /r0 (alpha|beta): (PingAck did not arrive in time|The peer reaches us only by way)/g,
+  );
+  expect(causes).toEqual([expect.stringMatching(/^r0 beta/), expect.stringMatching(/^r0 alpha/)]);
+  expect(causes).toContainEqual(expect.stringMatching(/PingAck/));
   const { code, text } = await user.lab('status', '--check');
   expect(`${code} ${text}`).toMatch(
     /^1 [^]*alpha: connection is Connecting\n[^]*alpha -> beta: cut\nbeta -> alpha: cut\n$/,
@@ -109,8 +116,7 @@ test('power is lost, and with it what was written and not flushed', async () => 
 test('peers miss a host that loses its power, and one that is killed', async () => {
   await user.must('power-off', 'gamma');
   await user.until('alpha.gamma.connection=Connecting');
-  const log = await user.must('exec', 'alpha', '--', 'sh', '-c', 'cat "$UDRBD_RUN_DIR/drbdd.log"');
-  expect(log).toMatch(/r0 gamma: PingAck did not arrive in time/);
+  expect(await logOf('alpha')).toMatch(/r0 gamma: PingAck did not arrive in time/);
   await user.must('start', 'gamma');
   await user.until(...well);
   await user.must('kill', 'gamma');
