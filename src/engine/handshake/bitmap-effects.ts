@@ -4,7 +4,7 @@ import { type PeerDevice } from '../objects';
 import { isSync } from '../state/derived';
 import { logLine } from '../state/object-log';
 import { unusedBitmapIndex } from '../uuid/day-zero';
-import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { setBitmapUuid, setBitmapUuidWithHistory, slotOf, superblockOf } from '../uuid/generation';
 import { slotsOfGeneration } from '../uuid/slots-of-generation';
 import { type Strategy } from './strategy';
 
@@ -47,6 +47,9 @@ export function prepareBitmap(
         );
         dataActions.setSlot(device, bitmapSlot);
       }
+      // Without a bitmap UUID we would tell third nodes that the peer has our current UUID.
+      if (slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid === 0n)
+        setBitmapUuid(device, peerDevice.peerNodeId, current.peer);
       break;
     }
     case 'clear-bitmap':

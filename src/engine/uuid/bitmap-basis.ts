@@ -11,7 +11,8 @@ import { hasNode, NO_NODES, nodeBit } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
 import { type DeviceChange, type PeerDeviceChange } from '../state/state-change';
 import { markDirty, slotOf, superblockOf } from './generation';
-import { type Lineage, relationTo, sameUuid } from './lineage';
+import { type Lineage, relationTo } from './lineage';
+import { isOlder } from './node-data';
 import { type PeerUuids } from './peer-uuids';
 
 export const hasBasis = ({ backing }: Device, node: number): boolean => backing?.bases[node] !== undefined;
@@ -68,18 +69,26 @@ export function noteReportedBasis(peer: PeerDevice, received: PeerUuids): void {
 export function noteHeldBlocks(device: Device, node: number, uuid = presentBasis(device)): void {
   const basis = device.backing?.bases[node];
   if (basis === undefined || isSameBasis(basis, uuid)) return;
-  if (isBeingSynced(device, node)) device.servedAsTarget |= nodeBit(node);
+  if (mayKeepItsUuid(device, node)) device.servedAsTarget |= nodeBit(node);
   else noteCaughtUp(device, node);
 }
 
-/** It keeps its UUID until its resync ends. Then it reports the next one, or a third node does so for it. */
-function isBeingSynced(device: Device, node: number): boolean {
+/**
+ * A disk that is not UpToDate gets blocks and yet keeps its UUID until its resync ends. Then it reports the next one, or a third node does so
+ * for it.
+ */
+function mayKeepItsUuid(device: Device, node: number): boolean {
   const peer = device.peerDeviceOf(node);
-  if (peer !== undefined && areCompared(device.now.disk, peer.now))
-    return peer.reportedDisk !== DiskState.UpToDate;
-  const superblock = superblockOf(device);
-  const { bitmapUuid } = slotOf(superblock, node);
-  return bitmapUuid !== 0n && !sameUuid(bitmapUuid, superblock.currentUuid);
+  if (peer !== undefined && peer.reportedDisk !== DiskState.UpToDate) return true;
+  if (peer !== undefined && areCompared(device.now.disk, peer.now)) return false;
+  return isBehind(superblockOf(device), node) || hasNode(device.servedAsTarget, node);
+}
+const isBehind = (superblock: Superblock09, node: number): boolean =>
+  isOlder(slotOf(superblock, node).bitmapUuid, superblock.currentUuid);
+
+/** The bitmap UUID of `node` is about to move on, since the Primary has sent it a new current UUID. If it is behind it will not take that. */
+export function noteSentNewUuid(device: Device, node: number): void {
+  if (isBehind(superblockOf(device), node)) device.servedAsTarget |= nodeBit(node);
 }
 
 /** The bits for `node` are cleared or replaced, since a third node says that it has a later UUID. */

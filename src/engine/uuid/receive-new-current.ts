@@ -8,6 +8,7 @@ import { isSyncSource, isSyncTarget } from '../state/derived';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { hex16, logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
+import { noteSentNewUuid } from './bitmap-basis';
 import {
   pushHistory,
   pushHistoryOf,
@@ -52,6 +53,7 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
     if (node === device.resource.nodeId || hasNode(weak, node)) continue;
     const slot = slotOf(superblock, node);
     if (slot.bitmapUuid === 0n || (slot.flags & PeerFlag.HAVE_BITMAP) === 0) continue;
+    noteSentNewUuid(device, node);
     setBitmapUuidWithHistory(device, node, uuid);
   }
   // What is marked between us is yet to be brought over.
