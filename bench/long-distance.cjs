@@ -2,12 +2,13 @@
 /*
  * The figures of docs/long-distance.md:
  *   node bench/long-distance.cjs [--only CASE,...] [--plugins lz4,zstd,...] [--tls FOLDER] [--disk FOLDER]
- *     [--flush] [--rounds NUMBER] [--rest SECONDS]
+ *     [--device] [--flush] [--rounds NUMBER] [--rest SECONDS]
  * An ext4 image of 96 MiB, with C headers and programs, is written under protocol A over a link of 20 Mbit/s and 50 ms each way.
  * direct, pull-ahead, proxy, proxy+pull-ahead: speed of the burst against that without a peer, seconds until the peer's disk has it,
  * and the processor time of each process during the burst (medians). Each round writes the image to a second Primary, which has no
  * peer, and then to the first; a rest comes before each write, and with --flush a flush ends it.
- * The hosts' disks are in memory, or with --disk in that folder of a real disk.
+ * The hosts' disks are in memory, or with --disk in that folder of a real disk. The writer is nbdcopy, with many requests at a time,
+ * or with --device (root) dd, which writes 1 MiB at a time to /dev/drbd0.
  * pipe: the image through `zstd -3` over the same link.
  * fast: MiB/s and peak memory of a pair of proxies on the loopback device, between stand-ins for DRBD. FOLDER has their certificates,
  * for the address 127.0.0.1. Needs mkfs.ext4, nbdcopy and zstd.
@@ -30,6 +31,7 @@ const {
   plugins = 'lz4,zstd',
   tls,
   disk: diskFolder,
+  device,
   flush,
   rounds = '15',
   rest = '0.6',
@@ -39,6 +41,7 @@ const {
     plugins: text,
     tls: text,
     disk: text,
+    device: { type: 'boolean' },
     flush: { type: 'boolean' },
     rounds: text,
     rest: text,
@@ -86,7 +89,7 @@ async function untilDiskHolds(disk, bytes) {
 function processorTimes(directory) {
   const read = (file) => fs.readFileSync(file, 'latin1');
   const [user, system] = read('/proc/self/stat').split(' ').slice(15, 17);
-  const times = { nbdcopy: 10 * (Number(user) + Number(system)) };
+  const times = { writer: 10 * (Number(user) + Number(system)) };
   for (const host of ['alpha', 'beta'])
     for (const name of ['drbdd', 'drbd-proxy']) {
       const pidFile = path.join(directory, host, `run/${name}.pid`);
@@ -115,7 +118,7 @@ class Lab {
 
   up(flags, options) {
     const optionFlags = ['protocol=A', ...options].flatMap((one) => ['--option', one]);
-    this.command('up', '--size', '128M', ...flags, ...optionFlags);
+    this.command('up', '--size', '128M', ...(device ? ['--block-devices'] : []), ...flags, ...optionFlags);
     // Without proxies the daemons themselves have to slow the link down, which makes their disks slower too.
     if (flags.includes('--proxy')) withPlainDaemons(this.directory, ['alpha', 'beta'], this.exec);
     this.exec('alpha', 'drbdadm', 'primary', 'r0');
@@ -123,11 +126,17 @@ class Lab {
   down() {
     if (fs.existsSync(this.directory)) this.command('down');
   }
+  writer(file) {
+    const alpha = path.join(this.directory, 'alpha');
+    const [socket, node] = [`nbd+unix:///?socket=${alpha}/run/drbd0.sock`, `of=${alpha}/dev/drbd0`];
+    if (device)
+      return ['dd', [`if=${file}`, node, 'bs=1M', 'oflag=direct', `conv=nocreat${flush ? ',fsync' : ''}`]];
+    return ['nbdcopy', ['--no-extents', '-S', '0', '-C', '1', ...(flush ? ['--flush'] : []), file, socket]];
+  }
   write(file) {
-    const target = `nbd+unix:///?socket=${this.directory}/alpha/run/drbd0.sock`;
     const before = processorTimes(this.directory);
     const began = performance.now();
-    run('nbdcopy', ['--no-extents', '-S', '0', '-C', '1', ...(flush ? ['--flush'] : []), file, target]);
+    run(...this.writer(file));
     const [seconds, times] = [secondsSince(began), processorTimes(this.directory)];
     for (const name of Object.keys(times)) times[name] -= before[name];
     return { began, seconds, times };

@@ -160,6 +160,8 @@ export interface SocketOptions {
   readonly rcvbufSize: number;
   /** False: what an input writes leaves before the next input is handled. */
   readonly tcpCork: boolean;
+  /** Under A no write waits for the peer, so the local disk may start first. */
+  readonly protocol?: 'A' | 'B' | 'C';
 }
 /** One TCP connection. Writes of one turn leave together. */
 export interface ByteStream {

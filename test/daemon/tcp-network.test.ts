@@ -178,6 +178,27 @@ describe('a stream', () => {
     expect(seen).toBe(waiting);
     close();
   });
+  test.each([
+    ['A', 4096],
+    ['C', 0],
+  ] as const)(
+    'under protocol %s, %d bytes still wait when the disk starts, and none when it is done',
+    async (protocol, waiting) => {
+      const { one, two, close } = await pair();
+      const received = receive(two);
+      one.tune?.({ sndbufSize: 0, rcvbufSize: 0, tcpCork: true, protocol });
+      const seen: number[] = [];
+      const look = (): number => seen.push(one.queuedBytes);
+      queue.input(() => {
+        one.write(Buffer.alloc(4096));
+        queue.afterWriters({ endRound: look });
+        queue.later(look);
+      });
+      await received.wait(() => received.bytes.length === 4096);
+      expect(seen).toEqual([waiting, 0]);
+      close();
+    },
+  );
   describe('shared bytes that the network did not take', () => {
     const MIB = 1 << 20;
     /** Slabs of one user each, with a megabyte of their number in them. */

@@ -3,7 +3,8 @@
  * tasks run after the input that asked for them and before the next (ports.ts). A turn goes on until nothing is left:
  * inputs, then what was written to the network (it leaves together), then the disk operations that were asked for,
  * whose completions are inputs again. Sending before the local write overlaps the peer's work with ours. What is too small
- * for that leaves at the end of the turn, in one packet with what follows.
+ * for that leaves at the end of the turn, in one packet with what follows. Where no write waits for the peer, the disk starts
+ * first and works while we send.
  */
 import { performance } from 'node:perf_hooks';
 import { type Scheduler, type Task, type TimerHandle, type TimerWaiter } from '../../engine/ports';
@@ -80,6 +81,7 @@ export class InputQueue implements Scheduler {
   private waiting: (() => void)[] = [];
   private writers: RoundEnd[] = [];
   private disks: RoundEnd[] = [];
+  private lateWriters: RoundEnd[] = [];
   private lastWriters: RoundEnd[] = [];
   private readonly spin = new EventLoopSpin(() => clock.now());
   private running = false;
@@ -148,6 +150,11 @@ export class InputQueue implements Scheduler {
     this.writers.push(writer);
     if (!this.running) this.continueLater();
   }
+  /** As `afterInputs`, but when the disk operations of this round have started. */
+  afterDisks(writer: RoundEnd): void {
+    this.lateWriters.push(writer);
+    if (!this.running) this.continueLater();
+  }
   /** `writer` has a few bytes to send: called once when nothing else is left in this turn. */
   afterTurn(writer: RoundEnd): void {
     this.lastWriters.push(writer);
@@ -168,9 +175,8 @@ export class InputQueue implements Scheduler {
     });
   }
   private get idle(): boolean {
-    return (
-      this.inputs.length === 0 && this.taskCount === 0 && this.writers.length === 0 && this.disks.length === 0
-    );
+    const { inputs, taskCount, writers, disks, lateWriters } = this;
+    return inputs.length + taskCount + writers.length + disks.length + lateWriters.length === 0;
   }
   private run(): void {
     const began = clock.now();
@@ -181,12 +187,7 @@ export class InputQueue implements Scheduler {
       while (!this.idle) {
         const { inputs } = this;
         this.runInputs();
-        const { writers } = this;
-        if (writers.length > 0) this.writers = [];
-        for (const writer of writers) writer.endRound();
-        const { disks } = this;
-        if (disks.length > 0) this.disks = [];
-        for (const disk of disks) disk.endRound();
+        this.endRound();
         const now = clock.now();
         if (now - this.roundBegan > WORTH_A_NAME) this.longTurns?.did(namesOf(inputs), now - this.roundBegan);
         this.roundBegan = now;
@@ -202,6 +203,17 @@ export class InputQueue implements Scheduler {
       return;
     }
     if (!this.idle) this.continueLater();
+  }
+  private endRound(): void {
+    const { writers } = this;
+    if (writers.length > 0) this.writers = [];
+    for (const writer of writers) writer.endRound();
+    const { disks } = this;
+    if (disks.length > 0) this.disks = [];
+    for (const disk of disks) disk.endRound();
+    const { lateWriters } = this;
+    if (lateWriters.length > 0) this.lateWriters = [];
+    for (const writer of lateWriters) writer.endRound();
   }
   private runInputs(): void {
     this.runTasks();

@@ -79,6 +79,7 @@ export class TcpStream implements ByteStream, RoundEnd {
   private readonly socket: net.Socket;
   private readonly memory: ReceiveMemory;
   private corks = true;
+  private isDiskFirst = false;
   private arrived = 0;
   private reading = false;
 
@@ -135,6 +136,7 @@ export class TcpStream implements ByteStream, RoundEnd {
   }
   tune(options: SocketOptions): readonly string[] {
     this.corks = options.tcpCork;
+    this.isDiskFirst = options.protocol === 'A';
     return this.socket.destroyed ? [] : setBuffers(this.descriptor, options);
   }
   setReceiver(receiver: StreamReceiver): void {
@@ -174,8 +176,9 @@ export class TcpStream implements ByteStream, RoundEnd {
     if (this.held >= URGENT || !this.corks) {
       if (this.urgent) return;
       this.urgent = this.asked = true;
-      if (this.corks) this.queue.afterInputs(this);
-      else this.queue.soon(this.uncorked);
+      if (!this.corks) this.queue.soon(this.uncorked);
+      else if (this.isDiskFirst) this.queue.afterDisks(this);
+      else this.queue.afterInputs(this);
     } else if (!this.asked) {
       this.asked = true;
       this.queue.afterTurn(this);
