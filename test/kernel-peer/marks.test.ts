@@ -1,6 +1,7 @@
 /** A kernel DRBD 9 and we are of one generation, and blocks are marked: they are brought over, though a kernel forgets such marks. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { BASIS_TAG } from '../../src/metadata/superblock-flags';
 import { until } from '../until';
 import { onKernel } from './kernel-host';
 import { Pair } from './pair';
@@ -61,6 +62,24 @@ for (const primary of ['nobody', 'the kernel'])
     await untilSame();
     expect(pair.ours.log()).toContain('Peer has marked 3 blocks for us');
   });
+
+kernel.test("a kernel attaches a disk that has udrbd's hash in its peer flags, and keeps it", async () => {
+  const meta = 'drbdmeta --force 0 v09 /dev/vda internal';
+  const flagsOfOurSlot = `${meta} dump-md | sed -n '/^peer.0/,/}/s/.*flags 0x\\(.*\\);/\\1/p'`;
+  const down = `drbdsetup down r0; ${meta} apply-al`;
+  await pair.ready();
+  await pair.kernel.sh(`${down}
+    ${meta} dump-md | sed '/^peer.0/,/}/s/flags 0x.*;/flags 0x7fff0010;/' >/tmp/dump
+    ${meta} restore-md /tmp/dump`);
+  await pair.ours.setup('primary', 'r0');
+  await pair.ours.write([7]);
+  await pair.kernelUp();
+  await pair.untilConnected();
+  await untilSame();
+  expect(pair.ours.log()).toContain('will sync 4 KB');
+  await pair.kernel.sh(down);
+  expect(parseInt(await pair.kernel.sh(flagsOfOurSlot), 16) & BASIS_TAG).toBe(BASIS_TAG);
+});
 
 async function forgetOurMarks(): Promise<void> {
   const { ours, directory } = pair;
