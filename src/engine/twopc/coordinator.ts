@@ -1,7 +1,7 @@
 /** The side of a two-phase commit that wants the change (engine.md 7.2). */
 import { ErrorCode, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
-import { complement, hasNode, NO_NODES, nodeBit, nodesIn, type NodeMask } from '../node-mask';
+import { ConnectionState, Role } from '../../control/contract/states';
+import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../objects';
 import { lostSincePrepare } from '../state/far-primaries';
 import { logLine } from '../state/object-log';
@@ -10,7 +10,9 @@ import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view
 import { changeState } from '../state/transaction';
 import { type ChangeWord, changedField, describeChange, EMPTY_CHANGE } from './change-words';
 import { isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
-import { misses, roomOnDetachedDisks } from '../size/device-size';
+import { checkPrimaries } from './check-primaries';
+import { ownTurn, restAfterConnect } from './connect-turns';
+import { largestSize } from './largest-size';
 import { type ClusterChange, isClusterWide, localLast, type ResizePlan } from './cluster-change';
 import {
   anyVote,
@@ -20,7 +22,7 @@ import {
   type Vote,
   type Votes,
 } from './twopc-state';
-import { DDS, type PacketOf } from '../../wire/packets';
+import { type PacketOf } from '../../wire/packets';
 import { TWOPC_FLAG } from '../../wire/twopc';
 import { whenStateChanges } from '../state/waiters';
 
@@ -35,31 +37,6 @@ export function changeClusterWide(resource: Resource, change: ClusterChange, don
   const { twopc } = resource;
   twopc.queue.push(new LocalTransaction(resource, change, done));
   if (twopc.local === undefined) startNext(resource);
-}
-
-/** Milliseconds in which all others have heard how a change ended. */
-const TO_BE_HEARD = 5;
-/**
- * Milliseconds that a node lets go by before it connects where others may want to, too: the one with the lowest id is heard by all others
- * before these begin. Hosts that start together would otherwise be in each other's way at each of hundreds of connects.
- */
-export const ownTurn = ({ nodeId, twopc }: Resource): number =>
-  (TO_BE_HEARD * (nodeId + 1)) << Math.min(4, twopc.conflicts);
-
-/** No other connect begins before all have heard of the last one, and the later the more were in somebody's way. */
-function restAfterConnect(resource: Resource, code: number): void {
-  const { twopc, host } = resource;
-  const { random, scheduler } = host.ports;
-  twopc.conflicts = code === StateCode.ConcurrentStateChange ? Math.min(twopc.conflicts + 1, 6) : 0;
-  const longest = (TO_BE_HEARD * resource.connections.length) << twopc.conflicts;
-  const more = twopc.conflicts === 0 ? 0 : random.below(longest);
-  twopc.rest?.cancel();
-  twopc.rest = scheduler.after(TO_BE_HEARD + more, {
-    onTimer: () => {
-      twopc.rest = undefined;
-      startNext(resource);
-    },
-  });
 }
 
 function startNext(resource: Resource): void {
@@ -332,7 +309,7 @@ export class LocalTransaction {
   /** The smallest of the maximum sizes counts, unless the operator wants less (engine.md 7.5). */
   private concludeResize(plan: ResizePlan): void {
     const { device, userSize } = plan;
-    const maximum = this.largestSize(plan);
+    const maximum = largestSize(plan, this.outcome);
     const size = userSize > 0 ? Math.min(userSize, maximum) : maximum;
     const what = `cluster-wide size change ${this.tid} (${this.elapsed()}ms)`;
     if (size === device.size) {
@@ -351,19 +328,6 @@ export class LocalTransaction {
     this.sendVerdict('P_TWOPC_COMMIT');
     plan.agreed(size, this.outcome.primaryNodes);
     this.finish(StateCode.ClusterWideSuccess);
-  }
-  /**
-   * Where a disk is known that nobody reached, it may be too small for more, unless the operator knows better (9.9). Who
-   * answered without its disk may attach it again.
-   */
-  private largestSize({ device, ddsFlags }: ResizePlan): number {
-    const answered = Number(this.outcome.weakNodes);
-    const bold = (ddsFlags & DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE) !== 0;
-    const maximum = bold ? answered : Math.min(answered, Math.max(device.size, roomOnDetachedDisks(device)));
-    const { backing } = device;
-    if (backing === undefined || !misses(device, backing, this.outcome.reachable)) return maximum;
-    if (bold && maximum > device.size) logLine(device, 'warning', 'Resize forced while not fully connected!');
-    return bold || device.size === 0 ? maximum : Math.min(device.size, maximum);
   }
   private elapsed(): number {
     return Math.round(this.resource.host.ports.scheduler.now() - this.startedAt);
@@ -398,7 +362,7 @@ export class LocalTransaction {
         outcome.targetReachable = outcome.reachable;
       }
     }
-    if (promoting || change.kind === 'connect') return this.checkPrimaries();
+    if (promoting || change.kind === 'connect') return checkPrimaries(resource, change, outcome);
     return StateCode.ClusterWideSuccess;
   }
   private wordRole(): number | undefined {
@@ -409,30 +373,6 @@ export class LocalTransaction {
     const { change } = this;
     if (change.kind === 'connect' && change.target) return mask | nodeBit(change.target.peerNodeId);
     return mask;
-  }
-  private checkPrimaries(): number {
-    const { resource, outcome, change } = this;
-    const readOnly = resource.devices.some((device) => device.openCount > 0 && !device.writable);
-    if (change.kind === 'connect' && readOnly) {
-      const refused = resource.connections.some(
-        (peer) => !peer.options.allowTwoPrimaries && hasNode(outcome.primaryNodes, peer.peerNodeId),
-      );
-      if (refused) return StateCode.PrimaryReader;
-    }
-    const primaries = nodesIn(outcome.primaryNodes);
-    if (primaries.length <= 1) return StateCode.ClusterWideSuccess;
-    if (!resource.connections.some((connection) => connection.options.allowTwoPrimaries)) {
-      return StateCode.TwoPrimaries;
-    }
-    if ((outcome.primaryNodes & outcome.weakNodes) === NO_NODES) return StateCode.ClusterWideSuccess;
-    const servers = complement(outcome.weakNodes);
-    if (servers === NO_NODES) return StateCode.WeaklyConnected;
-    const diskful = resource.devices.some((device) => device.now.disk > DiskState.Diskless);
-    if (hasNode(outcome.primaryNodes, resource.nodeId) && diskful) return StateCode.WeaklyConnected;
-    const all = resource.connections
-      .filter((connection) => hasNode(servers, connection.peerNodeId))
-      .every((connection) => connection.options.allowTwoPrimaries);
-    return all ? StateCode.ClusterWideSuccess : StateCode.TwoPrimaries;
   }
 
   private commitCluster(): void {
@@ -516,7 +456,7 @@ export class LocalTransaction {
     this.timer?.cancel();
     const { twopc } = this.resource;
     if (twopc.local === this) twopc.local = undefined;
-    if (this.change.kind === 'connect') restAfterConnect(this.resource, code);
+    if (this.change.kind === 'connect') restAfterConnect(this.resource, code, () => startNext(this.resource));
     this.done(code, this.infoTexts);
     startNext(this.resource);
   }

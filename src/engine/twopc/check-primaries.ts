@@ -1,0 +1,31 @@
+/** May the cluster have the Primaries that it would have after a promotion or a connect (engine.md 7.2)? */
+import { StateCode } from '../../control/contract/codes';
+import { DiskState } from '../../control/contract/states';
+import { complement, hasNode, NO_NODES, nodesIn } from '../node-mask';
+import { type Resource } from '../objects';
+import { type ClusterChange } from './cluster-change';
+import { type ClusterOutcome } from './twopc-state';
+
+export function checkPrimaries(resource: Resource, change: ClusterChange, outcome: ClusterOutcome): number {
+  const readOnly = resource.devices.some((device) => device.openCount > 0 && !device.writable);
+  if (change.kind === 'connect' && readOnly) {
+    const refused = resource.connections.some(
+      (peer) => !peer.options.allowTwoPrimaries && hasNode(outcome.primaryNodes, peer.peerNodeId),
+    );
+    if (refused) return StateCode.PrimaryReader;
+  }
+  const primaries = nodesIn(outcome.primaryNodes);
+  if (primaries.length <= 1) return StateCode.ClusterWideSuccess;
+  if (!resource.connections.some((connection) => connection.options.allowTwoPrimaries)) {
+    return StateCode.TwoPrimaries;
+  }
+  if ((outcome.primaryNodes & outcome.weakNodes) === NO_NODES) return StateCode.ClusterWideSuccess;
+  const servers = complement(outcome.weakNodes);
+  if (servers === NO_NODES) return StateCode.WeaklyConnected;
+  const diskful = resource.devices.some((device) => device.now.disk > DiskState.Diskless);
+  if (hasNode(outcome.primaryNodes, resource.nodeId) && diskful) return StateCode.WeaklyConnected;
+  const all = resource.connections
+    .filter((connection) => hasNode(servers, connection.peerNodeId))
+    .every((connection) => connection.options.allowTwoPrimaries);
+  return all ? StateCode.ClusterWideSuccess : StateCode.TwoPrimaries;
+}

@@ -1,0 +1,20 @@
+/** How large a device may become, by the answers to a resize (engine.md 7.5). */
+import { DDS } from '../../wire/packets';
+import { misses, roomOnDetachedDisks } from '../size/device-size';
+import { logLine } from '../state/object-log';
+import { type ResizePlan } from './cluster-change';
+import { type ClusterOutcome } from './twopc-state';
+
+/**
+ * Where a disk is known that nobody reached, it may be too small for more, unless the operator knows better (9.9). Who
+ * answered without its disk may attach it again.
+ */
+export function largestSize({ device, ddsFlags }: ResizePlan, outcome: ClusterOutcome): number {
+  const answered = Number(outcome.weakNodes);
+  const bold = (ddsFlags & DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE) !== 0;
+  const maximum = bold ? answered : Math.min(answered, Math.max(device.size, roomOnDetachedDisks(device)));
+  const { backing } = device;
+  if (backing === undefined || !misses(device, backing, outcome.reachable)) return maximum;
+  if (bold && maximum > device.size) logLine(device, 'warning', 'Resize forced while not fully connected!');
+  return bold || device.size === 0 ? maximum : Math.min(device.size, maximum);
+}
