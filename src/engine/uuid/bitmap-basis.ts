@@ -11,8 +11,7 @@ import { hasNode, NO_NODES, nodeBit } from '../node-mask';
 import { type Device, type PeerDevice } from '../objects';
 import { type DeviceChange, type PeerDeviceChange } from '../state/state-change';
 import { markDirty, slotOf, superblockOf } from './generation';
-import { type Lineage, relationTo } from './lineage';
-import { isOlder } from './node-data';
+import { isOlder, type Lineage, relationTo } from './lineage';
 import { type PeerUuids } from './peer-uuids';
 
 export const hasBasis = ({ backing }: Device, node: number): boolean => backing?.bases[node] !== undefined;

@@ -5,6 +5,8 @@ const PRIMARY_BIT = 1n;
 /** Without the bit that says "was Primary when set". */
 export const withoutPrimaryBit = (uuid: bigint): bigint => uuid & ~PRIMARY_BIT;
 export const sameUuid = (a: bigint, b: bigint): boolean => withoutPrimaryBit(a) === withoutPrimaryBit(b);
+/** A bitmap UUID may be the current one: that node had it when a Primary sent it to us, with the Primary's lowest bit (engine.md 4.6). */
+export const isOlder = (uuid: bigint, present: bigint): boolean => uuid !== 0n && !sameUuid(uuid, present);
 
 /** What a disk is at and has been at, by its own meta-data or as a peer tells it. */
 export interface Lineage {

@@ -9,7 +9,7 @@ import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../objects';
 import { currentUuidOf, isUnwritten } from '../state/data-trust';
 import { unusedBitmapIndex } from './day-zero';
 import { isDay0, slotOf, superblockOf } from './generation';
-import { sameUuid } from './lineage';
+import { isOlder, sameUuid } from './lineage';
 import { type PeerUuids, readBitmapUuid } from './peer-uuids';
 import { skippedUuids } from './unused-uuids';
 
@@ -90,9 +90,6 @@ export function isOnlyCurrentDisk(device: Device): boolean {
 /** It takes a new current UUID when it is sent one. */
 export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
   repl !== ReplicationState.Ahead && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
-
-/** A bitmap UUID may be the current one: that node had it when a Primary sent it to us, with the Primary's lowest bit (engine.md 4.6). */
-export const isOlder = (uuid: bigint, present: bigint): boolean => uuid !== 0n && !sameUuid(uuid, present);
 
 /** Its bitmap UUID is an older one, and yet it may have reached ours: unnoticed, by a peer's report, or since no bit is set for it. */
 function mayHaveCaughtUp(device: Device, node: number): boolean {

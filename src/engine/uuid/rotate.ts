@@ -5,7 +5,8 @@ import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-ma
 import { type Device } from '../objects';
 import { hex16, logLine } from '../state/object-log';
 import { setBitmapUuid, slotOf, superblockOf, UUID_JUST_CREATED } from './generation';
-import { follows, isOlder } from './node-data';
+import { isOlder } from './lineage';
+import { follows } from './node-data';
 
 function previousGeneration(device: Device): bigint {
   const { currentUuid } = superblockOf(device);
