@@ -1,5 +1,5 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
-import { ConnectionState, Role } from '../../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { maxDiscardSize, NO_VOLUME } from '../../../wire/features';
 import { type HandlerResult } from '../../connection/packet-handler';
 import { type Connection, type PeerDevice } from '../../objects';
@@ -143,8 +143,21 @@ export function peerAckArrived(connection: Connection, mask: number, dagtag: num
     io.unacked.shift();
     noteRecentMark(write.peerDevice.device, connection.peerNodeId, write, mask);
     write.applyPeerAck(mask);
+    if (connection.now.peerRole !== Role.Primary) passOnLateMarks(write, mask);
   }
   return true;
+}
+
+/** A forced demotion overtakes the peer acks of the writes that it fails. No new current UUID or handshake follows the bits that they set. */
+function passOnLateMarks({ peerDevice: former }: PeerWrite, mask: number): void {
+  const { device, resource } = former;
+  if (device.now.disk !== DiskState.UpToDate) return;
+  for (const other of device.peerDevices) {
+    if (other === former || (mask & (1 << other.peerNodeId)) !== 0) continue;
+    if (other.now.repl !== ReplicationState.Established || other.now.pdsk !== DiskState.UpToDate) continue;
+    if (other.marksCount === 'not') other.marksCount = 'ours';
+    if (other.passOnTimers === 0) resource.host.dataActions.passOnMarks(other);
+  }
 }
 
 /**
