@@ -24,9 +24,10 @@ test.each([
 test('a pause ends a rush, and a small write after it begins none', () => {
   const inflow = inflowAfter(500, 2.5);
   expect([inflow.isPaused(1050), inflow.isRush(1050)]).toEqual([false, true]);
-  expect([inflow.isPaused(1200), inflow.isRush(1200)]).toEqual([true, false]);
-  inflow.add(4096, 2000);
-  expect(inflow.isRush(2000)).toBe(false);
+  expect([inflow.isPaused(1200), inflow.isRush(1200)]).toEqual([false, false]);
+  expect(inflow.isPaused(2100)).toBe(true);
+  inflow.add(4096, 3000);
+  expect(inflow.isRush(3000)).toBe(false);
 });
 
 test.each([false, true])('a rush is compressed lightly only while there is room (short: %s)', (isShort) => {
