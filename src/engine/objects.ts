@@ -234,7 +234,7 @@ export class Device {
    * or Primary without data of their own.
    */
   mayBeOnCurrent: NodeMask = NO_NODES;
-  /** Nodes that got blocks of a later UUID than their bitmap's basis while they were sync targets (uuid/bitmap-basis.ts). */
+  /** Nodes that get blocks of a later UUID than their bitmap's basis, and may not have taken that UUID (uuid/bitmap-basis.ts). */
   servedAsTarget: NodeMask = NO_NODES;
   /**
    * Nodes that may have met others, which got writes all the time, since their slot's generation began: being in sync with one of these
