@@ -74,7 +74,7 @@ export function open(
     diskOptions: () => ({ ...DISK_OPTIONS, ...options }),
     onMetaDataError: (where) => errors.push(where),
     onDirtyTimer: () => undefined,
-    patience: () => Infinity,
+    patience: () => ({ age: Infinity, silence: Infinity }),
     onDiskHangs: () => undefined,
   };
   let backing: BackingDevice | undefined;

@@ -135,6 +135,22 @@ test('a forced detach ends while the disk hangs, and the disk stays claimed unti
   expect(Buffer.from(a.contents()).equals(b.contents())).toBe(true);
 });
 
+test('down waits for a disk that works through a long queue', () => {
+  const { world, a, b } = twoInSync(1, { 'ko-count': 0 });
+  const file = a.open(true);
+  a.write(file, 0, bytes);
+  b.machine.faults(DISK).slowest = 20_000;
+  const writes = Array.from({ length: 16 }, (_, block) =>
+    began(a, (done) => file.write(block * 4096, bytes, false, { onIoDone: done })),
+  );
+  expect(world.runUntil(() => writes.some((result) => result() === 0), 60_000)).toBe(true);
+  hangs(b, false);
+  const asked = world.now();
+  b.must({ command: 'down', resource: 'r0' });
+  expect(world.now() - asked).toBeGreaterThan(10_000);
+  expect(b.kernelLog()).not.toContain('has not answered');
+});
+
 test.each(['Primary', 'Secondary'])('down ends on a %s whose disk hangs', (role) => {
   const { world, a, b } = twoInSync();
   const host = role === 'Primary' ? a : b;

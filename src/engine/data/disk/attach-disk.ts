@@ -30,7 +30,7 @@ export function openBackingFor(device: Device, request: Attach, waiter: AttachWa
     diskOptions: () => device.diskOptions ?? options,
     onMetaDataError: (where) => handleDiskError(device, where, 'meta-data'),
     patience: () => patienceWithDisk(device),
-    onDiskHangs: () => giveUpHangingDisk(device),
+    onDiskHangs: (limit) => giveUpHangingDisk(device, limit),
     onDirtyTimer: () => logLine(device, 'warning', 'md_sync_timer expired! Worker calls drbd_md_sync().'),
   };
   const where = {

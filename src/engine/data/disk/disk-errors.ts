@@ -4,6 +4,7 @@ import { type Device } from '../../objects';
 import { Errno, type ErrnoCode } from '../../ports';
 import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
+import { type Patience } from './disk-watch';
 
 /** `data`: a read or write of data, which the policy pass_on lets live; meta-data errors always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
@@ -37,18 +38,13 @@ const PATIENCE_OF_DOWN = 8000;
 
 const diskTimeoutOf = ({ diskOptions }: Device): number => (diskOptions?.diskTimeout ?? 0) * 100 || Infinity;
 
-/** Milliseconds that a request to the disk may take as things are now. */
-export function patienceWithDisk(device: Device): number {
-  const ofCommand = device.forceDetach
-    ? PATIENCE_OF_FORCE
-    : device.resource.downInProgress
-      ? PATIENCE_OF_DOWN
-      : Infinity;
-  return Math.min(diskTimeoutOf(device), ofCommand);
-}
+/** `down` waits for a disk that is only slow, however long its queue is. */
+export const patienceWithDisk = (device: Device): Patience => ({
+  age: Math.min(diskTimeoutOf(device), device.forceDetach ? PATIENCE_OF_FORCE : Infinity),
+  silence: device.resource.downInProgress ? PATIENCE_OF_DOWN : Infinity,
+});
 
-export function giveUpHangingDisk(device: Device): void {
-  const patience = patienceWithDisk(device);
+export function giveUpHangingDisk(device: Device, patience: number): void {
   const text =
     patience === diskTimeoutOf(device)
       ? 'Local backing device failed to meet the disk-timeout'

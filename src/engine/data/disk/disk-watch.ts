@@ -18,12 +18,20 @@ import { DiskBatch } from './meta-data-target';
 /** Milliseconds between two looks while requests are under way: the patience can change at any time. */
 const LOOK = 500;
 
+/** Milliseconds; Infinity: no limit. */
+export interface Patience {
+  /** With one request. */
+  readonly age: number;
+  /** With disks that complete no request at all. */
+  readonly silence: number;
+}
+
 export interface DiskWatchOwner {
   readonly scheduler: Scheduler;
-  /** Milliseconds that a request may take as things are now; Infinity: no limit. */
-  patience(): number;
-  /** Called before the requests fail. */
-  onDiskHangs(): void;
+  /** As things are now. */
+  patience(): Patience;
+  /** Called before the requests fail, with the limit that was exceeded. */
+  onDiskHangs(limit: number): void;
 }
 
 /** In the list of requests under way, which is in the order of their age. */
@@ -46,6 +54,7 @@ export class DiskWatch {
   private oldest: Watched | undefined;
   private newest: Watched | undefined;
   private timer: TimerHandle | undefined;
+  private answeredAt = -Infinity;
 
   constructor(private readonly owner: DiskWatchOwner) {}
 
@@ -83,11 +92,12 @@ export class DiskWatch {
     if (this.newest) this.newest.newer = request;
     else this.oldest = request;
     this.newest = request;
-    this.timer ??= scheduler.after(Math.min(LOOK, this.owner.patience()), this);
+    this.timer ??= scheduler.after(Math.min(LOOK, this.owner.patience().age), this);
     return request;
   }
   ended(request: Watched, error: ErrnoCode): void {
     if (this.gaveUp) return;
+    this.answeredAt = this.owner.scheduler.now();
     const { older, newer } = request;
     if (older) older.newer = newer;
     else this.oldest = newer;
@@ -100,15 +110,18 @@ export class DiskWatch {
     const { scheduler } = this.owner;
     this.timer = undefined;
     if (this.oldest === undefined) return;
-    const left = this.oldest.since + this.owner.patience() - scheduler.now();
+    const { since } = this.oldest;
+    const { age, silence } = this.owner.patience();
+    const [tooOld, tooSilent] = [since + age, Math.max(since, this.answeredAt) + silence];
+    const left = Math.min(tooOld, tooSilent) - scheduler.now();
     if (left > 0) this.timer = scheduler.after(Math.min(LOOK, Math.ceil(left)), this);
-    else this.giveUp();
+    else this.giveUp(tooOld <= tooSilent ? age : silence);
   }
-  private giveUp(): void {
+  private giveUp(limit: number): void {
     const { oldest } = this;
     this.gaveUp = true;
     this.oldest = this.newest = undefined;
-    this.owner.onDiskHangs();
+    this.owner.onDiskHangs(limit);
     const abandoned = new DiskBatch(() => {
       for (let request = oldest; request; request = request.newer)
         this.owner.scheduler.soon({ run: request.waiter.onDiskDone.bind(request.waiter, Errno.EIO) });
