@@ -434,6 +434,8 @@ export class PeerDevice {
   wasEqualTo: NodeMask = NO_NODES;
   /** No handshake shows that the marked blocks may differ: they are to be synced, and this side's count. */
   marksCount: 'not' | 'ours' | 'theirs' = 'not';
+  /** That resync was refused, and the peer does not know of the difference. */
+  isResyncRefused = false;
   /** Timers that run before what is marked for this peer is resynced (data/resync/pass-on.ts). */
   passOnTimers = 0;
   /** The peer has blocks marked for us, and would forget them: the next handshake must lead to a resync. */

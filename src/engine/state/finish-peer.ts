@@ -134,6 +134,7 @@ function noteOtherData(node: DeviceChange, { peerDevice, old, new: next }: PeerD
     peerDevice.tookOtherData = false;
   if (next.repl !== Established) {
     peerDevice.marksCount = 'not';
+    peerDevice.isResyncRefused = false;
   } else if (isSync(old.repl)) {
     if (isSyncedElsewhere(next.pdsk, node.new.disk)) peerDevice.tookOtherData = true;
     if (isSyncedElsewhere(node.new.disk, next.pdsk)) peerDevice.marksCount = 'ours';

@@ -46,9 +46,9 @@ const haveParted = (third: PeerDevice, witness: PeerDevice): boolean =>
 /** Of a range only this is asked: the target of a resync has another generation than its source, and the same blocks one by one. */
 const isSourceAhead = (third: PeerDevice, witness: PeerDevice): boolean =>
   isSyncTarget(third.now.repl) && haveParted(third, witness);
-/** The witness takes both for the same by their generation: that is what we are in doubt about. */
-const isForBothToSettle = ({ hasWritesInDoubt, now }: PeerDevice): boolean =>
-  hasWritesInDoubt && now.repl === ReplicationState.Off;
+/** The witness takes both for the same, by their current UUID or on the third host's word: that is what we are in doubt about. */
+const isForBothToSettle = ({ hasWritesInDoubt, isResyncRefused, now }: PeerDevice): boolean =>
+  isResyncRefused || (hasWritesInDoubt && now.repl === ReplicationState.Off);
 
 // --- the witness need not hold what we hold
 

@@ -3,7 +3,7 @@
  * know of it. Both are UpToDate at the same generation, so that no handshake will ever notice, but what we took is marked in our
  * bitmap: the peer gets it from us, as `invalidate-remote --reset-bitmap=no` would do.
  */
-import { isSuccess } from '../../../control/contract/codes';
+import { isSuccess, StateCode } from '../../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { type PeerDevice } from '../../objects';
 import { isOrBecomesSyncTarget } from '../../state/derived';
@@ -112,7 +112,9 @@ function passOn(peerDevice: PeerDevice): void {
     (marksCount === 'theirs' && resource.now.role !== Role.Primary);
   const repl = isTarget ? WFBitMapT : WFBitMapS;
   const done = (code: number): void => {
-    if (!isSuccess(code)) passOnLater(peerDevice);
+    if (isSuccess(code)) return;
+    if (code === StateCode.RefusedByPeer && owes(peerDevice)) peerDevice.isResyncRefused = true;
+    passOnLater(peerDevice);
   };
   agreeOnResync(peerDevice, repl, 'pass-on', done, () => owes(peerDevice));
 }
