@@ -81,7 +81,7 @@ export class ThreadCalls implements DiskCalls {
   }
 }
 
-/** The daemon's one ring. What the inputs of a round ask for is submitted together, after their packets have left. */
+/** The daemon's one ring. What the inputs of a round ask for is submitted together, after the packets that writes wait for. */
 export class DiskRing implements RoundEnd {
   private readonly ring = IoRing.open(() => this.queue.data(this.reaping));
   private readonly reaping = { run: () => this.ring.reap(), what: 'completions of disks' };
