@@ -92,7 +92,7 @@ export class Daemon {
         respond(reply);
       });
     const namespaces = new PathNamespaces(() => host, ask);
-    const ports = enginePorts(queue, log, settings.helper, layers.wrap, namespaces.namespaceOf);
+    const ports = enginePorts(queue, log, settings.helper, layers.wrap, namespaces.namespaceOf, directory);
     const network = lab?.wrapNetwork(ports.network) ?? ports.network;
     const host: Host = createHost(
       { ...ports, network },

@@ -1,3 +1,4 @@
+import { pageSocketPath } from '../control/channel/page-line';
 import { type Disks, type EnginePorts, type Log } from '../engine/ports';
 import { readDiskIo } from './disk/disk-settings';
 import { FileDisks } from './disk/file-disks';
@@ -16,13 +17,14 @@ export function enginePorts(
   log: Log,
   helper: string | OwnHelper,
   wrapDisks: (disks: Disks) => Disks,
-  namespaceOf?: NamespaceOf,
+  namespaceOf: NamespaceOf,
+  runDirectory: string,
 ): EnginePorts & { readonly helpers: UsermodeHelpers } {
   return {
     scheduler: queue,
     random: new SecureRandom(),
     disks: wrapDisks(new FileDisks(queue, log, readDiskIo(process.env))),
-    network: new TcpNetwork(queue, namespaceOf),
+    network: new TcpNetwork(queue, namespaceOf, pageSocketPath(runDirectory)),
     digests: new NodeDigests(),
     helpers: new UsermodeHelpers(queue, helper),
     log,

@@ -1,5 +1,6 @@
 /** What `add connection` makes: a link to the far proxy, and on it one DRBD session after the other. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { type PageLine } from '../control/channel/page-line';
 import { usable } from './codecs/choose';
 import { codecOf, LIBRARIES } from './codecs/codecs';
 import { Inside, type InsideOwner } from './drbd/inside';
@@ -187,6 +188,12 @@ export class Connection implements InsideOwner, OutsideOwner, LinkOwner, Session
     if (this.status !== 'Connected') return;
     this.failedStart = undefined;
     this.log.write('info', 'DRBD is connected');
+  }
+  /** Takes over `line`, if `name` is that of DRBD's data socket. */
+  lendPages(name: string, line: PageLine): boolean {
+    if (this.session?.lendPages(name, line) !== true) return false;
+    this.log.write('info', 'drbdd may write straight into the buffer');
+    return true;
   }
   onSessionOver(reason: string, hadBothSockets: boolean): void {
     this.session = undefined;

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { Command } from 'commander';
 import { ControlError } from '../control/channel/control-error';
 import { lockNow } from '../control/channel/file-lock';
+import { pageSocketPath } from '../control/channel/page-line';
 import { ensureRunDirectory, runDirectoryPath, socketPath } from '../control/channel/run-directory';
 import { ANOTHER_SERVES } from '../control/channel/start-daemon';
 import { serveMetrics } from '../control/metrics/metrics-http';
@@ -13,6 +14,7 @@ import { Commands } from './control/commands';
 import { metricsText } from './control/metrics';
 import { proxyPidPath, proxySocketPath, RELEASE } from './control/places';
 import { serveCommands } from './control/server';
+import { servePages } from './drbd/page-server';
 import { LabLinks } from './link/lab-links';
 import { log, setLogLevel } from './log';
 
@@ -59,8 +61,13 @@ function serve(env: NodeJS.ProcessEnv): void {
   const commands = new Commands({ lab, tlsDirectory: env.UDRBD_PROXY_TLS || ofMachine }, () =>
     end('shutdown'),
   );
-  const listener = serveCommands(proxySocketPath(directory), commands);
-  process.on('exit', () => listener.close());
+  const listeners = [
+    servePages(pageSocketPath(directory), (name, line) =>
+      commands.all.some((connection) => connection.lendPages(name, line)),
+    ),
+    serveCommands(proxySocketPath(directory), commands),
+  ];
+  process.on('exit', () => listeners.forEach((listener) => listener.close()));
   if (metricsPlace !== undefined) {
     const place = metricsPlace === 'socket' ? socketPath(directory, 'proxy-metrics.sock') : metricsPlace;
     serveMetrics(

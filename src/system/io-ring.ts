@@ -1,7 +1,7 @@
 /** io_uring(7): file operations that the kernel does while the event loop goes on. The layouts are those of linux/io_uring.h. */
 import fs from 'node:fs';
 import { cFunction, checked } from './libc';
-import { mapShared } from './memory';
+import { mapFile, viewAt } from './shared-memory';
 import { type DescriptorWatch, watchDescriptor } from './watch-descriptor';
 
 /** The same numbers on all architectures that koffi has. */
@@ -102,8 +102,10 @@ export class IoRing {
       cqTail: word(21),
       cqes,
     };
-    this.words = new Int32Array(mapShared(fd, 0, 4 * Math.max(array + SUBMISSIONS, cqes + COMPLETIONS * 4)));
-    this.entries = new Uint32Array(mapShared(fd, OFFSET_OF_ENTRIES, SUBMISSIONS * 64));
+    const mapped = (offset: number, length: number): ArrayBuffer =>
+      viewAt(mapFile(fd, offset, length), length);
+    this.words = new Int32Array(mapped(0, 4 * Math.max(array + SUBMISSIONS, cqes + COMPLETIONS * 4)));
+    this.entries = new Uint32Array(mapped(OFFSET_OF_ENTRIES, SUBMISSIONS * 64));
     for (let index = 0; index < SUBMISSIONS; index++) this.words[array + index] = index;
     this.watch = watchDescriptor(fd, onCompletions);
     this.keepAlive();

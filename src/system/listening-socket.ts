@@ -75,10 +75,14 @@ export class ListeningSocket {
 }
 
 /** Listens on a new unix socket to which only its owner can connect, even for a moment. */
-export function listenPrivately(file: string, onAccepted: (connection: Accepted) => void): ListeningSocket {
+export function listenPrivately(
+  file: string,
+  onAccepted: (connection: Accepted) => void,
+  open = (): number => openSocket('unix'),
+): ListeningSocket {
   const umask = process.umask(0o177);
   try {
-    const bound = prepared(openSocket('unix'), (fd) => bind(fd, unixAddress(file)));
+    const bound = prepared(open(), (fd) => bind(fd, unixAddress(file)));
     return new ListeningSocket(bound, onAccepted, file);
   } finally {
     process.umask(umask);

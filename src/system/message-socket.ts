@@ -4,10 +4,10 @@ import { cFunction, checked, ffi } from './libc';
 import { unixAddress } from './socket-address';
 import { bind, connect, Family, listen, prepared } from './sockets';
 
-const [SOCK_SEQPACKET, SOCK_CLOEXEC] = [5, 0x80000];
+const [SOCK_SEQPACKET, SOCK_NONBLOCK, SOCK_CLOEXEC] = [5, 0x800, 0x80000];
 const [MSG_DONTWAIT, MSG_NOSIGNAL, MSG_CMSG_CLOEXEC] = [0x40, 0x4000, 0x40000000];
 const [SOL_SOCKET, SCM_RIGHTS] = [1, 1];
-const [POLLIN, EINTR] = [1, 4];
+const [POLLIN, EINTR, ECONNRESET] = [1, 4, 104];
 const LONGEST = 1024;
 
 const socket = cFunction<[number, number, number]>('int socket(int, int, int)');
@@ -21,15 +21,20 @@ export interface Message {
   readonly fd?: number | undefined;
 }
 
-const open = (): number => checked(socket(Family.unix, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), 'socket');
+type Mode = 'wait' | 'now';
+
+export function openForMessages(mode: Mode = 'wait'): number {
+  const flags = SOCK_CLOEXEC | (mode === 'now' ? SOCK_NONBLOCK : 0);
+  return checked(socket(Family.unix, SOCK_SEQPACKET | flags, 0), 'socket');
+}
 
 export const listenForMessages = (file: string): number =>
-  prepared(open(), (fd) => {
+  prepared(openForMessages(), (fd) => {
     bind(fd, unixAddress(file));
     listen(fd, 16);
   });
-export const connectForMessages = (file: string): number =>
-  prepared(open(), (fd) => connect(fd, unixAddress(file)));
+export const connectForMessages = (file: string, mode?: Mode): number =>
+  prepared(openForMessages(mode), (fd) => connect(fd, unixAddress(file)));
 /** The connection, or a negative errno. */
 export const acceptForMessages = (listening: number): number => accept4(listening, null, null, SOCK_CLOEXEC);
 
@@ -61,7 +66,7 @@ class Envelope {
 }
 
 /** The length, or a negative errno. */
-export const sendMessage = (fd: number, message: Message, mode: 'wait' | 'now'): number =>
+export const sendMessage = (fd: number, message: Message, mode: Mode): number =>
   sendmsg(fd, new Envelope(message).bytes, MSG_NOSIGNAL | (mode === 'now' ? MSG_DONTWAIT : 0));
 
 /** Blocks until one is there. Undefined at the end of the connection. */
@@ -69,7 +74,9 @@ export function receiveMessage(fd: number): Message | undefined {
   for (;;) {
     const envelope = new Envelope();
     const length = recvmsg(fd, envelope.bytes, MSG_CMSG_CLOEXEC);
-    if (length !== -EINTR) return length > 0 ? envelope.received(length) : undefined;
+    // That the other end has left messages unread is told once, ahead of those that it has sent.
+    if (length !== -EINTR && length !== -ECONNRESET)
+      return length > 0 ? envelope.received(length) : undefined;
   }
 }
 

@@ -28,6 +28,7 @@ const OPTIONS = {
 } as const;
 type SocketOption = keyof typeof OPTIONS;
 const SO_PEERCRED = process.arch === 'ppc64' ? 21 : 17;
+const SO_NETNS_COOKIE = 71;
 
 const c = {
   socket: cFunction<[number, number, number]>('int socket(int, int, int)'),
@@ -101,3 +102,10 @@ export function optionOf(fd: number, option: SocketOption): number {
 
 /** The process that connected a unix socket; 0 if it is outside our pid namespace. */
 export const peerProcessOf = (fd: number): number => readOption(fd, SOL_SOCKET, SO_PEERCRED, 3)[0] ?? 0;
+
+/** A number that no other network namespace has had since the machine started. Undefined before Linux 5.14. */
+export function networkNamespaceOf(fd: number): string | undefined {
+  const value = new Int32Array(2);
+  const result = c.getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, value, Uint32Array.of(value.byteLength));
+  return result < 0 ? undefined : value.join('.');
+}

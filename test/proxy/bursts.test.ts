@@ -38,10 +38,33 @@ test.each([false, true])('a rush is compressed lightly only while there is room 
     isRoomShort: () => isShort,
     linkTakes: () => 32 * 1024,
     onPacked: () => undefined,
+    onRested: () => undefined,
   });
   outbound.push(Buffer.alloc(16 * MiB));
   outbound.compress();
   outbound.clear();
   clock.mockRestore();
   expect([...rushes]).toEqual([!isShort]);
+});
+
+test('a rush rests after each block, until the link turns out to be fast', async () => {
+  jest.useFakeTimers({ doNotFake: ['setImmediate'] });
+  const [compressionOf, onRested] = [jest.fn(), jest.fn()];
+  let linkTakes = 32 * 1024;
+  const owner = { compressionOf, onRested, onPacked: jest.fn(), isRoomShort: () => false };
+  const outbound = new Outbound({ ...owner, linkTakes: () => linkTakes });
+  const blocksAfter = async (time: number): Promise<number> => {
+    jest.advanceTimersByTime(time);
+    outbound.compress();
+    await new Promise(setImmediate);
+    while (outbound.ready > 0) outbound.take(MiB).release();
+    return compressionOf.mock.calls.length;
+  };
+  outbound.push(Buffer.alloc(7 * MiB));
+  expect([await blocksAfter(0), await blocksAfter(20), outbound.canWait]).toEqual([1, 1, true]);
+  expect([await blocksAfter(10), onRested.mock.calls.length]).toEqual([2, 1]);
+  linkTakes = 1000 * MiB;
+  expect(await blocksAfter(0)).toBeGreaterThan(2);
+  expect(outbound.canWait).toBe(false);
+  jest.useRealTimers();
 });

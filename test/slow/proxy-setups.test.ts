@@ -36,6 +36,11 @@ const holds = (lab: QuickLab, host: string, data: Buffer): boolean =>
     .subarray(0, data.length)
     .equals(data);
 
+function mapsBuffer(lab: QuickLab, host: string): boolean {
+  const pid = fs.readFileSync(path.join(lab.host(host).runDirectory, 'drbdd.pid'), 'latin1').trim();
+  return fs.readFileSync(`/proc/${pid}/maps`, 'latin1').includes('memfd:udrbd');
+}
+
 /** As the manual has it: alice's proxy is on the loopback device, bob's on a machine of its own. */
 function ownLab(name: string, net: string): QuickLab {
   const config = path.join(folder, `${name}.conf`);
@@ -57,6 +62,7 @@ scene('a burst goes into the buffer with the default of max-buffers', plain, asy
   await ctl(plain, 'alice', 'set bwlimit r0-bob-alice 1k');
   const data = await burst(plain, 'alice', 48 * MiB);
   expect(holds(plain, 'bob', data)).toBe(false);
+  expect(mapsBuffer(plain, 'alice')).toBe(true);
   await ctl(plain, 'alice', 'set bwlimit r0-bob-alice 0');
   await until('the peer has it', () => holds(plain, 'bob', data));
   await plain.drbdadm('alice', 'secondary', 'r0');
@@ -89,6 +95,14 @@ if (hasOpenssl) {
     expect(await lab.on('alice', 'status', '--verbose', 'r0')).toContain('tls:yes');
     expect(holds(lab, 'bob', await burst(lab, 'alice', 4 * MiB))).toBe(true);
     await lab.drbdadm('alice', 'secondary', 'r0');
+  });
+  const buffered = ownLab('tls-a', `protocol A; tls yes; ${options.join(' ')}`);
+  scene("DRBD's own TLS goes on in the pages that the proxy lends", buffered, async () => {
+    const data = await burst(buffered, 'alice', 24 * MiB);
+    await until('the peer has it', () => holds(buffered, 'bob', data));
+    expect(mapsBuffer(buffered, 'alice')).toBe(true);
+    await buffered.drbdadm('alice', 'secondary', 'r0');
+    expect(buffered.log('alice')).not.toContain('Connected ->');
   });
 } else reportMissing('openssl');
 

@@ -42,12 +42,13 @@ class TcpListener implements Listener {
   private socket: ListeningSocket | undefined;
   private closed = false;
 
-  /** `open` makes the bound socket, or throws. */
+  /** `open` makes the bound socket, or throws. `streamOf` takes over an accepted one. */
   constructor(
     private readonly queue: InputQueue,
     private readonly local: Endpoint,
     private readonly waiter: IncomingWaiter,
     open: () => number,
+    private readonly streamOf: (fd: number, remote: Endpoint) => TcpStream,
   ) {
     try {
       this.socket = new ListeningSocket(open(), (connection) => this.accept(connection));
@@ -59,7 +60,7 @@ class TcpListener implements Listener {
   }
   private accept({ fd, from }: Accepted): void {
     const remote: Endpoint = { ...this.local, ...readIpAddress(from) };
-    const stream = new TcpStream(this.queue, fd, this.local, remote, slabPool);
+    const stream = this.streamOf(fd, remote);
     this.queue.input(() => {
       if (this.closed) stream.destroy();
       else this.waiter.onIncoming(stream);
@@ -131,10 +132,16 @@ class RetainedView implements Retained {
 }
 
 export class TcpNetwork implements Network {
+  /** `pageSocket`: where the proxy of this host listens, if one runs. */
   constructor(
     private readonly queue: InputQueue,
     private readonly namespaceOf?: NamespaceOf,
+    private readonly pageSocket?: string,
   ) {}
+
+  private streamOf(fd: number, local: Endpoint, remote: Endpoint): TcpStream {
+    return new TcpStream(this.queue, fd, local, remote, slabPool, this.pageSocket);
+  }
 
   /** A socket that is bound to `local` and, with `remote`, has begun to connect. Throws the system's error. */
   private open(local: Endpoint, options: SocketOptions | undefined, remote?: Endpoint): number {
@@ -155,7 +162,13 @@ export class TcpNetwork implements Network {
   }
 
   listen(local: Endpoint, waiter: IncomingWaiter, options?: SocketOptions): Listener {
-    return new TcpListener(this.queue, local, waiter, () => this.open(local, options));
+    return new TcpListener(
+      this.queue,
+      local,
+      waiter,
+      () => this.open(local, options),
+      (fd, remote) => this.streamOf(fd, local, remote),
+    );
   }
   retain(bytes: Uint8Array): Retained | undefined {
     const slab = slabPool.hold(bytes);
@@ -184,7 +197,7 @@ export class TcpNetwork implements Network {
       timeout,
       () => this.open(local, options, remote),
       // Who opens which stream is decided by the configured addresses, not by the port the kernel chose.
-      (fd) => waiter.onConnected(new TcpStream(this.queue, fd, local, remote, slabPool)),
+      (fd) => waiter.onConnected(this.streamOf(fd, local, remote)),
       (error) => waiter.onConnectFailed(error),
     );
   }

@@ -5,10 +5,11 @@ import { type ByteStream, type Endpoint, type SocketOptions, type StreamReceiver
 import { type InputQueue, type RoundEnd } from './input-queue';
 import { errnoOf } from '../os-error';
 import { dataFlows } from '../process/optimise-early';
+import { type Outlet, SocketOutlet } from './outlet';
+import { ProxyPages } from './proxy-pages';
 import { isGreaterAddress } from './raw-address';
 import { ReceiveMemory, type Slab, type SlabPool } from './receive-memory';
 import { setBuffers } from './socket-buffers';
-import { writeNow, writePartNow } from './write-now';
 
 /** Small writes are joined in pieces of this many bytes, 16 writes of 4 KiB to a peer for one; larger ones get a piece of their own. */
 const PIECE = 80 * 1024;
@@ -77,19 +78,26 @@ export class TcpStream implements ByteStream, RoundEnd {
   private asked = false;
   private urgent = false;
   private readonly socket: net.Socket;
+  private readonly toSocket: SocketOutlet;
+  private outlet: Outlet;
+  private pages: ProxyPages | undefined;
   private readonly memory: ReceiveMemory;
   private corks = true;
-  private isDiskFirst = false;
+  private isProtocolA = false;
   private arrived = 0;
   private reading = false;
 
-  /** Takes over `descriptor`, a connected socket. `slabs`: the receiver counts its views of what it is given there. */
+  /**
+   * Takes over `descriptor`, a connected socket. `slabs`: the receiver counts its views of what it is given there.
+   * `pageSocket`: where this host's proxy listens, which may be the other end; it is asked once.
+   */
   constructor(
     private readonly queue: InputQueue,
     private readonly descriptor: number,
     readonly local: Endpoint,
     readonly remote: Endpoint,
     private readonly slabs?: SlabPool,
+    private pageSocket?: string,
   ) {
     const memory = new ReceiveMemory(slabs);
     this.memory = memory;
@@ -105,6 +113,7 @@ export class TcpStream implements ByteStream, RoundEnd {
     };
     const options = { fd: descriptor, readable: true, writable: true, onread };
     this.socket = new net.Socket(options);
+    this.outlet = this.toSocket = new SocketOutlet(descriptor, this.socket);
     this.socket.setNoDelay(true);
     this.socket.setKeepAlive(true, 30_000);
     this.socket.on('end', () => this.tellClosed(0));
@@ -128,15 +137,15 @@ export class TcpStream implements ByteStream, RoundEnd {
     return isGreaterAddress(this.local, this.remote);
   }
   get queuedBytes(): number {
-    return this.written.length === 0 ? this.held : this.held + this.socket.writableLength;
+    return this.held + this.stuckBytes;
   }
   /** What was to be sent and did not fit into the socket. */
   get stuckBytes(): number {
-    return this.written.length === 0 ? 0 : this.socket.writableLength;
+    return this.written.length === 0 ? 0 : this.outlet.stream.writableLength;
   }
   tune(options: SocketOptions): readonly string[] {
     this.corks = options.tcpCork;
-    this.isDiskFirst = options.protocol === 'A';
+    this.isProtocolA = options.protocol === 'A';
     return this.socket.destroyed ? [] : setBuffers(this.descriptor, options);
   }
   setReceiver(receiver: StreamReceiver): void {
@@ -177,7 +186,7 @@ export class TcpStream implements ByteStream, RoundEnd {
       if (this.urgent) return;
       this.urgent = this.asked = true;
       if (!this.corks) this.queue.soon(this.uncorked);
-      else if (this.isDiskFirst) this.queue.afterDisks(this);
+      else if (this.isProtocolA) this.queue.afterDisks(this);
       else this.queue.afterInputs(this);
     } else if (!this.asked) {
       this.asked = true;
@@ -205,8 +214,17 @@ export class TcpStream implements ByteStream, RoundEnd {
     // What was first not urgent and then was has left already.
     if (!this.asked) return;
     this.asked = this.urgent = false;
+    if (this.isProtocolA && this.pieces.length > 0 && this.outlet === this.toSocket) this.tryPages();
     if (this.pieces.length > 0 || !this.writeTail()) this.writePieces();
     this.tellIfDrained();
+  }
+  /** Large writes may be the beginning of a burst. TCP carries them until the proxy has answered. */
+  private tryPages(): void {
+    if (this.pageSocket !== undefined)
+      this.pages = ProxyPages.ask(this.pageSocket, this.descriptor, this.socket);
+    this.pageSocket = undefined;
+    if (this.written.length === 0 && this.pages?.begin(this.toSocket.bytesWritten) === true)
+      this.outlet = this.pages;
   }
   private writePieces(): void {
     this.closeTail();
@@ -214,22 +232,22 @@ export class TcpStream implements ByteStream, RoundEnd {
     this.pieces = [];
     this.held = 0;
     if (this.closed) return;
-    const { socket } = this;
-    const rest = socket.writableLength === 0 ? this.writeDirectly(pieces) : pieces.map(this.own);
-    if (rest.length > 1) socket.cork();
+    const { stream } = this.outlet;
+    const rest = stream.writableLength === 0 ? this.writeDirectly(pieces) : pieces.map(this.own);
+    if (rest.length > 1) stream.cork();
     for (const piece of rest) {
       this.written.push(piece);
-      socket.write(piece.bytes, this.onWritten);
+      stream.write(piece.bytes, this.onWritten);
     }
-    if (rest.length > 1) socket.uncork();
-    if (this.ending) socket.end();
+    if (rest.length > 1) stream.uncork();
+    if (this.ending) stream.end();
   }
   /** The usual case: one piece, which the kernel takes whole, so that it can be filled again. */
   private writeTail(): boolean {
-    const { tail, tailUsed, socket, descriptor } = this;
+    const { tail, tailUsed, outlet } = this;
     if (tail === undefined || this.closed || this.ending) return false;
-    if (socket.destroyed || socket.writableLength > 0) return false;
-    const taken = writePartNow(descriptor, tail, tailUsed);
+    if (outlet.stream.destroyed || outlet.stream.writableLength > 0) return false;
+    const taken = outlet.writePartNow(tail, tailUsed);
     if (taken === tailUsed) {
       this.held = 0;
       this.tail = undefined;
@@ -248,11 +266,11 @@ export class TcpStream implements ByteStream, RoundEnd {
   };
   /** Returns what the kernel did not take. */
   private writeDirectly(pieces: readonly Uint8Array[]): Waiting[] {
-    if (this.socket.destroyed) return pieces.map(this.own);
+    if (this.outlet.stream.destroyed) return pieces.map(this.own);
     let first = 0;
     while (first < pieces.length) {
       const batch = pieces.length <= MOST_PIECES ? pieces : pieces.slice(first, first + MOST_PIECES);
-      let taken = writeNow(this.descriptor, batch);
+      let taken = this.outlet.writeNow(batch);
       for (const piece of batch) {
         if (taken < piece.length) {
           return [piece.subarray(taken), ...pieces.slice(first + 1)].map(this.own);
@@ -290,7 +308,7 @@ export class TcpStream implements ByteStream, RoundEnd {
   end(): void {
     if (this.closed || this.ending) return;
     this.ending = true;
-    if (!this.asked) this.socket.end();
+    if (!this.asked) this.outlet.stream.end();
   }
   reset(): void {
     if (!this.closed && !this.socket.destroyed) this.socket.resetAndDestroy();

@@ -7,12 +7,14 @@ import { THREADS } from '../codecs/threads';
 import { packBlock, type PackedBlock } from './block';
 import { ByteQueue } from './byte-queue';
 import { Inflow } from './inflow';
-import { type Loan, PAGE, split } from './pages';
+import { type Loan, type Page, PAGE, split } from './pages';
 
 /** Compressed bytes that are kept ready for the fastest link. */
 const MOST_AHEAD = 2 * PAGE;
 /** Uncompressed bytes behind which it makes no difference when new ones are read. */
 const LONG_QUEUE = 8 * PAGE;
+/** Milliseconds between the blocks of a rush. Zeros would else be compressed, and written by the peer, as fast as they come. */
+const RUSH_REST = 25;
 
 export interface OutboundOwner {
   compressionOf(block: Buffer, isRush: boolean): Compression | undefined;
@@ -21,6 +23,8 @@ export interface OutboundOwner {
   linkTakes(time: number): number;
   /** A block of `length` bytes is ready, as `packedLength` bytes. */
   onPacked(length: number, packedLength: number): void;
+  /** A block that was held back may be due. */
+  onRested(): void;
 }
 
 export class Outbound {
@@ -35,14 +39,20 @@ export class Outbound {
   private recent = { took: 0, share: 1 / 4 };
   /** Whole pages in a row that the link had to wait for. */
   private late = 0;
+  /** Runs after each block of a rush. */
+  private rest: NodeJS.Timeout | undefined;
 
   constructor(private readonly owner: OutboundOwner) {}
 
   get held(): number {
     return this.jobs.reduce((sum, { length }) => sum + length, this.raw.length + this.packed.length);
   }
-  get hasLongQueue(): boolean {
-    return this.raw.length >= LONG_QUEUE;
+  /** Whether new bytes would only wait here, until the owner's next event. */
+  get canWait(): boolean {
+    return this.raw.length >= LONG_QUEUE || this.isResting;
+  }
+  private get isResting(): boolean {
+    return this.rest !== undefined && !this.owner.isRoomShort() && this.inflow.isRush(performance.now());
   }
   get ready(): number {
     return this.packed.length;
@@ -51,6 +61,10 @@ export class Outbound {
   push(bytes: Buffer): void {
     this.raw.push(bytes);
     this.inflow.add(bytes.length, performance.now());
+  }
+  adopt(page: Page, start: number, end: number): void {
+    this.raw.adopt(page, start, end);
+    this.inflow.add(end - start, performance.now());
   }
   take(most: number): Loan {
     return this.packed.take(most);
@@ -74,6 +88,7 @@ export class Outbound {
     this.jobs.push(job);
     const isRoomShort = this.owner.isRoomShort();
     const isRush = !isRoomShort && this.inflow.isRush(began);
+    if (isRush) this.rest = setTimeout(this.endRest, RUSH_REST);
     // A reference saves 8 % for 70 % more processor time: worth it while data waits for the link, and DRBD for nobody.
     const refers = this.packed.length > 0 && !isRoomShort && !isRush;
     const compression = this.owner.compressionOf(original.bytes, isRush);
@@ -86,8 +101,14 @@ export class Outbound {
     });
   }
 
+  private readonly endRest = (): void => {
+    this.rest = undefined;
+    this.owner.onRested();
+  };
+
   /** Small blocks compress badly: one is cut only if the link would else stand idle. */
   private isBlockDue(): boolean {
+    if (this.isResting) return false;
     if (!this.raw.hasFullPage) return this.packed.length === 0 && this.jobs.length === 0;
     if (this.owner.isRoomShort() || this.inflow.isPaused(performance.now())) return true;
     const { took, share } = this.recent;

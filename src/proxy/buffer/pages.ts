@@ -1,8 +1,13 @@
-/** The memory of all buffers: pages that are used again, so that a stream of data makes no garbage. */
+/**
+ * The memory of all buffers: pages that are used again, so that a stream of data makes no garbage. They lie in a file
+ * in memory, so that any of them can be lent to drbdd. A page is also the largest block.
+ */
+import fs from 'node:fs';
+import { fileSizeFor, PAGE, PageFile, type SharedPage } from '../../control/channel/page-file';
+import { memoryFile } from '../../system/descriptors';
 import { noteGarbage } from './garbage';
 
-/** Also the largest block. */
-export const PAGE = 2 ** 20;
+export { PAGE };
 /** Milliseconds after which pages that nobody needed are given back. Bursts recur, and a fresh page costs more than filling it. */
 const UNUSED = 300_000;
 
@@ -12,7 +17,28 @@ export interface Loan {
   release(): void;
 }
 
-const spare: Buffer[] = [];
+let file: PageFile | undefined;
+export const pageFile = (): PageFile => (file ??= new PageFile(memoryFile('')));
+
+/** Numbers of the pages that have no memory: these, and all from `unusedFrom` on. */
+const emptied: number[] = [];
+let unusedFrom = 0;
+
+/** A page is emptied when the last view of it is garbage, whether or not it was released. */
+const views = new FinalizationRegistry((number: number) => {
+  pageFile().page(number).discard();
+  emptied.push(number);
+});
+
+function freshPage(): SharedPage {
+  const number = emptied.pop() ?? unusedFrom++;
+  fs.ftruncateSync(pageFile().fd, fileSizeFor(unusedFrom - 1));
+  const page = pageFile().page(number);
+  views.register(page.bytes.buffer, number);
+  return page;
+}
+
+const spare: SharedPage[] = [];
 let fewestSpare = 0;
 let timer: NodeJS.Timeout | undefined;
 
@@ -23,19 +49,24 @@ function giveBack(): void {
 }
 
 export class Page implements Loan {
-  readonly bytes = spare.pop() ?? Buffer.allocUnsafeSlow(PAGE);
+  readonly shared = spare.pop() ?? freshPage();
+  readonly bytes = this.shared.bytes;
   private users = 1;
 
   constructor() {
     fewestSpare = Math.min(fewestSpare, spare.length);
     timer ??= setInterval(giveBack, UNUSED).unref();
   }
-  lend(start: number, end: number): Loan {
+  hold(): this {
     this.users++;
+    return this;
+  }
+  lend(start: number, end: number): Loan {
+    this.hold();
     return { bytes: this.bytes.subarray(start, end), release: () => this.release() };
   }
   release(): void {
-    if (--this.users === 0) spare.push(this.bytes);
+    if (--this.users === 0) spare.push(this.shared);
   }
 }
 

@@ -2,16 +2,18 @@
  * One DRBD connection, from its two sockets to their end. Every byte is passed on unchanged, and none is made up: all
  * acknowledgements and answers to pings come from the far DRBD.
  */
+import { type PageLine } from '../../control/channel/page-line';
 import { Backlog } from '../buffer/backlog';
 import { Inbound } from '../buffer/inbound';
 import { Outbound } from '../buffer/outbound';
-import { PAGE } from '../buffer/pages';
+import { type Page, PAGE } from '../buffer/pages';
 import { chooseCompression, lightest } from '../codecs/choose';
 import { LONGEST_PIECE, type StreamName } from '../link/frames';
 import { type Link } from '../link/link';
 import { ProtocolError } from '../proxy-error';
 import { type Settings } from '../settings';
 import { type SocketChannel } from '../sockets/channel';
+import { LentPages } from './lent-pages';
 
 /** Bytes of the control stream that may be undelivered before DRBD is no longer read. One more read may follow. */
 const CONTROL_WINDOW = PAGE;
@@ -48,6 +50,7 @@ export class Session {
   private readonly earlyControl: Buffer[] = [];
   /** Bytes that the far proxy has not delivered yet, and bytes of its control stream that we have not. */
   private readonly undelivered = { data: 0, control: 0, here: 0 };
+  private lent: LentPages | undefined;
   private timer: NodeJS.Timeout;
   /** Why nothing more comes from the local DRBD. */
   private localEnd: string | undefined;
@@ -70,6 +73,7 @@ export class Session {
           link.peer.codecs,
         ),
       isRoomShort: () => this.isRoomShort,
+      onRested: () => this.advance(),
       linkTakes: (time) => link.takes(time),
       onPacked: (length, packedLength) => {
         counters.original += length;
@@ -136,6 +140,24 @@ export class Session {
     }
     this.advance();
   }
+  /** Takes over `line`, if its drbdd is the one at the other end of the data socket. */
+  lendPages(name: string, line: PageLine): boolean {
+    const { data } = this.sockets;
+    if (!this.isConnected || this.lent !== undefined || data?.name !== name) return false;
+    this.lent = new LentPages(line, {
+      received: () => data.received,
+      onFilled: (page, start, end) => this.takeFilled(page, start, end),
+      onWoken: () => this.advance(),
+    });
+    this.advance();
+    return true;
+  }
+  private takeFilled(page: Page, start: number, end: number): void {
+    if (this.saidClose) return;
+    this.owner.counters.taken.data += end - start;
+    this.outbound.adopt(page, start, end);
+    this.backlog.add(end - start);
+  }
   private give(name: StreamName, bytes: Buffer, done: () => void): void {
     this.owner.counters.given[name] += bytes.length;
     this.sockets[name]?.write([bytes], done);
@@ -156,6 +178,8 @@ export class Session {
   }
   /** What is in the buffer is still sent: after a crash of the Primary, these are writes that its applications made. */
   endLocally(reason: string): void {
+    this.lent?.catchUp();
+    if (this.isOver) return;
     this.localEnd ??= reason;
     for (const socket of Object.values(this.sockets)) socket.close();
     this.advance();
@@ -198,15 +222,10 @@ export class Session {
   /** Does whatever has become possible. */
   advance(): void {
     if (this.isOver) return;
+    this.lent?.collect();
     this.send();
     this.outbound.compress();
-    const { memlimit } = this.owner.settings;
-    // Half of the buffer is always open to DRBD: it may not read before it has written.
-    this.sockets.data?.setPaused(this.held >= memlimit && this.outbound.held >= memlimit / 2);
-    this.sockets.data?.setGathering(
-      this.outbound.hasLongQueue && !this.isRoomShort && this.closed.size === 0,
-    );
-    this.sockets.control?.setPaused(this.undelivered.control >= CONTROL_WINDOW);
+    this.admit();
     if (!this.saidClose && this.isEnding && this.outbound.held === 0) {
       this.saidClose = true;
       this.link.say('close');
@@ -215,6 +234,17 @@ export class Session {
       this.stop('end');
       this.owner.onSessionOver(this.localEnd ?? 'the far DRBD left', this.hasBothSockets);
     }
+  }
+  /** Lets DRBD send as much as there is room for. */
+  private admit(): void {
+    const { memlimit } = this.owner.settings;
+    // Half of the buffer is always open to DRBD: it may not read before it has written.
+    const room = Math.max(memlimit - this.held, memlimit / 2 - this.outbound.held);
+    const canWait = this.outbound.canWait && !this.isRoomShort && this.closed.size === 0;
+    this.sockets.data?.setPaused(room <= 0);
+    this.sockets.data?.setGathering(canWait && this.lent === undefined);
+    this.sockets.control?.setPaused(this.undelivered.control >= CONTROL_WINDOW);
+    this.lent?.lend(room, canWait);
   }
   private send(): void {
     while (this.outbound.ready > 0) {
@@ -232,6 +262,7 @@ export class Session {
     clearTimeout(this.timer);
     this.outbound.clear();
     this.inbound.clear();
+    this.lent?.end();
     for (const socket of Object.values(this.sockets)) socket[how]();
   }
 }

@@ -1,5 +1,6 @@
 /** An open socket, plain or encrypted, whose receiver can be replaced. */
 import net from 'node:net';
+import { connectionName } from '../../control/channel/page-line';
 import { setOption } from '../../system/sockets';
 import { noteGarbage } from '../buffer/garbage';
 import { reasonOf } from './tcp';
@@ -57,6 +58,14 @@ export class SocketChannel implements Channel {
       this.receiver?.onBytes(bytes);
       noteGarbage(bytes.length);
     });
+  }
+  /** Bytes since it was opened. */
+  get received(): number {
+    return this.socket.bytesRead;
+  }
+  /** What a drbdd at the other end calls it. */
+  get name(): string | undefined {
+    return typeof this.source === 'number' ? connectionName(this.source, this.socket) : undefined;
   }
   private closed(reason: string): void {
     const { receiver } = this;

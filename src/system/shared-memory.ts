@@ -1,0 +1,34 @@
+/** Parts of a file in memory that several processes have mapped. They take memory only once they are used. */
+import { cFunction, checked, ffi } from './libc';
+
+const [PROT_READ_WRITE, MAP_SHARED] = [0x3, 0x1];
+const [MADV_REMOVE, MADV_POPULATE_READ] = [9, 22];
+const LAST_ERRNO = 4095;
+
+const c = {
+  mmap: cFunction<[null, number, number, number, number, number]>(
+    'intptr_t mmap(void *, size_t, int, int, int, long)',
+  ),
+  munmap: cFunction<[number, number]>('int munmap(uintptr_t, size_t)'),
+  madvise: cFunction<[number, number, number]>('int madvise(uintptr_t, size_t, int)'),
+};
+
+/** Returns the address. */
+export function mapFile(fd: number, offset: number, length: number): number {
+  const address = c.mmap(null, length, PROT_READ_WRITE, MAP_SHARED, fd, offset);
+  // On 32-bit machines a high address is a negative number, too.
+  if (address >= -LAST_ERRNO) checked(address, 'mmap');
+  return address < 0 ? address >>> 0 : address;
+}
+/** To use a view of that memory afterwards would crash the process. */
+export const unmap = (address: number, length: number): void => void c.munmap(address, length);
+
+export const viewAt = (address: number, length: number): ArrayBuffer => ffi().view(BigInt(address), length);
+
+/** One call in place of a page fault for each 4 KiB. Does nothing before Linux 5.14. */
+export const makePresent = (address: number, length: number): void =>
+  void c.madvise(address, length, MADV_POPULATE_READ);
+
+/** Gives the memory back to the system, for all processes. It reads as zeros afterwards. */
+export const discard = (address: number, length: number): void =>
+  void c.madvise(address, length, MADV_REMOVE);
