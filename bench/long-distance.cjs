@@ -85,6 +85,15 @@ async function untilDiskHolds(disk, bytes) {
   fs.closeSync(fd);
 }
 
+function nanosecondsOf(task) {
+  try {
+    return parseInt(fs.readFileSync(`${task}/schedstat`, 'latin1'));
+  } catch {
+    // A worker of io_uring has just ended.
+    return 0;
+  }
+}
+
 /** Milliseconds of processor time: of the lab's processes, with all their threads, and of the programs that were run from here. */
 function processorTimes(directory) {
   const read = (file) => fs.readFileSync(file, 'latin1');
@@ -95,7 +104,7 @@ function processorTimes(directory) {
       const pidFile = path.join(directory, host, `run/${name}.pid`);
       if (!fs.existsSync(pidFile)) continue;
       const tasks = `/proc/${read(pidFile).trim()}/task`;
-      const nanoseconds = fs.readdirSync(tasks).map((task) => parseInt(read(`${tasks}/${task}/schedstat`)));
+      const nanoseconds = fs.readdirSync(tasks).map((task) => nanosecondsOf(`${tasks}/${task}`));
       times[`${host}'s ${name}`] = nanoseconds.reduce((sum, one) => sum + one) / 1e6;
     }
   return times;
