@@ -6,7 +6,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type Device, type Resource } from '../objects';
 import { oweNewCurrentUuid } from '../uuid/generation';
-import { isAbsentAndInSync, isLostDiskCurrent } from '../uuid/node-data';
+import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../uuid/node-data';
 import { hasAccessibleData } from './derived';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from './state-change';
 
@@ -25,7 +25,11 @@ const isPrimary = (change: StateChange): boolean => change.new.role === Role.Pri
 function armedByPeer(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   const from = peer.old.pdsk;
   const to = peer.new.pdsk;
-  if (peer.new.repl === ReplicationState.Ahead && peer.old.repl !== ReplicationState.Ahead) return true;
+  if (peer.new.repl === ReplicationState.Ahead) {
+    if (peer.old.repl !== ReplicationState.Ahead) return true;
+    // The peer only confirms that it is Behind. The first write after the resync would wait for a ping, and find no UUID needed.
+    if (to === DiskState.Outdated && isKnownToBeOlder(peer.peerDevice)) return false;
+  }
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
   if (losesData(from, to) && isPrimary(change) && hasData) return true;
   const slot = node.device.backing?.superblock.peers[peer.peerDevice.peerNodeId];

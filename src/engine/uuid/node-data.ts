@@ -73,6 +73,9 @@ function dataByOwnDisk(device: Device, node: number): NodeData {
   return isOlder(bitmapUuid, superblock.currentUuid) ? 'older' : 'maybe-current';
 }
 
+export const isKnownToBeOlder = ({ device, peerNodeId }: PeerDevice): boolean =>
+  hasOwnData(device) && dataByOwnDisk(device, peerNodeId) === 'older';
+
 /** Within a transaction: every other disk is known to be behind ours. */
 export function isOnlyCurrentDisk(device: Device): boolean {
   if (!hasOwnData(device)) return false;

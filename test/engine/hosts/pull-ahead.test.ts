@@ -48,6 +48,16 @@ test('a burst is taken at the speed of the disk, and the peer catches up without
   expect(a.kernelLog()).not.toContain('Connected ->');
 });
 
+test('the first write after the peer has caught up waits for no round trip', () => {
+  const { world, a, b, file } = congestedPair();
+  burst(a, file, 2 * MIB, 1);
+  expectToCatchUp(world, a, b);
+  const began = world.now();
+  burst(a, file, 64 * KIB, 2);
+  expect(world.now() - began).toBeLessThan(25);
+  expectToCatchUp(world, a, b);
+});
+
 test('a writer that is just too fast stays Ahead, and the peer keeps a consistent disk', () => {
   const { world, a, b, file } = congestedPair();
   // 3.2 MB/s for 20 s.
