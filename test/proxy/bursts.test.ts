@@ -61,7 +61,7 @@ test('a rush rests after each block, until the link turns out to be fast', async
     return compressionOf.mock.calls.length;
   };
   outbound.push(Buffer.alloc(7 * MiB));
-  expect([await blocksAfter(0), await blocksAfter(20), outbound.canWait]).toEqual([1, 1, true]);
+  expect([await blocksAfter(0), await blocksAfter(45), outbound.canWait]).toEqual([1, 1, true]);
   expect([await blocksAfter(10), onRested.mock.calls.length]).toEqual([2, 1]);
   linkTakes = 1000 * MiB;
   expect(await blocksAfter(0)).toBeGreaterThan(2);

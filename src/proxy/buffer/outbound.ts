@@ -14,7 +14,7 @@ const MOST_AHEAD = 2 * PAGE;
 /** Uncompressed bytes behind which it makes no difference when new ones are read. */
 const LONG_QUEUE = 8 * PAGE;
 /** Milliseconds between the blocks of a rush. Zeros would else be compressed, and written by the peer, as fast as they come. */
-const RUSH_REST = 25;
+const RUSH_REST = 50;
 
 export interface OutboundOwner {
   compressionOf(block: Buffer, isRush: boolean): Compression | undefined;
