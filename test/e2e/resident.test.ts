@@ -77,10 +77,14 @@ function residentPid(): number {
   return Number(fs.readdirSync('/proc').find((name) => /^\d+$/.test(name) && isIt(name)));
 }
 
+/** A launcher ends before the resident has cleaned up after it and opened its pipe again. */
+const isReady = (): boolean =>
+  fs.existsSync(pipe) && !fs.existsSync(path.join(runDirectory, 'resident/busy'));
+
 async function startResident(): Promise<void> {
-  if (fs.existsSync(pipe) && !fs.existsSync(path.join(runDirectory, 'resident/busy'))) return;
+  if (isReady()) return;
   for (let i = 0; i < 6; i++) run(['drbdsetup', 'status'], { UDRBD_RESIDENT: 'no' });
-  await until('a resident', () => fs.existsSync(pipe));
+  await until('a resident', isReady);
 }
 
 function daemonPid(): number {
@@ -196,11 +200,12 @@ onTerminals.each([
   },
 );
 
-test('a disk is not kept open by a command that was refused', () => {
+test('a disk is not kept open by a command that was refused', async () => {
+  const pid = residentPid();
   // Without a terminal the question whether to overwrite has the answer no.
   const create = ['drbdmeta', '-', 'v09', disk, 'internal', 'create-md', '1'];
   expect(run(create, servedOnly)).toMatchObject({ status: 1, stdout: 'Operation cancelled.\n' });
-  const descriptors = `/proc/${residentPid()}/fd`;
+  const descriptors = `/proc/${pid}/fd`;
   const open = fs.readdirSync(descriptors).map((name) => {
     try {
       return fs.readlinkSync(`${descriptors}/${name}`);
@@ -208,8 +213,11 @@ test('a disk is not kept open by a command that was refused', () => {
       return '';
     }
   });
-  expect(open).toContain(pipe);
+  expect(open).toContain(path.join(runDirectory, 'resident/answer'));
   expect(open).not.toContain(disk);
+  // A resident that is left with an open file ends instead.
+  await until('the resident to be ready again', isReady);
+  expect(residentPid()).toBe(pid);
 });
 
 test('commands that follow each other are served, but for those that come before the last one is cleared away', () => {
