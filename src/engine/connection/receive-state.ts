@@ -7,6 +7,7 @@ import {
   ReplicationState,
   Role,
 } from '../../control/contract/states';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';
@@ -83,7 +84,9 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   }
   answerNewVolume(peerDevice, announced.conn);
   answerAttach(peerDevice, announced);
-  const state = settleNegotiating(peerDevice, announced);
+  const state = crossedSkippedSync(peerDevice, announced)
+    ? { ...announced, disk: DiskState.UpToDate }
+    : settleNegotiating(peerDevice, announced);
   if (!connecting && announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer attaches other data than we work on, connecting again.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
@@ -119,6 +122,14 @@ const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
   (conn === ReplicationState.WFBitMapT ||
     conn === ReplicationState.WFBitMapS ||
     conn === ReplicationState.SyncSource);
+
+/** Sent before the peer got our `new-current-uuid --clear-bitmap`, which makes a fresh disk UpToDate. */
+const crossedSkippedSync = ({ now, reportedDisk, reportedUuid }: PeerDevice, { disk }: PeerState): boolean =>
+  now.repl === ReplicationState.Established &&
+  now.pdsk === DiskState.UpToDate &&
+  disk === DiskState.Inconsistent &&
+  reportedDisk === DiskState.Inconsistent &&
+  reportedUuid.uuid === UUID_JUST_CREATED;
 
 /**
  * The peer attaches its disk and compares it with ours (2.7 step 4d). It gets its answer when it says so itself, not at the

@@ -33,6 +33,9 @@ export function adoptInitialUuid(peerDevice: PeerDevice): void {
   const fromSource = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
   if (readBitmapUuid(fromSource) !== 'behind') return;
   setCurrentUuid(device, fromSource);
+  // The data are what they were: a second source has not been overtaken.
+  for (const { io } of device.peerDevices)
+    if (io.handshakeUuid === UUID_JUST_CREATED) io.handshakeUuid = fromSource;
   logOwnUuids(peerDevice, 'setting UUIDs to');
 }
 

@@ -1,0 +1,94 @@
+/** A node with a fresh disk joins two that are in sync. It needs one full sync, and no connection is dropped for it. */
+import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { type World } from '../../../src/simulation/world/world';
+import { peerOf } from './inside';
+import { TestHost, twoHosts } from './two-hosts';
+
+interface Pair {
+  readonly world: World;
+  readonly a: TestHost;
+  readonly b: TestHost;
+}
+
+const skipSync = (host: TestHost): void =>
+  host.must({ command: 'new-current-uuid', minor: 0, clearBitmap: true, forceResync: false });
+
+const STARTS: Readonly<Record<string, (pair: Pair) => void>> = {
+  'an initial sync': ({ a }) => a.primary(true),
+  'a skipped initial sync': ({ a }) => skipSync(a),
+  'a skipped initial sync that crossed a state of the peer': ({ world, a, b }) => {
+    world.network.link(b.address, a.address).latency = 50;
+    b.machine.input(() => b.engine.peerActions.sendState(peerOf(b, a)));
+    skipSync(a);
+  },
+};
+
+function pairInSync(start: (pair: Pair) => void): Pair {
+  const pair = twoHosts();
+  const { world, a, b } = pair;
+  a.up([b]);
+  b.up([a]);
+  world.run(15_000);
+  start(pair);
+  world.run(15_000);
+  a.secondary();
+  expect([a.inSyncWith(b), b.inSyncWith(a)]).toEqual([true, true]);
+  return pair;
+}
+
+/** Its resync from alpha lasts about eight seconds. */
+function freshNode({ world, a, b }: Pair): TestHost {
+  const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  c.start();
+  c.up([a, b]);
+  const options = { 'c-plan-ahead': 0, 'resync-rate': 2048 };
+  const toAlpha = { resource: 'r0', peerNodeId: a.nodeId, volume: 0 };
+  c.must({ command: 'peer-device-options', ...toAlpha, setDefaults: false, options });
+  return c;
+}
+
+function addPeer(host: TestHost, peer: TestHost): void {
+  const on = { resource: 'r0', peerNodeId: peer.nodeId };
+  const end = ({ address }: TestHost) => ({ family: 'ipv4', host: address, port: 7788 }) as const;
+  host.must({ command: 'new-peer', ...on, options: { _name: peer.name } });
+  host.must({ command: 'new-path', ...on, local: end(host), remote: end(peer) });
+  host.connect(peer);
+}
+
+function expectOneFullSync({ world, a, b }: Pair, c: TestHost): void {
+  expect(world.runUntil(() => c.disk === DiskState.UpToDate, 120_000)).toBe(true);
+  world.run(60_000);
+  expect(c.kernelLog()).not.toContain('disk( UpToDate ->');
+  expect(c.kernelLog()).not.toContain('conn( Connected ->');
+  for (const host of [a, b]) {
+    expect([host.inSyncWith(c), c.inSyncWith(host)]).toEqual([true, true]);
+    expect(Buffer.compare(host.contents(), c.contents())).toBe(0);
+  }
+}
+
+describe.each(Object.entries(STARTS))('after %s', (_name, start) => {
+  test('the first resync begins while the handler for the second source runs', () => {
+    const pair = pairInSync(start);
+    const { world, a, b } = pair;
+    const c = freshNode(pair);
+    c.machine.helperScript = ({ command }) =>
+      command === 'before-resync-target' ? { exitCode: 0, takes: 15_000 } : undefined;
+    addPeer(a, c);
+    expect(world.runUntil(() => c.replication(a) === ReplicationState.WFBitMapT, 60_000, 1)).toBe(true);
+    addPeer(b, c);
+    expect(world.runUntil(() => c.replication(a) === ReplicationState.SyncTarget, 60_000, 1)).toBe(true);
+    expect(c.replication(b)).toBe(ReplicationState.WFBitMapT);
+    expectOneFullSync(pair, c);
+  });
+
+  test('the second source connects during the first resync', () => {
+    const pair = pairInSync(start);
+    const { world, a, b } = pair;
+    const c = freshNode(pair);
+    addPeer(a, c);
+    expect(world.runUntil(() => c.replication(a) === ReplicationState.SyncTarget, 60_000, 1)).toBe(true);
+    addPeer(b, c);
+    expect(world.runUntil(() => c.replication(b) === ReplicationState.PausedSyncT, 60_000, 1)).toBe(true);
+    expectOneFullSync(pair, c);
+  });
+});
