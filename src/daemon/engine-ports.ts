@@ -24,7 +24,7 @@ export function enginePorts(
     scheduler: queue,
     random: new SecureRandom(),
     disks: wrapDisks(new FileDisks(queue, log, readDiskIo(process.env))),
-    network: new TcpNetwork(queue, namespaceOf, pageSocketPath(runDirectory)),
+    network: new TcpNetwork(queue, namespaceOf, { pageSocket: pageSocketPath(runDirectory), log }),
     digests: new NodeDigests(),
     helpers: new UsermodeHelpers(queue, helper),
     log,

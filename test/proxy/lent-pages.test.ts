@@ -1,6 +1,7 @@
 /** The daemon's stream writes into the buffer of a real proxy. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
+import { PageFile } from '../../src/control/channel/page-file';
 import { pageSocketPath } from '../../src/control/channel/page-line';
 import { InputQueue } from '../../src/daemon/network/input-queue';
 import { TcpStream } from '../../src/daemon/network/tcp-stream';
@@ -33,6 +34,7 @@ function isMapped({ directory }: Site): boolean {
 class Writer {
   readonly stream: TcpStream;
   readonly receiver = { onBytes: jest.fn(), onClosed: jest.fn(), onDrained: jest.fn() };
+  readonly log = { write: jest.fn() };
   private readonly queue = new InputQueue((error) => {
     throw error;
   });
@@ -44,8 +46,8 @@ class Writer {
   ) {
     const { fd } = (end.socket as unknown as { _handle: { fd: number } })._handle;
     const nowhere = { host: site.host, port: 0 } as TcpStream['local'];
-    const file = pageSocketPath(site.directory);
-    this.stream = new TcpStream(this.queue, duplicate(fd), nowhere, nowhere, undefined, file);
+    const proxy = { pageSocket: pageSocketPath(site.directory), log: this.log };
+    this.stream = new TcpStream(this.queue, duplicate(fd), nowhere, nowhere, undefined, proxy);
     this.stream.tune({ sndbufSize: 0, rcvbufSize: 0, tcpCork: true, protocol });
     this.stream.setReceiver(this.receiver);
     writers.push(this);
@@ -153,6 +155,23 @@ test('a lost link ends a stream that waits for pages, and the daemon unmaps the 
   await farSite.ctl('del connection r0');
   await until('the stream is closed', () => writer.receiver.onClosed.mock.calls.length > 0);
   await until('nothing is mapped', () => !isMapped(site));
+});
+
+test('a buffer that cannot be mapped any further ends the stream, and the log says why', async () => {
+  const { site, writer } = await inPages('--memlimit=64M');
+  await site.ctl('set bwlimit r0 1k');
+  const mapping = jest.spyOn(PageFile.prototype, 'page').mockImplementation(() => {
+    throw new Error('out of memory');
+  });
+  try {
+    writer.write(randomBytes(48 * MiB));
+    await until('the stream is closed', () => writer.receiver.onClosed.mock.calls.length > 0);
+  } finally {
+    mapping.mockRestore();
+  }
+  expect(writer.log.write.mock.calls).toEqual([
+    ['error', expect.stringMatching(/buffer of drbd-proxy: out of memory\. The connection ends/)],
+  ]);
 });
 
 test.each([

@@ -7,8 +7,15 @@ import type net from 'node:net';
 import { Writable } from 'node:stream';
 import { PAGE, PageFile, type SharedPage } from '../../control/channel/page-file';
 import { connectionName, type LineListener, NEW, PageLine, WAKE_UP } from '../../control/channel/page-line';
+import { type Log } from '../../engine/ports';
 import { connectForMessages, type Message } from '../../system/message-socket';
 import { type Outlet } from './outlet';
+
+/** Where the proxy of this host listens, if one runs. */
+export interface LocalProxy {
+  readonly pageSocket: string;
+  readonly log: Log;
+}
 
 export class ProxyPages extends Writable implements Outlet, LineListener {
   readonly stream = this;
@@ -23,12 +30,12 @@ export class ProxyPages extends Writable implements Outlet, LineListener {
   private rest: { readonly bytes: Uint8Array; readonly done: () => void } | undefined;
   private hasBegun = false;
 
-  /** Asks the proxy that listens on `file` for pages. Undefined if none listens. */
-  static ask(file: string, fd: number, socket: net.Socket): ProxyPages | undefined {
+  /** Asks the proxy for pages. Undefined if none listens. */
+  static ask({ pageSocket, log }: LocalProxy, fd: number, socket: net.Socket): ProxyPages | undefined {
     const name = connectionName(fd, socket);
     if (name === undefined) return undefined;
     try {
-      return new ProxyPages(connectForMessages(file, 'now'), name, socket);
+      return new ProxyPages(connectForMessages(pageSocket, 'now'), name, socket, log);
     } catch {
       return undefined;
     }
@@ -37,6 +44,7 @@ export class ProxyPages extends Writable implements Outlet, LineListener {
     fd: number,
     name: string,
     private readonly socket: net.Socket,
+    private readonly log: Log,
   ) {
     super();
     this.line = new PageLine(fd, this);
@@ -54,18 +62,26 @@ export class ProxyPages extends Writable implements Outlet, LineListener {
     if (fd !== undefined) this.file = new PageFile(fd);
     try {
       for (const word of text.split(' ')) this.lent.push(this.pageOf(word));
-    } catch {
-      // No descriptor or no address space was left.
-      return void this.destroy();
+    } catch (error) {
+      return this.giveUp(error);
     }
     const { rest } = this;
     this.rest = undefined;
     if (rest !== undefined) this.writeOrKeep(rest.bytes, rest.done);
   }
+  private giveUp(error: unknown): void {
+    const cause = error instanceof Error ? error.message : String(error);
+    const outcome = this.hasBegun ? 'The connection ends' : 'The connection stays with TCP';
+    this.log.write(
+      'error',
+      `drbdd: cannot map the buffer of drbd-proxy: ${cause}. ${outcome}; check drbdd's limits for open files and address space.`,
+    );
+    this.destroy();
+  }
   private pageOf(word: string): SharedPage {
     const number = Number(word);
     const page = this.known.get(number) ?? this.file?.page(number);
-    if (page === undefined) throw new Error('the page file has not come');
+    if (page === undefined) throw new Error('its file has not arrived');
     this.known.set(number, page);
     if (word.startsWith(NEW)) page.makePresent();
     return page;

@@ -28,6 +28,7 @@ import { errnoOf } from '../os-error';
 import { encryptStream, type KeyFiles, whyNotEncrypted } from './peer-encryption';
 import { type Slab, slabPool } from './receive-memory';
 import { setBuffers } from './socket-buffers';
+import { type LocalProxy } from './proxy-pages';
 import { TcpStream } from './tcp-stream';
 
 const EAFNOSUPPORT = 97;
@@ -132,15 +133,14 @@ class RetainedView implements Retained {
 }
 
 export class TcpNetwork implements Network {
-  /** `pageSocket`: where the proxy of this host listens, if one runs. */
   constructor(
     private readonly queue: InputQueue,
     private readonly namespaceOf?: NamespaceOf,
-    private readonly pageSocket?: string,
+    private readonly proxy?: LocalProxy,
   ) {}
 
   private streamOf(fd: number, local: Endpoint, remote: Endpoint): TcpStream {
-    return new TcpStream(this.queue, fd, local, remote, slabPool, this.pageSocket);
+    return new TcpStream(this.queue, fd, local, remote, slabPool, this.proxy);
   }
 
   /** A socket that is bound to `local` and, with `remote`, has begun to connect. Throws the system's error. */

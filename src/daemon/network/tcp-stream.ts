@@ -6,7 +6,7 @@ import { type InputQueue, type RoundEnd } from './input-queue';
 import { errnoOf } from '../os-error';
 import { dataFlows } from '../process/optimise-early';
 import { type Outlet, SocketOutlet } from './outlet';
-import { ProxyPages } from './proxy-pages';
+import { type LocalProxy, ProxyPages } from './proxy-pages';
 import { isGreaterAddress } from './raw-address';
 import { ReceiveMemory, type Slab, type SlabPool } from './receive-memory';
 import { setBuffers } from './socket-buffers';
@@ -89,7 +89,7 @@ export class TcpStream implements ByteStream, RoundEnd {
 
   /**
    * Takes over `descriptor`, a connected socket. `slabs`: the receiver counts its views of what it is given there.
-   * `pageSocket`: where this host's proxy listens, which may be the other end; it is asked once.
+   * `proxy` may be the other end; it is asked once.
    */
   constructor(
     private readonly queue: InputQueue,
@@ -97,7 +97,7 @@ export class TcpStream implements ByteStream, RoundEnd {
     readonly local: Endpoint,
     readonly remote: Endpoint,
     private readonly slabs?: SlabPool,
-    private pageSocket?: string,
+    private proxy?: LocalProxy,
   ) {
     const memory = new ReceiveMemory(slabs);
     this.memory = memory;
@@ -220,9 +220,8 @@ export class TcpStream implements ByteStream, RoundEnd {
   }
   /** Large writes may be the beginning of a burst. TCP carries them until the proxy has answered. */
   private tryPages(): void {
-    if (this.pageSocket !== undefined)
-      this.pages = ProxyPages.ask(this.pageSocket, this.descriptor, this.socket);
-    this.pageSocket = undefined;
+    if (this.proxy !== undefined) this.pages = ProxyPages.ask(this.proxy, this.descriptor, this.socket);
+    this.proxy = undefined;
     if (this.written.length === 0 && this.pages?.begin(this.toSocket.bytesWritten) === true)
       this.outlet = this.pages;
   }
