@@ -5,9 +5,10 @@
  */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { type Connection, type Device, type PeerDevice } from '../objects';
+import { type TimerHandle, type TimerWaiter } from '../ports';
 import { currentUuidOf } from '../state/data-trust';
 import { logLine } from '../state/object-log';
-import { whenStateChanges } from '../state/waiters';
+import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
 import { sameUuid } from './lineage';
 import { follows } from './node-data';
 import { noteUnconfirmed } from './note-node-data';
@@ -34,45 +35,80 @@ const isAt = ({ uuids }: PeerDevice, uuid: bigint): boolean =>
   uuids === undefined || sameUuid(uuids.currentUuid, uuid);
 
 /**
- * Calls `done` when all have it, possibly at once; `former` is the generation before. A Primary without a disk has its own way
+ * Calls `done` when writes may go on, possibly at once; `former` is the generation before. A Primary without a disk has its own way
  * (data/writes/confirm-generation.ts).
  */
 export function whenFollowed(device: Device, former: bigint, done: () => void): void {
-  const { resource } = device;
   const current = device.backing?.superblock.currentUuid;
   if (current === undefined || sameUuid(current, former)) return done();
-  let awaited = device.peerDevices.filter(
-    (peer) => (isFollower(peer) && !isAt(peer, current)) || hasLeftMeanwhile(peer),
-  );
-  const isSettled = (): boolean => {
-    // Another Primary has created the next one, or our disk is gone: nobody will confirm this one.
-    if (!sameUuid(currentUuidOf(device), current)) return true;
-    // A peer whose disk has failed may name the UUID that it could not store.
-    const silent = awaited.filter((peer) => !isAt(peer, current) || !isFollower(peer));
-    awaited = silent.filter(isFollower);
-    for (const peer of silent) if (!awaited.includes(peer)) noteUnconfirmed(peer, former);
+  new Followers(device, former, current, done).watch();
+}
+
+class Followers implements TimerWaiter {
+  private awaited: readonly PeerDevice[];
+  /**
+   * They answer pings under protocol A, so the UUID waits behind earlier writes: in a proxy's buffer, for minutes. No write waits for them,
+   * but they are still watched, since their bitmap UUID has to be right if they are lost first.
+   */
+  private readonly lagging = new Set<PeerDevice>();
+  private timer: TimerHandle | undefined;
+  private waited = 0;
+
+  constructor(
+    private readonly device: Device,
+    private readonly former: bigint,
+    private readonly current: bigint,
+    private done: (() => void) | undefined,
+  ) {
+    this.awaited = device.peerDevices.filter(
+      (peer) => (isFollower(peer) && !isAt(peer, current)) || hasLeftMeanwhile(peer),
+    );
+  }
+
+  watch(): void {
+    if (this.review()) return;
+    this.pingLater();
+    whenStateChanges(this.device.resource, () => this.review());
+  }
+
+  /** True when nobody is awaited any more. */
+  private review(): boolean {
+    this.awaited = this.stillAwaited();
+    const { awaited, done } = this;
+    if (awaited.length === 0) this.timer?.cancel();
+    if (awaited.every((peer) => this.lagging.has(peer))) {
+      this.done = undefined;
+      done?.();
+    }
     return awaited.length === 0;
-  };
-  if (isSettled()) return done();
-  const { ports, peerActions } = resource.host;
-  let waited = 0;
-  const remind = {
-    onTimer: (): void => {
-      timer = ports.scheduler.after(PING_AFTER_MILLISECONDS, remind);
-      waited += PING_AFTER_MILLISECONDS;
-      for (const { connection } of awaited) {
-        if (isOverdue(connection, waited)) giveUp(connection);
-        else peerActions.pingPeer(connection, () => undefined);
-      }
-    },
-  };
-  let timer = ports.scheduler.after(PING_AFTER_MILLISECONDS, remind);
-  whenStateChanges(resource, () => {
-    if (!isSettled()) return false;
-    timer.cancel();
-    done();
-    return true;
-  });
+  }
+
+  private stillAwaited(): readonly PeerDevice[] {
+    const { device, former, current } = this;
+    // The next one has been created, or our disk is gone: nobody has to confirm this one.
+    if (!sameUuid(currentUuidOf(device), current)) return [];
+    // A peer whose disk has failed may name the UUID that it could not store.
+    for (const peer of this.awaited) if (!isFollower(peer)) noteUnconfirmed(peer, former);
+    return this.awaited.filter((peer) => isFollower(peer) && !isAt(peer, current));
+  }
+
+  private pingLater(): void {
+    this.timer = this.device.resource.host.ports.scheduler.after(PING_AFTER_MILLISECONDS, this);
+  }
+  onTimer(): void {
+    this.pingLater();
+    this.waited += PING_AFTER_MILLISECONDS;
+    for (const peer of this.awaited) {
+      const { connection, resource } = peer;
+      if (isOverdue(connection, this.waited)) giveUp(connection);
+      else resource.host.peerActions.pingPeer(connection, () => this.noteAnswer(peer));
+    }
+  }
+  private noteAnswer(peer: PeerDevice): void {
+    if (peer.connection.options.protocol !== 'A') return;
+    this.lagging.add(peer);
+    wakeStateWaiters(peer.resource);
+  }
 }
 
 function giveUp(connection: Connection): void {
