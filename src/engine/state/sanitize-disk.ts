@@ -22,6 +22,9 @@ const hasGotStable = (peer: OpenPeerDeviceChange): boolean => (flagsOf(peer) & U
 const hasPeersCurrentUuid = (node: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean =>
   peer.peerDevice.uuids !== undefined &&
   sameUuid(peer.peerDevice.uuids.currentUuid, currentUuidOf(node.device));
+/** Some peer has data that we lack, whatever another one says. */
+const awaitsResync = ({ peers }: OpenDeviceChange): boolean =>
+  peers.some((peer) => isOrBecomesSyncTarget(peer.new.repl));
 
 /**
  * S18. A peer at another generation does not make our data good: a comparison follows (engine.md 5.11). Nor does a peer
@@ -39,6 +42,7 @@ export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDevice
       hasGotStable(peer) ||
       peer.old.pdsk === DiskState.Outdated ||
       hasAttachedEqual(peer)) &&
+    !awaitsResync(node) &&
     !waitsForMarks(peer) &&
     mayReturnToUpToDate(node, 'new')
   ) {
@@ -55,7 +59,7 @@ function hasAttachedEqual({ peerDevice, old, new: now }: OpenPeerDeviceChange): 
 /** A peer that is good, or a resync that did not begin, leaves our disk UpToDate: S19 to S21. */
 export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   const brokenOff = peer.old.repl === ReplicationState.WFBitMapT && peer.new.repl === ReplicationState.Off;
-  if (brokenOff && node.new.disk === DiskState.Outdated) {
+  if (brokenOff && node.new.disk === DiskState.Outdated && !awaitsResync(node)) {
     const good = node.peers.some(
       (other) =>
         other.new.pdsk === DiskState.UpToDate && isPeerStable(other) && hasPeersCurrentUuid(node, other),
