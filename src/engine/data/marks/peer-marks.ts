@@ -99,6 +99,7 @@ export function markForOthers(
     if (isNews || takesOurMarks(other)) sendOutOfSync(other, sector, sectors);
   }
   backing.setInAllSlots(sector, sectors, source.bitmapSlot);
+  source.device.io.resyncWrites++;
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * When a witness is believed, a peer that says that a third host holds the same as itself. It says so of one write (P_PEER_ACK), of a range
  * (P_PEERS_IN_SYNC), or of all (no bitmap UUID for that host). The word counts where we hold what the witness holds (`clearByWitness`),
- * unless we know something newer of the third host. A peer ack comes in the order of the writes, so that nothing is newer.
+ * unless we know something newer of the third host. A peer ack comes in the order of the writes, so that only resync data can be newer.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';

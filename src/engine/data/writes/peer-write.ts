@@ -83,6 +83,8 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
   private readonly life: number;
   /** Its peer ack may come after the next current UUID. */
   private readonly uuid: Basis;
+  /** The device's count when this write arrived. */
+  private readonly resyncWrites: number;
   /** Holds the data where they were received. */
   private retained: Retained | undefined;
 
@@ -95,6 +97,7 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     this.operation = received.operation;
     this.sector = received.sector;
     this.sectors = received.sectors;
+    this.resyncWrites = peerDevice.device.io.resyncWrites;
     const { data } = received;
     if (data.length >= LARGE) this.retained = peerDevice.device.resource.host.ports.network.retain?.(data);
     this.data = data.length === 0 ? NO_DATA : this.retained === undefined ? pooledCopy(data) : data;
@@ -278,7 +281,8 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
         bitmap.setRange(slot, sector, sectors);
         tellSyncTarget(this, nodeId);
       } else if (!this.failed) {
-        clearByWitness(bitmap, slot, peerDevice, this);
+        // A resync may have replaced these blocks since, with data that the node lacks.
+        if (this.resyncWrites === device.io.resyncWrites) clearByWitness(bitmap, slot, peerDevice, this);
         noteHeldBlocks(device, nodeId, this.uuid);
       }
     }
