@@ -36,6 +36,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   noteReportedBasis(peerDevice, received);
   if (crossedOurGeneration(peerDevice, received)) received.currentUuid = device.exposedUuid;
   const lackedWrites = peerMayLackWrites(peerDevice);
+  const hasMovedOn = !sameUuid(peerDevice.uuids?.currentUuid ?? 0n, received.currentUuid);
   peerDevice.uuids = received;
   peerDevice.uuidsReceived = true;
   // It works on its own disk, and what it once sent as P_CURRENT_UUID is out of date.
@@ -64,9 +65,10 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     updated = setExposedUuid(device, received.currentUuid);
     if (updated && has(UUID_FLAG.NEW_DATAGEN)) tellLeftBehind(peerDevice, received);
   }
-  trustPeerAgain(peerDevice);
+  if (hasExposedDataAgain(peerDevice) || (hasMovedOn && hasCaughtUp(peerDevice))) trustPeerAgain(peerDevice);
   if (isStableAndEqual(peerDevice)) received.flags |= UUID_FLAG.GOT_STABLE;
   noteUnmarked(peerDevice);
+  if (hasMovedOn) passOnMarksAfterResync(peerDevice);
   changeState(device.resource, { tag: 'receive-uuids' }, () => undefined);
   wakeStateWaiters(device.resource);
   if (updated) logOwnUuids(peerDevice, 'receiver updated UUIDs to');
@@ -103,18 +105,27 @@ function learnNodes(device: Device, received: PeerUuids): void {
 }
 
 /** Without a disk we doubted a peer whose identifiers did not match; now they do. */
+const hasExposedDataAgain = ({ device, now, uuids, reportedDisk }: PeerDevice): boolean =>
+  device.now.disk === DiskState.Diskless &&
+  now.pdsk === DiskState.Consistent &&
+  now.repl > ReplicationState.Off &&
+  reportedDisk === DiskState.UpToDate &&
+  uuids !== undefined &&
+  sameUuid(uuids.currentUuid, device.exposedUuid);
+
+/** We took it for Outdated since another peer had left it behind (sanitize-disk.ts). It does not know, and will send no new state. */
+function hasCaughtUp({ device, now, uuids, reportedDisk }: PeerDevice): boolean {
+  if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.Outdated) return false;
+  if (reportedDisk !== DiskState.UpToDate || uuids === undefined) return false;
+  return device.peerDevices.some(
+    (other) =>
+      other.now.pdsk === DiskState.UpToDate && sameUuid(other.uuids?.currentUuid ?? 0n, uuids.currentUuid),
+  );
+}
+
 function trustPeerAgain(peerDevice: PeerDevice): void {
-  const { device, now, uuids, resource } = peerDevice;
-  if (device.now.disk !== DiskState.Diskless || now.pdsk !== DiskState.Consistent) return;
-  if (
-    now.repl <= ReplicationState.Off ||
-    uuids === undefined ||
-    peerDevice.reportedDisk !== DiskState.UpToDate
-  )
-    return;
-  if (!sameUuid(uuids.currentUuid, device.exposedUuid)) return;
   logLine(peerDevice, 'info', 'Peer is on same UUID now');
-  changeState(resource, { tag: 'receive-uuids', verbose: true }, () => {
+  changeState(peerDevice.resource, { tag: 'receive-uuids', verbose: true }, () => {
     peerDevice.next.pdsk = DiskState.UpToDate;
   });
 }
@@ -142,6 +153,12 @@ function noteUnmarked(peerDevice: PeerDevice): void {
   if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.UpToDate) return;
   peerDevice.tookOtherData = false;
   resource.host.dataActions.announceInSync(peerDevice);
+}
+
+/** A target may report the end of its resync before its new current UUID. Bits that are left count only once both have the same. */
+function passOnMarksAfterResync(peerDevice: PeerDevice): void {
+  if (peerDevice.now.repl === ReplicationState.Established && peerDevice.passOnTimers === 0)
+    peerDevice.resource.host.dataActions.passOnMarks(peerDevice);
 }
 
 /** A Secondary without a disk goes with its UpToDate peers. */

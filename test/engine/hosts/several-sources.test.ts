@@ -3,6 +3,7 @@ import { DiskState, ReplicationState } from '../../../src/control/contract/state
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { placeOf } from './grown-disks';
+import { marks, peerOf } from './inside';
 import { type TestHost, threeInSync } from './two-hosts';
 
 const fill = (value: number): Uint8Array => new Uint8Array(4096).fill(value);
@@ -91,4 +92,36 @@ test('a source that waits for its turn hears what another one replaces', () => {
   c.must({ command: 'resume-sync', ...on(a) });
   expect(world.runUntil(() => c.inSyncWith(a) && a.inSyncWith(c), 60_000)).toBe(true);
   expect(marks(a, c)).toBe(0);
+});
+
+test('a paused source that hears of the end before the new UUID still resyncs what it has left', () => {
+  const { world, a, b, c } = threeInSync(2);
+  c.must({ command: 'down', resource: 'r0' });
+  const file = a.open(true);
+  expect(a.write(file, 0, fill(1))).toBe(0);
+  file.close();
+  world.run(1000);
+  a.secondary();
+  applyActivityLog(placeOf(c));
+  c.up([a, b]);
+  const on = (peer: TestHost) => ({ resource: 'r0', volume: 0, peerNodeId: peer.nodeId });
+  for (const peer of [a, b]) c.must({ command: 'pause-sync', ...on(peer) });
+  const waits = (peer: TestHost): boolean => peer.replication(c) === ReplicationState.PausedSyncS;
+  expect(world.runUntil(() => waits(a) && waits(b), 60_000)).toBe(true);
+  // As if it had sent that block before it got newer data itself: no third node's word clears the bit.
+  peerOf(a, c).io.resync?.noteOutdatedReply({ sector: 0, sectors: 8 });
+  world.network.link(c.address, a.address).lag.data = 200;
+  // The UUIDs are the next packet after the state. A narrow link delivers them later.
+  const { peerActions, ports } = c.engine;
+  const sendUuids = peerActions.sendUuids.bind(peerActions);
+  const late = jest.spyOn(peerActions, 'sendUuids').mockImplementation((peer, ...rest) => {
+    if (peer !== peerOf(c, a)) sendUuids(peer, ...rest);
+    else ports.scheduler.after(50, { onTimer: () => sendUuids(peer, ...rest) });
+  });
+  c.must({ command: 'resume-sync', ...on(b) });
+  expect(world.runUntil(() => c.disk === DiskState.UpToDate, 60_000)).toBe(true);
+  late.mockRestore();
+  c.must({ command: 'resume-sync', ...on(a) });
+  world.run(30_000);
+  expect([marks(a, c), a.inSyncWith(c)]).toEqual([0, true]);
 });
