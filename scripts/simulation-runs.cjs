@@ -20,6 +20,7 @@ const RUNS = [
   { mix: 'reopen', hosts: 3, from: 1, seeds: 100 },
   { mix: 'slow', hosts: 2, from: 1, seeds: 40 },
   { mix: 'slow', hosts: 3, from: 1, seeds: 20 },
+  { mix: 'slow', hosts: 3, from: 7000, seeds: 200, steps: 120 },
   { mix: 'fenced', from: 1, seeds: 200 },
   { mix: 'full', hosts: 2, protocol: 101, from: 1, seeds: 100 },
   { mix: 'full', hosts: 2, protocol: 101, from: 1281, seeds: 1 },
