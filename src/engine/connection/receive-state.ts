@@ -124,11 +124,15 @@ const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
     conn === ReplicationState.SyncSource);
 
 /** Sent before the peer got our `new-current-uuid --clear-bitmap`, which makes a fresh disk UpToDate. */
-const crossedSkippedSync = ({ now, reportedDisk, reportedUuid }: PeerDevice, { disk }: PeerState): boolean =>
+const crossedSkippedSync = (
+  { now, lastReplState, reportedDisk, reportedUuid }: PeerDevice,
+  { disk }: PeerState,
+): boolean =>
   now.repl === ReplicationState.Established &&
   now.pdsk === DiskState.UpToDate &&
   disk === DiskState.Inconsistent &&
   reportedDisk === DiskState.Inconsistent &&
+  lastReplState <= ReplicationState.Established &&
   reportedUuid.uuid === UUID_JUST_CREATED;
 
 /**

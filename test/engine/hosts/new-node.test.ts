@@ -1,6 +1,8 @@
 /** A node with a fresh disk joins two that are in sync. It needs one full sync, and no connection is dropped for it. */
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { receiveState } from '../../../src/engine/connection/receive-state';
 import { type World } from '../../../src/simulation/world/world';
+import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { peerOf } from './inside';
 import { TestHost, twoHosts } from './two-hosts';
 
@@ -91,4 +93,15 @@ describe.each(Object.entries(STARTS))('after %s', (_name, start) => {
     expect(world.runUntil(() => c.replication(b) === ReplicationState.PausedSyncT, 60_000, 1)).toBe(true);
     expectOneFullSync(pair, c);
   });
+});
+
+test('after a skipped initial sync, a peer that becomes Inconsistent is believed', () => {
+  const { world, a, b } = pairInSync((pair) => skipSync(pair.a));
+  // As when it begins a full sync from a third node, and loses that node.
+  for (const conn of [CONN.PausedSyncT, CONN.Established]) {
+    const state = packState({ role: ROLE.Secondary, conn, disk: DISK.Inconsistent });
+    a.machine.input(() => receiveState(peerOf(a, b), { type: 'P_STATE', volume: 0, state }));
+    world.run(1);
+  }
+  expect(peerOf(a, b).now.pdsk).toBe(DiskState.Inconsistent);
 });
