@@ -1,7 +1,7 @@
 /**
  * The peers that follow a Primary into its next generation say so when they have stored it (engine.md 4.6). Until then no write of it is
  * answered: a peer that loses its power before that would share the former generation with whoever was left behind, and the write with
- * nobody.
+ * nobody. The exception is a peer that lags under protocol A, which may lose the last writes anyway.
  */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { type Connection, type Device, type PeerDevice } from '../objects';
