@@ -37,6 +37,11 @@ describe('calls of the C library', () => {
     expect(await read).toBe('hello');
     for (const fd of ends) fs.closeSync(fd);
   });
+  test.each([16384, 65536])('memory for pages of %i bytes has its first and last page to itself', (page) => {
+    const { bytes, address } = alignedMemory(page + 4096, page);
+    expect(address % page).toBe(0);
+    expect(bytes.buffer.byteLength - bytes.byteOffset).toBeGreaterThanOrEqual(2 * page);
+  });
   test('aligned memory begins at a page boundary', () => {
     for (const length of [512, 4096, 1 << 20]) {
       const { bytes, address } = alignedMemory(length);

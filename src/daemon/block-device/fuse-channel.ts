@@ -5,7 +5,7 @@ import { mountFuse } from '../../system/mounts';
 import { readAt } from '../../system/pinned-memory';
 import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
 import { type Slab, slabPool } from '../network/receive-memory';
-import { REQUEST_BUFFER } from './fuse-codec';
+import { READ_LIMIT, REQUEST_BUFFER } from './fuse-codec';
 import { RequestMemory } from './request-memory';
 
 /** Taken from the module once: a bundle looks up what is imported with every use. */
@@ -60,7 +60,7 @@ export class BurstLength {
 export async function openFuse(source: string, point: string, options: string): Promise<number> {
   const fd = fs.openSync('/dev/fuse', 'r+');
   try {
-    await mountFuse(source, point, `fd=${fd},user_id=0,group_id=0,${options}`);
+    await mountFuse(source, point, `fd=${fd},user_id=0,group_id=0,${READ_LIMIT},${options}`);
   } catch (error) {
     fs.closeSync(fd);
     throw error;

@@ -30,6 +30,8 @@ export const WRITE_DATA = 80;
 const REPLY_HEADER = 16;
 /** Bytes of one read or write at most. */
 export const MAX_TRANSFER = 1 << 20;
+/** An option of the mount. The reply to INIT limits reads only in pages, which have up to 64 KiB. */
+export const READ_LIMIT = `max_read=${MAX_TRANSFER}`;
 /** The kernel refuses reads into less than this. */
 export const REQUEST_BUFFER = MAX_TRANSFER + 4096;
 /** Asynchronous requests the kernel gives us at a time. */

@@ -3,7 +3,7 @@
  * copied. The memory is pinned: if a page fault meets a SIGKILL, the kernel fails the request with EIO, and the next
  * daemon could not have it sent again.
  */
-import { type AlignedMemory, alignedMemory } from '../../system/memory';
+import { type AlignedMemory, alignedMemory, pageSize } from '../../system/memory';
 import { pin, unpin } from '../../system/pinned-memory';
 import { type Slab, SLAB_TURN, slabPool } from '../network/receive-memory';
 import { REQUEST_BUFFER, WRITE_DATA } from './fuse-codec';
@@ -17,7 +17,7 @@ const FIRST = PAGE - WRITE_DATA;
 
 class RequestSlab implements Slab {
   users = 1;
-  readonly memory: AlignedMemory = alignedMemory(SLAB_BYTES);
+  readonly memory: AlignedMemory = alignedMemory(SLAB_BYTES, pageSize());
   readonly bytes = Buffer.from(this.memory.bytes.buffer, this.memory.bytes.byteOffset, SLAB_BYTES);
 
   constructor(private readonly spare: RequestSlab[]) {

@@ -9,6 +9,7 @@ import {
   MAX_TRANSFER,
   Opcode,
   openReply,
+  READ_LIMIT,
   replyHeader,
   statfsReply,
   writeReply,
@@ -98,6 +99,16 @@ test('the greeting offers what the loop driver profits from', () => {
   expect([reply.readUInt16LE(32), reply.readUInt16LE(34)]).toEqual([64, 48]);
   expect(reply.readUInt32LE(36)).toBe(1 << 20);
   expect(reply.readUInt16LE(44)).toBe(256);
+});
+
+test.each([4096, 16384, 65536])('with pages of %i bytes, the largest read of the kernel is taken', (page) => {
+  const greeting = Buffer.alloc(64);
+  greeting.writeUInt32LE(7, 0);
+  const maxPages = initReply(mark(3), request(Opcode.INIT, greeting))?.readUInt16LE(16 + 28) ?? 0;
+  const maxRead = Number(/^max_read=(\d+)$/.exec(READ_LIMIT)?.[1]);
+  const largest = Math.min(maxPages * page, maxRead);
+  expect(largest).toBe(MAX_TRANSFER);
+  expect(decodeRequest(request(Opcode.READ, transferBody(0, largest)), emptyRequest())).toBe(true);
 });
 
 test('a kernel of another major version gets no greeting', () => {
