@@ -1,24 +1,22 @@
 /** Calls on opened files and block devices that wait for the disk: for the tools, never for the daemon. */
 import { cFunction } from './libc';
+import { blockIoctl, withLargeOffsets } from './processor';
 
-/** glibc needs these names for 64-bit offsets on 32-bit machines. */
-const LARGE = ['arm', 'ia32'].includes(process.arch) ? '64' : '';
-const BLKZEROOUT = process.arch === 'ppc64' ? 0x2000127f : 0x127f;
 /** FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE */
 const PUNCH_HOLE = 3;
 const POSIX_FADV_DONTNEED = 4;
 
 const ioctl = cFunction<[number, number, BigUint64Array]>('int ioctl(int, unsigned long, void *)');
 const fallocate = cFunction<[number, number, number, number]>(
-  `int fallocate${LARGE}(int, int, int64_t, int64_t)`,
+  () => `int ${withLargeOffsets('fallocate')}(int, int, int64_t, int64_t)`,
 );
 const fadvise = cFunction<[number, number, number, number]>(
-  `int posix_fadvise${LARGE}(int, int64_t, int64_t, int)`,
+  () => `int ${withLargeOffsets('posix_fadvise')}(int, int64_t, int64_t, int)`,
 );
 
 /** False if the block device refuses. */
 export const zeroBlocksNow = (fd: number, offset: number, length: number): boolean =>
-  ioctl(fd, BLKZEROOUT, BigUint64Array.of(BigInt(offset), BigInt(length))) === 0;
+  ioctl(fd, blockIoctl('BLKZEROOUT'), BigUint64Array.of(BigInt(offset), BigInt(length))) === 0;
 
 /** False if the file system has no holes. */
 export const punchHoleNow = (fd: number, offset: number, length: number): boolean =>

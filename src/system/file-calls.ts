@@ -1,21 +1,19 @@
 /** Calls on opened files and block devices. Each may wait for a disk, so each runs on a thread; a failure is a negative errno. */
 import { cFunction } from './libc';
 import { addressOf } from './memory';
-
-/** musl has only 64-bit offsets and no names for them; glibc needs these names on 32-bit machines. */
-const IS_32_BIT = ['arm', 'ia32'].includes(process.arch);
-const LARGE = IS_32_BIT ? '64' : '';
-const IS_POWER = process.arch === 'ppc64';
+import { blockIoctl, processor, withLargeOffsets } from './processor';
 
 const fallocate = cFunction<[number, number, number, number]>(
-  `int fallocate${LARGE}(int, int, int64_t, int64_t)`,
+  () => `int ${withLargeOffsets('fallocate')}(int, int, int64_t, int64_t)`,
 );
-const lseek = cFunction<[number, number, number]>(`int64_t lseek${LARGE}(int, int64_t, int)`);
+const lseek = cFunction<[number, number, number]>(
+  () => `int64_t ${withLargeOffsets('lseek')}(int, int64_t, int)`,
+);
 const fadvise = cFunction<[number, number, number, number]>(
-  `int posix_fadvise${LARGE}(int, int64_t, int64_t, int)`,
+  () => `int ${withLargeOffsets('posix_fadvise')}(int, int64_t, int64_t, int)`,
 );
 const pwritev2 = cFunction<[number, ArrayBufferView, number, number, number]>(
-  `long pwritev${IS_32_BIT ? '64v' : ''}2(int, void *, int, int64_t, int)`,
+  () => `long ${withLargeOffsets('pwritev2', 'pwritev64v2')}(int, void *, int, int64_t, int)`,
 );
 const ioctl = cFunction<[number, number, ArrayBufferView]>('int ioctl(int, unsigned long, void *)');
 const fcntl = cFunction<[number, number, number]>('int fcntl(int, int, long)');
@@ -31,14 +29,13 @@ export const RWF_DSYNC = 2;
 const [SEEK_END, SEEK_DATA, SEEK_HOLE] = [2, 3, 4];
 const [F_GETFL, F_SETFL] = [3, 4];
 const POSIX_FADV_DONTNEED = 4;
-const [BLKSSZGET, BLKDISCARD] = IS_POWER ? [0x20001268, 0x20001277] : [0x1268, 0x1277];
 const [AT_EMPTY_PATH, STATX_DIOALIGN] = [0x1000, 0x2000];
 
 export const allocate = (fd: number, mode: number, offset: number, length: number): Promise<number> =>
   fallocate.onThread(fd, mode, offset, length);
 
 export const discardBlocks = (fd: number, offset: number, length: number): Promise<number> =>
-  ioctl.onThread(fd, BLKDISCARD, BigUint64Array.of(BigInt(offset), BigInt(length)));
+  ioctl.onThread(fd, blockIoctl('BLKDISCARD'), BigUint64Array.of(BigInt(offset), BigInt(length)));
 
 /** Where the next data or hole begins, from `offset` on. */
 export const seek = (fd: number, offset: number, what: 'data' | 'hole'): Promise<number> =>
@@ -52,15 +49,16 @@ export const dropCleanPages = async (fd: number): Promise<number> =>
 
 /** The caller keeps `bytes` referenced until the result has come. */
 export function writeDurably(fd: number, bytes: Uint8Array, offset: number): Promise<number> {
-  const vector = IS_32_BIT
-    ? Uint32Array.of(addressOf(bytes), bytes.length)
-    : BigUint64Array.of(BigInt(addressOf(bytes)), BigInt(bytes.length));
+  const vector =
+    processor().pointerBytes === 4
+      ? Uint32Array.of(addressOf(bytes), bytes.length)
+      : BigUint64Array.of(BigInt(addressOf(bytes)), BigInt(bytes.length));
   return pwritev2.onThread(fd, vector, 1, offset, RWF_DSYNC);
 }
 
 export async function logicalBlockSizeOf(fd: number): Promise<number> {
   const size = new Int32Array(1);
-  const result = await ioctl.onThread(fd, BLKSSZGET, size);
+  const result = await ioctl.onThread(fd, blockIoctl('BLKSSZGET'), size);
   return result < 0 ? result : (size[0] ?? 0);
 }
 

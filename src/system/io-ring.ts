@@ -1,11 +1,10 @@
 /** io_uring(7): file operations that the kernel does while the event loop goes on. The layouts are those of linux/io_uring.h. */
 import fs from 'node:fs';
 import { cFunction, checked } from './libc';
+import { processor } from './processor';
 import { mapFile, viewAt } from './shared-memory';
 import { type DescriptorWatch, watchDescriptor } from './watch-descriptor';
 
-/** The same numbers on all architectures that koffi has. */
-const [SETUP, ENTER, REGISTER] = [425, 426, 427];
 const [SETUP_CQSIZE, SETUP_COOP_TASKRUN] = [1 << 3, 1 << 8];
 const REGISTER_IOWQ_MAX_WORKERS = 19;
 const ENTER_GETEVENTS = 1;
@@ -72,14 +71,17 @@ export class IoRing {
     const parameters = new Uint32Array(30);
     const setUp = (flags: number): number => {
       parameters.fill(0).set([0, COMPLETIONS, flags]);
-      return withPointer(SETUP, SUBMISSIONS, parameters);
+      return withPointer(processor().calls.io_uring_setup, SUBMISSIONS, parameters);
     };
     let fd = setUp(SETUP_CQSIZE | SETUP_COOP_TASKRUN);
     if (fd === -EINVAL) fd = setUp(SETUP_CQSIZE);
     checked(fd, 'io_uring_setup');
     try {
       const workers = Uint32Array.of(MOST_KERNEL_WORKERS, 0);
-      checked(register(REGISTER, fd, REGISTER_IOWQ_MAX_WORKERS, workers, 2), 'io_uring_register');
+      checked(
+        register(processor().calls.io_uring_register, fd, REGISTER_IOWQ_MAX_WORKERS, workers, 2),
+        'io_uring_register',
+      );
       return new IoRing(fd, parameters, onCompletions);
     } catch (error) {
       fs.closeSync(fd);
@@ -141,7 +143,7 @@ export class IoRing {
   submit(): void {
     for (let count = this.unsubmitted; count > 0; count = this.unsubmitted) {
       Atomics.store(this.words, this.at.sqTail, this.tail);
-      const result = enter(ENTER, this.fd, count, 0, 0, 0, 0);
+      const result = enter(processor().calls.io_uring_enter, this.fd, count, 0, 0, 0, 0);
       if (result === -EAGAIN || result === -EBUSY || result === 0) return this.submitLater();
       if (result !== -EINTR) checked(result, 'io_uring_enter');
       const { backlog } = this;
@@ -162,7 +164,8 @@ export class IoRing {
   reap(): void {
     const { words, at, requests } = this;
     // Completions that found the ring full wait in the kernel.
-    if (Atomics.load(words, at.sqFlags) & SQ_CQ_OVERFLOW) enter(ENTER, this.fd, 0, 0, ENTER_GETEVENTS, 0, 0);
+    if (Atomics.load(words, at.sqFlags) & SQ_CQ_OVERFLOW)
+      enter(processor().calls.io_uring_enter, this.fd, 0, 0, ENTER_GETEVENTS, 0, 0);
     const end = Atomics.load(words, at.cqTail);
     for (let head = words[at.cqHead] ?? 0; head !== end;) {
       const entry = at.cqes + (head & (COMPLETIONS - 1)) * 4;

@@ -3,6 +3,7 @@
  * command that makes none starts as fast as without it. As in the kernel, a failure is a negative errno.
  */
 import type * as Koffi from 'koffi';
+import { processor } from './processor';
 
 /** A typed array is passed as a pointer to its memory, a bigint as an address or a 64-bit value. */
 export type CArgument = number | bigint | string | ArrayBufferView | null;
@@ -37,6 +38,8 @@ function requireKoffi(): typeof Koffi {
 
 function load(): NonNullable<typeof loaded> {
   if (loaded !== undefined) return loaded;
+  // Refuses an unknown processor before any call is made.
+  processor();
   const koffi = requireKoffi();
   if (koffi.config().max_async_calls !== MOST_WAITING_CALLS)
     koffi.config({ max_async_calls: MOST_WAITING_CALLS });
@@ -48,10 +51,16 @@ function load(): NonNullable<typeof loaded> {
 /** For the other files of this module. */
 export const ffi = (): typeof Koffi => load().koffi;
 
-/** Declares a function that returns an integer, and -1 with errno when it fails: `int flock(int, int)`. */
-export function cFunction<Arguments extends readonly CArgument[]>(prototype: string): CFunction<Arguments> {
+/**
+ * Declares a function that returns an integer, and -1 with errno when it fails: `int flock(int, int)`. A prototype that
+ * depends on the processor is given as a function.
+ */
+export function cFunction<Arguments extends readonly CArgument[]>(
+  prototype: string | (() => string),
+): CFunction<Arguments> {
   let found: ReturnType<Koffi.LibraryHandle['func']> | undefined;
-  const find = (): NonNullable<typeof found> => (found ??= load().library.func(prototype));
+  const find = (): NonNullable<typeof found> =>
+    (found ??= load().library.func(typeof prototype === 'string' ? prototype : prototype()));
   const resultOf = (value: unknown): number => (value === -1 ? -ffi().errno() : Number(value));
   const call = (...args: Arguments): number => resultOf(find()(...args));
   call.onThread = (...args: Arguments): Promise<number> =>

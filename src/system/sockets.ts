@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import { cFunction, checked } from './libc';
+import { processor } from './processor';
 
 export const Family = { unix: 1, ipv4: 2, ipv6: 10 } as const;
 
@@ -19,7 +20,9 @@ const OPTIONS = {
   SO_ERROR: [SOL_SOCKET, 4],
   SO_SNDBUF: [SOL_SOCKET, 7],
   SO_RCVBUF: [SOL_SOCKET, 8],
-  SO_RCVLOWAT: [SOL_SOCKET, process.arch === 'ppc64' ? 16 : 18],
+  get SO_RCVLOWAT() {
+    return [SOL_SOCKET, processor().socketOptions.SO_RCVLOWAT] as const;
+  },
   SO_SNDBUFFORCE: [SOL_SOCKET, 32],
   SO_RCVBUFFORCE: [SOL_SOCKET, 33],
   SO_BUF_LOCK: [SOL_SOCKET, 72],
@@ -27,7 +30,6 @@ const OPTIONS = {
   IPV6_V6ONLY: [SOL_IPV6, 26],
 } as const;
 type SocketOption = keyof typeof OPTIONS;
-const SO_PEERCRED = process.arch === 'ppc64' ? 21 : 17;
 const SO_NETNS_COOKIE = 71;
 
 const c = {
@@ -101,7 +103,8 @@ export function optionOf(fd: number, option: SocketOption): number {
 }
 
 /** The process that connected a unix socket; 0 if it is outside our pid namespace. */
-export const peerProcessOf = (fd: number): number => readOption(fd, SOL_SOCKET, SO_PEERCRED, 3)[0] ?? 0;
+export const peerProcessOf = (fd: number): number =>
+  readOption(fd, SOL_SOCKET, processor().socketOptions.SO_PEERCRED, 3)[0] ?? 0;
 
 /** A number that no other network namespace has had since the machine started. Undefined before Linux 5.14. */
 export function networkNamespaceOf(fd: number): string | undefined {

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { ioctl } from '../../system/device-files';
 import { errorCode } from '../../control/program/system-error';
 import { checked } from '../../system/libc';
+import { blockIoctl } from '../../system/processor';
 
 export const LOOP_MAJOR = 7;
 const BLOCKS = '/sys/block';
@@ -19,7 +20,6 @@ const Request = {
   SET_BLOCK_SIZE: 0x4c09,
   CONFIGURE: 0x4c0a,
   GET_FREE: 0x4c82,
-  BLKROSET: 0x125d,
 } as const;
 /** Sizes and offsets in struct loop_config, and in the struct loop_info64 that is part of it. */
 const Config = { BYTES: 304, BLOCK_SIZE: 4, INFO: 8 } as const;
@@ -45,8 +45,13 @@ async function withOpen<T>(file: string, flags: number, use: (fd: number) => Pro
     await handle.close();
   }
 }
-async function command(loop: number, name: keyof typeof Request, argument?: number | Buffer): Promise<void> {
-  const result = await withOpen(loopPath(loop), O_RDONLY, (fd) => ioctl(fd, Request[name], argument));
+async function command(
+  loop: number,
+  name: keyof typeof Request | 'BLKROSET',
+  argument?: number | Buffer,
+): Promise<void> {
+  const request = name === 'BLKROSET' ? blockIoctl(name) : Request[name];
+  const result = await withOpen(loopPath(loop), O_RDONLY, (fd) => ioctl(fd, request, argument));
   checked(result, `ioctl ${name}`, loopPath(loop));
 }
 
@@ -97,7 +102,7 @@ async function configure(fd: number, file: string, backing: number, blockSize: n
     if (result < 0) await ioctl(fd, Request.CLR_FD);
   }
   // The flag outlives the device's previous user.
-  return result < 0 ? result : ioctl(fd, Request.BLKROSET, new Int32Array([0]));
+  return result < 0 ? result : ioctl(fd, blockIoctl('BLKROSET'), new Int32Array([0]));
 }
 
 /** Lets go of the file; a loop device in use does so when it is closed for the last time. */
