@@ -12,6 +12,7 @@ import {
   SUPERBLOCK_BYTES,
   UUID_JUST_CREATED,
 } from './superblock-flags';
+import { decodeFindings, encodeFindings, type StoredFinding } from './verify-findings';
 
 export const PEER_SLOT_09 = {
   bitmapUuid: { offset: 0, type: 'u64' },
@@ -50,7 +51,7 @@ export const SUPERBLOCK_09 = {
 } as const;
 
 export type PeerSlot09 = RecordOf<typeof PEER_SLOT_09>;
-export type Superblock09 = RecordOf<typeof SUPERBLOCK_09>;
+export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & { verifyFindings?: readonly StoredFinding[] };
 
 const { peers: PEERS, historyUuids: HISTORY, ...HEAD } = SUPERBLOCK_09;
 const { bitmapUuid, bitmapDagtag, flags: peerFlags, bitmapIndex } = PEER_SLOT_09;
@@ -77,7 +78,13 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
   const historyUuids: bigint[] = [];
   for (let i = 0, at: number = HISTORY.offset; i < HISTORY.count; i++, at += 8)
     historyUuids.push(uuidAt(view, at));
-  return { ...decodeFields(HEAD, bytes), peers, historyUuids };
+  const verifyFindings = decodeFindings(bytes);
+  return {
+    ...decodeFields(HEAD, bytes),
+    peers,
+    historyUuids,
+    ...(verifyFindings.length > 0 && { verifyFindings }),
+  };
 }
 
 /** Encodes to 4096 bytes; everything reserved is zero and the in-memory peer flag HAVE_BITMAP is masked off. */
@@ -97,6 +104,7 @@ export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
     if (uuid !== 0n) view.setBigUint64(at, uuid);
     at += 8;
   }
+  if (sb.verifyFindings) encodeFindings(sb.verifyFindings, bytes);
   return bytes;
 }
 

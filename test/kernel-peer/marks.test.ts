@@ -45,7 +45,7 @@ for (const primary of ['nobody', 'the kernel', 'ours'])
     await verifyWithDifferences();
     await pair.ours.setup('disconnect', 'r0', '1');
     await pair.kernel.ask('drbdsetup disconnect r0 0; drbdsetup connect r0 0');
-    await pair.ours.setup('connect', 'r0', '1');
+    await pair.ours.setup('connect', 'r0', '1', ...(primary === 'nobody' ? ['--discard-my-data'] : []));
     await untilSame();
   });
 

@@ -69,6 +69,8 @@ export interface VolumeFacts {
   readonly unconfiguredNodes: readonly number[];
   /** Out-of-sync bits towards a connected peer, for which a resync is about to start by itself. */
   readonly isResyncDue?: boolean;
+  /** Node ids of the peers whose disks a verify has found different. */
+  readonly differingNodes?: readonly number[];
 }
 
 /** A `connect` with one of these flags, whose handshake has not ended yet. */

@@ -365,6 +365,7 @@ export const serverMessageSchema: Schema = {
           bitmapUuids: list(hex64),
           unconfiguredNodes: list(count),
           'isResyncDue?': flag,
+          'differingNodes?': list(count),
         }),
       ),
       connections: list(object({ peerNodeId: count, refusal: refusalSchema(connectionRefusals) })),

@@ -7,6 +7,7 @@ import { pauseOf, type Place } from './paused-resyncs';
 import { durationText, sizeText } from './quantities';
 import { progressOf } from './resync-speed';
 import { drbdadm, inTurn } from './commands';
+import { adviceAfterVerify, differingNodes } from './verify-differences';
 
 const paused: readonly number[] = [ReplicationState.PausedSyncS, ReplicationState.PausedSyncT];
 /** Agreed on, and not under way yet. */
@@ -64,14 +65,15 @@ function resync(place: Place): Finding {
   };
 }
 
-function different({ subject, peer, peerDevice }: Place): Finding {
+function different({ subject, peer, peerDevice }: Place, connection: ConnectionSnapshot): Finding {
+  const isFound = differingNodes(subject, peerDevice.volume).includes(connection.peerNodeId);
   const { name } = subject.resource;
   return {
     id: 'different',
     weight: Weight.Degraded,
     title: `differs from ${peer}`,
     since: lastLine(subject.events, /out of sync/, { peer })?.at,
-    meaning: `${sizeText(peerDevice.statistics?.outOfSync ?? 0)} are out of sync with ${peer}${ofVolume(subject, peerDevice.volume)}, found by 'verify' or left by a resync. No resync starts by itself.`,
+    meaning: `${sizeText(peerDevice.statistics?.outOfSync ?? 0)} are out of sync with ${peer}${ofVolume(subject, peerDevice.volume)}, found by 'verify'${isFound ? '' : ' or left by a resync'}. No resync starts by itself.`,
     data: 'Both disks count as UpToDate, and it is unknown which has the right data. A resync keeps the data of the Primary.',
     steps: [
       {
@@ -80,6 +82,7 @@ function different({ subject, peer, peerDevice }: Place): Finding {
         loses: 'what the other disk holds in these blocks',
       },
     ],
+    ...(isFound && adviceAfterVerify(subject, connection, peerDevice)),
   };
 }
 
@@ -126,7 +129,7 @@ function examine(subject: Case, connection: ConnectionSnapshot): readonly Findin
     const own = subject.resource.devices.find((device) => device.volume === volume)?.info.disk;
     const bothGood = own === DiskState.UpToDate && info.disk === DiskState.UpToDate;
     const differs = (statistics?.outOfSync ?? 0) > 0 && info.replication === ReplicationState.Established;
-    return bothGood && differs ? [different(place)] : [];
+    return bothGood && differs ? [different(place, connection)] : [];
   });
 }
 

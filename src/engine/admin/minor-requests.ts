@@ -23,6 +23,7 @@ import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
 import { deviceOptionRefusal } from '../../control/contract/option-refusals';
+import { resyncDifferingBlocks } from '../state/verify-choice';
 
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
@@ -156,6 +157,7 @@ function tryInvalidate(
   if (peerDevice === undefined) return invalidateAlone(device, answer);
   const repl = resetBitmap ? ReplicationState.StartingSyncT : ReplicationState.WFBitMapT;
   agreeOnResync(peerDevice, repl, 'invalidate', (code, infoTexts) => {
+    if (isSuccess(code) && !resetBitmap) resyncDifferingBlocks(peerDevice);
     if (code === StateCode.NeedConnection)
       return tryInvalidate(device, candidates, index + 1, resetBitmap, answer);
     answer(refuse(code, ...infoTexts));

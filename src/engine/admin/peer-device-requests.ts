@@ -21,6 +21,7 @@ import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
 import { type Answer, findPeerDevice, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
+import { resyncDifferingBlocks } from '../state/verify-choice';
 
 export function changePeerDeviceOptions(host: Host, request: ChangePeerDeviceOptions, answer: Answer): void {
   const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
@@ -82,6 +83,7 @@ export function invalidateRemote(host: Host, request: InvalidateRemote, answer: 
   if (device.backing === undefined) return answer(refuse(ErrorCode.NoDisk));
   const repl = request.resetBitmap === false ? ReplicationState.WFBitMapS : ReplicationState.StartingSyncS;
   agreeOnResync(peerDevice, repl, 'invalidate-remote', (code, infoTexts) => {
+    if (isSuccess(code) && request.resetBitmap === false) resyncDifferingBlocks(peerDevice);
     if (code !== StateCode.NeedConnection || resource.now.role !== Role.Primary) {
       return answer(refuse(code, ...infoTexts));
     }

@@ -19,6 +19,7 @@ import { sameUuid } from '../uuid/lineage';
 import { resolvedCurrent } from '../uuid/own-uuids';
 import { predecessorOfUnused } from '../uuid/unused-uuids';
 import { type PacketOf } from '../../wire/packets';
+import { chosenAtConnect } from '../state/verify-choice';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -107,6 +108,7 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
 const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
   peerDevice.resource.host.dataActions.hasUnsentWrites(peerDevice) ||
   peerDevice.wantsPeersMarks ||
+  chosenAtConnect(peerDevice) !== undefined ||
   hasMoreThanIdentifiersSay(peerDevice);
 
 /**

@@ -54,7 +54,8 @@ function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): Uui
     history0,
     history1,
     dirtyBits: resource.host.dataActions.outOfSyncBits(peerDevice),
-    flags: (flags & known) | (hasMore && !isPrimary ? UUID_FLAG.CRASHED_PRIMARY : 0n),
+    flags:
+      (flags & known) | (hasMore && !isPrimary && !connection.discardMyData ? UUID_FLAG.CRASHED_PRIMARY : 0n),
   };
 }
 

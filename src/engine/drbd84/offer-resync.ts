@@ -10,6 +10,8 @@ import { sendState, sendUuids } from './announce';
 import { byDiskStates, compareUuids84 } from './compare-uuids';
 import { volumeOf } from './session';
 import { comparisonWith } from './sync-handshake';
+import { peerBitsAwaitChoice, peerDiscards } from '../state/verify-choice';
+import { UUID_FLAG } from '../../wire/uuids110';
 
 /** A resync of the out-of-sync bits that no handshake has asked for. */
 export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): number {
@@ -30,12 +32,14 @@ export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): num
  * gone or Behind. DRBD 8.4 would leave it at that. `wasOutdated`: our disk, before the handshake.
  */
 export function resyncLeftoverBits(peerDevice: PeerDevice, wasOutdated: boolean): void {
-  const { device, resource, connection, now, uuids, reportedDisk } = peerDevice;
+  const { device, resource, connection, now, uuids, reportedDisk, announced } = peerDevice;
   const own = resource.host.dataActions.outOfSyncBits(peerDevice);
-  const theirs = uuids?.dirtyBits ?? 0;
+  const isDiscarded = (announced.uuidFlags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
+  const isUndecided = !isDiscarded && peerBitsAwaitChoice(peerDevice, connection.now.peerRole);
+  const theirs = isUndecided ? 0 : (uuids?.dirtyBits ?? 0);
   if (own + theirs === 0 || now.pdsk !== DiskState.UpToDate || device.now.disk < DiskState.Outdated) return;
   const isPeerOutdated = reportedDisk === DiskState.Outdated;
-  if (resource.now.role === Role.Primary || (isPeerOutdated && !wasOutdated)) {
+  if (resource.now.role === Role.Primary || ((isPeerOutdated || peerDiscards(peerDevice)) && !wasOutdated)) {
     if (connection.now.peerRole !== Role.Primary) offerResync(peerDevice, ReplicationState.WFBitMapS);
   } else if (!isPeerOutdated && (wasOutdated || connection.now.peerRole === Role.Primary || theirs > 0))
     offerResync(peerDevice, ReplicationState.WFBitMapT);

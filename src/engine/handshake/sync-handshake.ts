@@ -18,6 +18,7 @@ import { type Decision, isSource, isSplitBrain, type Strategy, strategyName } fr
 import { applyPolicies } from './sync-policies';
 import { afterUnheardEnd } from './unheard-end';
 import { avoidFullSync } from './avoid-full-sync';
+import { peerBitsAwaitChoice, peerDiscards } from '../state/verify-choice';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
 export type HandshakeResult =
@@ -141,12 +142,12 @@ function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): 
 }
 /** The peer takes both of us for the same, and forgets then what it has marked for us. */
 function wouldLoseMarks(
-  { peerDevice, peer, peerBits, peerDisk, ownDisk }: View,
+  { peerDevice, peer, peerBits, peerDisk, peerRole, ownDisk }: View,
   { rule }: Decision,
 ): boolean {
   if (peerBits === 0 || peerDevice.wantsPeersMarks || rule === 'just-created-both') return false;
   if (ownDisk < DiskState.Outdated || peerDisk < DiskState.Outdated) return false;
-  return (peer.flags & UUID_FLAG.KEEPS_MARKS) === 0n;
+  return (peer.flags & UUID_FLAG.KEEPS_MARKS) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);
 }
 
 /**
@@ -157,7 +158,8 @@ function askForMarks({ peerDevice, peerBits, peerDisk }: View): void {
   const { device, resource } = peerDevice;
   logLine(peerDevice, 'info', `Peer has marked ${peerBits} blocks for us, connecting again to sync them.`);
   peerDevice.wantsPeersMarks = true;
-  if (resource.now.role === Role.Primary || peerDisk !== DiskState.UpToDate) return;
+  if (resource.now.role === Role.Primary || peerDisk !== DiskState.UpToDate || peerDiscards(peerDevice))
+    return;
   afterDeferred(resource, () => {
     if (device.now.disk !== DiskState.UpToDate) return;
     changeState(resource, { tag: 'marked-by-peer', verbose: true, hard: true }, () => {

@@ -10,6 +10,7 @@ import { fromHex64, toHex64 } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { type Connection, type Device, type Resource } from '../objects';
+import { differingBlocks } from '../state/verify-choice';
 
 const VOTER = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -44,6 +45,7 @@ function volumeFacts(device: Device): VolumeFacts {
   const slots = device.backing?.superblock.peers ?? [];
   const isUnconfigured = (node: number): boolean =>
     node !== resource.nodeId && resource.connectionTo(node) === undefined;
+  const differingNodes = device.peerDevices.filter(differingBlocks).map(({ peerNodeId }) => peerNodeId);
   return {
     volume: device.vnr,
     ...(refusal !== undefined && holdsForDevice(device, refusal) && { refusal }),
@@ -52,6 +54,7 @@ function volumeFacts(device: Device): VolumeFacts {
       (flags & VOTER) !== 0 && isUnconfigured(node) ? [node] : [],
     ),
     isResyncDue: device.peerDevices.some(({ passOnTimers }) => passOnTimers > 0),
+    ...(differingNodes.length > 0 && { differingNodes }),
   };
 }
 

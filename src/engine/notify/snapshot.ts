@@ -32,6 +32,7 @@ import {
   type ResourceState,
 } from '../objects';
 import { combinedDependency } from '../state/derived';
+import { differingBlocks } from '../state/verify-choice';
 
 // Each info takes the state to describe: the committed one, or the one a past change led to.
 
@@ -134,12 +135,14 @@ export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatisti
   const { device, io } = peerDevice;
   const { dataActions } = peerDevice.resource.host;
   const slot = device.backing?.superblock.peers[peerDevice.peerNodeId];
+  const blocks = dataActions.outOfSyncBits(peerDevice) + differingBlocks(peerDevice);
+  const outOfSync = Math.min(blocks, device.backing?.bitmap.bits ?? 0);
   return {
     received: io.receivedSectors,
     sent: io.sentSectors,
     pending: io.pending,
     unacked: io.unacked,
-    outOfSync: dataActions.outOfSyncBits(peerDevice) * SECTORS_PER_BIT,
+    outOfSync: outOfSync * SECTORS_PER_BIT,
     bitmapUuid: toHex64(slot?.bitmapUuid ?? 0n),
     flags: (slot?.flags ?? 0) >>> 0,
     uuidFlags: Number((peerDevice.uuids?.flags ?? 0n) & 0xffffffffn),

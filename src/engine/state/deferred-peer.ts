@@ -53,7 +53,7 @@ export function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDev
 }
 
 /**
- * Nothing tells us to resync, and yet blocks are marked: by a verify, after a crash, or with a third node in play for the last writes of a
+ * Nothing tells us to resync, and yet blocks are marked: after a crash, or with a third node in play for the last writes of a
  * Primary that one of us did not get (engine.md 5.8). A Primary among us knows no better: we may have got them from a third.
  */
 function settleMarks(node: DeviceChange, peer: PeerDeviceChange): void {

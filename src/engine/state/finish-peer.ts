@@ -18,6 +18,7 @@ import { type PeerDevice } from '../objects';
 import { type DeviceChange, type PeerDeviceChange } from './state-change';
 import { sameUuid } from '../uuid/lineage';
 import { isOutdatedBesideAttached } from './marks-within-generation';
+import { chosenAtConnect, resyncDifferingBlocks } from './verify-choice';
 
 export interface FinishNotes {
   /** Who replicates to whom changed: a new epoch starts. */
@@ -40,6 +41,9 @@ export function finishReplication(peer: PeerDeviceChange, notes: FinishNotes): v
     peerDevice.startUnanswered = isStartingSync(to);
   const entersBitmap =
     from !== to && (to === ReplicationState.WFBitMapS || to === ReplicationState.WFBitMapT);
+  const winner = to === ReplicationState.WFBitMapS ? 'ours' : 'theirs';
+  if (entersBitmap && from === ReplicationState.Off && chosenAtConnect(peerDevice) === winner)
+    resyncDifferingBlocks(peerDevice);
   if (entersBitmap || (isSync(to) && !isSync(from))) peerDevice.beforeResyncHandlerDone = false;
   if (entersBitmap || (from !== to && (isStartingSync(to) || isAheadOrBehind(to)))) {
     peerDevice.resyncsDecided++;
@@ -145,7 +149,7 @@ function noteOtherData(node: DeviceChange, { peerDevice, old, new: next }: PeerD
     if (old.repl === ReplicationState.SyncSource && hasMarks(peerDevice) && !peerDevice.tookOtherData)
       peerDevice.marksCount = 'ours';
   } else if (old.repl === Established && old.pdsk === DiskState.Negotiating) {
-    // Written while it had no disk, and the Primary was lost before it began a generation; or found by a verify before.
+    // Written while it had no disk, and the Primary was lost before it began a generation.
     if (isSettled(next.pdsk) && hasMarks(peerDevice)) peerDevice.marksCount = 'ours';
   } else if (old.repl === Established && old.pdsk === DiskState.Inconsistent) {
     // Somebody else has synced it. What is still marked nobody has told us to be there, as when both were being synced as they met.

@@ -23,8 +23,7 @@ export function whoLacksWrites(peerDevice: PeerDevice): 'we' | 'peer' | undefine
 }
 
 /**
- * Our identifiers say that the peer is in sync, and blocks are marked for it: a verify has found them, or the end of a resync got lost, and
- * writes with it.
+ * Our identifiers say that the peer is in sync, and blocks are marked for it: the end of a resync got lost, and writes with it.
  */
 export function isMarkedThoughInSync({ device, peerNodeId, resource, bitmapSlot }: PeerDevice): boolean {
   const { superblock } = device.backing ?? {};

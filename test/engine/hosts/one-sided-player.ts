@@ -20,7 +20,6 @@ import {
   type Network,
   type Random,
 } from '../../../src/engine/ports';
-import { isMarkedThoughInSync } from '../../../src/engine/state/marks-within-generation';
 import { UUID_JUST_CREATED } from '../../../src/metadata/superblock-flags';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog, createMetadata } from '../../../src/simulation/metadata-tool';
@@ -338,8 +337,8 @@ class OneSidedPlayer implements Replay, Network {
   }
   private forgetMarks(): void {
     for (const device of this.host.minors.values())
-      for (const peerDevice of device.peerDevices)
-        if (isMarkedThoughInSync(peerDevice)) this.host.dataActions.clearSlot(device, peerDevice.bitmapSlot);
+      for (const { peerNodeId } of device.peerDevices)
+        device.backing?.differing.remove(peerNodeId, { from: 0, end: Infinity });
   }
   private engineSaid(peer: string, kind: Stream, packet: Packet): void {
     if (packet.type === 'P_PING') this.answerLater(peer, 'control', { type: 'P_PING_ACK', volume: 0xffff });

@@ -89,6 +89,11 @@ const forgotten: Allowed = {
   packet: /^[KU] 1 P_UUIDS110 v0 current=0xf6299bd23f14840c dirtyBits=[03] flags=0x120 /,
 };
 
+const chosenByPeer: Allowed = {
+  why: 'what a verify has found is in the bitmap only of the node that ran invalidate',
+  packet: /^[KU] 1 P_COMPRESSED_BITMAP v0 encoding=(50 code=3|98 code=7) bytes/,
+};
+
 interface Run {
   readonly run: string;
   readonly node: string;
@@ -110,11 +115,11 @@ const runs: readonly Run[] = [
   {
     run: '04-online-verify',
     node: 'a',
-    least: 3067,
+    least: 3066,
     of: 3068,
-    inOrder: 3062,
+    inOrder: 3061,
     forgetsMarks: true,
-    allowed: [forgotten],
+    allowed: [forgotten, chosenByPeer],
   },
   {
     run: '04-online-verify',

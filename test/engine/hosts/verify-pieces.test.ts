@@ -39,7 +39,7 @@ function verify(seed: number, inPieces: boolean) {
   return {
     found: [a, b].map((host) => found(host.kernelLog())),
     total: [a, b].map((host) => total(host.kernelLog())),
-    marked: [a, b].map((host) => host.engine.minors.get(0)?.backing?.bitmap.count(0)),
+    marked: [a, b].map((host) => host.engine.minors.get(0)?.backing?.differing.count(1 - host.nodeId)),
     read: (b.engine.minors.get(0)?.io.readSectors ?? 0) - reads,
   };
 }

@@ -2,6 +2,7 @@
 import { ReplicationState } from '../../../src/control/contract/states';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';
+import { peerDeviceStatistics } from '../../../src/engine/notify/snapshot';
 
 const BLOCK = 4096;
 const DISK = '/dev/sda';
@@ -10,7 +11,7 @@ const { Established } = ReplicationState;
 function marksOf(host: TestHost, peer: TestHost): number {
   const peerDevice = host.engine.minors.get(0)?.peerDeviceOf(peer.nodeId);
   if (peerDevice === undefined) throw new Error(`${host.name} does not know ${peer.name}`);
-  return host.engine.dataActions.outOfSyncBits(peerDevice);
+  return peerDeviceStatistics(peerDevice).outOfSync / 8;
 }
 function verify(world: World, by: TestHost, peer: TestHost): void {
   by.must({ command: 'verify', resource: 'r0', peerNodeId: peer.nodeId, volume: 0 });

@@ -18,7 +18,7 @@ async function verified(pair: Pair): Promise<void> {
 for (const [command, winner] of [
   ['invalidate --reset-bitmap=no r0', ON_KERNEL],
   ['invalidate-remote --reset-bitmap=no r0', ON_UDRBD],
-  ['disconnect r0; drbdadm connect r0', ON_UDRBD],
+  ['disconnect r0; drbdadm connect --discard-my-data r0', ON_KERNEL],
 ] as const)
   scenario(`drbdadm ${command} resyncs what a verify has found`, async (pair) => {
     await verified(pair);

@@ -15,6 +15,7 @@ import { type DiskWatchOwner, type WatchedDisk } from './disk-watch';
 import { loadBitmap } from './load-bitmap';
 import { DiskBatch, type MetaDataTarget, WhenDone } from './meta-data-target';
 import { SuperblockWriter } from './superblock-writer';
+import { DifferingBlocks } from '../marks/differing-blocks';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
 export interface BackingOwner extends DiskWatchOwner {
@@ -51,6 +52,8 @@ export class BackingDevice implements MetaDataTarget {
   sizeToPersist: number | undefined;
   /** Empty until `loadBitmap`. */
   bitmap: DeviceBitmap;
+  /** What a verify has found. Each change is followed by `storeDiffering()`. */
+  differing: DifferingBlocks;
   /** I/O in flight on the data disk: the statistics counter lower-pending. */
   references = 0;
   /** Set by a forced detach: I/O in flight counts as failed. */
@@ -68,6 +71,7 @@ export class BackingDevice implements MetaDataTarget {
     this.metaIndex = opened.metaIndex;
     this.layout = opened.layout;
     this.bitmap = this.emptyBitmap(0);
+    this.differing = new DifferingBlocks(this.superblock, 0);
     this.bitmapWriter = new BitmapWriter(this, () => this.bitmap, opened.layout.bitmapByte);
     this.superblockWriter = new SuperblockWriter(
       this,
@@ -160,7 +164,7 @@ export class BackingDevice implements MetaDataTarget {
   loadBitmap(sectors: number, waiter: DiskWaiter): void {
     const bitmap = this.emptyBitmap(sectors);
     const done = new WhenDone((error) => {
-      if (error === 0) this.bitmap = bitmap;
+      if (error === 0) this.useBitmap(bitmap);
       waiter.onDiskDone(error);
     });
     if (bitmap.pages === 0) this.scheduler.soon({ run: () => done.onDiskDone(0) });
@@ -170,7 +174,16 @@ export class BackingDevice implements MetaDataTarget {
   resizeBitmap(sectors: number, setNewBits: boolean): void {
     const bitmap = this.emptyBitmap(sectors);
     bitmap.adoptFrom(this.bitmap, setNewBits);
+    this.useBitmap(bitmap);
+  }
+  private useBitmap(bitmap: DeviceBitmap): void {
     this.bitmap = bitmap;
+    this.differing = new DifferingBlocks(this.superblock, bitmap.sectors);
+  }
+  storeDiffering(): void {
+    if (!this.differing.store()) return;
+    this.markDirty();
+    this.syncSuperblock();
   }
   /** Marks a range out of sync in every slot that `except` is not. */
   setInAllSlots(sector: number, sectors: number, except = -1): void {

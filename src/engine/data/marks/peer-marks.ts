@@ -12,6 +12,10 @@ const ANSWERS = IntervalKind.ResyncRequest | IntervalKind.ResyncWrite;
 
 export function markedByPeer(peerDevice: PeerDevice, sector: number, sectors: number): void {
   markFor(peerDevice, sector, sectors);
+  // The peer has other data there than a verify has seen.
+  const { backing } = peerDevice.device;
+  if (backing?.differing.remove(peerDevice.peerNodeId, backing.bitmap.coveredBits(sector, sectors)))
+    backing.storeDiffering();
   // A target tells what it got from its source. What a Primary writes others have got, from whom we are (to be) synced: that may
   // end before the resync with this peer begins.
   if (peerDevice.connection.now.peerRole !== Role.Primary) return;

@@ -18,6 +18,7 @@ import { reconsiderResyncLimit } from './parallel-resyncs';
 import { catchUpFromBehind } from '../congestion/behind';
 import { announcePeerReplication } from './without-replication';
 import { reconsiderResyncAfter } from './resync-after';
+import { settleDifferences } from '../verify/settle-differences';
 
 function prepareVerifyRun(peerDevice: PeerDevice): void {
   const { io, device } = peerDevice;
@@ -30,6 +31,7 @@ function verifyEnded(peerDevice: PeerDevice): void {
   const run = io.verify;
   if (run === undefined) return;
   run.cancel();
+  device.backing?.storeDiffering();
   io.verifyStop = Infinity;
   if (peerDevice.now.repl === ReplicationState.VerifyS)
     io.verifyPosition = run.position >= device.size ? 0 : run.position;
@@ -83,7 +85,10 @@ export const resyncActions: ResyncActions = {
   resyncPaused,
   sendBitmap,
   startFullSync,
-  beginResync,
+  beginResync: (peerDevice) => {
+    settleDifferences(peerDevice);
+    beginResync(peerDevice);
+  },
   catchUpFromBehind,
   peerFinishedResync: finishResyncAsSource,
   peerFinishedVerify: (peerDevice) => {

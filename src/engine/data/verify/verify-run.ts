@@ -316,6 +316,8 @@ export class VerifyRun implements TimerWaiter {
   }
   private count(block: Block, verdict: Verdict): void {
     const { peerDevice } = this;
+    const { peerNodeId } = peerDevice;
+    const { backing } = peerDevice.device;
     if (verdict === 'closer') {
       this.closerLeft += blocksOf(block);
       return;
@@ -329,9 +331,10 @@ export class VerifyRun implements TimerWaiter {
     if (verdict === 'different') {
       this.found++;
       this.outOfSync.add(block.sector, block.sectors);
-      const { bitmapSlot, device } = peerDevice;
-      if (bitmapSlot >= 0) device.backing?.bitmap.setRange(bitmapSlot, block.sector, block.sectors);
+      backing?.differing.add(peerNodeId, backing.bitmap.touchedBits(block.sector, block.sectors));
     } else this.outOfSync.endBefore(block.sector, inOrder);
+    if (verdict === 'same')
+      backing?.differing.remove(peerNodeId, backing.bitmap.coveredBits(block.sector, block.sectors));
     if (verdict === 'skip') {
       this.skipped++;
       this.tooBusy.add(block.sector, block.sectors);
@@ -407,7 +410,7 @@ export class VerifyRun implements TimerWaiter {
   /** What was found, in words; and the helper is told. */
   private report(): void {
     const { peerDevice } = this;
-    const { resource, device } = peerDevice;
+    const { resource } = peerDevice;
     this.ended = true;
     this.outOfSync.flush();
     this.tooBusy.flush();
@@ -419,9 +422,8 @@ export class VerifyRun implements TimerWaiter {
       'info',
       `Online verify done${how} (total ${seconds} sec; paused 0 sec; ${rate} K/sec)`,
     );
-    const bits = peerDevice.bitmapSlot < 0 ? 0 : (device.backing?.bitmap.count(peerDevice.bitmapSlot) ?? 0);
-    if (bits > 0) {
-      logLine(peerDevice, 'alert', `Online verify found ${bits} 4k blocks out of sync!`);
+    if (this.found > 0) {
+      logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`);
       resource.host.peerActions.runHelper('out-of-sync', peerDevice);
     }
   }

@@ -3,6 +3,7 @@ import { type Opener } from '../../../../src/engine/application-io';
 import { type NetOptions } from '../../../../src/engine/options';
 import { FakeClock } from '../fake-machine';
 import { Cluster, type Node } from '../two-nodes';
+import { differingBlocks } from '../../../../src/engine/state/verify-choice';
 
 const { Established, SyncTarget, WFBitMapS, WFBitMapT } = ReplicationState;
 
@@ -164,7 +165,7 @@ test('verify finds the blocks that differ, and only those', () => {
   a.impose(() => void (a.peer(1).next.repl = ReplicationState.VerifyS));
   clock.advance(120000);
   expect([a.peer(1).now.repl, b.peer(0).now.repl]).toEqual([Established, Established]);
-  expect([bits(a, b), bits(b, a)]).toEqual([3, 3]);
+  expect([differingBlocks(a.peer(1)), differingBlocks(b.peer(0))]).toEqual([3, 3]);
   // Neighbours share a line if their answers come one after the other.
   const lines = a.log.map((line) => /Out of sync: start=(\d+), size=(\d+) \(sectors\)/.exec(line));
   const sectors = lines.flatMap((line) =>
@@ -196,7 +197,7 @@ test('verify skips a block whose write has arrived and waits for the flush of th
   clock.advance(120000);
   expect([a.peer(1).now.repl, b.peer(0).now.repl]).toEqual([Established, Established]);
   expect(b.log.join('\n')).toContain('Skipped verify, too busy: start=0, size=8 (sectors)');
-  expect([bits(a, b), bits(b, a)]).toEqual([0, 0]);
+  expect([differingBlocks(a.peer(1)), differingBlocks(b.peer(0))]).toEqual([0, 0]);
   expect(Buffer.compare(a.data, b.data)).toBe(0);
   noErrors(a, b);
 });

@@ -1,0 +1,29 @@
+/** A resync ends what a verify has found in the blocks that it covers. */
+import { ReplicationState } from '../../../control/contract/states';
+import { type PeerDevice } from '../../objects';
+import { isSyncTarget } from '../../state/derived';
+import { MOST_SECTORS } from '../marks/peer-marks';
+import { sendOutOfSync } from '../packet-sender';
+
+/**
+ * The resync with this peer begins. A target's blocks are replaced, so what other peers have found there is out of date, too: they
+ * set out-of-sync bits instead, which the source clears by P_PEERS_IN_SYNC.
+ */
+export function settleDifferences(peerDevice: PeerDevice): void {
+  const { device, bitmapSlot, now } = peerDevice;
+  const { backing } = device;
+  if (backing === undefined || bitmapSlot < 0) return;
+  const { bitmap, differing } = backing;
+  const others = device.peerDevices.filter(
+    (other) => other !== peerDevice && isSyncTarget(now.repl) && other.now.repl > ReplicationState.Off,
+  );
+  for (const peer of [peerDevice, ...others])
+    for (const run of differing.within(peer.peerNodeId, bitmap, bitmapSlot)) {
+      differing.remove(peer.peerNodeId, run);
+      if (peer === peerDevice) continue;
+      const end = Math.min(bitmap.sectorOfBit(run.end), bitmap.sectors);
+      for (let sector = bitmap.sectorOfBit(run.from); sector < end; sector += MOST_SECTORS)
+        sendOutOfSync(peer, sector, Math.min(MOST_SECTORS, end - sector));
+    }
+  backing.storeDiffering();
+}

@@ -1,0 +1,44 @@
+/** Ours alone, in the unused half of a v09 superblock (metadata.md 2.1): the blocks that a verify has found different. */
+import { viewOf } from './field-table';
+import { NODE_SLOTS } from './superblock-flags';
+
+/** Blocks of 4 KiB, `from`..`end`-1, in which the disk of `node` differs. */
+export interface StoredFinding {
+  readonly node: number;
+  readonly from: number;
+  readonly end: number;
+}
+
+export const MOST_STORED_FINDINGS = 128;
+const OFFSET = 2048;
+/** Each entry stands alone, so a torn write leaves valid ones: the tag plus the node id, then two numbers of 48 bits. */
+const ENTRY_BYTES = 16;
+const TAG = 0x75766600;
+
+const getBlock = (view: DataView, at: number): number =>
+  view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
+function setBlock(view: DataView, at: number, block: number): void {
+  view.setUint16(at, Math.floor(block / 2 ** 32));
+  view.setUint32(at + 2, block % 2 ** 32);
+}
+
+export function decodeFindings(superblock: Uint8Array): StoredFinding[] {
+  const view = viewOf(superblock);
+  const findings: StoredFinding[] = [];
+  for (let at = OFFSET; findings.length < MOST_STORED_FINDINGS; at += ENTRY_BYTES) {
+    const node = view.getUint32(at) - TAG;
+    if (node < 0 || node >= NODE_SLOTS) break;
+    findings.push({ node, from: getBlock(view, at + 4), end: getBlock(view, at + 10) });
+  }
+  return findings;
+}
+
+export function encodeFindings(findings: readonly StoredFinding[], superblock: Uint8Array): void {
+  const view = viewOf(superblock);
+  findings.forEach(({ node, from, end }, index) => {
+    const at = OFFSET + index * ENTRY_BYTES;
+    view.setUint32(at, TAG + node);
+    setBlock(view, at + 4, from);
+    setBlock(view, at + 10, end);
+  });
+}
