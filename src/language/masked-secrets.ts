@@ -2,7 +2,7 @@
 
 /** A keyword that means a secret, however it is misspelt, and its value: quoted, then perhaps in the next line or without end. */
 const SECRET =
-  /((?:shared-|[\w-]*(?:secr|passw))[\w-]*)(?:([\s=]+")([^"\n]+)|([ \t=]+)([^\s";{}][^";{}\n]*))/gi;
+  /((?:shared-|[\w-]*(?:secr|passw))[\w-]*)(?:([\s=]+")((?:\\.|[^"\n])+)|([ \t=]+)([^\s";{}][^";{}\n]*))/gi;
 /** Characters before a line in which its keyword is looked for. */
 const BEFORE = 200;
 

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { secretsRemoved } from '../../language/masked-secrets';
 import { hostName, logFilePath, runDirectoryPath } from '../../control/channel/run-directory';
 import { errorMessage } from '../../control/program/system-error';
+import { renderShowJson } from '../../drbdsetup/show-json';
 import { readStateDocument } from '../why/state-document';
 import { LARGEST_ARCHIVE, packArchive } from './archive';
 import { peerDevicesIn } from './kernel-status';
@@ -40,7 +41,22 @@ class Collector {
   }
 }
 
+/** `show --json` escapes nothing, so no reader can tell where a secret ends: its whole line goes. */
+function collectShown(collector: Collector): void {
+  const shown = collector.output('drbdsetup', 'show', '--json');
+  if (shown === undefined) return;
+  const cleaned = shown.replace(/^([ \t]*"shared-secret":)[^\n]*?(,?)(?=\n)/gm, '$1 "(removed)"$2');
+  try {
+    // The rest of a secret with a line break in it is no JSON.
+    if (cleaned !== shown) JSON.parse(cleaned);
+    collector.files.set(reportFiles.show, cleaned);
+  } catch {
+    collector.problems.push('drbdsetup show --json: left out, as its secrets cannot be told from the rest');
+  }
+}
+
 function collectKernel(collector: Collector): void {
+  collectShown(collector);
   const lines = peerDevicesIn(collector.files.get(reportFiles.status) ?? '').flatMap((which) => {
     const identifiers = collector.output('drbdsetup', 'get-gi', ...which);
     return identifiers === undefined ? [] : [`${which.join(' ')} ${identifiers.trim()}\n`];
@@ -51,6 +67,18 @@ function collectKernel(collector: Collector): void {
     ?.split('\n')
     .filter((line) => line.includes('drbd'));
   collector.keep(reportFiles.kernelLog, log && `${log.join('\n')}\n`);
+}
+
+/** The state of our daemon has no secrets, so neither has what is printed from it. */
+function collectOwn(collector: Collector, state: string): void {
+  const states = readStateDocument(state);
+  if (states === undefined) return collectKernel(collector);
+  const resources = states.flatMap(({ resource }) => resource ?? []);
+  collector.files.set(reportFiles.state, state);
+  collector.files.set(
+    reportFiles.show,
+    renderShowJson(resources, { showDefaults: false, dialect: 'current' }),
+  );
 }
 
 export interface WrittenReport {
@@ -85,7 +113,6 @@ export function writeReport(
     reportFiles.status,
     collector.output('drbdsetup', 'status', '--verbose', '--statistics', '--json'),
   );
-  collector.keep(reportFiles.show, collector.output('drbdsetup', 'show', '--json'));
   collector.keep(
     'events2.txt',
     collector.output('drbdsetup', 'events2', '--now', '--timestamps', '--statistics', 'all'),
@@ -93,10 +120,7 @@ export function writeReport(
   if (!isOurs && collector.files.get(reportFiles.status)?.includes('{') === true) collectKernel(collector);
   else {
     const state = collector.output(path.join(ownTools, 'drbdadm'), 'why', '--state');
-    // It has no secrets, and must stay as it is.
-    if (state !== undefined && readStateDocument(state) !== undefined)
-      collector.files.set(reportFiles.state, state);
-    else collectKernel(collector);
+    collectOwn(collector, state ?? '');
   }
   try {
     if (isOurs) collector.keep('drbdd.log', fs.readFileSync(logFile, 'utf8'));
