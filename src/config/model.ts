@@ -245,6 +245,8 @@ export interface Resource {
   readonly stacked: boolean;
   /** This host only runs a proxy of the resource. */
   readonly proxyOnly: boolean;
+  /** Bitmap slots that its disks have, if `udrbd init` wrote its file. */
+  readonly maxPeers?: number;
 }
 
 /** An `include` whose pattern matches no file. */

@@ -8,6 +8,7 @@ import {
   type ResourceNode,
 } from '../language/tree';
 import { newResource, type ResourceDraft } from './drafts';
+import { hasNoteOfInit, MAX_PEERS_OF_INIT } from './file-of-init';
 import { diskAlias, modernSection, optionText, syncerContexts, warnDiskAliases, warnLegacy } from './legacy';
 import { netRules, readConnection, readMesh } from './read-connection';
 import { readHost } from './read-host';
@@ -246,6 +247,7 @@ export function readResource(reading: Reading, node: ResourceNode): void {
   checkName(reading, name, node.name);
   reading.keys.claim('resource section', name, statementOrigin(reading));
   const resource = newResource(name, lineOrigin(reading, lineOf(node.open)));
+  if (hasNoteOfInit(reading.source.text)) resource.maxPeers = MAX_PEERS_OF_INIT;
   reading.config.resources.push(resource);
   readResourceBody(reading, node, resource);
 }

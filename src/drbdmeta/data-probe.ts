@@ -1,13 +1,13 @@
 /*
  * Looks for data that new meta data would destroy (metadata.md 11).
  */
+import { dataExtent, hasText, HEAD_BYTES, SWAP_PAGE_SIZES } from '../metadata/data-extent';
 import { viewOf } from '../metadata/field-table';
 import { isExternalIndex } from '../metadata/superblock-check';
 import { type Layout } from '../metadata/layout';
 import { type MetaDevice } from './meta-device';
 import { confirm, refuse, type Tool } from './tool';
 
-const PROBE_BYTES = 69632;
 const SOME_DATA = 'some data';
 
 interface Finding {
@@ -16,11 +16,12 @@ interface Finding {
   readonly usedKib: number | 'unknown' | 'undetermined' | 'refuse';
 }
 
-/** Asks or refuses (status 40, or 1 for a "no") if there is anything in the first 69632 bytes. */
+/** Asks or refuses (status 40, or 1 for a "no") if there is anything in the first 69632 bytes, or blkid(8) finds something. */
 export function probeForData(tool: Tool, device: MetaDevice, layout: Layout): void {
-  const bytes = new Uint8Array(PROBE_BYTES);
+  const bytes = new Uint8Array(HEAD_BYTES);
   device.read('check_for_existing_data', bytes, 0);
-  if (bytes.every((byte) => byte === 0)) return;
+  // md and others have their superblock at the end. With --force there would be no question anyway.
+  if (bytes.every((byte) => byte === 0) && (tool.options.force || nameByBlkid(tool) === undefined)) return;
   const finding = identify(bytes, tool);
   const { io, options } = tool;
   io.stdout(
@@ -88,37 +89,34 @@ function overrideOrRefuse(tool: Tool, override: boolean): void {
   refuse(40);
 }
 
-function hasText(bytes: Uint8Array, at: number, text: string): boolean {
-  for (let i = 0; i < text.length; i++) if (bytes[at + i] !== text.charCodeAt(i)) return false;
-  return true;
-}
-
 function identify(bytes: Uint8Array, tool: Tool): Finding {
   const view = viewOf(bytes);
-  if ([4086, 8182].some((at) => hasText(bytes, at, 'SWAP-SPACE') || hasText(bytes, at, 'SWAPSPACE2')))
+  if (
+    SWAP_PAGE_SIZES.some((page) =>
+      ['SWAP-SPACE', 'SWAPSPACE2'].some((text) => hasText(bytes, page - 10, text)),
+    )
+  )
     return { name: 'swap space signature', usedKib: 'refuse' };
   if (hasText(bytes, 0x218, 'LVM2'))
     return { name: 'LVM2 physical volume signature', usedKib: physicalVolumeKib(tool) };
-  if (view.getUint16(0x438, true) === 0xef53) {
-    const ext3 = (view.getUint8(0x45c) & 4) !== 0;
-    const size = [1024, 2048, 4096][view.getUint32(0x418, true)] ?? 4096;
-    return sized(ext3 ? 'ext3 filesystem' : 'ext2 filesystem', view.getUint32(0x404, true), size);
-  }
-  if (hasText(bytes, 0, 'XFSB'))
-    return sized('xfs filesystem', Number(view.getBigUint64(8)), view.getUint32(4));
-  if (hasText(bytes, 0x8000, 'JFS1'))
-    return sized('JFS filesystem', Number(view.getBigUint64(0x8008, true)), view.getUint32(0x8018, true));
+  const sized = (name: string, kind: string): Finding => {
+    const extent = dataExtent(kind, bytes);
+    return {
+      name: `${name} filesystem`,
+      usedKib: extent === undefined ? 'unknown' : Math.ceil(extent / 1024),
+    };
+  };
+  if (view.getUint16(0x438, true) === 0xef53)
+    return sized((view.getUint8(0x45c) & 4) === 0 ? 'ext2' : 'ext3', 'ext4');
+  if (hasText(bytes, 0, 'XFSB')) return sized('xfs', 'xfs');
+  if (hasText(bytes, 0x8000, 'JFS1')) return sized('JFS', 'jfs');
   if (hasText(bytes, 0x10034, 'ReIsErFs') || hasText(bytes, 0x10034, 'ReIsEr2Fs'))
-    return sized('reiser filesystem', view.getUint32(0x10000, true), view.getUint16(0x1002c, true));
+    return sized('reiser', 'reiserfs');
+  if (hasText(bytes, 0x10040, '_BHRfS_M')) return sized('btrfs', 'btrfs');
   return { name: SOME_DATA, usedKib: 'unknown' };
 }
 
-function sized(name: string, blocks: number, blockBytes: number): Finding {
-  if (blocks === 0) return { name, usedKib: 'unknown' };
-  return { name, usedKib: Math.ceil((blocks * blockBytes) / 1024) };
-}
-
-/** What the reference has no name for: btrfs, LUKS, partition tables, ... Undefined if blkid(8) has none either. */
+/** What the reference has no name for: LUKS, partition tables, ... Undefined if blkid(8) has none either. */
 function nameByBlkid(tool: Tool): string | undefined {
   const { spawnSync }: typeof import('node:child_process') = require('node:child_process');
   const result = spawnSync('blkid', ['-p', '-o', 'export', tool.deviceName], {

@@ -12,8 +12,7 @@ export interface ClusterNode {
   readonly minor: number;
 }
 
-/** Peers with a disk that the meta-data of `join` has room for: each takes 32 MiB a TiB. */
-export const MAX_PEERS = 7;
+export { MAX_PEERS_OF_INIT as MAX_PEERS } from '../config/file-of-init';
 
 export const MANAGERS = ['pacemaker', 'reactor'] as const;
 export type Manager = (typeof MANAGERS)[number];

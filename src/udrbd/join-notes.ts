@@ -6,8 +6,11 @@ import { SetupError } from './setup-error';
 
 const NOTE = /^[ \t]*#[ \t]*udrbd:[ \t]*(\S+)[ \t]*(.*)$/gm;
 
+/** The parser of drbd.conf leaves comments as they are. */
+const withPlainSpaces = (text: string): string => text.replace(/\p{Cf}/gu, '').replace(/\p{Zs}/gu, ' ');
+
 const notesIn = (text: string): readonly (readonly [key: string, value: string])[] =>
-  [...text.matchAll(NOTE)].map(([, key = '', value = '']) => [key, value.trim()]);
+  [...withPlainSpaces(text).matchAll(NOTE)].map(([, key = '', value = '']) => [key, value.trim()]);
 
 export function sizeText(bytes: number): string {
   const power = [4, 3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0;

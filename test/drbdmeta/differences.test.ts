@@ -239,3 +239,18 @@ withPrograms('blkid')('what the reference calls some data is named by blkid', as
   expect(result.stdout).toContain('Found some data\n\n ==> This might destroy existing data! <==\n');
   expect(result.stderr).toContain('blkid finds: crypto_LUKS\n');
 });
+
+const numbers = (...values: readonly number[]): Buffer => Buffer.from(new Uint32Array(values).buffer);
+const EXT = { 0x438: numbers(0xef53) };
+
+test.each<[string, Record<number, Buffer>]>([
+  ['ext4 of more than 2^32 blocks', { ...EXT, 0x404: numbers(8), 0x460: numbers(0x80), 0x550: numbers(1) }],
+  ['ext4 with blocks of 64 KiB', { ...EXT, 0x404: numbers(1024), 0x418: numbers(6) }],
+  ['btrfs', { 0x10040: Buffer.from('_BHRfS_M'), 0x100d1: numbers(2 ** 26) }],
+  ['swap with pages of 64 KiB', { 65526: Buffer.from('SWAPSPACE2') }],
+])('create-md --force does not cut the end off %s', async (_, pieces) => {
+  scratch.blank('disk.img', 2 ** 26);
+  for (const [at, bytes] of Object.entries(pieces)) patch(Number(at), bytes);
+  const result = await runHere(scratch, ['--force', '-', 'v09', 'disk.img', 'internal', 'create-md', '1']);
+  expect([result.status, result.changes]).toEqual([40, 0]);
+});

@@ -129,6 +129,8 @@ test('line ends, encodings and comments are no edit; an option or a note is', ()
   for (const same of [
     text.replaceAll('\n', '\r\n'),
     `\ufeff# mine\n${text}`,
+    text.replaceAll(' ', '\u00a0'),
+    text.replaceAll('# udrbd: ', '#\u202fudrbd:\u200b\u2009'),
     Buffer.from(`\ufeff${text}`, 'utf16le'),
   ]) {
     const found = readCluster(written(same));

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
+import { makeFormerDrbd, MIB } from './disk-samples';
 import { Machines, PORT } from './machines';
 
 let machines: Machines;
@@ -9,7 +10,6 @@ beforeEach(async () => {
 });
 afterEach(() => machines.destroy());
 
-const MIB = 1024 ** 2;
 const head = (host: string, bytes: number): Buffer => fs.readFileSync(machines.disk(host)).subarray(0, bytes);
 
 test('data are refused until told whose count, and are kept although the first node has an empty disk', async () => {
@@ -88,4 +88,41 @@ test('files that differ between the nodes are named', async () => {
   expect(await machines.refusal('b', '--wait=60', 'other.res')).toContain(
     'its file differs from this one: the shared-secret',
   );
+});
+
+test('a pair from DRBD 8.4 is synced, ends with equal disks, and nobody is told to run mkfs', async () => {
+  await machines.init('ab');
+  makeFormerDrbd(machines.disk('a'), 'v08 internal');
+  fs.copyFileSync(machines.disk('a'), machines.disk('b'));
+  const before = head('a', 24 * MIB);
+  for (const host of 'aba') expect(await machines.join(host, '--data-on=a', 'r0.res')).not.toContain('mkfs');
+  await machines.untilUpToDate('b', 2);
+  for (const host of 'ab') expect(head(host, before.length).equals(before)).toBe(true);
+});
+
+test.each([
+  ['new meta-data', '::'],
+  ['a UUID', '5D2F6A1B9C3E7A40'],
+])('an Inconsistent peer with data and %s is not taken for empty', async (_, identifiers) => {
+  await machines.init('ab', '--size=16M');
+  fs.writeFileSync(machines.disk('b'), randomBytes(16 * MIB));
+  const byHand = `drbdadm -c r0.res create-md --force r0
+    drbdmeta --force --node-id=0 0 v09 b.img internal set-gi ${identifiers}; drbdadm -c r0.res up r0`;
+  await machines.must('b', 'sh', '-ec', byHand);
+  expect(await machines.refusal('a', '--wait=60', 'r0.res')).toContain('not all are known to be empty');
+  expect(await machines.must('a', 'drbdadm', 'dstate', 'r0')).toBe('Inconsistent/Inconsistent\n');
+});
+
+test('a disk that drbdadm has replaced has the slots of the others; too few are named before any change', async () => {
+  await machines.init('ab', '--size=16M');
+  await machines.join('b');
+  await machines.must('a', 'udrbd', 'init', '--from=r0.res', ...machines.node('c'), '--output=2.res');
+  expect(await machines.must('b', 'drbdadm', '-d', 'create-md', 'r0')).toMatch(/create-md 7\b/);
+  await machines.must(
+    'b',
+    'sh',
+    '-ec',
+    'drbdadm detach r0; drbdadm create-md --force --max-peers=1 r0; drbdadm attach r0',
+  );
+  expect(await machines.refusal('b', '2.res')).toMatch(/slots for 1 of the 2 peers. Nothing was changed/);
 });

@@ -226,6 +226,7 @@ const stateDefinitions: Readonly<Record<string, Schema>> = {
     rsDb1Sectors: whole,
     cSyncRate: count,
     uuidFlags: count,
+    'peerUuids?': list(hex64),
   }),
 };
 

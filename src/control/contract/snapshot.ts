@@ -124,6 +124,8 @@ export interface PeerDeviceStatistics {
   readonly cSyncRate: number;
   /** Last flags the peer sent with its UUIDs; bit 0x20 is STABLE. */
   readonly uuidFlags: number;
+  /** The peer's current UUID and youngest history UUID; only while the own disk has never had a current UUID. */
+  readonly peerUuids?: readonly Hex64[];
 }
 
 /** Options the engine reports; an absent one is printed as `_unknown` (drbdsetup.md 5.1). */

@@ -15,7 +15,7 @@ function hasDiskOn(connection: Connection, vnr: number): boolean {
   return peerVolumes(connection).some((volume) => volume.vnr === vnr && volume.disk !== undefined);
 }
 
-/** Makes room for as many peers as have a disk, at least one. */
+/** Makes room for as many peers as have a disk, at least one; with a file of `udrbd init`, for as many as `join` does. */
 export function createMetaData(scope: VolumeScope): readonly Step[] {
   const { resource, volume, settings } = scope;
   const { connections } = scope;
@@ -29,7 +29,7 @@ export function createMetaData(scope: VolumeScope): readonly Step[] {
     const ids = connections.filter((peer) => hasDiskOn(peer, volume.vnr)).map(nodeIdOf);
     if (ids.length > 0) options.push(`--diskful-peers=${ids.join(',')}`);
   }
-  const argument = asked ?? String(Math.max(1, counted));
+  const argument = asked ?? String(Math.max(resource.maxPeers ?? 1, counted));
   const quiet = { options: [], errors: 'hidden' } as const;
   return [
     {

@@ -14,6 +14,7 @@ import {
   toHex64,
 } from '../../control/contract/snapshot';
 import { WriteOrdering } from '../../control/contract/states';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import {
   givenDeviceOptions,
   givenDiskOptions,
@@ -132,11 +133,12 @@ const NO_PROGRESS = {
   cSyncRate: 0,
 } as const;
 export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatistics {
-  const { device, io } = peerDevice;
+  const { device, io, uuids } = peerDevice;
   const { dataActions } = peerDevice.resource.host;
   const slot = device.backing?.superblock.peers[peerDevice.peerNodeId];
   const blocks = dataActions.outOfSyncBits(peerDevice) + differingBlocks(peerDevice);
   const outOfSync = Math.min(blocks, device.backing?.bitmap.bits ?? 0);
+  const isNew = device.backing?.superblock.currentUuid === UUID_JUST_CREATED;
   return {
     received: io.receivedSectors,
     sent: io.sentSectors,
@@ -146,6 +148,7 @@ export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatisti
     bitmapUuid: toHex64(slot?.bitmapUuid ?? 0n),
     flags: (slot?.flags ?? 0) >>> 0,
     uuidFlags: Number((peerDevice.uuids?.flags ?? 0n) & 0xffffffffn),
+    ...(isNew && uuids && { peerUuids: [uuids.currentUuid, uuids.historyUuids[0] ?? 0n].map(toHex64) }),
     ...NO_PROGRESS,
     ...dataActions.resyncProgress(peerDevice),
   };

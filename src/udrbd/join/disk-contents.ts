@@ -1,19 +1,31 @@
 /** What is on a disk. Only reads. */
 import fs from 'node:fs';
 import { errorCode, errorText } from '../../control/program/system-error';
-import { INDEX_INTERNAL, MIN_DEVICE_BYTES, superblockByte } from '../../metadata/layout';
-import { decodeRecord, isMagicOf } from '../../metadata/meta-record';
-import { SUPERBLOCK_BYTES, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { dataExtent, HEAD_BYTES } from '../../metadata/data-extent';
+import { INDEX_INTERNAL, INDEX_V07_INTERNAL, superblockByte } from '../../metadata/layout';
+import { decodeRecord, type Format, isMagicOf, type MetaRecord } from '../../metadata/meta-record';
+import { findDefect } from '../../metadata/superblock-check';
+import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { SetupError } from '../setup-error';
 import { ask } from './programs';
+
+export interface FoundMetaData {
+  readonly format: Format;
+  readonly record: MetaRecord;
+  readonly superblockByte: number;
+  /** The first byte of the meta-data; undefined if the superblock is damaged. */
+  readonly start: number | undefined;
+}
 
 export interface DiskContents {
   readonly isFile: boolean;
   readonly bytes: number;
-  /** Of DRBD 9, at the end of the disk. */
-  readonly metaData: { readonly deviceUuid: bigint; readonly isJustCreated: boolean } | undefined;
-  /** What blkid(8) calls the data: `ext4`, `crypto_LUKS`, `gpt`. */
-  readonly kind: string | undefined;
+  /** Internal meta-data of any format; that at the very end of the disk comes first. */
+  readonly metaData: readonly FoundMetaData[];
+  /** What libblkid finds besides: `ext4`, `crypto_LUKS`, `gpt`. */
+  readonly kinds: readonly string[];
+  /** Where the last of these ends; undefined unless each of them tells. */
+  readonly dataEnd: number | undefined;
 }
 
 const MIB = 1024 ** 2;
@@ -46,25 +58,49 @@ function isZero(fd: number, bytes: number, limit: number): boolean {
   return true;
 }
 
-/** A file is read whole, unless it has no blocks at all; a block device of more than 1 GiB is sampled. */
-export const isEmpty = (disk: string, { isFile, bytes }: DiskContents): boolean =>
-  withDisk(
-    disk,
-    (fd) => (isFile && fs.fstatSync(fd).blocks === 0) || isZero(fd, bytes, isFile ? bytes : 1024 * MIB),
-  );
+/** Before the meta-data. A file is read whole, unless it has no blocks at all; a block device of more than 1 GiB is sampled. */
+export function isEmpty(disk: string, { isFile, bytes, kinds, metaData }: DiskContents): boolean {
+  const end = metaData[0]?.start ?? bytes;
+  const hasNoData = (fd: number): boolean =>
+    (isFile && fs.fstatSync(fd).blocks === 0) || isZero(fd, end, isFile ? end : 1024 * MIB);
+  return kinds.length === 0 && withDisk(disk, hasNoData);
+}
 
 /** For the data area of a disk that has meta-data: nothing is found at its ends or in samples. */
 export const looksUnused = (disk: string, bytes: number): boolean =>
   withDisk(disk, (fd) => isZero(fd, bytes, 64 * MIB));
 
-function metaDataOf(disk: string, bytes: number): DiskContents['metaData'] {
-  if (bytes < MIN_DEVICE_BYTES) return undefined;
-  const raw = Buffer.alloc(SUPERBLOCK_BYTES);
-  withDisk(disk, (fd) => fs.readSync(fd, raw, 0, raw.length, superblockByte(bytes, INDEX_INTERNAL)));
-  const { magic, deviceUuid, currentUuid } = decodeRecord('v09', raw);
-  return isMagicOf('v09', magic)
-    ? { deviceUuid, isJustCreated: currentUuid === UUID_JUST_CREATED }
-    : undefined;
+function readAt(disk: string, at: number, bytes: number): Buffer {
+  const buffer = Buffer.alloc(bytes);
+  withDisk(disk, (fd) => fs.readSync(fd, buffer, 0, bytes, at));
+  return buffer;
+}
+
+const PLACES = [
+  ['v09', INDEX_INTERNAL],
+  ['v08', INDEX_INTERNAL],
+  ['v07', INDEX_INTERNAL],
+  ['v07', INDEX_V07_INTERNAL],
+] as const;
+
+function metaDataOf(disk: string, bytes: number): FoundMetaData[] {
+  return PLACES.flatMap(([format, index]) => {
+    const at = superblockByte(bytes, index);
+    if (at < 0) return [];
+    const record = decodeRecord(format, readAt(disk, at, SUPERBLOCK_BYTES));
+    if (!isMagicOf(format, record.magic)) return [];
+    const isValid = findDefect(format, record, index, bytes) === undefined;
+    const start = at + Math.min(0, record.alOffset, record.bmOffset) * 512;
+    return { format, record, superblockByte: at, start: isValid ? start : undefined };
+  });
+}
+
+/** wipefs lists every signature. blkid would name one, or none if there are two. */
+function kindsOn(disk: string): string[] {
+  const found = ask('wipefs', '--no-act', '--noheadings', '--output', 'TYPE', disk);
+  if (found === undefined)
+    throw new SetupError(`'wipefs --no-act ${disk}' fails: install util-linux, and run join as root`);
+  return [...new Set(found.split(/\s+/))].filter((kind) => !['', 'drbd', 'PMBR'].includes(kind));
 }
 
 /** Undefined if there is no such disk. */
@@ -76,9 +112,11 @@ export function contentsOf(disk: string): DiskContents | undefined {
     throw new SetupError(`${disk} is neither a block device nor a file`);
   const bytes = isFile ? status.size : Number(ask('blockdev', '--getsize64', disk));
   if (Number.isNaN(bytes)) throw new SetupError(`'blockdev --getsize64 ${disk}' fails; run join as root`);
-  // Meta-data beside a file system would make its answer ambiguous.
-  const kind = ask('blkid', '-p', '-n', 'nodrbd', '-o', 'value', '-s', 'TYPE', '-s', 'PTTYPE', disk);
-  return { isFile, bytes, metaData: metaDataOf(disk, bytes), kind: kind?.split('\n')[0] || undefined };
+  const head = readAt(disk, 0, HEAD_BYTES);
+  const kinds = bytes === 0 ? [] : kindsOn(disk);
+  const end = Math.max(...kinds.map((kind) => dataExtent(kind, head) ?? Infinity));
+  const dataEnd = Number.isFinite(end) ? end : undefined;
+  return { isFile, bytes, metaData: metaDataOf(disk, bytes), kinds, dataEnd };
 }
 
 /** Mounted, or below a loop device, LVM or RAID. */

@@ -1,5 +1,6 @@
 /** The file system on a resource that has never been used. */
 import fs from 'node:fs';
+import { DiskState } from '../../control/contract/states';
 import { besides } from '../cluster';
 import { SetupError } from '../setup-error';
 import { contentsOf, looksUnused } from './disk-contents';
@@ -7,6 +8,7 @@ import { installedFile } from './install-resource';
 import { deviceOf, type Joining } from './joining';
 import { insist, run } from './programs';
 import { type ResourceState } from './resource-state';
+import { emptyStamp } from './stamps';
 
 /** It begins as a copy of the folder that it will hide. */
 function makeFileSystem(device: string, folder: string): void {
@@ -18,16 +20,26 @@ function makeFileSystem(device: string, folder: string): void {
     run('debugfs', '-w', '-R', `set_inode_field / mode 0${mode.toString(8)}`, device);
 }
 
+/** This disk was empty when it joined, is UpToDate, and shows no sign of use. */
+export function isUnused({ cluster, me }: Joining, { disk, historyUuids, bytes }: ResourceState): boolean {
+  if (me.disk === undefined || disk !== DiskState.UpToDate) return false;
+  return historyUuids.includes(emptyStamp(cluster, me.id)) && looksUnused(me.disk, bytes);
+}
+
 export async function makeFileSystemIfNone(
-  { cluster: { name }, me }: Joining,
+  joining: Joining,
   folder: string,
-  { bytes }: ResourceState,
+  state: ResourceState,
 ): Promise<void> {
+  const {
+    cluster: { name },
+    me,
+  } = joining;
   const [disk, device] = [me.disk ?? '', deviceOf(me)];
   // While this file exists, what is on the disk without a signature is left from our own mkfs, which writes that last.
   const begun = besides(installedFile(name), '.mkfs-begun');
   const hasNone = (): boolean =>
-    looksUnused(disk, bytes) || (fs.existsSync(begun) && contentsOf(disk)?.kind === undefined);
+    isUnused(joining, state) || (fs.existsSync(begun) && contentsOf(disk)?.kinds.length === 0);
   if (hasNone()) {
     if (!fs.existsSync(device))
       throw new SetupError(

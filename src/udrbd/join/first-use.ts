@@ -11,6 +11,7 @@ import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { SetupError } from '../setup-error';
 import { makeFileSystemIfNone } from './file-system';
 import { installedFile } from './install-resource';
@@ -18,8 +19,9 @@ import { deviceOf, type Joining } from './joining';
 import { loadResources } from './pacemaker';
 import { insist, run } from './programs';
 import { startReactor } from './reactor';
-import { type ResourceState, stateWhen } from './resource-state';
+import { type PeerState, type ResourceState, stateWhen } from './resource-state';
 import { isMountedHere } from './services';
+import { emptyStamp } from './stamps';
 
 /** Milliseconds for what takes a moment when all is well. */
 export const PATIENCE = 120_000;
@@ -28,20 +30,30 @@ const inRunDirectory = (name: string, suffix: string): string =>
   path.join(runDirectoryPath(process.env), `join-${name}.${suffix}`);
 export const backgroundLog = (name: string): string => inRunDirectory(name, 'log');
 
-export const areAllDisksNew = ({ isJustCreated, peers }: ResourceState): boolean =>
-  isJustCreated &&
-  peers.every((peer) => !peer.isDiskful || (peer.isConnected && peer.disk === DiskState.Inconsistent));
+/** A disk that is Inconsistent may hold data: only the stamp of its own `join` proves it empty. */
+export function areAllDisksEmpty({ cluster, me }: Joining, state: ResourceState): boolean {
+  const isEmpty = ({ id, isConnected, disk, uuids }: PeerState): boolean =>
+    isConnected &&
+    disk === DiskState.Inconsistent &&
+    (uuids === undefined || (uuids[0] === UUID_JUST_CREATED && uuids[1] === emptyStamp(cluster, id)));
+  return (
+    state.isJustCreated &&
+    state.historyUuids.includes(emptyStamp(cluster, me.id)) &&
+    state.peers.every((peer) => !peer.isDiskful || isEmpty(peer))
+  );
+}
 
 const isUsable = ({ disk, mayWrite }: ResourceState): boolean => disk === DiskState.UpToDate && mayWrite;
-export const canBeginUse = (state: ResourceState): boolean => areAllDisksNew(state) || isUsable(state);
+export const canBeginUse = (joining: Joining, state: ResourceState): boolean =>
+  areAllDisksEmpty(joining, state) || isUsable(state);
 export const hasPrimary = (state: ResourceState): boolean =>
   state.isPrimary || state.peers.some((peer) => peer.isPrimary);
 
 async function takeSteps(joining: Joining, patience: number): Promise<void> {
   const { cluster, me } = joining;
   const { name, mount, manager } = cluster;
-  let state = await stateWhen(name, canBeginUse, patience);
-  if (state !== undefined && areAllDisksNew(state)) {
+  let state = await stateWhen(name, (now) => canBeginUse(joining, now), patience);
+  if (state !== undefined && areAllDisksEmpty(joining, state)) {
     say(1, '# all disks are empty: there is nothing to copy');
     await insist('drbdadm', 'new-current-uuid', '--clear-bitmap', `${name}/0`);
     state = await stateWhen(name, isUsable, patience);

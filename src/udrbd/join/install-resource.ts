@@ -5,7 +5,7 @@ import { loadConfig } from '../../config/load-config';
 import { type Config } from '../../config/model';
 import { fromBytes, toBytes } from '../../language/characters';
 import { machineFiles } from '../../language/read-files';
-import { besides, resourceFolder } from '../cluster';
+import { besides, type Cluster, resourceFolder } from '../cluster';
 import { errorsOf, loadFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { type Joining } from './joining';
@@ -13,6 +13,8 @@ import { putFile, readIfThere } from './put-file';
 
 interface Installation {
   readonly target: string;
+  /** The installed file names the same disk for this node. */
+  readonly hasThisDisk: boolean;
   /** Contents by the place where they belong. */
   readonly files: ReadonlyMap<string, string | Buffer>;
 }
@@ -28,8 +30,8 @@ export function companion({ file }: Joining, suffix: string, installed: string):
   );
 }
 
-function refuseOtherResource({ cluster }: Joining, target: string): void {
-  const { name, secret, revision } = readCluster(target).cluster;
+function refuseOtherResource({ cluster }: Joining, target: string, installed: Cluster): void {
+  const { name, secret, revision } = installed;
   if (name !== cluster.name || secret !== cluster.secret)
     throw new SetupError(
       `${target} differs from this file: it has another ${name === cluster.name ? 'shared-secret' : 'resource'}. ` +
@@ -90,7 +92,9 @@ export function installedFile(name: string): string {
 export function planInstallation(joining: Joining): Installation {
   const { cluster, me, text } = joining;
   const target = installedFile(cluster.name);
-  if (fs.existsSync(target)) refuseOtherResource(joining, target);
+  const installed = fs.existsSync(target) ? readCluster(target).cluster : undefined;
+  if (installed !== undefined) refuseOtherResource(joining, target, installed);
+  const hasThisDisk = installed?.nodes.some(({ id, disk }) => id === me.id && disk === me.disk) === true;
   refuseSharedDisk(joining, withNewFile(joining, target));
   const { tls } = cluster;
   const certificates: readonly (readonly [suffix: string, place: string])[] =
@@ -104,7 +108,7 @@ export function planInstallation(joining: Joining): Installation {
   const files = new Map<string, string | Buffer>(
     certificates.map(([suffix, place]) => [place, companion(joining, suffix, place)]),
   );
-  return { target, files: files.set(target, text) };
+  return { target, hasThisDisk, files: files.set(target, text) };
 }
 
 export function install({ target, files }: Installation): void {

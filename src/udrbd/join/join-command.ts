@@ -8,8 +8,9 @@ import { wholeNumber } from '../init/arguments';
 import { checksumOf, isEdited } from '../join-notes';
 import { SetupError } from '../setup-error';
 import { type Absence, absentPeers, checkOwnAddress } from './check-peers';
+import { isUnused } from './file-system';
 import {
-  areAllDisksNew,
+  areAllDisksEmpty,
   backgroundLog,
   beginUse,
   beginUseInBackground,
@@ -19,7 +20,8 @@ import {
 } from './first-use';
 import { install, planInstallation } from './install-resource';
 import { deviceOf, type Joining, joiningOf } from './joining';
-import { planDisk, prepareDisk } from './prepare-disk';
+import { planDisk } from './plan-disk';
+import { prepareDisk } from './prepare-disk';
 import { ask, run } from './programs';
 import { pause, resourceState, type ResourceState, stateWhen } from './resource-state';
 import { isMountedHere, planServices } from './services';
@@ -35,11 +37,11 @@ async function setUpThisNode(joining: Joining): Promise<void> {
   const before = await resourceState(cluster.name);
   const installation = planInstallation(joining);
   if (before === undefined) await checkOwnAddress(joining);
-  const diskSteps = planDisk(joining, before);
+  const disk = planDisk(joining, before, installation.hasThisDisk);
   const startServices = planServices(joining);
 
   install(installation);
-  prepareDisk(joining, diskSteps);
+  prepareDisk(joining, disk);
   run('drbdadm', 'adjust', cluster.name);
   // Until then a removed node keeps its vote and its bitmap.
   for (const { id } of me.disk === undefined ? [] : cluster.removed)
@@ -72,18 +74,23 @@ async function waitForLeader(joining: Joining): Promise<void> {
 /** True if something is left for the leader to do later. */
 async function goOn(joining: Joining, state: ResourceState, wasUnused: boolean): Promise<boolean> {
   const { cluster, me, leader } = joining;
-  if (me === leader && canBeginUse(state) && (await beginUse(joining, PATIENCE))) return false;
+  if (me === leader && canBeginUse(joining, state) && (await beginUse(joining, PATIENCE))) return false;
   const areDisksThere = state.peers.every((peer) => peer.isConnected || !peer.isDiskful);
   const areInSync = [state, ...state.peers].every(({ disk }) => disk !== DiskState.Inconsistent);
   if (
     wasUnused &&
     areDisksThere &&
     (!state.hasGoodData || areInSync) &&
-    (me !== leader || areAllDisksNew(state))
+    (me !== leader || areAllDisksEmpty(joining, state))
   ) {
     await waitForLeader(joining);
     return false;
   }
+  if (me === leader && areDisksThere && !state.hasGoodData)
+    throw new SetupError(
+      'no disk is UpToDate, and not all are known to be empty. Join again with --data-on HOST on the node whose data you want to keep; ' +
+        `if that node has been in use, see 'drbdadm why ${cluster.name}' there.`,
+    );
   const isLeft = me === leader && (!state.hasGoodData || cluster.mount !== undefined);
   if (isLeft) beginUseInBackground(joining);
   return isLeft;
@@ -103,8 +110,9 @@ function whatIsNext(joining: Joining, state: ResourceState): string {
     return `drbd-reactor mounts ${name} on ${mount} of one node; 'drbdadm status' shows which.`;
   if (!state.mayWrite) return `${name} can be used when more disks are connected and UpToDate.`;
   const device = deviceOf(me);
+  const mkfs = isUnused(joining, state) ? `mkfs.ext4 ${device} once, then ` : '';
   return mount === undefined
-    ? `${name} is ready as ${device}, for one node at a time: mkfs.ext4 ${device} once, then mount -o _netdev ${device} FOLDER`
+    ? `${name} is ready as ${device}, for one node at a time: ${mkfs}mount -o _netdev ${device} FOLDER`
     : `${name} is ready: mount -o _netdev ${device} ${mount}`;
 }
 

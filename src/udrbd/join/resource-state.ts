@@ -1,5 +1,5 @@
 /** What the daemon of this node says of the resource, as far as `join` cares. */
-import { type ConnectionSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
+import { type ConnectionSnapshot, fromHex64, type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { sharedConnections } from '../../drbdsetup/connections';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
@@ -15,6 +15,8 @@ export interface PeerState {
   readonly disk: DiskState;
   /** KiB written here on its behalf. */
   readonly received: number;
+  /** Its current and youngest history UUID, while this disk is just created. A daemon of an earlier release tells none. */
+  readonly uuids: readonly bigint[] | undefined;
 }
 
 export interface ResourceState {
@@ -22,6 +24,7 @@ export interface ResourceState {
   readonly isAttached: boolean;
   /** The disk has never had a current UUID. */
   readonly isJustCreated: boolean;
+  readonly historyUuids: readonly bigint[];
   readonly disk: DiskState;
   /** Some disk within reach is UpToDate. */
   readonly hasGoodData: boolean;
@@ -41,6 +44,7 @@ function peerState({ peerNodeId, info, paths, peerDevices: [device] }: Connectio
     isPrimary: info.role === Role.Primary,
     disk: device?.info.disk ?? DiskState.DUnknown,
     received: device?.statistics?.received ?? 0,
+    uuids: device?.statistics?.peerUuids?.map(fromHex64),
   };
 }
 
@@ -52,6 +56,7 @@ function stateOf({ info, options, devices: [device], connections }: ResourceSnap
     isPrimary: info.role === Role.Primary,
     isAttached: disk !== DiskState.Diskless,
     isJustCreated: BigInt(`0x${device?.statistics?.currentUuid ?? 0}`) === UUID_JUST_CREATED,
+    historyUuids: device?.statistics?.historyUuids.map(fromHex64) ?? [],
     disk,
     hasGoodData: [disk, ...peers.map((peer) => peer.disk)].includes(DiskState.UpToDate),
     mayWrite: usesQuorum ? device?.info.hasQuorum === true : peers.every(({ isConnected }) => isConnected),
