@@ -53,8 +53,19 @@ export function warnDiskAliases(reading: Reading, node: OptionsNode): void {
   }
 }
 
+/** The proxy's `compression` was a switch in 8.3 and 8.4, and is a level of zlib today. Undefined: it is no switch. */
+export function compressionLevel(name: string, value: string): string | undefined {
+  if (name !== 'compression') return undefined;
+  return /^(on|yes)$/i.test(value) ? '6' : /^(off|no)$/i.test(value) ? '0' : undefined;
+}
+
 /** The value of an option on this host: `discard-node-NAME` of 8.4 means discard-local there, discard-remote elsewhere. */
 export function modernValue(reading: Reading, node: OptionNode, name: string, value: string): string {
+  const level = compressionLevel(name, value);
+  if (level !== undefined) {
+    warnLegacy(reading, node.name, 'compression', optionText(node), `${name} ${level};`);
+    return level;
+  }
   const host = name === 'after-sb-0pri' ? /^discard-node-(.+)/.exec(value)?.[1] : undefined;
   if (host === undefined) return value;
   const modern = `${name} discard-local;' on ${host} and elsewhere '${name} discard-remote;`;

@@ -9,8 +9,8 @@ import { type Message, type StreamName } from './link/frames';
 import { type Greeted, Link, type LinkOwner } from './link/link';
 import { Outside, type OutsideOwner, type Surroundings } from './link/outside';
 import { ConnectionLog } from './log';
-import { ProtocolError } from './proxy-error';
-import { type Settings } from './settings';
+import { ProtocolError } from '../control/proxy-settings/proxy-error';
+import { type Settings } from '../control/proxy-settings/settings';
 import { type Address, addressText } from './sockets/address';
 import { type SocketChannel } from './sockets/channel';
 

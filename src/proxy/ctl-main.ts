@@ -7,7 +7,7 @@ import { writeOutput } from '../control/program/write-output';
 import { ask, startAndAsk } from './control/client';
 import { COMMAND_HELP } from './control/help';
 import { RELEASE, type Reply } from './control/places';
-import { ProxyError } from './proxy-error';
+import { ProxyError } from '../control/proxy-settings/proxy-error';
 
 const HELP = `Usage: drbd-proxy-ctl COMMAND
        drbd-proxy-ctl -c 'COMMAND' [-c 'COMMAND'...]

@@ -108,7 +108,7 @@ describe('statements of 8.3 and 8.4', () => {
 describe('what DRBD 9 refuses is named', () => {
   test.each([
     ['syncer { rate 100MB; }', 'syncer { rate 100MB; }'],
-    ['proxy { compression on; memlimit 64M; }', 'proxy { compression on; }'],
+    ['proxy { compression high; memlimit 64M; }', 'proxy { compression high; }'],
     ['disk { on-io-error panic; }', 'disk { on-io-error panic; }'],
     ['net { after-sb-1pri suspend-primary; }', 'net { after-sb-1pri suspend-primary; }'],
     ['disk { bogus 3; }', 'disk { bogus 3; }'],

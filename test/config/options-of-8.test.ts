@@ -75,7 +75,10 @@ const of8: Readonly<Record<string, readonly string[]>> = {
   ].flat(),
   options: ['cpu-mask f', 'on-no-data-accessible io-error'],
   handlers: handlers.map((name) => `${name} "/usr/local/sbin/${name}"`),
-  proxy: ['memlimit 100M', 'read-loops', 'bwlimit 5M', 'sndbuf-size 1M', 'rcvbuf-size 1M', 'ping-timeout 10'],
+  proxy: [
+    ['memlimit 100M', 'read-loops', 'bwlimit 5M', 'sndbuf-size 1M', 'rcvbuf-size 1M', 'ping-timeout 10'],
+    ['compression on', 'compression off', 'compression "on"', 'compression 3'],
+  ].flat(),
 };
 
 test('what was not converted is complained of', () => {

@@ -137,7 +137,8 @@ export class SectionMigration {
   private doubt(section: string, item: OptionNode, fate: Fate): void {
     if (fate.kind === 'drop' || fate.kind === 'trouble') return;
     const name = fate.kind === 'keep' ? plainName(item) : fate.name;
-    const value = item.value === undefined ? undefined : textOf(item.value);
+    const written = item.value === undefined ? undefined : textOf(item.value);
+    const value = (fate.kind === 'rewrite' ? fate.value : undefined) ?? written;
     const why = refusalOf(fate.kind === 'move' ? fate.section : section, name, value);
     if (why === undefined) return;
     const before = `${section} { ${optionText(item)} }`;

@@ -2,7 +2,7 @@ import { textOf } from '../../language/tokens';
 import { type OptionNode } from '../../language/tree';
 import { deprecatedAlias, findOption, type OptionContext, type OptionSpec } from '../../options/catalogue';
 import { checkConfigValue, describeProblem } from '../../options/value';
-import { diskAlias, droppedOption, modernSection } from '../legacy';
+import { compressionLevel, diskAlias, droppedOption, modernSection } from '../legacy';
 
 /** What becomes of a statement of an option section. */
 export type Fate =
@@ -11,6 +11,8 @@ export type Fate =
       readonly kind: 'rewrite';
       readonly name: string;
       readonly text: string;
+      /** Where it differs from the one that was written. */
+      readonly value?: string;
       readonly why?: string;
       /** Part of it becomes a statement of its own. */
       readonly also?: { readonly name: string; readonly text: string };
@@ -149,6 +151,13 @@ function modernSyncer({ name, value }: Words, hasController: boolean): Fate {
   return { kind: 'move', section, name: modern, text, also: 'c-plan-ahead 0;', why };
 }
 
+function modernProxy({ name, value = 'on' }: Words): Fate {
+  const level = compressionLevel(name, value.replaceAll('"', ''));
+  return level === undefined
+    ? { kind: 'keep' }
+    : { kind: 'rewrite', name, value: level, text: statement(name, level) };
+}
+
 function bySection(section: string, words: Words, hasController: boolean): Fate {
   switch (section) {
     case 'syncer':
@@ -159,6 +168,8 @@ function bySection(section: string, words: Words, hasController: boolean): Fate 
       return modernNet(words);
     case 'handlers':
       return modernHandler(words);
+    case 'proxy':
+      return modernProxy(words);
     default:
       return { kind: 'keep' };
   }

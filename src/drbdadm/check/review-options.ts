@@ -13,6 +13,7 @@ import { type Diagnostic } from '../../language/diagnostic';
 import { findOption, type OptionContext, whyWithoutEffect } from '../../options/catalogue';
 import { defaultText, parseConfigValue } from '../../options/value';
 import { error, netOptionsOf, setting, warning } from './review';
+import { reviewProxies } from './review-proxies';
 
 /** As the request would have them. */
 const valuesOf = (context: OptionContext, options: OptionList): object =>
@@ -79,5 +80,6 @@ function reviewEffects(resource: Resource): readonly Diagnostic[] {
 /** Each once, however many connections and volumes share its line. */
 export function reviewOptions({ resources }: Config): readonly Diagnostic[] {
   const all = resources.flatMap((resource) => [...reviewRefusals(resource), ...reviewEffects(resource)]);
+  all.push(...reviewProxies(resources));
   return [...new Map(all.map((diagnostic) => [diagnostic.text, diagnostic])).values()];
 }

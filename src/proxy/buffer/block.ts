@@ -5,9 +5,9 @@
  */
 import zlib from 'node:zlib';
 import { codecOf } from '../codecs/codecs';
-import { CODEC_NAMES, type Compression, PLUGINS } from '../codecs/plugins';
+import { CODEC_NAMES, type Compression, PLUGINS } from '../../control/proxy-settings/plugins';
 import { inTurn } from '../codecs/threads';
-import { ProtocolError } from '../proxy-error';
+import { ProtocolError } from '../../control/proxy-settings/proxy-error';
 import { borrow, type Loan, PAGE } from './pages';
 
 export const BLOCK_HEAD = 13;

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { type Environment, trustedSocketExists } from '../../control/channel/run-directory';
 import { type BackgroundProgram, logTail, startInBackground } from '../../control/channel/start-daemon';
 import { errorCode, errorText } from '../../control/program/system-error';
-import { ProxyError } from '../proxy-error';
+import { ProxyError } from '../../control/proxy-settings/proxy-error';
 import { proxyLogPath, proxySocketPath, type Reply } from './places';
 
 /** Milliseconds. */

@@ -4,7 +4,7 @@ import net from 'node:net';
 import { LineReader } from '../../control/channel/line-reader';
 import { type ListeningSocket, listenPrivately } from '../../system/listening-socket';
 import { ConnectionLog } from '../log';
-import { ProxyError } from '../proxy-error';
+import { ProxyError } from '../../control/proxy-settings/proxy-error';
 import { type Commands } from './commands';
 import { type Reply } from './places';
 

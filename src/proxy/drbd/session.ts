@@ -10,8 +10,8 @@ import { type Page, PAGE } from '../buffer/pages';
 import { chooseCompression, lightest } from '../codecs/choose';
 import { LONGEST_PIECE, type StreamName } from '../link/frames';
 import { type Link } from '../link/link';
-import { ProtocolError } from '../proxy-error';
-import { type Settings } from '../settings';
+import { ProtocolError } from '../../control/proxy-settings/proxy-error';
+import { type Settings } from '../../control/proxy-settings/settings';
 import { type SocketChannel } from '../sockets/channel';
 import { LentPages } from './lent-pages';
 

@@ -5,7 +5,7 @@ import path from 'node:path';
 import tls from 'node:tls';
 import { errorCode, errorMessage, errorText } from '../../control/program/system-error';
 import { revocationLists } from '../../daemon/network/revocation-lists';
-import { ProxyError } from '../proxy-error';
+import { ProxyError } from '../../control/proxy-settings/proxy-error';
 import { reasonOf } from '../sockets/tcp';
 
 /** Read for each socket: certificates are renewed. Throws ProxyError. */

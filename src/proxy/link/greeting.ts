@@ -3,8 +3,8 @@
  * two sockets. The proxy with the greater identity leads: it chooses one.
  */
 import { installedCodecs } from '../codecs/codecs';
-import { PLUGINS } from '../codecs/plugins';
-import { ProtocolError } from '../proxy-error';
+import { PLUGINS } from '../../control/proxy-settings/plugins';
+import { ProtocolError } from '../../control/proxy-settings/proxy-error';
 import { type Channel, type Receiver } from '../sockets/channel';
 import { type FrameHandler, FrameReader, MAGIC, type Message, messageFrame } from './frames';
 import { type Greeted } from './link';

@@ -6,7 +6,7 @@ import { errorMessage } from '../../control/program/system-error';
 import { setBuffers } from '../../daemon/network/socket-buffers';
 import { type ListeningSocket } from '../../system/listening-socket';
 import { type ConnectionLog } from '../log';
-import { type Settings } from '../settings';
+import { type Settings } from '../../control/proxy-settings/settings';
 import { type Address, addressText, isSameHost } from '../sockets/address';
 import { SocketChannel } from '../sockets/channel';
 import { dial, listenOn, reasonOf } from '../sockets/tcp';

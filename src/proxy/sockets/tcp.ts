@@ -6,7 +6,7 @@ import { boundTcpSocket, ListeningSocket } from '../../system/listening-socket';
 import { ipAddress } from '../../system/socket-address';
 import { connect, optionOf, prepared } from '../../system/sockets';
 import { watchDescriptor } from '../../system/watch-descriptor';
-import { ProxyError } from '../proxy-error';
+import { ProxyError } from '../../control/proxy-settings/proxy-error';
 import { type Address, addressText } from './address';
 
 /** Milliseconds. */

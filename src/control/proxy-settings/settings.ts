@@ -1,5 +1,5 @@
 /** The options and plugins of a connection: the section `proxy { }` of drbd.conf. */
-import { type Compression, parsePlugin } from './codecs/plugins';
+import { type Compression, parsePlugin } from './plugins';
 import { ProxyError } from './proxy-error';
 
 const MIB = 2 ** 20;
@@ -23,7 +23,7 @@ export const OPTION_NAMES = Object.keys(RANGES);
 const isOption = (name: string): name is OptionName => Object.hasOwn(RANGES, name);
 
 function parseOption(name: OptionName, text: string): number {
-  if (name === 'compression' && (text === 'on' || text === 'off')) return text === 'on' ? 6 : 0;
+  if (name === 'compression' && /^(on|yes|off|no)$/.test(text)) return /on|yes/.test(text) ? 6 : 0;
   const [, digits, unit = ''] = /^(\d+)([skmgt]?)$/.exec(text.toLowerCase()) ?? [];
   if (digits === undefined)
     throw new ProxyError(`${name}: '${text}' is not a number. Units are k, M and G, as in 100M.`);
@@ -56,6 +56,9 @@ export class Settings {
     else plugins[index] = { text: words.join(' '), compression: parsePlugin(words) };
   }
 
+  get pluginCount(): number {
+    return this.plugins.length;
+  }
   /** 0 if it is not set. */
   option(name: OptionName): number {
     return this.options.get(name) ?? 0;

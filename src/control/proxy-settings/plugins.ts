@@ -1,5 +1,5 @@
 /** The entries of `plugin { }`. */
-import { ProxyError } from '../proxy-error';
+import { ProxyError } from './proxy-error';
 
 /** `id` names the codec between proxies; 0 is data as it is. */
 export const PLUGINS = {
