@@ -88,6 +88,8 @@ export interface Disk {
   readonly discardZeroes: boolean;
   /** True if the disk passes discards on at all. */
   readonly canDiscard: boolean;
+  /** A thin volume on which only a discard gives space back, and `zeroOut` takes it. */
+  readonly zeroingFillsPool?: boolean;
   /** Bytes; of a discard, only whole multiples of it that start at one are certain to be given back. */
   readonly discardGranularity: number;
   /**

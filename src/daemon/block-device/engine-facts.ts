@@ -24,7 +24,11 @@ export function factsOf(host: () => Host): DeviceFacts {
   const device = (minor: number): Device | undefined => host().minors.get(minor);
   return {
     backing: (minor) => device(minor)?.backing?.dataDisk.path ?? '',
-    canDiscard: (minor) => device(minor)?.backing?.dataDisk.canDiscard ?? true,
+    canDiscard: (minor) => {
+      const disk = device(minor)?.backing?.dataDisk.port;
+      // The block device's discards arrive as zeroing.
+      return disk === undefined || (disk.canDiscard && disk.zeroingFillsPool !== true);
+    },
     openCount: (minor) => device(minor)?.openCount ?? 0,
     resyncedSectors: (minor) => device(minor)?.io.resyncWrittenSectors ?? 0,
     obstacle: (minor) => {

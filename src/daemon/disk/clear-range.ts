@@ -29,9 +29,9 @@ export function clearRange(
   length: number,
   done: Done,
 ): void {
-  const { isThinVolume, canDiscard, discardGranularity } = disk.file.geometry;
-  // A thin volume cannot be told to zero, and writing zeros would fill its pool.
-  const byDiscard = kind === 'unmap' && isThinVolume && canDiscard;
+  const { thinPool, canDiscard, discardGranularity } = disk.file.geometry;
+  // A thin volume cannot be told to zero, and writing zeros would fill its pool. Only a zeroing pool keeps the zeros.
+  const byDiscard = kind === 'unmap' && thinPool === 'zeroing' && canDiscard;
   const unit = byDiscard ? discardGranularity : disk.alignment;
   const end = offset + length;
   const first = Math.ceil(offset / unit) * unit;

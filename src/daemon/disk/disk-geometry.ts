@@ -1,6 +1,7 @@
 /** What kind of thing an opened disk is, and what it can do. Nothing here waits on the event loop. */
 import fs from 'node:fs';
 import { BLOCK_SIZES } from '../../control/contract/option-refusals';
+import { onlyTargetOf } from '../../system/device-mapper';
 import { directAlignmentOf, logicalBlockSizeOf, sizeOf } from '../../system/file-calls';
 import { checked } from '../../system/libc';
 
@@ -15,8 +16,11 @@ export interface Geometry {
   readonly alignment: number;
   readonly canDiscard: boolean;
   readonly discardGranularity: number;
-  /** A thin volume of LVM: whole chunks that were discarded read as zeros. */
-  readonly isThinVolume: boolean;
+  /**
+   * Of a thin volume of LVM. A discarded chunk reads as zeros, but a pool without zeroing (`lvcreate -Zn`) shows old data
+   * around the next small write to it. A pool that cannot be asked counts as one of those.
+   */
+  readonly thinPool: 'zeroing' | 'not-zeroing' | undefined;
 }
 
 /** Magic numbers of statfs(2). */
@@ -60,7 +64,7 @@ async function fileGeometry(fd: number): Promise<Geometry> {
     alignment: inMemory ? 0 : ((await directAlignmentOf(fd)) ?? SAFE_ALIGNMENT),
     canDiscard: PUNCHING.includes(type),
     discardGranularity: 512,
-    isThinVolume: false,
+    thinPool: undefined,
   };
 }
 
@@ -76,14 +80,18 @@ async function deviceGeometry(fd: number, folder: string): Promise<Geometry> {
     alignment: logical,
     canDiscard: (await limit('discard_max_bytes')) > 0,
     discardGranularity: Math.max(logical, await limit('discard_granularity')),
-    isThinVolume: await isThinVolume(folder),
+    thinPool: await thinPoolBelow(folder),
   };
 }
 
 /** A volume with an external origin has a second device below, whose data a discard would bring back. */
-async function isThinVolume(folder: string): Promise<boolean> {
+async function thinPoolBelow(folder: string): Promise<Geometry['thinPool']> {
   const below = await fs.promises.readdir(`${folder}/slaves`).catch(() => []);
-  return below.length === 1 && /^LVM-.*-tpool$/.test(await attribute(`${folder}/slaves/${below[0]}/dm/uuid`));
+  const uuids = await Promise.all(below.map((name) => attribute(`${folder}/slaves/${name}/dm/uuid`)));
+  const pool = uuids.find((uuid) => /^LVM-.*-tpool$/.test(uuid));
+  if (pool === undefined) return undefined;
+  const target = below.length === 1 ? await onlyTargetOf(pool) : undefined;
+  return target?.[0] === 'thin-pool' && !target.includes('skip_block_zeroing') ? 'zeroing' : 'not-zeroing';
 }
 
 /** Empty if there is no such attribute, or no sysfs. */

@@ -18,6 +18,9 @@ export class DiskInFront implements Disk {
   get needsWriteBack(): boolean {
     return this.disk.needsWriteBack === true;
   }
+  get zeroingFillsPool(): boolean {
+    return this.disk.zeroingFillsPool === true;
+  }
   get canDiscard(): boolean {
     return this.disk.canDiscard;
   }

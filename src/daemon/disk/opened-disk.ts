@@ -31,6 +31,7 @@ export abstract class OpenedDisk implements Disk {
   readonly discardGranularity: number;
   /** A hole in a file reads as zeros; no kernel says so of a discarded block device any more. */
   readonly discardZeroes: boolean;
+  readonly zeroingFillsPool: boolean;
   size: number;
   isAbandoned = false;
   /** Operations that were asked for and are not over. */
@@ -46,6 +47,7 @@ export abstract class OpenedDisk implements Disk {
     this.canDiscard = geometry.canDiscard;
     this.discardGranularity = geometry.discardGranularity;
     this.discardZeroes = geometry.canDiscard && geometry.kind !== 'block-device';
+    this.zeroingFillsPool = geometry.thinPool === 'not-zeroing';
   }
 
   abstract read(offset: number, into: Uint8Array, waiter: DiskWaiter): void;

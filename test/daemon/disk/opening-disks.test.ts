@@ -90,24 +90,24 @@ describe('geometry', () => {
     return [fd, fs.fstatSync(fd)];
   }
   asRoot('of a loop device is what the kernel says, also without sysfs', async () => {
-    const known = { kind: 'block-device', size: 3 * 1024 * 1024, blockSize: 4096, isThinVolume: false };
+    const known = { kind: 'block-device', size: 3 * 1024 * 1024, blockSize: 4096, thinPool: undefined };
     expect(await geometryOf(...loopDevice())).toMatchObject({ ...known, canDiscard: true });
     expect(await geometryOf(...loopDevice(), '/nowhere')).toMatchObject({ ...known, canDiscard: false });
   });
   asRoot(
-    'knows a thin volume of LVM by the pool below it, unless it has an external origin too',
+    'knows a thin volume of LVM by the pool below it, and does not trust a pool that it cannot ask',
     async () => {
       const [fd, stat] = loopDevice();
       const { major, minor } = deviceNumbers(stat.rdev);
-      const isThinWith = async (name: string, uuid: string): Promise<boolean> => {
+      const poolWith = async (name: string, uuid: string): Promise<string | undefined> => {
         const below = `${folder}/dev/block/${major}:${minor}/slaves/${name}/dm`;
         fs.mkdirSync(below, { recursive: true });
         fs.writeFileSync(`${below}/uuid`, `${uuid}\n`);
-        return (await geometryOf(fd, stat, folder)).isThinVolume;
+        return (await geometryOf(fd, stat, folder)).thinPool;
       };
-      expect(await isThinWith('dm-2', 'LVM-abc')).toBe(false);
-      expect(await isThinWith('dm-2', 'LVM-abc-tpool')).toBe(true);
-      expect(await isThinWith('dm-3', 'LVM-def-real')).toBe(false);
+      expect(await poolWith('dm-2', 'LVM-abc')).toBeUndefined();
+      expect(await poolWith('dm-2', 'LVM-abc-tpool')).toBe('not-zeroing');
+      expect(await poolWith('dm-3', 'LVM-def-real')).toBe('not-zeroing');
     },
   );
 });

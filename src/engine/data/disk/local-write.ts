@@ -14,6 +14,8 @@ export interface LocalWrite {
   readonly mayUnmap: boolean;
 }
 
+const trustsDiscards = ({ diskOptions }: Device): boolean => diskOptions?.discardZeroesIfAligned ?? true;
+
 /** The caller holds a reference on `backing` until the waiter is called. */
 export function writeLocally(
   device: Device,
@@ -32,7 +34,12 @@ export function writeLocally(
       discardLocally(device, backing, offset, length, waiter);
       return;
     case 'zero-out':
-      disk.zeroOut(offset, length, request.mayUnmap, waiter);
+      disk.zeroOut(
+        offset,
+        length,
+        request.mayUnmap && (disk.discardZeroes || trustsDiscards(device)),
+        waiter,
+      );
       return;
   }
 }
@@ -49,9 +56,8 @@ export function discardLocally(
   waiter: DiskWaiter,
 ): void {
   const disk = backing.dataDisk;
-  const trusted = device.diskOptions?.discardZeroesIfAligned ?? true;
   if (disk.canDiscard && disk.discardZeroes) disk.discard(offset, length, waiter);
-  else if (disk.canDiscard && trusted) discardAligned(disk, offset, offset + length, waiter);
+  else if (disk.canDiscard && trustsDiscards(device)) discardAligned(disk, offset, offset + length, waiter);
   else disk.zeroOut(offset, length, false, waiter);
 }
 
