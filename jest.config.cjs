@@ -21,6 +21,7 @@ module.exports = {
       : [
           '<rootDir>/test/slow/',
           '<rootDir>/test/kernel-peer/',
+          '<rootDir>/test/stock-kernels/',
           '<rootDir>/test/soak/',
           '<rootDir>/test/shutdown/',
           '<rootDir>/test/install/',

@@ -5,15 +5,18 @@ import { QEMU } from './qemu-arguments';
 
 const hasPrograms = (): boolean => areInstalled(QEMU, 'setpriv', 'apt-get', 'dpkg');
 
-export function imageWithDrbd84(): GuestImage | undefined {
+/** `build` downloads packages. */
+export function imageIfPossible<Image>(build: () => Image): Image | undefined {
   if (!hasPrograms()) return undefined;
   try {
-    return guestImage();
+    return build();
   } catch (error) {
     reportMissing(`a download of Debian's kernel for amd64 (${String(error).trim()})`);
     return undefined;
   }
 }
+
+export const imageWithDrbd84 = (): GuestImage | undefined => imageIfPossible(guestImage);
 
 /** No distribution ships DRBD 9, so its tests are skipped without UDRBD_KERNEL_MODULES, in CI too. */
 export function imageWithDrbd9(suite: string): GuestImage | undefined {

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { Cpio } from './cpio';
 import { inLoadOrder, moduleInfo, readModule } from './modules';
-import { fileOf, type GuestPackages, guestPackages } from './packages';
+import { fileOf, type GuestPackages, guestPackages, unpacked } from './packages';
 
 const VIRTIO = ['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_console'];
 const DRBD = ['crc32c_generic', 'drbd', 'drbd_transport_tcp', 'drbd_transport_lb-tcp'];
@@ -16,25 +16,35 @@ const OF_DRBD_UTILS = [
 ];
 const LOADER = 'lib/x86_64-linux-gnu/ld-linux-x86-64.so.2';
 
-export interface GuestImage {
+/** The cloud kernels have no 9p. */
+export const STOCK_KERNELS = { '6.1': 'linux-image-amd64', '6.12': 'linux-image-6.12-amd64' } as const;
+const FOR_HOST_FILES = ['9pnet_virtio', '9p', 'overlay'];
+
+export interface BootImage {
   readonly kernel: string;
   readonly initramfs: Buffer;
+}
+export interface GuestImage extends BootImage {
   /** Debian's global_common.conf, with more time for commands than the usual 5 s. */
   readonly globalCommon: string;
 }
 
-function addPrograms(archive: Cpio, packages: GuestPackages): void {
-  const copy = (from: string, name: string): void => archive.file(name, fs.readFileSync(fileOf(from, name)));
-  copy(packages.busybox, 'bin/busybox');
-  for (const name of OF_DRBD_UTILS) copy(packages.drbdUtils, name);
-  for (const name of ['lib/x86_64-linux-gnu/libc.so.6', LOADER]) copy(packages.libc, name);
-  archive.link('lib64/ld-linux-x86-64.so.2', `/${LOADER}`);
-  for (const name of ['init', 'agent', 'drbd-helper'])
+function addShell(archive: Cpio, busybox: string, script: string): void {
+  archive.file('bin/busybox', fs.readFileSync(fileOf(busybox, 'bin/busybox')));
+  for (const name of ['init', 'agent', script])
     archive.file(name, fs.readFileSync(path.join(__dirname, 'guest', name)));
 }
 
-function addModules(archive: Cpio, folders: readonly string[]): void {
-  const modules = inLoadOrder(folders, [...VIRTIO, ...DRBD]);
+function addPrograms(archive: Cpio, packages: GuestPackages): void {
+  const copy = (from: string, name: string): void => archive.file(name, fs.readFileSync(fileOf(from, name)));
+  addShell(archive, packages.busybox, 'drbd-helper');
+  for (const name of OF_DRBD_UTILS) copy(packages.drbdUtils, name);
+  for (const name of ['lib/x86_64-linux-gnu/libc.so.6', LOADER]) copy(packages.libc, name);
+  archive.link('lib64/ld-linux-x86-64.so.2', `/${LOADER}`);
+}
+
+function addModules(archive: Cpio, folders: readonly string[], wanted: readonly string[]): void {
+  const modules = inLoadOrder(folders, [...VIRTIO, ...wanted]);
   for (const [name, module] of modules) archive.file(`modules/${name}.ko`, module);
   archive.file('modules/order', [...modules.keys()].join(' '));
 }
@@ -58,10 +68,21 @@ export function guestImage(drbd9?: string): GuestImage {
     .replace(/^global \{/m, '$& cmd-timeout-short 120;');
   archive.file(GLOBAL_COMMON, globalCommon);
   addPrograms(archive, packages);
-  addModules(archive, [path.join(modules, release, 'kernel'), ...own]);
+  addModules(archive, [path.join(modules, release, 'kernel'), ...own], DRBD);
   return {
     kernel: fileOf(packages.kernel, `boot/vmlinuz-${release}`),
     initramfs: archive.end(),
     globalCommon,
   };
+}
+
+/** A guest that has this machine's files, and so Node and udrbd, below /host. Boot it with `hostFiles`. */
+export function stockImage(series: keyof typeof STOCK_KERNELS, wanted: readonly string[]): BootImage {
+  const kernel = unpacked(STOCK_KERNELS[series]);
+  const modules = fileOf(kernel, 'lib/modules');
+  const [release = ''] = fs.readdirSync(modules);
+  const archive = new Cpio();
+  addShell(archive, unpacked('busybox-static'), 'host-files');
+  addModules(archive, [path.join(modules, release, 'kernel')], [...FOR_HOST_FILES, ...wanted]);
+  return { kernel: fileOf(kernel, `boot/vmlinuz-${release}`), initramfs: archive.end() };
 }

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { type Duplex } from 'node:stream';
 import { until } from '../../until';
 import { Channel, type Framing } from './channel';
-import { type GuestImage } from './guest-image';
+import { type BootImage } from './guest-image';
 import { CONTROL_PORTS, type Hardware, MONITOR_FD, QEMU, qemuArguments } from './qemu-arguments';
 
 const BOOT_MS = 200_000;
@@ -30,7 +30,7 @@ const monitorAnswer: Framing<string> = (text) => {
   return at < 0 ? undefined : [text.slice(0, at), at + prompt.length];
 };
 
-const asOneWord = (script: string): string =>
+export const asOneWord = (script: string): string =>
   `$'${script.replaceAll(/['\\]/g, '\\$&').replaceAll('\n', '\\n')}'`;
 
 export class Machine {
@@ -47,7 +47,7 @@ export class Machine {
     this.idlePorts = ports.map((port) => new Channel(port, agentAnswer));
   }
 
-  static async boot(image: GuestImage, hardware: Hardware): Promise<Machine> {
+  static async boot(image: BootImage, hardware: Hardware): Promise<Machine> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-boot-'));
     const initramfs = path.join(folder, 'initramfs');
     fs.writeFileSync(initramfs, image.initramfs);
@@ -67,12 +67,12 @@ export class Machine {
   }
 
   /** Runs a script of busybox's shell as root. */
-  async run(script: string): Promise<Answer> {
+  async run(script: string, ms = SCRIPT_MS): Promise<Answer> {
     let free: Channel<Answer> | undefined;
     await until('a free control port', () => (free = this.idlePorts.pop()) !== undefined, SCRIPT_MS);
     const port = free as Channel<Answer>;
     const answered = port.ask(asOneWord(script)).finally(() => this.idlePorts.push(port));
-    return this.within(SCRIPT_MS, script, answered);
+    return this.within(ms, script, answered);
   }
   /** A command of QEMU's monitor, such as `stop` or `set_link net off`. */
   command(line: string): Promise<string> {

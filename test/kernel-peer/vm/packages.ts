@@ -34,15 +34,16 @@ function withApt<T>(action: (options: readonly string[]) => T): T {
   }
 }
 
+/** A name without a release stands for the newest one. */
 function resolved(name: string, aptOptions: readonly string[]): string {
-  if (name !== STOCK_KERNEL) return name;
+  if (!/^linux-image-([\d.]+-)?(cloud-)?amd64$/.test(name)) return name;
   const real = /Depends: (linux-image-\S+)/.exec(run('apt-cache', [...aptOptions, 'depends', name]))?.[1];
   if (real === undefined) throw new Error(`apt does not know ${name}`);
   return real;
 }
 
 /** The folder appears complete or not at all, also if several runs fill the cache at once. */
-function unpacked(name: string): string {
+export function unpacked(name: string): string {
   const folder = path.join(CACHE, name);
   if (fs.existsSync(folder)) return folder;
   fs.mkdirSync(CACHE, { recursive: true });

@@ -13,6 +13,8 @@ export interface Hardware {
   readonly disks: readonly string[];
   /** Ports of the guest that 127.0.0.1 forwards to; `outside` 0 takes a free one. */
   readonly forwards: readonly { readonly outside: number; readonly inside: number }[];
+  /** The guest can read all files of this machine, and has the memory to run its programs. */
+  readonly hostFiles?: boolean;
 }
 
 /** Short of time, the emulated clocks drift apart; the kernel must not draw conclusions from that. */
@@ -20,6 +22,8 @@ const PATIENT = 'no_timer_check tsc=reliable clocksource=tsc nowatchdog rcupdate
 /** With fixed addresses, QEMU translates a program once and not at each start: that saves more than half the time. */
 const QUICK =
   'quiet nokaslr norandmaps mitigations=off random.trust_cpu=on cryptomgr.notests audit=0 8250.nr_uarts=1';
+
+const HOST_FILES = 'local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap';
 
 function controlPorts(): readonly string[] {
   return Array.from({ length: CONTROL_PORTS }, (_, index) => index + 1).flatMap((port) => [
@@ -47,11 +51,11 @@ export function qemuArguments(hardware: Hardware, kernel: string, initramfs: str
       '-machine',
       'pc,usb=off,vmport=off,smbus=off',
       '-accel',
-      'tcg,tb-size=128',
+      `tcg,tb-size=${hardware.hostFiles ? 512 : 128}`,
       '-cpu',
-      'qemu64,+rdrand',
+      hardware.hostFiles ? 'Nehalem,+rdrand' : 'qemu64,+rdrand',
       '-m',
-      '256',
+      hardware.hostFiles ? '1536' : '256',
     ],
     ...['-nodefaults', '-no-user-config', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
     ...['-kernel', kernel, '-initrd', initramfs, '-append', `${QUICK} ${PATIENT} ${parameters}`],
@@ -64,5 +68,6 @@ export function qemuArguments(hardware: Hardware, kernel: string, initramfs: str
       'virtio-net-pci,netdev=net,romfile=',
     ],
     ...drives(hardware),
+    ...(hardware.hostFiles ? ['-virtfs', HOST_FILES] : []),
   ];
 }

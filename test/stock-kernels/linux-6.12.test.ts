@@ -1,0 +1,3 @@
+import { lvmSuite } from './lvm-suite';
+
+lvmSuite('6.12');
