@@ -29,7 +29,8 @@ module.exports = {
           '<rootDir>/test/simulation/(two-nodes|judge)',
         ]),
   ],
-  setupFilesAfterEnv: ['<rootDir>/test/fixed-seed.ts'],
+  globalSetup: '<rootDir>/scripts/test-run.cjs',
+  setupFilesAfterEnv: ['<rootDir>/test/fixed-seed.ts', '<rootDir>/test/own-folders.ts'],
   testTimeout: 240000,
   maxWorkers: 2,
   // A worker grows with every test file, and starting a program takes longer the larger it is.

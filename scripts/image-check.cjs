@@ -7,6 +7,7 @@ const { spawn, spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
+const beginRun = require('./test-run.cjs');
 
 const root = path.dirname(__dirname);
 const MINUTE = 60_000;
@@ -189,7 +190,8 @@ async function tryTwoContainers(engine, folder) {
 }
 
 async function main() {
-  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-image-'));
+  beginRun();
+  const folder = beginRun.ownFolder(fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-image-')));
   try {
     const containerfile = fs.readFileSync(path.join(root, 'packaging/Containerfile'), 'utf8');
     const [, wanted, major] = /^FROM (\S+\/node:(\d+)-bookworm-slim)$/m.exec(containerfile);
