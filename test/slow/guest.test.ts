@@ -6,12 +6,9 @@ import { makeReady } from '../../src/lab/ready-cluster';
 import { freePort } from '../daemon/port-waiters';
 import { until } from '../until';
 import { Cluster } from '../e2e/cluster';
-import { Guest, whyNoGuest } from '../e2e/guest-machine';
-import { areInstalled } from '../programs';
-
-const reason = areInstalled('qemu-system-x86_64') ? whyNoGuest() : 'no QEMU';
-if (reason !== undefined) process.stderr.write(`SKIPPED: no test with a guest: ${reason}\n`);
-const withGuest = reason === undefined ? test : test.skip;
+import { Guest } from '../e2e/guest-machine';
+import { imageIfPossible } from '../kernel-peer/vm/available';
+import { type BootImage, imageThatRuns } from '../kernel-peer/vm/guest-image';
 
 const BLOCK = 4096;
 const BLOCKS = 2048;
@@ -25,6 +22,9 @@ while :; do
   dd if=/dev/vda bs=${BLOCK} skip=$at count=1 2>/dev/null | cmp -s - /tmp/block || echo "BROKEN read $n"
   echo "DONE $n"
 done`;
+const image = imageIfPossible(() => imageThatRuns(WORK));
+const withGuest = image === undefined ? test.skip : test;
+
 const blockOf = (n: number): Buffer => Buffer.alloc(BLOCK, `block ${n}\n`);
 const lastDone = (guest: Guest): number =>
   Number([...guest.console.matchAll(/DONE (\d+)\r?\n/g)].at(-1)?.[1] ?? 0);
@@ -58,7 +58,10 @@ withGuest(
     const cluster = await Cluster.ready(2);
     let guest: Guest | undefined;
     try {
-      guest = new Guest(`server.type=unix,server.path=${deviceSocket(cluster.host(0), 0)}`, WORK);
+      guest = new Guest(
+        `server.type=unix,server.path=${deviceSocket(cluster.host(0), 0)}`,
+        image as BootImage,
+      );
       await untilMore(guest, 'at all');
       await cluster.run(0, 'drbdadm', 'detach', '--force', 'r0');
       expect((await cluster.run(0, 'drbdadm', 'dstate', 'r0')).trim()).toBe('Diskless/UpToDate');
@@ -98,7 +101,7 @@ withGuest(
       await makeReady(cluster.lab);
       guest = new Guest(
         `server.type=inet,server.host=${address},server.port=${port},export=drbd0,reconnect-delay=100`,
-        WORK,
+        image as BootImage,
       );
       await untilMore(guest, 'at all');
       expect((await cluster.run(0, 'drbdadm', 'role', 'r0')).trim()).toBe('Primary');

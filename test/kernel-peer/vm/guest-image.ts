@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { Cpio } from './cpio';
 import { inLoadOrder, moduleInfo, readModule } from './modules';
-import { fileOf, type GuestPackages, guestPackages, unpacked } from './packages';
+import { fileOf, type GuestPackages, guestPackages, STOCK_KERNEL, unpacked } from './packages';
 
 const VIRTIO = ['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_console'];
 const DRBD = ['crc32c_generic', 'drbd', 'drbd_transport_tcp', 'drbd_transport_lb-tcp'];
@@ -29,15 +29,15 @@ export interface GuestImage extends BootImage {
   readonly globalCommon: string;
 }
 
-function addShell(archive: Cpio, busybox: string, script: string): void {
-  archive.file('bin/busybox', fs.readFileSync(fileOf(busybox, 'bin/busybox')));
+function addScripts(archive: Cpio, script: string): void {
   for (const name of ['init', 'agent', script])
     archive.file(name, fs.readFileSync(path.join(__dirname, 'guest', name)));
 }
 
 function addPrograms(archive: Cpio, packages: GuestPackages): void {
   const copy = (from: string, name: string): void => archive.file(name, fs.readFileSync(fileOf(from, name)));
-  addShell(archive, packages.busybox, 'drbd-helper');
+  copy(packages.busybox, 'bin/busybox');
+  addScripts(archive, 'drbd-helper');
   for (const name of OF_DRBD_UTILS) copy(packages.drbdUtils, name);
   for (const name of ['lib/x86_64-linux-gnu/libc.so.6', LOADER]) copy(packages.libc, name);
   archive.link('lib64/ld-linux-x86-64.so.2', `/${LOADER}`);
@@ -76,13 +76,32 @@ export function guestImage(drbd9?: string): GuestImage {
   };
 }
 
-/** A guest that has this machine's files, and so Node and udrbd, below /host. Boot it with `hostFiles`. */
-export function stockImage(series: keyof typeof STOCK_KERNELS, wanted: readonly string[]): BootImage {
-  const kernel = unpacked(STOCK_KERNELS[series]);
+/** Adds busybox and modules of a kernel to the archive, and ends it. */
+function withKernel(archive: Cpio, name: string, wanted: readonly string[]): BootImage {
+  const kernel = unpacked(name);
   const modules = fileOf(kernel, 'lib/modules');
   const [release = ''] = fs.readdirSync(modules);
-  const archive = new Cpio();
-  addShell(archive, unpacked('busybox-static'), 'host-files');
-  addModules(archive, [path.join(modules, release, 'kernel')], [...FOR_HOST_FILES, ...wanted]);
+  archive.file('bin/busybox', fs.readFileSync(fileOf(unpacked('busybox-static'), 'bin/busybox')));
+  addModules(archive, [path.join(modules, release, 'kernel')], wanted);
   return { kernel: fileOf(kernel, `boot/vmlinuz-${release}`), initramfs: archive.end() };
+}
+
+/** A guest that has this machine's files, and so Node and udrbd, below /host. Boot it with `hostFiles`. */
+export function stockImage(series: keyof typeof STOCK_KERNELS, wanted: readonly string[]): BootImage {
+  const archive = new Cpio();
+  addScripts(archive, 'host-files');
+  return withKernel(archive, STOCK_KERNELS[series], [...FOR_HOST_FILES, ...wanted]);
+}
+
+/** A guest without an agent. Its shell does `work` once /dev/vda is there. */
+export function imageThatRuns(work: string): BootImage {
+  const archive = new Cpio();
+  const start = `#!/bin/busybox sh
+/bin/busybox --install -s /bin
+export PATH=/bin
+mkdir -p /dev /proc /tmp; mount -t devtmpfs dev /dev; mount -t proc proc /proc
+for module in $(cat /modules/order); do insmod /modules/$module.ko; done
+until [ -b /dev/vda ]; do sleep 0.1; done`;
+  archive.file('init', `${start}\n${work}\npoweroff -f\n`);
+  return withKernel(archive, STOCK_KERNEL, []);
 }
