@@ -13,7 +13,7 @@ export const PATIENCE = 900_000;
 export const HOSTS = ['alpha', 'beta'] as const;
 export type HostName = (typeof HOSTS)[number];
 
-/** The volumes of r0, in order, and what each lies on. */
+/** The volumes in the order of their minors, and what each lies on. */
 export const VOLUMES = {
   thick: { alpha: 'thick', beta: 'thick', options: '' },
   zeroing: { alpha: 'zeroing', beta: 'zeroing', options: '' },
@@ -23,6 +23,7 @@ export const VOLUMES = {
 } as const;
 export type Volume = keyof typeof VOLUMES;
 const NAMES = Object.keys(VOLUMES) as readonly Volume[];
+const THIN = NAMES.filter((name) => name !== 'thick');
 
 export const minorOf = (volume: Volume): number => NAMES.indexOf(volume);
 export const deviceOf = (host: HostName, volume: Volume): string => `/run/dev-${host}/drbd${minorOf(volume)}`;
@@ -32,16 +33,19 @@ export const diskOf = (host: HostName, volume: Volume): string =>
 
 const volumeSection = (host: HostName, volume: Volume): string =>
   `volume ${minorOf(volume)} { device minor ${minorOf(volume)}; disk ${diskOf(host, volume)}; meta-disk internal; ${VOLUMES[volume].options} }`;
-const hostSection = (host: HostName, id: number): string =>
-  `on ${host} { node-id ${id}; address 127.0.0.${id + 1}:7789; ${NAMES.map((name) => volumeSection(host, name)).join(' ')} }`;
+const hostSection = (host: HostName, id: number, volumes: readonly Volume[], port: number): string =>
+  `on ${host} { node-id ${id}; address 127.0.0.${id + 1}:${port}; ${volumes.map((name) => volumeSection(host, name)).join(' ')} }`;
+const resource = (name: string, volumes: readonly Volume[], port: number): string =>
+  `resource ${name} { ${HOSTS.map((host, id) => hostSection(host, id, volumes, port)).join('\n')} }`;
 
 const CONFIGURATION = `global { usage-count no; cmd-timeout-short 600; cmd-timeout-medium 600; }
-resource r0 {
+common {
   options { twopc-timeout 600; }
   net { verify-alg md5; ping-timeout 300; timeout 600; ping-int 120; connect-int 61; socket-check-timeout 1; ko-count 0; }
   disk { c-plan-ahead 0; resync-rate 100M; c-min-rate 0; }
-  ${HOSTS.map(hostSection).join('\n')}
-}`;
+}
+${resource('thick', ['thick'], 7789)}
+${resource('thin', THIN, 7790)}`;
 
 /** There is no udev, and nothing of this machine's LVM applies. */
 const LVM_CONF = `devices { obtain_device_list_from_udev = 0 filter = [ "a|/dev/vd|", "r|.*|" ] }
@@ -51,13 +55,12 @@ backup { backup = 0 archive = 0 }`;
 
 function lvmCommands(host: HostName, disk: string): readonly string[] {
   const pool = `lvcreate -y --type thin-pool -L 64M -c 64K --poolmetadatasize 4M --poolmetadataspare n`;
-  const thin = NAMES.filter((name) => name !== 'thick');
   return [
     `vgcreate ${host} ${disk}`,
-    `lvcreate -y -Zn -Wn -L 16M -n thick ${host}`,
+    `lvcreate -y -Zn -Wn -L 8M -n thick ${host}`,
     `${pool} -Zy -n zeroingpool ${host}`,
     `${pool} -Zn -n rawpool ${host}`,
-    ...thin.map((name) => `lvcreate -y -V 16M -n ${name} -T ${host}/${VOLUMES[name][host]}pool`),
+    ...THIN.map((name) => `lvcreate -y -V 16M -n ${name} -T ${host}/${VOLUMES[name][host]}pool`),
   ];
 }
 
@@ -65,7 +68,7 @@ const PRELUDE = `set -euo pipefail
 export PATH=${asOneWord(`${path.resolve(__dirname, '../../bin')}:${path.dirname(process.execPath)}`)}:/usr/sbin:/usr/bin:/sbin:/bin
 export LVM_SYSTEM_DIR=/run/lvm-conf DM_DISABLE_UDEV=1 UDRBD_CONFIG=/run/drbd.conf UDRBD_BLOCK_DEVICES=yes
 on() { __DRBD_NODE__=$1 UDRBD_RUN_DIR=/run/$1 UDRBD_DEVICE_DIR=/run/dev-$1 "\${@:2}"; }
-front() { echo "0 32768 $2 /dev/mapper/$1-thick 0 \${3:-}"; }`;
+front() { echo "0 16384 $2 /dev/mapper/$1-thick 0 \${3:-}"; }`;
 
 export class LvmPair {
   private constructor(
@@ -91,12 +94,12 @@ export class LvmPair {
       ${commands.join('\n')}`);
     await this.run(`for host in alpha beta; do
         dmsetup create "$host"_front --table "$(front $host linear)"
-        on $host drbdadm create-md --force r0
-        on $host drbdadm up r0
+        on $host drbdadm create-md --force all
+        on $host drbdadm up all
       done
-      on alpha drbdsetup wait-connect-resource r0
-      on alpha drbdadm new-current-uuid --clear-bitmap ${NAMES.map((name) => `r0/${minorOf(name)}`).join(' ')}
-      on alpha drbdadm primary r0`);
+      on alpha drbdadm wait-connect all
+      on alpha drbdadm new-current-uuid --clear-bitmap thick/0 ${THIN.map((name) => `thin/${minorOf(name)}`).join(' ')}
+      on alpha drbdadm primary all`);
   }
 
   /** The output of a script of bash that has to succeed. `on HOST COMMAND` runs a command on that host. */

@@ -17,21 +17,20 @@ import {
 
 const PROGRAMS = ['lvcreate', 'dmsetup', 'mkfs.ext4', 'fstrim', 'qemu-io', 'xz'];
 const DIRECT = 'iflag=fullblock oflag=direct conv=fsync,notrunc status=none';
-/** The data of a volume end before this; its meta-data follow. */
-const MIB_OF_DATA = 15;
 
 let pair: LvmPair;
 
-const digestOf = (file: string, mib = MIB_OF_DATA): Promise<string> =>
+/** Of the first `mib` MiB: the meta-data at the end differ. */
+const digestOf = (file: string, mib = 7): Promise<string> =>
   pair.run(`dd if=${file} bs=4M count=${mib}M iflag=direct,count_bytes status=none | cksum`);
 const usedByBoth = async (volume: Volume): Promise<readonly number[]> => [
   await pair.used('alpha', volume),
   await pair.used('beta', volume),
 ];
-const logged = (host: string, text: string, times = 1): Promise<void> =>
+const logged = (host: string, text: string): Promise<void> =>
   until(
     `${host} logs '${text}'`,
-    async () => Number(await pair.run(`grep -cE '${text}' /run/${host}/drbdd.log || true`)) >= times,
+    async () => Number(await pair.run(`grep -cE '${text}' /run/${host}/drbdd.log || true`)) > 0,
     PATIENCE,
   );
 
@@ -84,7 +83,9 @@ function fileSystems(it: jest.It): void {
     for (const kib of await usedByBoth('zeroing')) expect(kib).toBeGreaterThan(4096);
     await pair.run('rm /run/mnt/file; sync -f /run/mnt; fstrim /run/mnt; umount /run/mnt');
     for (const kib of await usedByBoth('zeroing')) expect(kib).toBeLessThan(2048);
-    expect(await digestOf(diskOf('beta', 'zeroing'))).toBe(await digestOf(diskOf('alpha', 'zeroing')));
+    expect(await digestOf(diskOf('beta', 'zeroing'), 15)).toBe(
+      await digestOf(diskOf('alpha', 'zeroing'), 15),
+    );
   });
 
   it('mkfs and fstrim do not fill a pool without zeroing', async () => {
@@ -107,8 +108,8 @@ function failures(it: jest.It): void {
     await pair.dropWrites('alpha', true);
     await pair.run(`dd if=/run/file of=/run/mnt/file bs=1M ${DIRECT}
       for process in $(grep -lz '^UDRBD_RUN_DIR=/run/alpha$' /proc/[0-9]*/environ | cut -d / -f 3); do kill -9 $process || true; done`);
-    await logged('beta', 'peer\\( Primary -> Unknown');
-    await pair.run(`on beta drbdadm primary r0
+    await logged('beta', 'thick .*peer\\( Primary -> Unknown');
+    await pair.run(`on beta drbdadm primary thick
       mkdir /run/mnt2; mount ${deviceOf('beta', 'thick')} /run/mnt2; cmp /run/file /run/mnt2/file; umount /run/mnt2`);
     expect(await digestOf(diskOf('alpha', 'thick'))).not.toBe(await digestOf(diskOf('beta', 'thick')));
   });
@@ -116,8 +117,8 @@ function failures(it: jest.It): void {
   it('the activity log brings the dropped writes back when that host returns', async () => {
     await pair.run('umount /run/mnt');
     await pair.dropWrites('alpha', false);
-    await pair.run('on alpha drbdadm up r0');
-    await logged('alpha', 'r0/0 .*Resync done');
+    await pair.run('on alpha drbdadm up thick');
+    await logged('alpha', 'thick/0 .*Resync done');
     expect(await digestOf(diskOf('alpha', 'thick'))).toBe(await digestOf(diskOf('beta', 'thick')));
   });
 
@@ -125,7 +126,7 @@ function failures(it: jest.It): void {
     await pair.dropWrites('alpha', true);
     await pair.run(`dd if=/dev/urandom of=${deviceOf('beta', 'thick')} bs=4k count=3 seek=1 ${DIRECT}`);
     await pair.dropWrites('alpha', false);
-    await pair.run('on beta drbdadm verify r0/0');
+    await pair.run('on beta drbdadm verify --stop=1M thick/0');
     await logged('beta', 'Online verify found 3 4k blocks out of sync');
   });
 }
