@@ -1,6 +1,6 @@
 'use strict';
 /*
- * The figures of docs/long-distance.md:
+ * The figures of docs/internals/profiles.md:
  *   node bench/long-distance.cjs [--only CASE,...] [--plugins lz4,zstd,...] [--tls FOLDER] [--disk FOLDER]
  *     [--device] [--flush] [--rounds NUMBER] [--rest SECONDS]
  * An ext4 image of 96 MiB, with C headers and programs, is written under protocol A over a link of 20 Mbit/s and 50 ms each way.

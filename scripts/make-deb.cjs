@@ -75,7 +75,8 @@ function addSystemFiles() {
 }
 
 /** The pages of docs/ lie directly in the package's folder, beside the README. */
-const docPath = (name) => `usr/share/doc/udrbd/${name.replace(/^docs\//, '')}`;
+const docPath = (name) =>
+  `usr/share/doc/udrbd/${name === 'docs/README.md' ? 'manual.md' : name.replace(/^docs\//, '')}`;
 const withMovedLinks = (name) =>
   text(name).replace(/\]\((?![a-z]+:)([^)#\s]+)/g, (_, link) => {
     const linked = docPath(path.join(path.dirname(name), link));
@@ -86,9 +87,16 @@ function addDocumentation() {
   for (const name of names('man').filter((file) => /\.\d$/.test(file)))
     write(`usr/share/man/man${name.at(-1)}/${name}.gz`, zlib.gzipSync(text(`man/${name}`), { level: 9 }));
   const pages = fs.readdirSync(source('docs'), { recursive: true }).filter((file) => file.endsWith('.md'));
-  for (const name of ['README.md', 'packaging/README.md', ...pages.map((page) => `docs/${page}`)])
+  for (const name of [
+    'README.md',
+    'CONTRIBUTING.md',
+    'packaging/README.md',
+    ...pages.map((page) => `docs/${page}`),
+  ])
     write(docPath(name), withMovedLinks(name));
-  for (const name of ['packaging/drbd-alerts.yml', 'grammar/options.json']) write(docPath(name), text(name));
+  const pictures = names('docs/pictures').map((name) => `docs/pictures/${name}`);
+  for (const name of ['packaging/drbd-alerts.yml', 'grammar/options.json', ...pictures])
+    write(docPath(name), text(name));
   write('usr/share/doc/udrbd/copyright', `${text('LICENSE')}\n${text('dist/licenses.txt')}`);
 }
 

@@ -42,7 +42,7 @@ describe('messages recorded from drbdadm 9.22 on hand-made configurations', () =
     expect(recorded.cases.length).toBeGreaterThanOrEqual(60);
   });
 
-  // The real tool reads `noclose`, a file without its last brace (docs/differences.md).
+  // The real tool reads `noclose`, a file without its last brace (docs/internals/differences.md).
   test.each(recorded.cases.filter(({ name }) => name !== 'noclose'))(
     '$name',
     ({ config, exit, messages }) => {

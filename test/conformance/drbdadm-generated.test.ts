@@ -53,12 +53,12 @@ function as934(stdout: string): string {
   );
 }
 
-/** The real tool leaves out the device of a stacked section, but for some (docs/differences.md). */
+/** The real tool leaves out the device of a stacked section, but for some (docs/internals/differences.md). */
 function withoutStackedDevices(stdout: string): string {
   return stdout.replace(/( {4}stacked-on-top-of .*\n(?: {8}.*\n)*?) {8}device .*\n/g, '$1');
 }
 
-/** The real tool miscounts the lines behind a quote that its line does not close (docs/differences.md). */
+/** The real tool miscounts the lines behind a quote that its line does not close (docs/internals/differences.md). */
 function hasUnclosedQuote(config: GeneratedConfig): boolean {
   const lines = [config.text, ...config.files.values()].join('\n').split('\n');
   return lines.some((line) => line.replace(/[^"]/g, '').length % 2 === 1);

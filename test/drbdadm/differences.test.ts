@@ -3,7 +3,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { drbdadm } from './run-drbdadm';
 
-// Each test stands for a row of docs/differences.md.
+// Each test stands for a row of docs/internals/differences.md.
 let directory = '';
 beforeEach(() => {
   directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-differences-'));

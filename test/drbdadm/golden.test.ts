@@ -24,7 +24,7 @@ interface Golden {
 const expectedRuns = 2431;
 const expectedEqual = 2422;
 const expectedEqualMessages = 2422;
-/** Runs with a file that has no end (docs/differences.md). */
+/** Runs with a file that has no end (docs/internals/differences.md). */
 const expectedCutOff = 9;
 
 const file = path.join(__dirname, '../../fixtures/drbdadm/golden-9.34.json.gz');

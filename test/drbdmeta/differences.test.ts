@@ -1,5 +1,5 @@
 /*
- * What drbdmeta does differently from the reference on purpose; one test for a row of docs/differences.md that no other
+ * What drbdmeta does differently from the reference on purpose; one test for a row of docs/internals/differences.md that no other
  * test pins.
  */
 import fs from 'node:fs';

@@ -37,7 +37,7 @@ const TELLS_MARKED = (wanted: Expectation): Expectation => ({
 });
 const WRITES_NOTHING = (wanted: Expectation): Expectation => ({ ...wanted, sha256: 'unchanged' });
 
-/** Command lines whose result differs on purpose (docs/differences.md), and what it is instead. */
+/** Command lines whose result differs on purpose (docs/internals/differences.md), and what it is instead. */
 const DIFFERENT = new Map<number, (wanted: Expectation) => Expectation>([
   [165, TELLS_MARKED],
   [201, TELLS_MARKED],

@@ -85,7 +85,7 @@ test('commands of the reference make the golden images from blank devices', asyn
   expect(compared).toBeGreaterThanOrEqual(15);
 });
 
-/** Where 9.22 and not HEAD shows what is right (docs/differences.md). */
+/** Where 9.22 and not HEAD shows what is right (docs/internals/differences.md). */
 const AFTER: Readonly<Record<string, string>> = { 'v09-dirty-al-last-extent': '922' };
 
 test('apply-al turns the dirty golden images into the golden images after it', async () => {
