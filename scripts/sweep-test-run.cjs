@@ -40,7 +40,9 @@ function ownProcesses(folders) {
   const own = all.filter(({ env }) => env.TEST_RUN_OF_UDRBD === list || worksThere(env));
   for (const { pid } of own) own.push(...all.filter((child) => child.parent === pid && !own.includes(child)));
   // The sweeper of a run within this one has its own work to finish.
-  return own.filter(({ pid, isAlive }) => isAlive && !textOf(`/proc/${pid}/cmdline`).includes(__filename));
+  return own.filter(
+    ({ pid, isAlive }) => isAlive && !textOf(`/proc/${pid}/cmdline`).includes(process.argv[1]),
+  );
 }
 
 function ownMounts(folders) {
