@@ -60,7 +60,7 @@ const pureRules = pure.map((folder) => ({
 const engineMay = {
   state: ['uuid', 'size'],
   uuid: ['state'],
-  notify: ['state'],
+  notify: ['state', 'size'],
   size: ['state', 'uuid'],
   twopc: ['state', 'uuid', 'size', 'roles'],
   roles: ['state', 'uuid', 'twopc'],

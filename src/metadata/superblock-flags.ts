@@ -42,6 +42,9 @@ export const DeviceFlag = {
 /** Which generation MAY_LACK_WRITES belongs to (generation-mark.ts). */
 export const GENERATION_TAG = 0x0ff00000;
 
+/** Ours alone, in the device flags (sector-size.ts). */
+export const SECTOR_SIZE_TAG = 0x60000000;
+
 /** Ours alone, in the flags of a node-id slot (bitmap-basis.ts). */
 export const BASIS_TAG = 0x7ffe0000;
 

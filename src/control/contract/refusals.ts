@@ -60,6 +60,13 @@ type RefusalOf<Table extends RefusalTable> = {
 export type ConnectionRefusal = RefusalOf<typeof connectionRefusals>;
 export type DeviceRefusal = RefusalOf<typeof deviceRefusals>;
 
+/** A connected peer with a disk, whose device has other sectors than ours. Bytes. */
+export interface OtherSectorSize {
+  readonly peerNodeId: number;
+  readonly own: number;
+  readonly theirs: number;
+}
+
 export interface VolumeFacts {
   readonly volume: number;
   readonly refusal?: DeviceRefusal;
@@ -71,6 +78,7 @@ export interface VolumeFacts {
   readonly isResyncDue?: boolean;
   /** Node ids of the peers whose disks a verify has found different. */
   readonly differingNodes?: readonly number[];
+  readonly otherSectorSizes?: readonly OtherSectorSize[];
 }
 
 /** A `connect` with one of these flags, whose handshake has not ended yet. */

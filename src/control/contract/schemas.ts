@@ -367,6 +367,7 @@ export const serverMessageSchema: Schema = {
           unconfiguredNodes: list(count),
           'isResyncDue?': flag,
           'differingNodes?': list(count),
+          'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
         }),
       ),
       connections: list(object({ peerNodeId: count, refusal: refusalSchema(connectionRefusals) })),

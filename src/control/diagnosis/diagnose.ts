@@ -12,6 +12,7 @@ import { refusedOpenFindings } from './refused-opens';
 import { resyncFindings } from './resyncs';
 import { suspensionFindings } from './suspended-io';
 import { engineDefect } from './engine-defect';
+import { sectorSizeFindings } from './sector-sizes';
 
 export function diagnose(subject: Case): readonly Finding[] {
   // All else follows from it, and the usual advice would undo what protects the data.
@@ -24,6 +25,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...driftFindings(subject),
     ...connectionFindings(subject),
     ...resyncFindings(subject),
+    ...sectorSizeFindings(subject),
     ...promotionFindings(subject),
     ...refusedCommandFindings(subject),
     ...refusedOpenFindings(subject),

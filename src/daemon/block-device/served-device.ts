@@ -77,7 +77,11 @@ export class ServedDevice {
       canDiscard: () => facts.canDiscard(minor),
       obstacle: () => facts.obstacle(minor),
       flagSettled: () => this.block.flagSettled(),
-      onUseChanged: () => context.onUseChanged(this),
+      onUseChanged: () => {
+        context.onUseChanged(this);
+        // Sectors that the peers agreed on while somebody had the device open.
+        if (this.block.blockSize !== device.blockSize) this.resized();
+      },
       onRefused: (identity, write) => this.logRefusal(identity, write),
     });
     this.block = new FuseBlockDevice(file, this.requests, this.node, (loss) => this.onLost(loss));

@@ -3,14 +3,16 @@ import {
   type ConnectAttemptFacts,
   type ConnectionRefusal,
   type DeviceRefusal,
+  type OtherSectorSize,
   type ResourceFacts,
   type VolumeFacts,
 } from '../../control/contract/refusals';
 import { fromHex64, toHex64 } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { type Connection, type Device, type Resource } from '../objects';
 import { differingBlocks } from '../state/verify-choice';
+import { logicalBlockSize } from '../size/device-limits';
 
 const VOTER = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -40,12 +42,22 @@ function stillHolds(resource: Resource, refusal: ConnectionRefusal): boolean {
 const holdsForDevice = ({ now, size }: Device, refusal: DeviceRefusal): boolean =>
   refusal.kind === 'resize-limited' ? size === refusal.size : now.disk !== DiskState.UpToDate;
 
+function otherSectorSizes(device: Device): readonly OtherSectorSize[] {
+  const own = logicalBlockSize(device);
+  return device.peerDevices
+    .filter(
+      ({ now, sizes }) => now.repl > ReplicationState.Off && sizes.blockSize > 0 && sizes.blockSize !== own,
+    )
+    .map(({ peerNodeId, sizes }) => ({ peerNodeId, own, theirs: sizes.blockSize }));
+}
+
 function volumeFacts(device: Device): VolumeFacts {
   const { resource, refusal } = device;
   const slots = device.backing?.superblock.peers ?? [];
   const isUnconfigured = (node: number): boolean =>
     node !== resource.nodeId && resource.connectionTo(node) === undefined;
   const differingNodes = device.peerDevices.filter(differingBlocks).map(({ peerNodeId }) => peerNodeId);
+  const sectorSizes = device.backing === undefined ? [] : otherSectorSizes(device);
   return {
     volume: device.vnr,
     ...(refusal !== undefined && holdsForDevice(device, refusal) && { refusal }),
@@ -55,6 +67,7 @@ function volumeFacts(device: Device): VolumeFacts {
     ),
     isResyncDue: device.peerDevices.some(({ passOnTimers }) => passOnTimers > 0),
     ...(differingNodes.length > 0 && { differingNodes }),
+    ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
   };
 }
 

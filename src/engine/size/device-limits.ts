@@ -4,6 +4,10 @@ import { type Device } from '../objects';
 import { type DeviceOptions } from '../options';
 import { type DeviceChange } from '../state/state-change';
 import { FEATURE, LIMIT, maxBioSize as packetLimit, maxDiscardSize } from '../../wire/features';
+import { agreedSectorSize, withSectorSize } from '../../metadata/sector-size';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { logLine } from '../state/object-log';
+import { sameUuid } from '../uuid/lineage';
 
 const LARGEST_BLOCK = 4096;
 const NOT_CONFIGURED = 0xffffffff;
@@ -12,11 +16,38 @@ const NOT_CONFIGURED = 0xffffffff;
 export const configuredGranularity = ({ discardGranularity }: DeviceOptions): number | undefined =>
   discardGranularity === NOT_CONFIGURED ? undefined : discardGranularity;
 
-/** What was configured, or the disk's sectors where they are larger; without a disk, those of the disks that it writes to. */
-export function logicalBlockSize({ options, backing, peerDevices }: Device): number {
-  if (backing !== undefined) return Math.max(options.blockSize, backing.dataDisk.blockSize);
-  const connected = peerDevices.filter(({ now }) => now.repl > ReplicationState.Off);
-  return Math.max(options.blockSize, ...connected.map(({ sizes }) => sizes.blockSize));
+const largestOfPeers = ({ peerDevices }: Device): number =>
+  Math.max(
+    0,
+    ...peerDevices.map(({ now, sizes }) => (now.repl > ReplicationState.Off ? sizes.blockSize : 0)),
+  );
+
+/** The largest of what was configured, the disk's sectors and what was agreed; without a disk, those of the disks that it writes to. */
+export function logicalBlockSize(device: Device): number {
+  const { options, backing } = device;
+  if (backing === undefined) return Math.max(options.blockSize, largestOfPeers(device));
+  return Math.max(options.blockSize, backing.dataDisk.blockSize, agreedSectorSize(backing.superblock.flags));
+}
+
+/** A device takes over the larger sectors of a peer while it has no data: a file system made for small ones could not be mounted afterwards. */
+function agreeOnBlockSize(device: Device): void {
+  const { backing, io, resource } = device;
+  if (
+    backing === undefined ||
+    device.now.disk < DiskState.Negotiating ||
+    !sameUuid(backing.attachedUuid, UUID_JUST_CREATED)
+  )
+    return;
+  const bytes = largestOfPeers(device);
+  if (bytes <= logicalBlockSize(device) || io.writtenSectors > 0 || (device.openCount > 0 && device.writable))
+    return;
+  backing.superblock.flags = withSectorSize(backing.superblock.flags, bytes);
+  backing.markDirty();
+  logLine(device, 'info', `Using the peer's logical block size of ${bytes} bytes`);
+  resource.host.deviceResized(device);
+  for (const peer of device.peerDevices)
+    if (peer.now.repl > ReplicationState.Off || peer.inHandshake)
+      resource.host.peerActions.sendSizes(peer, 0);
 }
 
 /** max-bio-size in whole blocks: larger reads and writes are split. */
@@ -45,6 +76,7 @@ export function largestDiscard({ peerDevices }: Device): number {
 
 /** Exports hear of it when a disk with large sectors comes or goes. */
 export function followBlockSize({ device, old, new: now, peers }: DeviceChange): void {
+  agreeOnBlockSize(device);
   const attached = old.disk === DiskState.Attaching && now.disk > DiskState.Attaching;
   const mayDiffer = peers.some(
     (peer) =>

@@ -5,6 +5,7 @@ import { World } from '../../../src/simulation/world/world';
 import { upClient } from './clients';
 import { DISK, grow, MIB, placeOf, sizeOf } from './grown-disks';
 import { DATA_SECTORS, TestHost, twoHosts } from './two-hosts';
+import { resourceFacts } from '../../../src/engine/notify/facts';
 
 /** Blank disks, of which the first is smaller than the others. */
 function oneSmall(seed: number) {
@@ -84,4 +85,59 @@ test('a host without a disk has the sectors of the disks that it is connected to
   expect(b.device?.blockSize).toBe(4096);
   b.must({ command: 'disconnect', resource: 'r0', peerNodeId: a.nodeId, force: false });
   expect(b.device?.blockSize).toBe(512);
+});
+
+describe('one disk has sectors of 4096 bytes, the other of 512', () => {
+  function mixed() {
+    const { world, a: small, b: large } = twoHosts();
+    Object.assign(large.machine.medium(DISK), { blockSize: 4096 });
+    small.up([large]);
+    const join = (): void => {
+      large.up([small]);
+      world.run(30_000);
+    };
+    const restart = (): void => {
+      small.must({ command: 'down', resource: 'r0' });
+      small.machine.stop('process-killed');
+      small.start();
+      small.up([large]);
+    };
+    const warnings = () =>
+      [small, large].map((host) => {
+        const resource = host.engine.minors.get(0)?.resource;
+        return resource && resourceFacts(resource).volumes[0]?.otherSectorSizes;
+      });
+    return { small, large, join, restart, warnings };
+  }
+
+  test.each([false, true])(
+    'a device without data takes the larger ones for good (Primary already: %s)',
+    (isPrimary) => {
+      const { small, large, join, restart, warnings } = mixed();
+      if (isPrimary) small.primary(true);
+      join();
+      expect([small.device?.blockSize, ...warnings()]).toEqual([4096, undefined, undefined]);
+      large.must({ command: 'down', resource: 'r0' });
+      restart();
+      expect(small.device?.blockSize).toBe(4096);
+    },
+  );
+
+  test.each([false, true])(
+    'a device with data keeps the smaller ones, and both hosts say so (restarted: %s)',
+    (restarts) => {
+      const { small, large, join, restart, warnings } = mixed();
+      small.primary(true);
+      const opener = small.open(true);
+      expect(small.write(opener, 512, new Uint8Array(512).fill(1))).toBe(0);
+      small.machine.input(() => opener.close());
+      if (restarts) restart();
+      join();
+      expect([small.inSyncWith(large), small.device?.blockSize]).toEqual([true, 512]);
+      expect(warnings()).toEqual([
+        [{ peerNodeId: 1, own: 512, theirs: 4096 }],
+        [{ peerNodeId: 0, own: 4096, theirs: 512 }],
+      ]);
+    },
+  );
 });

@@ -40,6 +40,8 @@ export class BackingDevice implements MetaDataTarget {
   readonly dataDisk: WatchedDisk;
   readonly metaDisk: WatchedDisk;
   readonly superblock: Superblock09;
+  /** The current UUID that the disk came with. */
+  readonly attachedUuid: bigint;
   readonly metaIndex: number;
   /** Changes when the meta-data move (move-meta-data.ts). */
   layout: Layout;
@@ -68,6 +70,7 @@ export class BackingDevice implements MetaDataTarget {
     this.dataDisk = opened.dataDisk;
     this.metaDisk = opened.metaDisk;
     this.superblock = opened.superblock;
+    this.attachedUuid = opened.superblock.currentUuid;
     this.metaIndex = opened.metaIndex;
     this.layout = opened.layout;
     this.bitmap = this.emptyBitmap(0);
