@@ -39,7 +39,10 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
   if (isGone && device.backing?.aborted === false) io.cachedOn = undefined;
-  if ((isAttached || isGone) && !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate)) {
+  if (
+    (isAttached || isGone) &&
+    !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && !peer.peerDevice.gotNegAck)
+  ) {
     io.failsNextFlush = mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device));
     if (io.failsNextFlush)
       logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');

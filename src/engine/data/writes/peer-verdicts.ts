@@ -5,6 +5,7 @@ import { DiskState } from '../../../control/contract/states';
 import { answerConfirmed, settle } from './complete-write';
 import { noteConfirmation } from './confirm-generation';
 import { lookAtFlushes } from './waiting-flushes';
+import { peerLostWrite } from './unsafe-writes';
 
 /** `received`: protocol B; `written`: also in sync if `inSync`; `failed`: P_NEG_ACK. */
 export type PeerVerdict = 'received' | 'written' | 'in-sync' | 'failed';
@@ -18,6 +19,7 @@ export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verd
     peerDevice.io.pending--;
   }
   if (verdict === 'failed') {
+    if ((request.okMask & bit) !== 0) peerLostWrite(connection, request);
     request.okMask &= ~bit;
     peerDevice.gotNegAck = peerDevice.lacksRefused = true;
     const slot = peerDevice.bitmapSlot;

@@ -34,6 +34,8 @@ export interface ReceiveEpoch {
   flushing: boolean;
   /** Held back until the epoch before is over. */
   readonly held: PeerWrite[];
+  /** On the disk, perhaps only in its cache. */
+  readonly cached: PeerWrite[];
 }
 export const newEpoch = (): ReceiveEpoch => ({
   barrier: undefined,
@@ -41,6 +43,7 @@ export const newEpoch = (): ReceiveEpoch => ({
   active: 0,
   flushing: false,
   held: [],
+  cached: [],
 });
 
 export interface ReceivedWrite {
@@ -209,6 +212,7 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     }
     if (this.alive) {
       this.acknowledge();
+      if (!this.failed && !this.fua) this.epoch.cached.push(this);
       this.epoch.active--;
       finishEpochs(connection);
     }
@@ -219,6 +223,16 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     wakeConflicts(device);
     if (connection.io.activeDiskIo === 0) connection.io.idleWaiter?.();
     this.backing.release();
+  }
+  /** Its epoch was flushed. A disk that has failed or gone by now may have dropped it, so it counts as a failed write after all. */
+  revokeIfLost(): void {
+    const { device } = this.peerDevice;
+    const isLost =
+      device.backing === undefined ||
+      (device.backing === this.backing && device.now.disk === DiskState.Failed);
+    if (!isLost) return;
+    this.failed = true;
+    this.acknowledge();
   }
   private acknowledge(): void {
     const { peerDevice, sector, sectors, flags, idHigh, idLow } = this;

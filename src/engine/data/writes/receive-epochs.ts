@@ -1,5 +1,5 @@
 /** Epochs on the receiving side: when a barrier may be acknowledged (engine.md 10.7). */
-import { ConnectionState, DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../control/contract/states';
 import { type Connection, type Device, type Resource } from '../../objects';
 import { logLine } from '../../state/object-log';
 import { type BackingDevice } from '../disk/backing-device';
@@ -72,11 +72,9 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
     if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
     if (life === io.life) {
       epoch.flushing = false;
-      if (error !== 0 && !flushUnsupported(error)) loseEpoch(connection);
-      else {
-        if (epoch.barrier !== undefined) retire(connection, epoch, epoch.barrier);
-        finishEpochs(connection);
-      }
+      for (const write of epoch.cached) write.revokeIfLost();
+      if (epoch.barrier !== undefined) retire(connection, epoch, epoch.barrier);
+      finishEpochs(connection);
     }
     if (io.activeDiskIo === 0) io.idleWaiter?.();
   });
@@ -94,14 +92,6 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
   }
   if (disks.length > 0) batch.started();
   else resource.host.ports.scheduler.soon({ run: () => batch.started() });
-}
-
-/**
- * The writes of the epoch were acknowledged and may be gone: by losing the connection with its barrier unanswered the
- * Primary knows which they are.
- */
-function loseEpoch(connection: Connection): void {
-  connection.resource.host.peerActions.failConnection(connection, ConnectionState.ProtocolError);
 }
 
 function retire(connection: Connection, epoch: ReceiveEpoch, barrier: number): void {

@@ -66,7 +66,17 @@ export function noteRepeated(request: WriteRequest): void {
 /** Another UpToDate disk has all that was answered. */
 export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boolean =>
   now.disk === DiskState.UpToDate ||
-  peerDevices.some((peer) => peer.connection !== lost && peer.now.pdsk === DiskState.UpToDate);
+  peerDevices.some(
+    (peer) => peer.connection !== lost && peer.now.pdsk === DiskState.UpToDate && !peer.gotNegAck,
+  );
+
+/** The peer had acknowledged it, and its disk has failed before the flush. */
+export function peerLostWrite(connection: Connection, request: WriteRequest): void {
+  const { device } = request;
+  if (!request.completed || request.postponed || isElsewhere(device, connection)) return;
+  if (request.keeps) keepForReturn(request);
+  else device.io.failsNextFlush = true;
+}
 
 /** The last disk that had it is out of reach: it is written again as soon as there is one. */
 export function keepForReturn(request: WriteRequest): void {
