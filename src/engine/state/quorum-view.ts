@@ -89,6 +89,7 @@ export function computeQuorum(node: DeviceChange, side: Side): QuorumDecision {
     disk,
     intentionalDiskless: device.options.intentionalDiskless,
     quorumNow: device.now.quorum,
+    hadTiebreaker: device.tiebreakerQuorum,
     peers:
       disk > DiskState.Attaching
         ? peersByMetadata(node, side, lost)

@@ -28,11 +28,14 @@ export interface QuorumInput {
   readonly intentionalDiskless: boolean;
   /** The computed quorum of the committed state; the tiebreaker keeps it, never grants it. */
   readonly quorumNow: boolean;
+  /** The tiebreaker's vote was ours in the committed state, with enough UpToDate disks for quorum or not. */
+  readonly hadTiebreaker: boolean;
   /** With a disk: every node the meta-data knows. Without: the configured peers. */
   readonly peers: readonly QuorumPeer[];
 }
 export interface QuorumDecision {
   readonly have: boolean;
+  /** We need the tiebreaker's vote, and have it. It stays ours while copies are missing, as when a disk is Consistent for a moment. */
   readonly byTiebreaker: boolean;
   /** We see enough disks ourselves, and rely neither on a tiebreaker nor on a peer's report. */
   readonly byOwnCount: boolean;
@@ -166,12 +169,12 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     voters !== 0 &&
     voters % 2 === 0 &&
     visible === quorumAt - 1 &&
-    // It replaces a vote, not a copy (stricter than engine.md 3.2).
-    counts.upToDate >= votesNeeded(input.minimumRedundancy, visible) &&
     counts.diskless >= Math.floor((counts.diskless + counts.missingDiskless) / 2) + 1 &&
-    input.quorumNow;
+    (input.quorumNow || input.hadTiebreaker);
+  // It replaces a vote, not a copy (stricter than engine.md 3.2).
+  const hasCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, visible);
   return {
-    have: have || byTiebreaker,
+    have: have || (byTiebreaker && hasCopies),
     byOwnCount,
     byTiebreaker,
     text: refusalText(input, counts.upToDate, visible, voters, quorumAt, minimumAt),

@@ -178,10 +178,9 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes): void {
   const { device } = node;
   const decision = computeQuorum(node, 'new');
   node.new.quorum = decision.have;
+  if (decision.byTiebreaker && decision.have && !(device.tiebreakerQuorum && node.old.quorum))
+    notes.log(device, 'info', 'Would lose quorum, but using tiebreaker logic to keep');
   if (decision.byTiebreaker !== device.tiebreakerQuorum) {
-    if (decision.byTiebreaker) {
-      notes.log(device, 'info', 'Would lose quorum, but using tiebreaker logic to keep');
-    }
     notes.atCommit(() => {
       device.tiebreakerQuorum = decision.byTiebreaker;
     });

@@ -47,6 +47,7 @@ const resourceOptions = new Map<string, ResourceOptions>([
   ['quorum majority', { quorum: 'majority' }],
   ['quorum all', { quorum: 'all' }],
   ['quorum-minimum-redundancy majority', { 'quorum-minimum-redundancy': 'majority' }],
+  ['quorum-minimum-redundancy 1', { 'quorum-minimum-redundancy': 1 }],
   ['quorum-minimum-redundancy 2', { 'quorum-minimum-redundancy': 2 }],
   ['on-suspended-primary-outdated force-secondary', { 'on-suspended-primary-outdated': 'force-secondary' }],
   ['on-no-quorum io-error', { 'on-no-quorum': 'io-error' }],

@@ -32,6 +32,7 @@ const input = (peers: readonly QuorumPeer[], given: Partial<QuorumInput> = {}): 
   disk: DiskState.UpToDate,
   intentionalDiskless: false,
   quorumNow: true,
+  hadTiebreaker: false,
   peers,
   ...given,
 });
