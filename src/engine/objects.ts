@@ -44,6 +44,8 @@ export interface DeviceState {
   disk: DiskState;
   haveQuorum: boolean;
   quorum: boolean;
+  /** The voters with a disk, but for those that have returned and are not UpToDate yet (state/quorum.ts). */
+  countedDisks: number;
 }
 export interface PeerDeviceState {
   repl: ReplicationState;
@@ -300,7 +302,7 @@ export class Device {
     /** Owned by data/. */
     readonly io: DeviceIo,
   ) {
-    this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false };
+    this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0 };
     this.next = { ...this.now };
   }
 

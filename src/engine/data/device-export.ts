@@ -1,6 +1,6 @@
 /** Opening and closing a device, with automatic promotion and demotion (engine.md 8.2). */
 import { isSuccess, StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import {
   type ExportedDevice,
   type IoWaiter,
@@ -33,10 +33,18 @@ const mayImproveSoon = ({ connections }: Resource): boolean =>
     ({ now }) => now.cstate > ConnectionState.Disconnecting && now.cstate < ConnectionState.Connected,
   );
 
+const isCatchingUp = (disk: DiskState): boolean =>
+  disk === DiskState.Inconsistent || disk === DiskState.Outdated;
+/** A Primary suspends I/O until a resync has brought back a copy. Its reads wait for that as its writes do. */
+const awaitsCopy = ({ resource, peerDevices }: Device): boolean =>
+  resource.now.role === Role.Primary &&
+  resource.now.suspQuorum &&
+  peerDevices.some(({ now }) => now.repl > ReplicationState.Off && isCatchingUp(now.pdsk));
+
 /** May it be read as things are? 0 or an errno. */
 function readOnlyCondition(device: Device): ErrnoCode {
   const { resource } = device;
-  if (!device.now.haveQuorum) return Errno.ENODATA;
+  if (!device.now.haveQuorum) return awaitsCopy(device) ? 0 : Errno.ENODATA;
   if (resource.now.role !== Role.Primary && hasPrimaryPeer(resource)) return Errno.EMEDIUMTYPE;
   if (hasUpToDateDisk(device)) return 0;
   return mayImproveSoon(resource) ? Errno.EAGAIN : Errno.ENODATA;

@@ -73,6 +73,7 @@ const YIELDED: QuorumDecision = {
   have: false,
   byTiebreaker: false,
   byOwnCount: false,
+  countedDisks: 0,
   text: 'another Primary goes on without this one',
 };
 
@@ -89,6 +90,7 @@ export function computeQuorum(node: DeviceChange, side: Side): QuorumDecision {
     disk,
     intentionalDiskless: device.options.intentionalDiskless,
     quorumNow: device.now.quorum,
+    countedDisks: device.now.countedDisks,
     hadTiebreaker: device.tiebreakerQuorum,
     peers:
       disk > DiskState.Attaching

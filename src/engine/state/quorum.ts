@@ -30,6 +30,8 @@ export interface QuorumInput {
   readonly quorumNow: boolean;
   /** The tiebreaker's vote was ours in the committed state, with enough UpToDate disks for quorum or not. */
   readonly hadTiebreaker: boolean;
+  /** `DeviceState.countedDisks` of the committed state. */
+  readonly countedDisks: number;
   /** With a disk: every node the meta-data knows. Without: the configured peers. */
   readonly peers: readonly QuorumPeer[];
 }
@@ -39,6 +41,8 @@ export interface QuorumDecision {
   readonly byTiebreaker: boolean;
   /** We see enough disks ourselves, and rely neither on a tiebreaker nor on a peer's report. */
   readonly byOwnCount: boolean;
+  /** Of how many disks `quorum-minimum-redundancy` asks for a majority, or all. */
+  readonly countedDisks: number;
   /** Why not: the info text of a refused promotion (V15). */
   readonly text: string;
 }
@@ -161,7 +165,11 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   }
   const voters = unknown > 0 ? counts.outdated + quorumless + unknown + visible : visible;
   const quorumAt = votesNeeded(input.quorum, voters);
-  const minimumAt = votesNeeded(input.minimumRedundancy, voters);
+  // A disk that returns to a node with quorum raises the number of copies only when it is one (other than in engine.md 3.2).
+  const countedDisks = input.quorumNow
+    ? Math.min(voters, Math.max(input.countedDisks, counts.upToDate))
+    : voters;
+  const minimumAt = votesNeeded(input.minimumRedundancy, countedDisks);
   const byOwnCount = visible >= quorumAt && counts.upToDate >= minimumAt;
   const have = counts.quoratePeers > 0 || byOwnCount;
   const byTiebreaker =
@@ -172,11 +180,13 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     counts.diskless >= Math.floor((counts.diskless + counts.missingDiskless) / 2) + 1 &&
     (input.quorumNow || input.hadTiebreaker);
   // It replaces a vote, not a copy (stricter than engine.md 3.2).
-  const hasCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, visible);
+  const disksBeside = Math.min(countedDisks, visible);
+  const hasCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, disksBeside);
   return {
     have: have || (byTiebreaker && hasCopies),
     byOwnCount,
     byTiebreaker,
+    countedDisks: byTiebreaker ? disksBeside : countedDisks,
     text: refusalText(input, counts.upToDate, visible, voters, quorumAt, minimumAt),
   };
 }

@@ -178,6 +178,7 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes): void {
   const { device } = node;
   const decision = computeQuorum(node, 'new');
   node.new.quorum = decision.have;
+  node.new.countedDisks = decision.countedDisks;
   if (decision.byTiebreaker && decision.have && !(device.tiebreakerQuorum && node.old.quorum))
     notes.log(device, 'info', 'Would lose quorum, but using tiebreaker logic to keep');
   if (decision.byTiebreaker !== device.tiebreakerQuorum) {

@@ -27,7 +27,9 @@ function resourceOptions(cluster: Cluster): string[] {
           '# quorum-minimum-redundancy 2;',
         ]
       : [
-          '# A node whose disk has failed still votes. A write must reach most of the disks, too.',
+          '# A node whose disk has failed still votes. A write must reach most of the disks, too,',
+          '# not counting those of nodes that have left: after the others were shut down, the last',
+          '# node goes on with one copy. With a number here, such as 2, I/O stops instead.',
           'quorum-minimum-redundancy majority;',
         ]),
     isManaged

@@ -33,6 +33,7 @@ const input = (peers: readonly QuorumPeer[], given: Partial<QuorumInput> = {}): 
   intentionalDiskless: false,
   quorumNow: true,
   hadTiebreaker: false,
+  countedDisks: peers.length + 1,
   peers,
   ...given,
 });
