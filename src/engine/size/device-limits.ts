@@ -32,15 +32,10 @@ export function logicalBlockSize(device: Device): number {
 /** A device takes over the larger sectors of a peer while it has no data: a file system made for small ones could not be mounted afterwards. */
 function agreeOnBlockSize(device: Device): void {
   const { backing, io, resource } = device;
-  if (
-    backing === undefined ||
-    device.now.disk < DiskState.Negotiating ||
-    !sameUuid(backing.attachedUuid, UUID_JUST_CREATED)
-  )
-    return;
   const bytes = largestOfPeers(device);
-  if (bytes <= logicalBlockSize(device) || io.writtenSectors > 0 || (device.openCount > 0 && device.writable))
-    return;
+  if (bytes === 0 || backing === undefined || device.now.disk < DiskState.Negotiating) return;
+  const hasData = !sameUuid(backing.attachedUuid, UUID_JUST_CREATED) || io.writtenSectors > 0;
+  if (bytes <= logicalBlockSize(device) || hasData || (device.openCount > 0 && device.writable)) return;
   backing.superblock.flags = withSectorSize(backing.superblock.flags, bytes);
   backing.markDirty();
   logLine(device, 'info', `Using the peer's logical block size of ${bytes} bytes`);

@@ -4,6 +4,7 @@ import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 
 const DISK = '/dev/sda';
+const FENCING = { fencing: 'resource-and-stonith' };
 
 function failFlush(cluster: QuorumCluster, primary: TestHost, secondary: TestHost) {
   cluster.promote(primary);
@@ -29,7 +30,7 @@ test.each([
   ['two disks', { disks: 2 }, 1],
   ['protocol A', { disks: 2, net: { protocol: 'A' } }, 1],
   ['three disks', { disks: 3 }, 1],
-  ['a diskless Primary', { disks: 2, clients: 1 }, 2],
+  ['a diskless Primary', { disks: 2, clients: 1, net: FENCING }, 2],
 ])('%s: the write is out of sync on every other disk', (_name, layout, primary) => {
   const cluster = new QuorumCluster(layout);
   const [a] = cluster.named;
@@ -44,7 +45,7 @@ test.each([
 });
 
 test('a diskless Primary writes the block again when its only disk is back', () => {
-  const cluster = new QuorumCluster({ disks: 1, clients: 1, resource: { quorum: 'off' } });
+  const cluster = new QuorumCluster({ disks: 1, clients: 1, resource: { quorum: 'off' }, net: FENCING });
   const [a, b] = cluster.named;
   const { flush, mend } = failFlush(cluster, b, a);
   expect(flush.error).toBeUndefined();

@@ -24,6 +24,7 @@ import {
   type DiskState,
   type ReplicationState,
 } from '../../../src/control/contract/states';
+import { DifferingBlocks } from '../../../src/engine/data/marks/differing-blocks';
 
 const noop = (): void => undefined;
 
@@ -196,7 +197,11 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
     slot.bitmapIndex = peerDevice.bitmapSlot;
     slot.flags = (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN) >>> 0;
   }
-  const backing = { superblock, bases: [] } as unknown as BackingDevice;
+  const backing = {
+    superblock,
+    bases: [],
+    differing: new DifferingBlocks(superblock, 0),
+  } as unknown as BackingDevice;
   device.backing = backing;
   device.exposedUuid = currentUuid === 4n ? 0n : currentUuid;
   device.diskOptions = diskOptions({});

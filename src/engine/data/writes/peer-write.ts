@@ -212,7 +212,7 @@ export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter
     }
     if (this.alive) {
       this.acknowledge();
-      if (!this.failed && !this.fua) this.epoch.cached.push(this);
+      if (!this.failed) this.epoch.cached.push(this);
       this.epoch.active--;
       finishEpochs(connection);
     }

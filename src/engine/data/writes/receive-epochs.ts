@@ -1,5 +1,5 @@
 /** Epochs on the receiving side: when a barrier may be acknowledged (engine.md 10.7). */
-import { DiskState } from '../../../control/contract/states';
+import { ConnectionState, DiskState } from '../../../control/contract/states';
 import { type Connection, type Device, type Resource } from '../../objects';
 import { logLine } from '../../state/object-log';
 import { type BackingDevice } from '../disk/backing-device';
@@ -7,6 +7,7 @@ import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { DiskBatch } from '../disk/meta-data-target';
 import { sendBarrierAck } from '../packet-sender';
 import { type ReceiveEpoch } from './peer-write';
+import { QUORUM_OFF } from '../../options';
 
 export type WriteOrdering = 'none' | 'drain' | 'flush' | 'barrier';
 const ORDER: readonly WriteOrdering[] = ['none', 'drain', 'flush', 'barrier'];
@@ -72,9 +73,13 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
     if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
     if (life === io.life) {
       epoch.flushing = false;
-      for (const write of epoch.cached) write.revokeIfLost();
-      if (epoch.barrier !== undefined) retire(connection, epoch, epoch.barrier);
-      finishEpochs(connection);
+      if (error !== 0 && !flushUnsupported(error) && tellsByDisconnecting(connection))
+        resource.host.peerActions.failConnection(connection, ConnectionState.ProtocolError);
+      else {
+        for (const write of epoch.cached) write.revokeIfLost();
+        if (epoch.barrier !== undefined) retire(connection, epoch, epoch.barrier);
+        finishEpochs(connection);
+      }
     }
     if (io.activeDiskIo === 0) io.idleWaiter?.();
   });
@@ -93,6 +98,14 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
   if (disks.length > 0) batch.started();
   else resource.host.ports.scheduler.soon({ run: () => batch.started() });
 }
+
+/**
+ * A diskless Primary that has to suspend I/O retains unflushed writes only for a peer that it has lost. Under fencing that would cost us the
+ * host, so it is done only where our disk may take the Primary's quorum with it, which leaves no new current UUID to tell what the disk lacks.
+ */
+const tellsByDisconnecting = ({ peerDevices, options, resource }: Connection): boolean =>
+  peerDevices.some(({ now }) => now.pdsk !== DiskState.UpToDate) &&
+  (options.fencing === 'dont-care' || resource.options.quorumMinimumRedundancy !== QUORUM_OFF);
 
 function retire(connection: Connection, epoch: ReceiveEpoch, barrier: number): void {
   const { io } = connection;
