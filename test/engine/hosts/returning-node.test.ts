@@ -86,3 +86,18 @@ describe('a reader opens a Primary that has lost quorum', () => {
     expect(() => a.open(false)).toThrow(`open failed with ${Errno.ENODATA}`);
   });
 });
+
+test("a Primary that has quorum by its peer's report may attach its old disk, though it then needs that as a copy", () => {
+  const cluster = new QuorumCluster({ disks: 2, resource: { 'quorum-minimum-redundancy': 'majority' } });
+  const [a, b] = cluster.named;
+  cluster.promote(b);
+  shutDown(cluster, a);
+  cluster.write(b, 0, 1);
+  cluster.demote(b);
+  jest.spyOn(a, 'attach').mockImplementationOnce(() => undefined);
+  cluster.start(a);
+  cluster.settle();
+  cluster.promote(a);
+  a.attach();
+  cluster.expectHealthy(1);
+});
