@@ -34,7 +34,7 @@ const mayImproveSoon = ({ connections }: Resource): boolean =>
   );
 
 const isCatchingUp = (disk: DiskState): boolean =>
-  disk === DiskState.Inconsistent || disk === DiskState.Outdated;
+  disk === DiskState.Inconsistent || disk === DiskState.Outdated || disk === DiskState.Consistent;
 /** A Primary suspends I/O until a resync has brought back a copy. Its reads wait for that as its writes do. */
 const awaitsCopy = ({ resource, peerDevices }: Device): boolean =>
   resource.now.role === Role.Primary &&

@@ -65,8 +65,9 @@ describe('a reader opens a Primary that has lost quorum', () => {
     const { cluster, a, b } = withTwoCopies();
     const toB = { resource: 'r0', peerNodeId: b.nodeId, volume: 0 };
     a.must({ command: 'pause-sync', ...toB });
+    // The peer's disk counts as Consistent until it has answered.
+    cluster.lag(b, a, 100);
     a.must({ command: 'invalidate-remote', ...toB, resetBitmap: false });
-    cluster.settle();
     expect(cluster.hasQuorum(a)).toBe(false);
     const opener = a.open(false);
     let result: number | undefined;
