@@ -9,8 +9,12 @@ import { LabError } from '../lab/lab';
 import { isEnding } from '../lab/run-on-host';
 import { say } from '../lab/say';
 import { rehearseCommand } from '../rehearse/command';
+import { applyCommand } from './apply/apply-command';
+import { nodeCommand } from './apply/node-command';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
+import { removeCommand } from './remove/remove-command';
+import { unitsCommand } from './units-command';
 import { SetupError } from './setup-error';
 import { ControlError } from '../control/channel/control-error';
 import { writeReport } from '../drbdadm/report/write-report';
@@ -38,7 +42,9 @@ function describe(): Command {
     .version(typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown')
     .enablePositionalOptions();
   program.addCommand(initCommand());
-  program.addCommand(joinCommand());
+  for (const command of [applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
+    program.addCommand(command);
+  program.addCommand(nodeCommand(), { hidden: true });
   program
     .command('demo')
     .description('show two hosts on this machine that replicate, fail over and resync')

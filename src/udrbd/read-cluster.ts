@@ -1,4 +1,5 @@
 /** A resource file as `init` writes it, or as somebody has edited it since, read by the parser of drbd.conf. */
+import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { defaultConfigFile, loadConfig } from '../config/load-config';
@@ -8,7 +9,7 @@ import { hostName } from '../control/channel/run-directory';
 import { fromBytes, toBytes } from '../language/characters';
 import { shownText } from '../language/diagnostic';
 import { machineFiles } from '../language/read-files';
-import { type Cluster, type ClusterNode, type TlsFiles } from './cluster';
+import { type Cluster, type ClusterNode, resourceFolder, type TlsFiles } from './cluster';
 import { readNotes } from './join-notes';
 import { SetupError } from './setup-error';
 
@@ -62,12 +63,41 @@ function tlsOf(resource: Resource): TlsFiles | undefined {
   return isOn && authority && certificate && key ? { authority, certificate, key } : undefined;
 }
 
+/** Where the configuration has this resource, else where a new one goes. */
+export function installedFile(name: string): string {
+  const main = mainConfigFile();
+  const known = loadFile(main).config.resources.find((resource) => resource.name === name);
+  return known === undefined ? path.join(resourceFolder(main), `${name}.res`) : fromBytes(known.origin.file);
+}
+
+/** A file, or else the name of a resource that this node has. */
+export function fileOrInstalled(given: string): string {
+  if (!/^\w[\w.-]*$/.test(given) || fs.statSync(given, { throwIfNoEntry: false })?.isFile() === true)
+    return given;
+  const file = installedFile(given);
+  if (fs.existsSync(file)) return file;
+  throw new SetupError(
+    `cannot read ${given}: there is no such file, and this node has no resource of that name`,
+  );
+}
+
 /** `-` is standard input. */
 export function readCluster(file: string): ClusterFile {
   const read = machineFiles.read(toBytes(file));
   const shown = file === '-' ? 'standard input' : file;
   if (read.kind !== 'text')
     throw new SetupError(`cannot read ${shown}: ${read.kind === 'directory' ? 'a directory' : read.reason}`);
+  return clusterIn(read, file, shown);
+}
+
+export const clusterOfText = (text: string, shown: string): ClusterFile =>
+  clusterIn({ kind: 'text', text: toBytes(text) }, '-', shown);
+
+function clusterIn(
+  read: { readonly kind: 'text'; readonly text: string },
+  file: string,
+  shown: string,
+): ClusterFile {
   const loaded = loadConfig({
     configFile: toBytes(file),
     nodeName: thisNodeName(),

@@ -20,7 +20,19 @@ const MACHINES = `
   ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
   cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
   echo "n1,n2,n3,n4 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts
-  cp /udrbd.deb /root/udrbd_0.deb`;
+  cp /udrbd.deb /root/udrbd_0.deb
+  # The management boards: they do as they are told, and note it.
+  cat >/usr/bin/ipmitool <<'END'
+#!/bin/sh
+case "$*" in
+*'power on' | *'power off') echo "$*" >>/var/log/fenced ;;
+*) if tail -n 1 /var/log/fenced 2>/dev/null | grep -q 'off$'; then echo 'Chassis Power is off'; else echo 'Chassis Power is on'; fi ;;
+esac
+END
+  chmod +x /usr/bin/ipmitool`;
+
+/** Commits one transaction after the other in one session, which ends at the first error. */
+const LOAD = `while :; do echo 'insert into load values (1);'; sleep 0.1; done | psql -q -v ON_ERROR_STOP=1`;
 
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
@@ -47,7 +59,7 @@ onMachine('getting started', () => {
   async function type(node: string, script: string): Promise<string> {
     const { status, output } = await hosts.ask(
       node,
-      `cd; timeout 240 bash -ec ${quoted(script)} 2>&1 </dev/null`,
+      `cd; timeout 240 bash -ec ${quoted(script)} 2>&1 ${/udrbd (apply|remove)/.test(script) ? '<<END\nyes\nEND' : '</dev/null'}`,
     );
     if (status !== 0)
       throw new Error(`${node}: exit code ${status}\n${script}\n${output}\n${await whatTheNodesSay()}`);
@@ -68,7 +80,7 @@ onMachine('getting started', () => {
 
   beforeAll(async () => {
     hosts = new DebianHosts();
-    await hosts.install('postgresql openssh-server openssh-client');
+    await hosts.install('postgresql fence-agents-ipmilan openssh-server openssh-client');
     await hosts.inRoot(MACHINES);
     await Promise.all(three.map(powerOn));
     if (installation !== undefined) await follow(installation);
@@ -84,24 +96,32 @@ onMachine('getting started', () => {
     expect(await type('n2', 'cat /srv/file; umount /srv')).toBe('flushed\n');
     await powerOn('n1');
     await becomes('n1', 'drbdadm dstate r0 | grep ^UpToDate');
+    await type('n1', 'udrbd remove --delete-data r0; rm r0.res');
     for (const node of three)
-      await type(
-        node,
-        'systemctl disable --now drbd@r0.target; systemctl stop drbd@r0; rm -f /etc/drbd.d/r0.res r0.res /var/lib/r0.img',
-      );
+      expect(
+        await type(node, 'find /etc /var/lib -name "*r0.*" ! -path "*/dpkg/*"; drbdsetup events2 --now'),
+      ).toBe('exists -\n');
   });
 
   test('the page leads to a database that survives a power cut, and a new node, a removed one and a larger disk', async () => {
-    const started = 'su - postgres -c "psql -Atc \'select pg_postmaster_start_time()\'"';
-    let since = '';
-    for (const step of steps) {
-      // Nodes come and go without a restart of the database.
-      if (step.kind === 'power on' && step.node === 'n4') since = await type('n1', started);
-      if (step.kind === 'type' && step.script.includes('truncate'))
-        expect(await type('n1', started)).toBe(since);
+    for (const step of steps.slice(0, -1)) {
+      if (step.kind === 'power on' && step.node === 'n4')
+        await type(
+          'n1',
+          `su - postgres -c "psql -c 'create table load (n int)'"; systemd-run -u load --uid postgres sh -c "${LOAD}"`,
+        );
       await follow(step);
     }
-    console.log(`${steps.length + 1} steps of the page were followed`);
+    await type('n1', 'udrbd init --from db --disk n1=/var/lib/other.img; udrbd apply db.res');
+    await type('n3', 'ip address add 10.0.0.13/24 dev eth0');
+    await type('n1', 'udrbd init --from db --node n3=10.0.0.13; udrbd apply db.res');
+    expect(await type('n3', 'udrbd apply db')).toContain('There is nothing to change.');
+    // No transaction has failed while nodes and disks came and went.
+    await type('n1', 'systemctl is-active load; systemctl stop load');
+    const fenced = await Promise.all(
+      [...running].map((node) => type(node, 'cat /var/log/fenced 2>/dev/null || :')),
+    );
+    expect(new Set(fenced.join().match(/10\.0\.1\.\d/g))).toEqual(new Set(['10.0.1.1']));
     for (const node of ['n1', 'n3', 'n4']) {
       expect(await type(node, 'drbdadm check')).toBe('0 errors, 0 warnings\n');
       expect(await type(node, 'crm_node --list | cut -d" " -f2 | sort | xargs')).toBe('n1 n3 n4\n');
@@ -114,5 +134,13 @@ onMachine('getting started', () => {
     expect(await type('n4', 'su - postgres -c "psql -Atc \'table notes\'"')).toBe(
       'written on n1\nwritten without n1\n',
     );
+    await powerOn('n1');
+    await becomes('n1', 'drbdadm dstate db | grep ^UpToDate');
+    for (const step of steps.slice(-1)) await follow(step);
+    for (const node of running)
+      expect(await type(node, 'ls /etc/drbd.d; drbdsetup show; ls /var/lib/db.img')).not.toMatch(
+        /db\.res|resource/,
+      );
+    console.log(`${steps.length + 1} steps of the page were followed`);
   });
 });

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
+import { applyCommand } from '../../src/udrbd/apply/apply-command';
 import { type InitArguments } from '../../src/udrbd/init/arguments';
 import { initCommand } from '../../src/udrbd/init/init-command';
 import { changedCluster, newCluster } from '../../src/udrbd/init/plan-cluster';
@@ -10,6 +11,8 @@ import { joinCommand } from '../../src/udrbd/join/join-command';
 import { isEdited } from '../../src/udrbd/join-notes';
 import { readCluster } from '../../src/udrbd/read-cluster';
 import { mountUnit, resourceTarget } from '../../src/udrbd/systemd-names';
+import { removeCommand } from '../../src/udrbd/remove/remove-command';
+import { unitsCommand } from '../../src/udrbd/units-command';
 import { hasTerminal, Terminal } from '../e2e/terminal';
 import { Machines } from './machines';
 
@@ -225,22 +228,31 @@ test('--tls gives each node a certificate of one authority, also a node that is 
   },
 );
 
+test('install-units writes units that name this installation, and removes them again', async () => {
+  await machines.must('a', 'udrbd', 'install-units', '--root=root');
+  const [, program = ''] = /^ExecStart=(\S+)/m.exec(read('root/etc/systemd/system/drbd@.service')) ?? [];
+  expect(program).toBe(path.resolve(__dirname, '../../bin/drbdadm'));
+  await machines.must('a', 'udrbd', 'install-units', '--root=root', '--remove');
+  expect(await machines.must('a', 'find', 'root', '-type', 'f')).toBe('');
+});
+
 test('units are named as systemd-escape names them', () => {
   expect(resourceTarget('my-db.1')).toBe('drbd@my\\x2ddb.1.target');
   expect(mountUnit('/.a/é@b_c')).toBe('\\x2ea-\\xc3\\xa9\\x40b_c.mount');
 });
 
-test.each([initCommand(), joinCommand()].map((command) => [command.name(), command] as const))(
-  'completion and the manual page have every option of %s',
-  (name, command) => {
-    const options = command.options.filter(({ hidden }) => !hidden).map(({ long = '' }) => long);
-    const root = path.join(__dirname, '../..');
-    const ask = `. "$0"; COMP_WORDS=(udrbd ${name} -); COMP_CWORD=2; _udrbd; echo "\${COMPREPLY[@]}"`;
-    const { stdout } = spawnSync('bash', ['-c', ask, path.join(root, 'packaging/completions/udrbd')], {
-      encoding: 'utf8',
-    });
-    expect(stdout.trim().split(' ').sort()).toEqual([...options, '--help'].sort());
-    const page = fs.readFileSync(path.join(root, 'man/udrbd.8'), 'utf8').replaceAll('\\-', '-');
-    for (const option of options) expect(page).toContain(option);
-  },
-);
+test.each(
+  [initCommand(), applyCommand(), joinCommand(), removeCommand(), unitsCommand()].map(
+    (command) => [command.name(), command] as const,
+  ),
+)('completion and the manual page have every option of %s', (name, command) => {
+  const options = command.options.filter(({ hidden }) => !hidden).map(({ long = '' }) => long);
+  const root = path.join(__dirname, '../..');
+  const ask = `. "$0"; COMP_WORDS=(udrbd ${name} -); COMP_CWORD=2; _udrbd; echo "\${COMPREPLY[@]}"`;
+  const { stdout } = spawnSync('bash', ['-c', ask, path.join(root, 'packaging/completions/udrbd')], {
+    encoding: 'utf8',
+  });
+  expect(stdout.trim().split(' ').sort()).toEqual([...options, '--help'].sort());
+  const page = fs.readFileSync(path.join(root, 'man/udrbd.8'), 'utf8').replaceAll('\\-', '-');
+  for (const option of options) expect(page).toContain(option);
+});

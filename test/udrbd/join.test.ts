@@ -126,3 +126,20 @@ test('a disk that drbdadm has replaced has the slots of the others; too few are 
   );
   expect(await machines.refusal('b', '2.res')).toMatch(/slots for 1 of the 2 peers. Nothing was changed/);
 });
+
+test("a daemon that takes longer to start than drbdadm's limit is waited for", async () => {
+  await machines.init('ab', '--size=16M');
+  fs.appendFileSync(machines.file('slow.conf'), 'global { cmd-timeout-short 2; }\ninclude "r0.res";\n');
+  fs.writeFileSync(machines.file('slow'), '#!/bin/sh\nsleep 3; exec drbdd', { mode: 0o755 });
+  await machines.must(
+    'a',
+    'env',
+    `UDRBD_DRBDD=${machines.file('slow')}`,
+    'drbdadm',
+    '-c',
+    'slow.conf',
+    'new-resource',
+    'r0',
+  );
+  expect(await machines.must('a', 'drbdsetup', 'status')).toContain('r0 role:Secondary');
+});

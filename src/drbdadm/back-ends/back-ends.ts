@@ -2,6 +2,7 @@
 import { type BackEndCall, type ErrorOutput } from '../planning/plan';
 import { type TextOutput } from '../text-output';
 import { otherPrograms } from '../bundles/other-bundles';
+import { wasDaemonStarting } from '../execution/daemon-start';
 import { Patience, within } from '../execution/time-limits';
 
 /** What became of a call. */
@@ -117,7 +118,18 @@ export async function runInProcess(
   const columns = isShown && call.tool === 'drbdsetup' ? io.columns?.() : undefined;
   if (columns !== undefined) world.terminalColumns = columns;
   const work = tool(decodeWords(call.words), world);
-  const result = await within(work, settings.seconds, settings.order?.before);
+  const began = Date.now();
+  let since = began;
+  let result = await within(work, settings.seconds, settings.order?.before);
+  // The time that a daemon takes to start does not count; that wait has a limit of its own.
+  while (
+    result === 'expired' &&
+    call.tool === 'drbdsetup' &&
+    wasDaemonStarting(env, since, Date.now() - began)
+  ) {
+    since = Date.now();
+    result = await within(work, settings.seconds, undefined);
+  }
   if (result !== 'expired') return { code: result, errors: held, output, timedOut: false };
   return { code: 256, errors: held, output, timedOut: settings.errors === 'shown' };
 }

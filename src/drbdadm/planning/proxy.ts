@@ -56,7 +56,8 @@ export function addProxyConnection(proxied: ProxiedPath): BackEndCall {
     endpoint(path.local?.address),
     ...own.options.map((option) => `--${option.name}=${option.value}`),
   ];
-  return proxyControl(resource, [words.join(' ')]);
+  // It may have to start the proxy first.
+  return { ...proxyControl(resource, [words.join(' ')]), limit: 'medium' };
 }
 
 /** Options and plugins of a connection; nothing to do without any. */

@@ -48,7 +48,7 @@ function authorityBesides(file: string, suffix: string): string {
     return fs.readFileSync(name, 'utf8');
   } catch (error) {
     throw new SetupError(
-      `cannot read ${name}: ${errorText(error)}. Certificates need the authority that 'udrbd init' wrote next to the first file.`,
+      `cannot read ${name}: ${errorText(error)}. Certificates need the authority that 'udrbd init' wrote next to the first file; --new-certificates makes another.`,
     );
   }
 }

@@ -9,8 +9,12 @@ import { loadFile, mainConfigFile } from '../read-cluster';
 const FIRST_PORT = 7789;
 
 /** `folder`: resource files there count, too, as they may be meant for the same nodes. */
-export async function freeNumbers(folder: string): Promise<{ minor: number; port: number }> {
-  const files = [mainConfigFile(), ...machineFiles.glob('*.res', toBytes(folder)).map(fromBytes)];
+export async function freeNumbers(folder: string, model?: string): Promise<{ minor: number; port: number }> {
+  const files = [
+    mainConfigFile(),
+    ...(model === undefined ? [] : [path.resolve(model)]),
+    ...machineFiles.glob('*.res', toBytes(folder)).map(fromBytes),
+  ];
   const resources = files.flatMap((file) => loadFile(path.resolve(folder, file)).config.resources);
   const hosts = resources.flatMap((resource) => resource.hosts);
   const ends = resources.flatMap(({ made }) => made.flatMap(({ paths }) => paths.flatMap((one) => one.ends)));

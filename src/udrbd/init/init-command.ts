@@ -2,19 +2,22 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { Command, Option } from 'commander';
+import { sameHost } from '../../config/host-names';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { besides, type Cluster, listed, MANAGERS, resourceFolder } from '../cluster';
+import { putFile, readIfThere } from '../join/put-file';
 import { isEdited, isFromInit } from '../join-notes';
-import { mainConfigFile, readCluster } from '../read-cluster';
+import { fileOrInstalled, installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { shellWord } from '../shell-word';
+import { sparseWarning } from '../sparse-files';
 import { type InitArguments } from './arguments';
 import { askMissing } from './ask-missing';
 import { AUTHORITY_KEY, certificates } from './certificates';
 import { freeNumbers } from './free-numbers';
 import { managerFiles } from './manager-files';
-import { changedCluster, newCluster } from './plan-cluster';
+import { changedCluster, newCluster, onSameNodes } from './plan-cluster';
 import { resourceFile, TWO_NODES } from './resource-file';
 
 function formerCluster(file: string): Cluster {
@@ -23,6 +26,31 @@ function formerCluster(file: string): Cluster {
   throw new SetupError(
     `${file} is not as 'udrbd init' wrote it, and --from would lose the edits. Change it by hand, and join with it on each node.`,
   );
+}
+
+/** An unedited file of this resource that is no newer than the one to change: nothing is lost with it. */
+function isOutdated(output: string, former: Cluster): boolean {
+  if (
+    output === '-' ||
+    !fs.existsSync(output) ||
+    fs.realpathSync(output) === path.resolve(installedFile(former.name))
+  )
+    return false;
+  const { cluster, text } = readCluster(output);
+  return cluster.secret === former.secret && cluster.revision <= former.revision && !isEdited(text);
+}
+
+/** The files of the managers may have been edited, which no checksum tells: the former ones are kept as FILE.old. */
+function replace(files: ReadonlyMap<string, string>): void {
+  for (const [file, text] of [...files].reverse()) putFile(file, text);
+}
+
+/** The resource file next to which the key of the authority lies; undefined if a new authority is needed. */
+function authorityPlace(given: InitArguments, from: string, output: string): string | undefined {
+  if (given.newCertificates === true) return undefined;
+  if (from === given.from) return from;
+  const [installed, beside] = [from, output].map((file) => readIfThere(besides(file, '.ca.pem'))?.toString());
+  return installed === beside && fs.existsSync(besides(output, AUTHORITY_KEY)) ? output : undefined;
 }
 
 /** All or none, for the owner alone. */
@@ -60,19 +88,37 @@ function tellNextSteps(cluster: Cluster, output: string, files: readonly string[
     files.length === 1
       ? shellWord(output)
       : `${output.endsWith('.res') ? '' : `${shellWord(output)} `}${stem}*`;
-  say(1, `\nCopy ${copied} to ${listed(cluster.nodes.map(({ name }) => name))}, and run on each, as root:`);
+  const { disk } = cluster.nodes.find(({ name }) => sameHost(name, thisNodeName())) ?? first ?? {};
+  const warning = disk === undefined ? undefined : sparseWarning(disk, cluster.size);
+  if (warning !== undefined) say(1, `\nWarning: on this machine, ${warning}`);
+  say(1, `\nNext, as root:\n    udrbd apply ${shellWord(output)}`);
+  say(
+    1,
+    `Without ssh, copy ${copied} to ${listed(cluster.nodes.map(({ name }) => name))}, and run on each, as root:`,
+  );
   say(1, `    udrbd join ${shellWord(path.basename(output))}`);
 }
 
 async function init(typed: InitArguments): Promise<void> {
   const given = await askMissing(typed);
   const folder = path.resolve(path.dirname(given.output ?? '.'));
+  const from = given.from === undefined ? undefined : fileOrInstalled(given.from);
+  const model = from === undefined || given.name === undefined ? undefined : readCluster(from).cluster;
+  const isChange = from !== undefined && (given.name === undefined || given.name === model?.name);
+  if (!isChange && given.newCertificates === true)
+    throw new SetupError('--new-certificates needs --from FILE');
+  const former = isChange ? formerCluster(from) : undefined;
   const cluster =
-    given.from === undefined
-      ? newCluster(given, await freeNumbers(folder), resourceFolder(mainConfigFile()))
-      : changedCluster(given, formerCluster(given.from));
+    former === undefined
+      ? newCluster(
+          model ? onSameNodes(given, model) : given,
+          await freeNumbers(folder, from),
+          resourceFolder(mainConfigFile()),
+        )
+      : changedCluster(given, former);
   const output = given.output ?? `${cluster.name}.res`;
-  const others = { ...managerFiles(cluster), ...(cluster.tls && certificates(cluster, given.from)) };
+  const authority = isChange && cluster.tls !== undefined ? authorityPlace(given, from, output) : undefined;
+  const others = { ...managerFiles(cluster), ...(cluster.tls && certificates(cluster, authority)) };
   if (output === '-') {
     if (Object.keys(others).length > 0)
       throw new SetupError('--tls and --manager write several files: give --output FILE');
@@ -80,7 +126,8 @@ async function init(typed: InitArguments): Promise<void> {
   }
   const files = new Map([[output, resourceFile(cluster)]]);
   for (const [suffix, text] of Object.entries(others)) files.set(besides(output, suffix), text);
-  writeNew(files);
+  if (former !== undefined && isOutdated(output, former)) replace(files);
+  else writeNew(files);
   tellNextSteps(cluster, output, [...files.keys()]);
 }
 
@@ -89,7 +136,7 @@ const repeated = (flags: string, description: string): Option =>
 
 export function initCommand(): Command {
   return new Command('init')
-    .description("write the configuration of a replicated disk, for 'udrbd join' on each node")
+    .description("write the configuration of a replicated disk, for 'udrbd apply'")
     .argument('[name]', 'name of the resource, such as r0')
     .addOption(
       repeated('--node <host=address>', "a node with a disk, by its 'uname -n' and IP address; two or more"),
@@ -111,8 +158,9 @@ export function initCommand(): Command {
     .option('--port <number>', 'TCP port (default: the first free one from 7789)')
     .option(
       '--from <file>',
-      'start from this file of an earlier init, to add or remove nodes, or raise the size',
+      'start from this file of an earlier init, or installed resource: to change it, or for another resource on its nodes',
     )
+    .option('--new-certificates', 'with --from: replace the certificate authority and all certificates')
     .addOption(repeated('--remove <host>', 'with --from: a node that is gone for good'))
     .option('--output <file>', 'the file to write, or - for standard output (default: NAME.res)')
     .addHelpText(

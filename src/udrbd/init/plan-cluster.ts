@@ -39,20 +39,35 @@ function addedNodes(
   before: Cluster,
   numbers: Pick<ClusterNode, 'minor' | 'port'>,
 ): ClusterNode[] {
-  const withDisks = given.node.map(hostAndAddress);
+  const isNew = ({ name }: Pick<ClusterNode, 'name'>): boolean =>
+    !before.nodes.some((node) => sameHost(node.name, name));
+  const withDisks = given.node.map(hostAndAddress).filter(isNew);
   const hosts = given.disk.map((text) => hostAndDisk(text).host);
   if (new Set(hosts).size < hosts.length)
     refuse('each node has one disk: give --disk PATH once, or --disk HOST=PATH for each');
   for (const host of hosts)
-    if (host !== undefined && !withDisks.some(({ name }) => name === host))
+    if (host !== undefined && ![...withDisks, ...diskfulNodes(before)].some(({ name }) => name === host))
       refuse(`--disk names ${host}, which is not given with --node`);
-  if (hosts.length > 0 && withDisks.length === 0) refuse('--disk is for the nodes that --node names');
+  if (hosts.includes(undefined) && withDisks.length === 0)
+    refuse('--disk PATH is for new nodes; to replace a disk, give --disk HOST=PATH');
   // The meta-data of a node that missed a removal would take a new node with that id for the old one.
   const firstId = Math.max(-1, ...[...before.nodes, ...before.removed].map(({ id }) => id)) + 1;
   return [
     ...withDisks.map((node) => ({ ...node, disk: diskOf(node.name, given, before.nodes) })),
-    ...given.tiebreaker.map((text) => ({ ...hostAndAddress(text), disk: undefined })),
+    ...given.tiebreaker.map((text) => ({ ...hostAndAddress(text), disk: undefined })).filter(isNew),
   ].map((node, index) => ({ ...node, id: firstId + index, minor: numbers.minor, port: numbers.port }));
+}
+
+/** A node of the former file, with the address and the disk that the arguments give it. */
+function corrected(node: ClusterNode, given: InitArguments): ClusterNode {
+  const named = (texts: readonly string[]): string | undefined =>
+    texts.map(hostAndAddress).find(({ name }) => sameHost(name, node.name))?.address;
+  const [same, other] =
+    node.disk === undefined ? [given.tiebreaker, given.node] : [given.node, given.tiebreaker];
+  if (named(other) !== undefined)
+    refuse(`${node.name} cannot gain or lose its disk: remove the node, and add it again in a second step`);
+  const disk = given.disk.map(hostAndDisk).find(({ host }) => host === node.name)?.disk;
+  return { ...node, address: named(same) ?? node.address, disk: disk ?? node.disk };
 }
 
 function checkNodes({ nodes }: Cluster): void {
@@ -105,10 +120,14 @@ function changed(
     (host) =>
       before.nodes.find(({ name }) => sameHost(name, host)) ?? refuse(`${before.name} has no node ${host}`),
   );
+  const staying = before.nodes.filter((node) => !gone.includes(node));
   const cluster = {
     ...before,
     revision: before.revision + 1,
-    nodes: [...before.nodes.filter((node) => !gone.includes(node)), ...addedNodes(given, before, numbers)],
+    nodes: [
+      ...staying.map((node) => corrected(node, given)),
+      ...addedNodes(given, { ...before, nodes: staying, removed: [...before.removed, ...gone] }, numbers),
+    ],
     removed: [...before.removed, ...[...new Set(gone)].map(({ id, name }) => ({ id, name }))],
     size: given.size === undefined ? before.size : diskSize(given.size),
     mount: given.mount === undefined ? before.mount : mountPoint(given.mount),
@@ -149,19 +168,38 @@ export function newCluster(
   });
 }
 
+/** The arguments for another resource on the nodes of `model`. */
+export function onSameNodes(given: InitArguments, model: Cluster): InitArguments {
+  const texts = (hasDisk: boolean): string[] =>
+    model.nodes
+      .filter(({ disk }) => (disk !== undefined) === hasDisk)
+      .map(({ name, address }) => `${name}=${address}`);
+  const manager = given.manager ?? (given.mount === undefined ? undefined : model.manager);
+  if (given.remove.length > 0) refuse(`--remove changes ${model.name}: leave out the name ${given.name}`);
+  return {
+    ...given,
+    ...(manager !== undefined && { manager }),
+    node: [...texts(true), ...given.node],
+    tiebreaker: [...texts(false), ...given.tiebreaker],
+    tls: given.tls === true || model.tls !== undefined,
+  };
+}
+
 export function changedCluster(given: InitArguments, before: Cluster): Cluster {
-  if (given.name !== undefined && given.name !== before.name)
-    refuse(`${given.from} describes the resource ${before.name}, not ${given.name}`);
+  if (given.newCertificates === true && before.tls === undefined)
+    refuse(`${before.name} has no certificates`);
   for (const option of ['minor', 'port', 'tls', 'mount', 'manager', 'service'] as const)
     if (String(given[option] ?? '') !== '')
-      refuse(`--from changes nodes and the size; --${option} cannot be changed while ${before.name} runs`);
+      refuse(
+        `--from changes nodes, disks, size and certificates; --${option} cannot be changed while ${before.name} runs`,
+      );
   const cluster = changed(given, before, before.nodes[0] ?? refuse(`${given.from} has no nodes`));
   if ((cluster.size ?? 0) < (before.size ?? 0)) refuse('--size cannot make the disks smaller');
   const [had, kept] = [
     diskfulNodes(before),
-    diskfulNodes(before).filter((node) => cluster.nodes.includes(node)),
+    diskfulNodes(before).filter((node) => cluster.nodes.some(({ id }) => id === node.id)),
   ];
-  if (kept.length < had.length && given.node.length > 0)
+  if (kept.length < had.length && diskfulNodes(cluster).length > kept.length)
     refuse('add the new node first, and remove the old one in a second step when the new disk is UpToDate');
   return cluster;
 }

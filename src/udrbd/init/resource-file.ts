@@ -88,6 +88,10 @@ export function resourceFile(cluster: Cluster): string {
     "# DRBD's own records lie at the end of each disk.",
     'meta-disk internal;',
     ...section('options', resourceOptions(cluster)),
+    ...section('disk', [
+      '# A disk that hangs for 60 seconds is detached, and I/O goes on with the others.',
+      'disk-timeout 600;',
+    ]),
     ...section('net', netOptions(cluster)),
     ...nodes.flatMap(hostSection),
     ...section('connection-mesh', [`hosts ${nodes.map((node) => `"${node.name}"`).join(' ')};`]),

@@ -76,6 +76,9 @@ function readAt(disk: string, at: number, bytes: number): Buffer {
   return buffer;
 }
 
+export const extentOn = (disk: string, kind: string): number | undefined =>
+  dataExtent(kind, readAt(disk, 0, HEAD_BYTES));
+
 const PLACES = [
   ['v09', INDEX_INTERNAL],
   ['v08', INDEX_INTERNAL],

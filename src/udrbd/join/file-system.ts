@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import { DiskState } from '../../control/contract/states';
 import { besides } from '../cluster';
+import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { contentsOf, looksUnused } from './disk-contents';
-import { installedFile } from './install-resource';
 import { deviceOf, type Joining } from './joining';
 import { insist, run } from './programs';
 import { type ResourceState } from './resource-state';

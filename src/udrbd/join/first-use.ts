@@ -12,9 +12,9 @@ import { DiskState } from '../../control/contract/states';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { makeFileSystemIfNone } from './file-system';
-import { installedFile } from './install-resource';
 import { deviceOf, type Joining } from './joining';
 import { loadResources } from './pacemaker';
 import { insist, run } from './programs';
@@ -43,7 +43,8 @@ export function areAllDisksEmpty({ cluster, me }: Joining, state: ResourceState)
   );
 }
 
-const isUsable = ({ disk, mayWrite }: ResourceState): boolean => disk === DiskState.UpToDate && mayWrite;
+export const isUsable = ({ disk, mayWrite }: ResourceState): boolean =>
+  disk === DiskState.UpToDate && mayWrite;
 export const canBeginUse = (joining: Joining, state: ResourceState): boolean =>
   areAllDisksEmpty(joining, state) || isUsable(state);
 export const hasPrimary = (state: ResourceState): boolean =>

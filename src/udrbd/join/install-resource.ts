@@ -3,25 +3,32 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { loadConfig } from '../../config/load-config';
 import { type Config } from '../../config/model';
-import { fromBytes, toBytes } from '../../language/characters';
+import { toBytes } from '../../language/characters';
 import { machineFiles } from '../../language/read-files';
-import { besides, type Cluster, resourceFolder } from '../cluster';
-import { errorsOf, loadFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
+import { besides, type Cluster } from '../cluster';
+import {
+  errorsOf,
+  installedFile,
+  loadFile,
+  mainConfigFile,
+  readCluster,
+  thisNodeName,
+} from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { type Joining } from './joining';
 import { putFile, readIfThere } from './put-file';
 
-interface Installation {
+export interface Installation {
   readonly target: string;
-  /** The installed file names the same disk for this node. */
-  readonly hasThisDisk: boolean;
+  /** What that file says now. */
+  readonly installed: Cluster | undefined;
   /** Contents by the place where they belong. */
   readonly files: ReadonlyMap<string, string | Buffer>;
 }
 
 /** A file that `init` wrote next to the resource file. It need not be brought along once it is `installed`. */
-export function companion({ file }: Joining, suffix: string, installed: string): Buffer {
-  const content = (file === '-' ? undefined : readIfThere(besides(file, suffix))) ?? readIfThere(installed);
+export function companion({ file, companions }: Joining, suffix: string, installed: string): string | Buffer {
+  const content = companions(suffix) ?? readIfThere(installed);
   if (content !== undefined) return content;
   throw new SetupError(
     file === '-'
@@ -81,20 +88,12 @@ function refuseSharedDisk({ cluster, me }: Joining, config: Config): void {
   if (user !== undefined) throw new SetupError(`${me.disk} is the disk of resource ${user.name}`);
 }
 
-/** Where the configuration has this resource, else where a new one goes. */
-export function installedFile(name: string): string {
-  const main = mainConfigFile();
-  const known = loadFile(main).config.resources.find((resource) => resource.name === name);
-  return known === undefined ? path.join(resourceFolder(main), `${name}.res`) : fromBytes(known.origin.file);
-}
-
 /** Changes nothing. */
 export function planInstallation(joining: Joining): Installation {
   const { cluster, me, text } = joining;
   const target = installedFile(cluster.name);
   const installed = fs.existsSync(target) ? readCluster(target).cluster : undefined;
   if (installed !== undefined) refuseOtherResource(joining, target, installed);
-  const hasThisDisk = installed?.nodes.some(({ id, disk }) => id === me.id && disk === me.disk) === true;
   refuseSharedDisk(joining, withNewFile(joining, target));
   const { tls } = cluster;
   const certificates: readonly (readonly [suffix: string, place: string])[] =
@@ -108,8 +107,11 @@ export function planInstallation(joining: Joining): Installation {
   const files = new Map<string, string | Buffer>(
     certificates.map(([suffix, place]) => [place, companion(joining, suffix, place)]),
   );
-  return { target, hasThisDisk, files: files.set(target, text) };
+  return { target, installed, files: files.set(target, text) };
 }
+
+export const includeLine = (main: string, target: string): string =>
+  `\ninclude "${path.relative(path.dirname(main), target)}";\n`;
 
 export function install({ target, files }: Installation): void {
   for (const [place, content] of files) putFile(place, content);
@@ -118,7 +120,7 @@ export function install({ target, files }: Installation): void {
   const before = readIfThere(main);
   if (before === undefined) putFile(main, 'include "drbd.d/*.res";\n', 0o644);
   else {
-    const line = `\ninclude "${path.relative(path.dirname(main), target)}";\n`;
+    const line = includeLine(main, target);
     putFile(main, Buffer.concat([before, Buffer.from(line)]), fs.statSync(main).mode & 0o777);
   }
 }

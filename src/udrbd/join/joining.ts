@@ -1,15 +1,22 @@
 /** One run of `join`: the cluster, and this node in it. */
+import fs from 'node:fs';
 import path from 'node:path';
 import { sameHost } from '../../config/host-names';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { isServiceOfSystemd } from '../../control/channel/start-service';
-import { type Cluster, type ClusterNode, diskfulNodes, listed } from '../cluster';
+import { besides, type Cluster, type ClusterNode, diskfulNodes, listed } from '../cluster';
 import { type ClusterFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { readIfThere } from './put-file';
 
-export interface Joining extends ClusterFile {
+interface Source extends ClusterFile {
   /** As given; `-` is standard input. */
   readonly file: string;
+  /** The files that came with it. */
+  readonly companions: (suffix: string) => string | Buffer | undefined;
+}
+
+export interface Joining extends Source {
   readonly me: ClusterNode;
   /** Whose disk is copied over the others. */
   readonly dataOn: ClusterNode | undefined;
@@ -22,7 +29,13 @@ function nodeNamed({ nodes }: Cluster, host: string): ClusterNode | undefined {
 }
 
 export function joiningOf(file: string, dataOnName: string | undefined): Joining {
-  const { cluster, text } = readCluster(file);
+  const companions = (suffix: string): Buffer | undefined =>
+    file === '-' ? undefined : readIfThere(besides(file, suffix));
+  return joiningFrom({ ...readCluster(file), file, companions }, dataOnName);
+}
+
+export function joiningFrom(source: Source, dataOnName: string | undefined, leaderName = ''): Joining {
+  const { cluster } = source;
   const me = nodeNamed(cluster, thisNodeName());
   if (me === undefined)
     throw new SetupError(
@@ -32,13 +45,30 @@ export function joiningOf(file: string, dataOnName: string | undefined): Joining
   const dataOn = dataOnName === undefined ? undefined : nodeNamed(cluster, dataOnName);
   if (dataOnName !== undefined && dataOn?.disk === undefined)
     throw new SetupError(`--data-on: ${dataOnName} is not a node of ${cluster.name} with a disk`);
-  const leader = dataOn ?? diskfulNodes(cluster)[0];
+  const leader = nodeNamed(cluster, leaderName) ?? dataOn ?? diskfulNodes(cluster)[0];
   if (leader === undefined) throw new SetupError(`no node of ${cluster.name} has a disk`);
-  return { cluster, text, file, me, dataOn, leader };
+  return { ...source, me, dataOn, leader };
 }
 
 export const deviceOf = ({ minor }: ClusterNode): string =>
   path.join(process.env.UDRBD_DEVICE_DIR || '/dev', `drbd${minor}`);
+
+/** Where its file system is mounted on this node. */
+export function mountsOf(me: ClusterNode): readonly { readonly folder: string; readonly kind: string }[] {
+  const status = (file: string): fs.Stats | undefined => fs.statSync(file, { throwIfNoEntry: false });
+  const device = status(deviceOf(me))?.rdev;
+  const plain = (field: string): string =>
+    field.replace(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
+  return fs
+    .readFileSync('/proc/self/mounts', 'utf8')
+    .split('\n')
+    .flatMap((line) => {
+      const [source = '', folder = '', kind = ''] = line.split(' ').map(plain);
+      const isMine =
+        device !== undefined && /^\/.*(drbd|loop)/.test(source) && status(source)?.rdev === device;
+      return isMine ? { folder, kind } : [];
+    });
+}
 
 /** False for a host with a run directory or configuration of its own: units know nothing of it. */
 export const hasUnits = (): boolean => isServiceOfSystemd(runDirectoryPath(process.env), process.env);

@@ -2,25 +2,55 @@
 import { hkdfSync } from 'node:crypto';
 import { say } from '../../lab/say';
 import { besides, type Cluster } from '../cluster';
+import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { companion, installedFile } from './install-resource';
+import { companion } from './install-resource';
 import { type Joining } from './joining';
 import { ask, enableAndStart, run } from './programs';
 import { putFile, readIfThere } from './put-file';
 import { pause, resourceState } from './resource-state';
 
-const COROSYNC = '/etc/corosync/corosync.conf';
+export const COROSYNC = '/etc/corosync/corosync.conf';
+export const AUTHKEY = '/etc/corosync/authkey';
 const KEY_BYTES = 256;
 
 const valuesOf = (key: string, text: string): string[] =>
   [...text.matchAll(new RegExp(`^\\s*${key}:\\s*(\\S+)`, 'gm'))].map(([, value = '']) => value);
 
 /** Whose cluster this node is in. Distributions ship a file with one node on the loopback address, or none. */
-function membership({ name }: Cluster): 'none' | 'ours' | 'other' {
+export function membership({ name }: Cluster): 'none' | 'ours' | 'other' {
   const text = readIfThere(COROSYNC)?.toString() ?? '';
   if (valuesOf('cluster_name', text).includes(`udrbd-${name}`)) return 'ours';
   const addresses = valuesOf('(?:ring0_addr|bindnetaddr|mcastaddr)', text);
   return addresses.every((address) => /^(127\.|::1$|localhost)/.test(address)) ? 'none' : 'other';
+}
+
+export const isMadeByJoin = (file: string): boolean =>
+  valuesOf('cluster_name', readIfThere(file)?.toString() ?? '').some((name) => name.startsWith('udrbd-'));
+
+/** False if the cluster was not made for this resource. */
+export function stopOwnCluster(cluster: Cluster): boolean {
+  const isOwn = cluster.manager === 'pacemaker' && membership(cluster) === 'ours';
+  if (isOwn) run('systemctl', 'stop', 'pacemaker', 'corosync');
+  return isOwn;
+}
+
+/** Until it has started and stopped what it means to, or for two minutes. */
+export function awaitPacemaker(): void {
+  ask('crm_resource', '--wait', '--timeout=120s');
+}
+
+/** A reload cannot change the address of a node: the node is dropped by one reload, and added by the next. */
+function dropMovedNodes(wanted: string): void {
+  const present = readIfThere(COROSYNC)?.toString() ?? '';
+  const addresses = valuesOf('ring0_addr', wanted);
+  const isMoved = (node: string): boolean =>
+    valuesOf('nodeid', wanted).includes(valuesOf('nodeid', node)[0] ?? '') &&
+    !addresses.includes(valuesOf('ring0_addr', node)[0] ?? '');
+  const without = present.replace(/^ *node \{[^}]*\}\n/gm, (node) => (isMoved(node) ? '' : node));
+  if (without === present) return;
+  putFile(COROSYNC, without, 0o644);
+  run('corosync-cfgtool', '-R');
 }
 
 const resourcesFile = ({ name }: Cluster): string => besides(installedFile(name), '.crm');
@@ -43,11 +73,14 @@ export function planPacemaker(joining: Joining): () => void {
     if (member === 'none') {
       run('systemctl', 'stop', 'pacemaker', 'corosync');
       const key = hkdfSync('sha256', cluster.secret ?? '', cluster.name, 'corosync authkey', KEY_BYTES);
-      putFile('/etc/corosync/authkey', Buffer.from(key));
+      putFile(AUTHKEY, Buffer.from(key));
     }
-    const isChanged = member !== 'other' && putFile(COROSYNC, corosync, 0o644);
+    const isRunning = member === 'ours' && ask('systemctl', 'is-active', 'corosync') !== undefined;
+    if (isRunning) dropMovedNodes(corosync.toString());
+    if (member !== 'other') putFile(COROSYNC, corosync, 0o644);
     enableAndStart('corosync', 'pacemaker');
-    if (isChanged && member === 'ours') run('corosync-cfgtool', '-R');
+    // Also if the file is the same: an earlier run may have ended just here.
+    if (isRunning) run('corosync-cfgtool', '-R');
   };
 }
 

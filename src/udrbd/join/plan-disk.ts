@@ -1,4 +1,7 @@
 /** Decides what may be done to this node's disk. Data are overwritten only on the word of `--data-on`. */
+import { DiskState } from '../../control/contract/states';
+import { toBytes } from '../../language/characters';
+import { machineFiles } from '../../language/read-files';
 import { computeLayout, INDEX_INTERNAL, MIN_DEVICE_BYTES } from '../../metadata/layout';
 import { DEFAULT_BYTES_PER_BIT, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskfulNodes, MAX_PEERS } from '../cluster';
@@ -6,10 +9,12 @@ import { SetupError } from '../setup-error';
 import { shellWord } from '../shell-word';
 import { contentsOf, type DiskContents, isEmpty, isInUse, looksUnused } from './disk-contents';
 import { type Joining } from './joining';
+import { ask } from './programs';
 import { type ResourceState } from './resource-state';
 import { deviceStamp } from './stamps';
 
 export type DiskStep =
+  | 'detach'
   | 'make-file'
   | 'wipe-data'
   | 'wipe-meta-data'
@@ -31,9 +36,9 @@ interface Disk extends DiskContents {
 
 const MIB = 1024 ** 2;
 
-const dataBytes = (deviceBytes: number): number =>
+export const dataBytes = (deviceBytes: number, maxPeers = MAX_PEERS): number =>
   computeLayout({
-    ...{ deviceBytes, index: INDEX_INTERNAL, maxPeers: MAX_PEERS, bytesPerBit: DEFAULT_BYTES_PER_BIT },
+    ...{ deviceBytes, index: INDEX_INTERNAL, maxPeers, bytesPerBit: DEFAULT_BYTES_PER_BIT },
     ...{ alStripes: 1, alStripeSize4k: 8 },
   }).usableSectors * 512;
 
@@ -144,6 +149,17 @@ function planExisting(
   const isAttached = state?.isAttached === true;
   if (!isAttached && isInUse(disk.path, disk))
     throw new SetupError(`${disk.path} is in use: mounted, or below another device. Nothing was changed.`);
+  // The disk has grown since it was last attached: attaching moves the meta-data to its new end.
+  const metaDataAtFormerEnd = [
+    'drbdmeta',
+    `${joining.me.minor}`,
+    'v09',
+    disk.path,
+    'internal',
+    'read-dev-uuid',
+  ] as const;
+  if (!isAttached && isInstalled && disk.metaData.length === 0 && ask(...metaDataAtFormerEnd) !== undefined)
+    return [];
   const record = disk.metaData.find(({ format, start }) => format === 'v09' && start !== undefined)?.record;
   const isNew = isAttached ? state.isJustCreated : record?.currentUuid === UUID_JUST_CREATED;
   // A disk that was replaced with drbdadm has no stamp.
@@ -171,6 +187,17 @@ function planMissing({ cluster, me, dataOn }: Joining, disk: string): DiskStep[]
 export function planDisk(joining: Joining, state: ResourceState | undefined, isInstalled: boolean): DiskPlan {
   const { disk } = joining.me;
   if (disk === undefined) return { steps: [], contents: undefined };
+  const real = (name: string): string => machineFiles.realPath(toBytes(name)) ?? name;
+  if (state?.isAttached === true && real(state.backingDevice) !== real(disk)) {
+    if (!state.peers.some((peer) => peer.disk === DiskState.UpToDate))
+      throw new SetupError(
+        `${disk} can take the place of ${state.backingDevice} only while a connected peer is UpToDate`,
+      );
+    const { steps, contents } = planDisk(joining, undefined, isInstalled);
+    if (steps.includes('declare-good'))
+      throw new SetupError(`--data-on: ${disk} is to get its data from a peer`);
+    return { steps: ['detach', ...steps], contents };
+  }
   const contents = contentsOf(disk);
   if (contents !== undefined)
     return { steps: planExisting(joining, { ...contents, path: disk }, state, isInstalled), contents };

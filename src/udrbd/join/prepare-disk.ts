@@ -1,6 +1,7 @@
 /** Carries out the steps of plan-disk.ts. */
 import { MAX_PEERS } from '../cluster';
 import { sizeText } from '../join-notes';
+import { type DiskContents } from './disk-contents';
 import { type Joining } from './joining';
 import { type DiskPlan, type DiskStep } from './plan-disk';
 import { run } from './programs';
@@ -10,22 +11,30 @@ const BLOCK = 4096;
 /** drbdmeta refuses swap whatever its size, and a physical volume that LVM does not list. */
 const UNMEASURED_BY_DRBDMETA = ['swap', 'LVM2_member'];
 
+function zero(disk: string, at: number, bytes: number): void {
+  const blocks = [`bs=${BLOCK}`, `seek=${at / BLOCK}`, `count=${Math.floor(bytes / BLOCK)}`];
+  run('dd', 'if=/dev/zero', `of=${disk}`, ...blocks, 'conv=notrunc,fsync');
+}
+
+export function wipeMetaData(disk: string, { metaData }: DiskContents): void {
+  for (const { superblockByte } of metaData) zero(disk, superblockByte, BLOCK);
+}
+
+export function wipeData(disk: string, { kinds, bytes }: DiskContents): void {
+  if (kinds.length > 0) run('wipefs', '--all', '--force', disk);
+  zero(disk, 0, Math.min(1024 ** 2, bytes));
+}
+
 export function prepareDisk({ cluster, me }: Joining, { steps, contents }: DiskPlan): void {
   const { name, size = 0 } = cluster;
   const { disk = '', minor, id } = me;
   const meta = (...words: readonly string[]): void =>
     run('drbdmeta', `${minor}`, 'v09', disk, 'internal', ...words);
-  const zero = (at: number, bytes: number): void => {
-    const blocks = [`bs=${BLOCK}`, `seek=${at / BLOCK}`, `count=${Math.floor(bytes / BLOCK)}`];
-    run('dd', 'if=/dev/zero', `of=${disk}`, ...blocks, 'conv=notrunc,fsync');
-  };
   const actions: Record<DiskStep, () => void> = {
     'make-file': () => run('install', '-D', '-m', '600', '/dev/null', disk),
-    'wipe-meta-data': () => contents?.metaData.forEach(({ superblockByte }) => zero(superblockByte, BLOCK)),
-    'wipe-data': () => {
-      if (contents?.kinds.length !== 0) run('wipefs', '--all', '--force', disk);
-      zero(0, Math.min(1024 ** 2, contents?.bytes ?? 0));
-    },
+    detach: () => run('drbdadm', 'detach', name),
+    'wipe-meta-data': () => contents && wipeMetaData(disk, contents),
+    'wipe-data': () => contents && wipeData(disk, contents),
     'set-size': () => run('truncate', '-s', sizeText(size), disk),
     'create-md': () =>
       !steps.includes('wipe-data') && contents?.kinds.some((kind) => UNMEASURED_BY_DRBDMETA.includes(kind))

@@ -47,3 +47,15 @@ export function putFile(file: string, content: string | Buffer, mode = 0o600): b
   }
   return true;
 }
+
+/** With the former versions that `putFile` has kept. */
+export function removeFiles(...files: readonly string[]): void {
+  for (const file of files.flatMap((one) => [`${one}.old`, one]).filter((one) => fs.existsSync(one))) {
+    say(1, `# delete ${file}`);
+    try {
+      fs.rmSync(file);
+    } catch (error) {
+      throw new SetupError(`cannot delete ${file}: ${errorText(error)}`);
+    }
+  }
+}

@@ -22,6 +22,8 @@ export interface PeerState {
 export interface ResourceState {
   readonly isPrimary: boolean;
   readonly isAttached: boolean;
+  readonly backingDevice: string;
+  readonly isSyncing: boolean;
   /** The disk has never had a current UUID. */
   readonly isJustCreated: boolean;
   readonly historyUuids: readonly bigint[];
@@ -54,6 +56,8 @@ function stateOf({ info, options, devices: [device], connections }: ResourceSnap
   const usesQuorum = options.quorum !== 0;
   return {
     isPrimary: info.role === Role.Primary,
+    backingDevice: device?.disk?.backingDevice ?? '',
+    isSyncing: [disk, ...peers.map((peer) => peer.disk)].includes(DiskState.Inconsistent),
     isAttached: disk !== DiskState.Diskless,
     isJustCreated: BigInt(`0x${device?.statistics?.currentUuid ?? 0}`) === UUID_JUST_CREATED,
     historyUuids: device?.statistics?.historyUuids.map(fromHex64) ?? [],

@@ -63,7 +63,11 @@ function checkNeeds(joining: Joining): void {
 
 function enableResource(name: string): void {
   if (hasUnits() && hasUnit('drbd@.target')) enableAndStart(resourceTarget(name));
-  else say(1, `# no systemd unit brings this resource up: after a boot, run 'drbdadm up ${name}'`);
+  else
+    say(
+      1,
+      `# no systemd unit brings this resource up: after a boot, run 'drbdadm up ${name}'; or see 'udrbd install-units'`,
+    );
 }
 
 /** The manager starts them from now on. Where the file system is mounted, it has done so. */

@@ -1,0 +1,19 @@
+/** Tells a daemon that is slow to start from one that does not answer. */
+import fs from 'node:fs';
+import {
+  controlSocketPath,
+  type Environment,
+  runDirectoryPath,
+  runningPid,
+} from '../../control/channel/run-directory';
+
+/** Milliseconds; the start fails by itself before that. */
+const LONGEST_START = 20_000;
+
+/** No daemon listens yet, or it has begun to after `since`. */
+export function wasDaemonStarting(env: Environment, since: number, waited: number): boolean {
+  const directory = runDirectoryPath(env);
+  const socket = fs.statSync(controlSocketPath(directory), { throwIfNoEntry: false });
+  const isStale = socket === undefined || runningPid(directory) === undefined;
+  return waited < LONGEST_START && (isStale || socket.mtimeMs >= since);
+}

@@ -1,0 +1,223 @@
+/** From the surveys of all nodes: whether the change is safe, and the order of steps that keeps the service up. */
+import { type Cluster, diskfulNodes, listed } from '../cluster';
+import { SetupError } from '../setup-error';
+import { roughSize } from '../sparse-files';
+import { type PlanLines } from './ask-all';
+import { type NodeStep, type Survey } from './node-messages';
+
+export interface PlannedStep {
+  readonly node: string;
+  readonly step: NodeStep;
+  readonly peers?: readonly string[];
+}
+
+export interface ApplyPlan {
+  readonly leader: string;
+  readonly lines: PlanLines;
+  readonly warnings: readonly string[];
+  readonly steps: readonly PlannedStep[];
+}
+
+interface Node extends Survey {
+  readonly name: string;
+  readonly hasDisk: boolean;
+}
+
+interface Situation {
+  readonly cluster: Cluster;
+  /** The nodes of the file that take part. */
+  readonly members: readonly Node[];
+  /** Removed from the file, and still set up. */
+  readonly leavers: readonly Node[];
+  readonly primary: Node | undefined;
+}
+
+/** A file system may leave so much of its device unused. */
+const SLACK = 32 * 1024 ** 2;
+
+function refuse(why: string): never {
+  throw new SetupError(`${why}\nNothing was changed.`);
+}
+const names = (nodes: readonly Node[]): string[] => nodes.map(({ name }) => name);
+const each = (nodes: readonly Node[], step: NodeStep): PlannedStep[] =>
+  nodes.map(({ name }) => ({ node: name, step }));
+const staysUp = ({ isUp, isMoved }: Node): boolean => isUp && isMoved !== true;
+
+function checkData({ cluster, members, leavers }: Situation): void {
+  const source = members.find(({ becomesSource }) => becomesSource);
+  const holders = members.filter(({ hasData }) => hasData);
+  if (source !== undefined && holders.length > 0)
+    refuse(
+      `--data-on ${source.name}: ${cluster.name} has its data already, on ${listed(names(holders))}. Name one of these.`,
+    );
+  const last = leavers.filter(({ isUpToDate }) => isUpToDate);
+  if (last.length > 0 && !members.some(({ isUpToDate }) => isUpToDate))
+    refuse(
+      `only ${listed(names(last))} can be seen to have UpToDate data. Wait until a node that stays has them.`,
+    );
+  const needed = Math.max(source?.room?.now ?? 0, ...members.map(({ deviceBytes = 0 }) => deviceBytes));
+  for (const { name, room } of members)
+    if (room !== undefined && room.now < needed)
+      refuse(
+        `the disk of ${name} is too small: it has room for ${room.now / 1024} KiB, and ${cluster.name} has ${needed / 1024} KiB.`,
+      );
+}
+
+function checkMembership({ cluster, members }: Situation): void {
+  const outside = members.filter(({ membership }) => membership === 'none');
+  if (outside.length > 0 && members.some(({ membership }) => membership === 'other'))
+    refuse(
+      `the Pacemaker cluster of ${cluster.name} lacks ${listed(names(outside))}. Add the node to the cluster first, or to the resource that it was made for.`,
+    );
+}
+
+/** The Primary keeps its quorum while votes are added, and while nodes and disks are away for their change. */
+function checkService({ cluster, members, leavers, primary }: Situation): void {
+  if (primary === undefined) return;
+  const needsQuorum = cluster.nodes.length + leavers.length > 2;
+  if (leavers.includes(primary) || (primary.isMoved === true && needsQuorum))
+    refuse(
+      `${primary.name} is Primary, and this change takes it away. Move the service to another node first.`,
+    );
+  const away = members.some(({ changesDisk }) => changesDisk) ? 1 : 0;
+  const isChanging =
+    away > 0 || leavers.length > 0 || members.some(({ isInstalled, isMoved }) => !isInstalled || isMoved);
+  if (!isChanging || !needsQuorum) return;
+  const staying = members.filter(staysUp);
+  const good = staying.filter(({ isUpToDate }) => isUpToDate).length - away;
+  const disks = diskfulNodes(cluster).length + leavers.filter(({ hasData }) => hasData).length;
+  const votes = cluster.nodes.length + leavers.length;
+  const hasQuorum = disks > 2 ? 2 * good > disks : good > 0 && 2 * staying.length > votes;
+  if (!hasQuorum)
+    refuse(
+      `${primary.name} would lose quorum: during this change only ${good} of ${disks} disks are UpToDate, and ${staying.length} of ${votes} nodes are up. Bring the others back first, or change one node at a time.`,
+    );
+}
+
+/** Running nodes learn of the change before a new or moved node appears; the Primary is the last of them. */
+function setUpSteps({ members, leavers }: Situation, leader: Node): PlannedStep[] {
+  const rank = (node: Node): number => (node === leader ? 2 : node.isPrimary ? 1 : 0);
+  const ordered = members.toSorted((a, b) => rank(a) - rank(b));
+  const [early, late] = [ordered.filter(staysUp), ordered.filter((node) => !staysUp(node))];
+  const waiting = (node: Node, peers: readonly Node[]): PlannedStep => ({
+    node: node.name,
+    step: 'await-peers',
+    peers: names(peers),
+  });
+  const oneAtATime = (node: Node): PlannedStep[] => [
+    ...each([node], 'set-up'),
+    ...(node.changesDisk === true
+      ? [
+          waiting(
+            node,
+            early.filter(({ isUpToDate }) => isUpToDate),
+          ),
+        ]
+      : []),
+  ];
+  return [
+    ...each([...leavers, ...members.filter(({ isMoved }) => isMoved)], 'leave'),
+    ...early.flatMap(oneAtATime),
+    ...each(late, 'set-up'),
+    ...ordered.map((node) => waiting(node, members)),
+    ...each(leavers, 'remove'),
+  ];
+}
+
+type Growth = Omit<ApplyPlan, 'leader'>;
+
+function fileSystemGrowth({ cluster, primary }: Situation, bytes: number, isResized: boolean): Growth {
+  const nothing = { lines: [], warnings: [], steps: [] };
+  const found = primary?.fileSystem;
+  if (primary === undefined || found === undefined)
+    return {
+      ...nothing,
+      warnings: isResized
+        ? [
+            `${cluster.name} is not mounted, so what is on it does not grow. Mount it and apply again, or grow it yourself.`,
+          ]
+        : [],
+    };
+  if (!isResized && found.bytes + SLACK > bytes) return nothing;
+  if (found.obstacle !== undefined) return { ...nothing, warnings: [`${primary.name}: ${found.obstacle}`] };
+  const text = `grow the file system (${found.kind}) on ${found.folder}`;
+  return { lines: [[primary.name, { text }]], warnings: [], steps: each([primary], 'grow-file-system') };
+}
+
+function growth(situation: Situation, leader: Node): Growth {
+  const { cluster, members, primary } = situation;
+  const disks = members.filter(({ hasDisk }) => hasDisk);
+  const now = Math.max(...members.map(({ deviceBytes = 0 }) => deviceBytes));
+  const possible = Math.min(...disks.map(({ room }) => room?.grown ?? 0));
+  if (!disks.some(({ hasData }) => hasData) || now === 0) return { lines: [], warnings: [], steps: [] };
+  if (possible <= now) return fileSystemGrowth(situation, now, false);
+  if (disks.length < diskfulNodes(cluster).length)
+    return {
+      lines: [],
+      steps: [],
+      warnings: [`${cluster.name} grows only when every node with a disk takes part.`],
+    };
+  const resizer = primary?.hasDisk === true ? primary : leader;
+  const rest = fileSystemGrowth(situation, possible, true);
+  return {
+    lines: [
+      [
+        resizer.name,
+        { text: `grow ${cluster.name} on all nodes from ${roughSize(now)} to ${roughSize(possible)}` },
+      ],
+      ...rest.lines,
+    ],
+    warnings: rest.warnings,
+    steps: [...each(disks, 'grow-file'), ...each([resizer], 'resize'), ...rest.steps],
+  };
+}
+
+function leaderOf({ cluster, members }: Situation): Node {
+  const disks = members.filter(({ hasDisk }) => hasDisk);
+  return (
+    disks.find(({ becomesSource }) => becomesSource) ??
+    disks.find(({ isPrimary }) => isPrimary) ??
+    disks.find(({ isUpToDate }) => isUpToDate) ??
+    disks.find(({ hasData }) => hasData) ??
+    disks[0] ??
+    refuse(`no node of ${cluster.name} with a disk takes part.`)
+  );
+}
+
+function firstUse({ cluster: { mount, manager }, members, primary }: Situation, leader: Node): PlanLines {
+  if (mount === undefined) return [];
+  const isNew = !members.some(({ hasData, becomesSource }) => hasData === true || becomesSource === true);
+  const texts = [
+    ...(isNew ? [`make an ext4 file system, with a copy of what is in ${mount}`] : []),
+    ...(manager === undefined && primary === undefined ? [`mount it on ${mount}`] : []),
+  ];
+  return texts.map((text) => [leader.name, { text }]);
+}
+
+/** `surveys`: of the nodes that take part, and of removed ones that have answered. */
+export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>): ApplyPlan {
+  const all = [...surveys].map(([name, survey]): Node => {
+    const hasDisk = diskfulNodes(cluster).some((node) => node.name === name);
+    return { ...survey, name, hasDisk };
+  });
+  const members = all.filter(({ name }) => cluster.nodes.some((node) => node.name === name));
+  const leavers = all.filter((node) => node.isInstalled && !members.includes(node));
+  const nodes = [...members, ...leavers];
+  const situation = { cluster, members, leavers, primary: nodes.find(({ isPrimary }) => isPrimary) };
+  for (const check of [checkData, checkMembership, checkService]) check(situation);
+  const leader = leaderOf(situation);
+  const grown = growth(situation, leader);
+  return {
+    leader: leader.name,
+    lines: [
+      ...nodes.flatMap(({ name, changes }) => changes.map((change) => [name, change] as const)),
+      ...firstUse(situation, leader),
+      ...grown.lines,
+    ],
+    warnings: [
+      ...nodes.flatMap(({ name, warnings }) => warnings.map((text) => `${name}: ${text}`)),
+      ...grown.warnings,
+    ],
+    steps: [...setUpSteps(situation, leader), ...grown.steps, ...each([leader], 'begin-use')],
+  };
+}

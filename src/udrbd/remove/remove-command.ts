@@ -1,0 +1,62 @@
+/** `udrbd remove`: undoes on all nodes what `join` has made. */
+import { Command } from 'commander';
+import { sameHost } from '../../config/host-names';
+import { say } from '../../lab/say';
+import { chosenNodes, confirmPlan, type PlanOptions, surveyAll, withPlanOptions } from '../apply/ask-all';
+import { type NodeRequest, type NodeStep } from '../apply/node-messages';
+import { tellNode } from '../apply/reach-node';
+import { listed } from '../cluster';
+import { fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
+
+interface RemoveOptions extends PlanOptions {
+  readonly deleteData?: boolean;
+  readonly here?: boolean;
+}
+
+async function remove(given: string, options: RemoveOptions): Promise<void> {
+  const { cluster, text } = readCluster(fileOrInstalled(given));
+  const { deleteData = false, here = false } = options;
+  const all = cluster.nodes.map(({ name }) => name);
+  const request = (node: string, step: NodeStep): Omit<NodeRequest, 'format'> => ({
+    node,
+    step,
+    text,
+    deleteData,
+  });
+  const chosen = here ? [thisNodeName()] : chosenNodes(cluster, all, options);
+  const surveys = [...(await surveyAll(chosen.map((node) => request(node, 'survey-removal'))))];
+  const lines = surveys.flatMap(([node, { changes }]) => changes.map((change) => [node, change] as const));
+  const warnings = surveys.flatMap(([node, survey]) =>
+    survey.warnings.map((warning) => `${node}: ${warning}`),
+  );
+  if (!(await confirmPlan(lines, warnings, options)) || lines.length === 0) return;
+
+  const present = surveys.filter(([, { isInstalled }]) => isInstalled);
+  // The Primary is the last to let go, so that no other node takes over.
+  const nodes = present
+    .toSorted(([, a], [, b]) => Number(a.isPrimary) - Number(b.isPrimary))
+    .map(([node]) => node);
+  const tell = (node: string, step: NodeStep): Promise<void> => tellNode(request(node, step), 'udrbd remove');
+  for (const node of nodes) {
+    await tell(node, here ? 'leave' : 'unmanage');
+    await tell(node, 'release');
+  }
+  // This node keeps the file to the end, for a repetition.
+  const isHere = (node: string): number => Number(sameHost(node, thisNodeName()));
+  for (const node of nodes.toSorted((a, b) => isHere(a) - isHere(b))) await tell(node, 'remove');
+  say(
+    1,
+    `${cluster.name} is removed from ${listed(nodes.toSorted())}.${deleteData ? '' : ' The data are kept.'}`,
+  );
+  const left = here ? [] : all.filter((node) => !chosen.includes(node));
+  if (left.length > 0) say(1, `Left out: ${listed(left)}. There, run 'udrbd remove --here ${cluster.name}'.`);
+}
+
+export function removeCommand(): Command {
+  const command = new Command('remove')
+    .description("undo on all nodes what 'apply' or 'join' has made, over ssh; the data are kept")
+    .argument('<resource>', 'the name of a resource that is installed here, or its file')
+    .option('--delete-data', 'also delete disk files, and wipe the signatures of block devices')
+    .option('--here', 'on this node only');
+  return withPlanOptions(command).action(remove);
+}

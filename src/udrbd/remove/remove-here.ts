@@ -1,0 +1,149 @@
+/** Takes a resource of `join` off this node. Each step can be repeated, and the resource file goes last. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { sameHost } from '../../config/host-names';
+import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
+import { runDirectoryPath } from '../../control/channel/run-directory';
+import { DiskState } from '../../control/contract/states';
+import { type Change, type Survey } from '../apply/node-messages';
+import { besides, type Cluster, type ClusterNode } from '../cluster';
+import { isFromInit } from '../join-notes';
+import { contentsOf, isInUse } from '../join/disk-contents';
+import { backgroundLog } from '../join/first-use';
+import { includeLine } from '../join/install-resource';
+import { hasUnits, mountsOf } from '../join/joining';
+import { membership, stopOwnCluster } from '../join/pacemaker';
+import { wipeData, wipeMetaData } from '../join/prepare-disk';
+import { ask, run } from '../join/programs';
+import { putFile, readIfThere, removeFiles } from '../join/put-file';
+import { resourceState } from '../join/resource-state';
+import { installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
+import { SetupError } from '../setup-error';
+import { resourceTarget } from '../systemd-names';
+import { deleteResources, dismantleCluster, otherResources, stopPromoter } from './undo-managers';
+
+interface Installed {
+  readonly file: string;
+  readonly cluster: Cluster;
+  /** Undefined if the file does not name this machine. */
+  readonly me: ClusterNode | undefined;
+}
+
+/** Undefined if this node does not have the resource; one of the same name and another secret is not it. */
+function installedAs({ name, secret }: Cluster): Installed | undefined {
+  const file = installedFile(name);
+  if (!fs.existsSync(file)) return undefined;
+  const { cluster, text } = readCluster(file);
+  if (cluster.name !== name || cluster.secret !== secret) return undefined;
+  if (!isFromInit(text)) throw new SetupError(`${file} was not written by 'udrbd init'. Use drbdadm for it.`);
+  return { file, cluster, me: cluster.nodes.find((node) => sameHost(node.name, thisNodeName())) };
+}
+
+const isNamedIn = ({ nodes }: Cluster): boolean => nodes.some(({ name }) => sameHost(name, thisNodeName()));
+
+function removalChanges({ file, cluster, me }: Installed, deleteData: boolean): Change[] {
+  const { name, manager, services } = cluster;
+  const folders = me === undefined ? [] : mountsOf(me).map(({ folder }) => folder);
+  const texts = [
+    ...(folders.length > 0 && services.length > 0
+      ? [`stop ${services.join(', ')}, and leave it disabled`]
+      : []),
+    ...folders.map((folder) => `unmount ${folder}`),
+    ...(manager === undefined ? [] : [`end fail-over by ${manager}`]),
+    `take ${name} down, and delete ${file} and what belongs to it`,
+  ];
+  const ofDisk = deleteData
+    ? { text: `erase ${me?.disk}`, destroysData: true }
+    : { text: `keep the data on ${me?.disk}` };
+  return [...texts.map((text) => ({ text })), ...(me?.disk === undefined ? [] : [ofDisk])];
+}
+
+/** Changes nothing. `wanted` may be a later revision, which no longer has this node. */
+export async function surveyRemoval(wanted: Cluster, deleteData: boolean): Promise<Survey> {
+  const installed = installedAs(wanted);
+  if (installed === undefined)
+    return { isInstalled: false, isUp: false, isPrimary: false, changes: [], warnings: [] };
+  const { file, cluster, me } = installed;
+  if (!isNamedIn(wanted) && cluster.revision > wanted.revision)
+    throw new SetupError(`${file} is newer (revision ${cluster.revision}) than this file`);
+  const others = otherResources(cluster);
+  if (!isNamedIn(wanted) && membership(cluster) === 'ours' && others.length > 0)
+    throw new SetupError(
+      `this node would leave the Pacemaker cluster: remove it from ${others.join(', ')} first`,
+    );
+  const state = await resourceState(cluster.name);
+  return {
+    isInstalled: true,
+    isUp: state !== undefined,
+    isPrimary: state?.isPrimary === true,
+    isUpToDate: state?.disk === DiskState.UpToDate,
+    hasData: me?.disk !== undefined,
+    changes: removalChanges(installed, deleteData),
+    warnings: [],
+  };
+}
+
+/** This node goes, or changes its address, and the others go on. */
+export function leave(wanted: Cluster): void {
+  const { cluster } = installedAs(wanted) ?? {};
+  if (cluster === undefined) return;
+  stopPromoter(cluster);
+  // In a cluster that is not this resource's, Pacemaker would bring it up again.
+  if (cluster.manager !== 'pacemaker' || stopOwnCluster(cluster)) run('drbdadm', 'down', cluster.name);
+}
+
+/** On all nodes at once, for Pacemaker. */
+export function unmanage(wanted: Cluster): void {
+  const { cluster } = installedAs(wanted) ?? {};
+  if (cluster === undefined) return;
+  stopPromoter(cluster);
+  deleteResources(cluster);
+}
+
+/** Fails, before any node has lost its files, if something still uses the device. */
+export async function release(wanted: Cluster): Promise<void> {
+  const { cluster, me } = installedAs(wanted) ?? {};
+  if (cluster === undefined || me === undefined) return;
+  for (const { folder } of mountsOf(me).toReversed()) run('umount', folder);
+  if ((await resourceState(cluster.name))?.isPrimary === true) run('drbdadm', 'secondary', cluster.name);
+}
+
+function erase(disk: string): void {
+  const contents = contentsOf(disk);
+  if (contents === undefined) return;
+  if (isInUse(disk, contents)) throw new SetupError(`${disk} is in use: mounted, or below another device`);
+  if (contents.isFile) return run('rm', disk);
+  wipeMetaData(disk, contents);
+  wipeData(disk, contents);
+}
+
+function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
+  removeFiles(
+    ...(tls === undefined ? [] : [tls.authority, tls.certificate, tls.key]),
+    ...['.crm', '.corosync.conf', '.toml', '.mkfs-begun'].map((suffix) => besides(file, suffix)),
+    ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
+    backgroundLog(name),
+  );
+  const main = mainConfigFile();
+  const [before, line] = [
+    readIfThere(main)?.toString('latin1'),
+    Buffer.from(includeLine(main, file)).toString('latin1'),
+  ];
+  if (before?.includes(line) === true)
+    putFile(main, Buffer.from(before.replace(line, ''), 'latin1'), fs.statSync(main).mode & 0o777);
+  removeFiles(path.resolve(file));
+}
+
+export function removeHere(wanted: Cluster, deleteData: boolean): void {
+  const installed = installedAs(wanted);
+  if (installed === undefined) return;
+  const { cluster, me } = installed;
+  dismantleCluster(cluster, !isNamedIn(wanted));
+  const unit = resourceTarget(cluster.name);
+  if (hasUnits() && ask('systemctl', 'is-enabled', unit) === 'enabled') run('systemctl', 'disable', unit);
+  if (hasUnits() && ask('systemctl', 'is-active', unit) !== undefined)
+    run('systemctl', 'stop', unit, unit.replace(/target$/, 'service'));
+  run('drbdsetup', 'down', cluster.name);
+  if (deleteData && me?.disk !== undefined) erase(me.disk);
+  uninstall(installed);
+}

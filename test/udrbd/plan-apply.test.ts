@@ -1,0 +1,101 @@
+import { type Survey } from '../../src/udrbd/apply/node-messages';
+import { planApply } from '../../src/udrbd/apply/plan-apply';
+import { changedCluster, newCluster, onSameNodes } from '../../src/udrbd/init/plan-cluster';
+import { checkReactorVersion } from '../../src/udrbd/join/reactor';
+import { sparseWarning } from '../../src/udrbd/sparse-files';
+
+const nothing = { node: [], tiebreaker: [], disk: [], service: [], remove: [] };
+const numbers = { minor: 0, port: 7789 };
+const node = ['a=192.0.2.1', 'b=192.0.2.2', 'c=192.0.2.3'];
+const three = newCluster({ ...nothing, name: 'r0', node, disk: ['/d'] }, numbers, '/etc');
+const four = changedCluster({ ...nothing, node: ['d=192.0.2.4'] }, three);
+
+const GIB = 2 ** 30;
+const fresh: Survey = {
+  isInstalled: false,
+  isUp: false,
+  isPrimary: false,
+  changes: [],
+  warnings: [],
+  room: { now: GIB, grown: GIB },
+};
+const good: Survey = {
+  ...fresh,
+  isInstalled: true,
+  isUp: true,
+  isUpToDate: true,
+  hasData: true,
+  deviceBytes: GIB,
+};
+const primary = { ...good, isPrimary: true };
+
+const order = (cluster: typeof three, surveys: Record<string, Survey>): string =>
+  planApply(cluster, new Map(Object.entries(surveys)))
+    .steps.map((one) => `${one.step} ${one.node}`)
+    .join(', ');
+
+test('running nodes come before a new one, and the Primary is the last of them', () =>
+  expect(order(four, { a: primary, b: good, c: good, d: fresh })).toMatch(
+    /^set-up b, set-up c, set-up a, set-up d, /,
+  ));
+
+test('a disk is replaced only when the one before it is in sync', () => {
+  const replaced = { ...good, changesDisk: true };
+  expect(order(three, { a: primary, b: replaced, c: replaced })).toMatch(
+    /^set-up b, await-peers b, set-up c, await-peers c, /,
+  );
+});
+
+test.each<[string, typeof three, Record<string, Survey>, RegExp]>([
+  ['a fourth node while one is off', four, { a: primary, b: good, d: fresh }, /would lose quorum/],
+  [
+    'another disk while a node is off',
+    three,
+    { a: primary, b: { ...good, changesDisk: true } },
+    /would lose quorum/,
+  ],
+  ['the removal of the Primary', three, { a: good, b: good, c: good, d: primary }, /Move the service/],
+  [
+    'a new address of the Primary',
+    three,
+    { a: { ...primary, isMoved: true }, b: good, c: good },
+    /Move the service/,
+  ],
+  [
+    'a second source of data',
+    three,
+    { a: good, b: good, c: { ...fresh, becomesSource: true } },
+    /has its data already/,
+  ],
+  [
+    'a small disk',
+    four,
+    { a: good, b: good, c: good, d: { ...fresh, room: { now: 1024, grown: 1024 } } },
+    /d is too small/,
+  ],
+])('%s is refused', (_, cluster, surveys, message) => expect(() => order(cluster, surveys)).toThrow(message));
+
+test('init --from corrects an address, replaces a disk, and lends the nodes to another resource', () => {
+  const { nodes } = changedCluster({ ...nothing, node: ['b=192.0.2.9'], disk: ['c=/e'] }, three);
+  expect(nodes.map(({ id, address, disk }) => `${id} ${address} ${disk}`)).toEqual([
+    '0 192.0.2.1 /d',
+    '1 192.0.2.9 /d',
+    '2 192.0.2.3 /e',
+  ]);
+  expect(() => changedCluster({ ...nothing, tiebreaker: ['b=192.0.2.2'] }, three)).toThrow('gain or lose');
+  expect(onSameNodes({ ...nothing, name: 'r1' }, three).node).toEqual(node);
+});
+
+test('drbd-reactor has to be 1.11 or newer', () => {
+  for (const version of ['1.11.0', '1.12.0-rc.1', '2.0.0']) checkReactorVersion(`drbd-reactor ${version}`);
+  for (const version of ['1.9.0', '0.12.0', ''])
+    expect(() => checkReactorVersion(`drbd-reactor ${version}`)).toThrow('1.11');
+});
+
+test('a sparse file that is larger than its file system is warned of', () => {
+  expect(sparseWarning(`${__dirname}/no/such.img`, 2 ** 50)).toContain('can grow by');
+  expect([sparseWarning(`${__dirname}/such.img`, 4096), sparseWarning('/dev/none', 2 ** 50)]).toEqual([
+    undefined,
+    undefined,
+  ]);
+});
