@@ -211,8 +211,8 @@ test('differences that verify has found', async () => {
   fs.closeSync(disk);
   await drbdadm(0, 'verify', 'r1');
   await untilWhy(0, 'r1', /differs from beta.*4 KiB are out of sync with beta/);
-  await drbdadm(0, 'disconnect', 'r1:beta');
-  await drbdadm(0, 'connect', 'r1:beta');
+  expect(await why(0, 'r1')).toContain('$ drbdadm invalidate --reset-bitmap=no r1:alpha/0');
+  await drbdadm(1, 'invalidate', '--reset-bitmap=no', 'r1:alpha/0');
   await untilWhy(0, 'r1', WELL);
 });
 
