@@ -1,5 +1,5 @@
 # Alerts for Prometheus: put this file where rule_files of prometheus.yml finds it. The label "name" is the resource,
-# "instance" the host. All but the first work with drbd-reactor's exporter, too.
+# "instance" the host. Those without udrbd_ in their expression work with drbd-reactor's exporter, too.
 groups:
   - name: drbd
     rules:
@@ -15,7 +15,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: quorum lost'
-          description: 'Too few hosts are connected: I/O waits or ends in errors.'
+          description: "I/O waits or ends in errors. 'drbdadm why {{ $labels.name }}' says which hosts or disks are missing."
       - alert: DrbdDiskFailed
         expr: drbd_device_unintentionaldiskless == 1 or drbd_device_state{drbd_device_state="Failed"} == 1
         for: 1m
@@ -23,6 +23,29 @@ groups:
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: no disk'
           description: 'The disk of volume {{ $labels.volume }} failed or was detached. Data are served by peers alone.'
+      - alert: DrbdIoHangs
+        expr: udrbd_resource_problem{problem=~"disk-hangs|peer-hangs"} == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: I/O hangs'
+          description: "The disk or a peer does not complete requests. 'drbdadm why --cluster {{ $labels.name }}' says which."
+      - alert: DrbdSpaceLow
+        expr: udrbd_resource_problem{problem="low-space"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: little space left for the disk'
+          description: 'The disk is a sparse file, and its file system has less than 10 % free. The disk fails when it is full.'
+      - alert: DrbdSpaceRunsOut
+        expr: >-
+          predict_linear(udrbd_device_filesystem_free_bytes[1h], 4 * 3600) < 0
+          and udrbd_device_filesystem_free_bytes < udrbd_device_filesystem_promised_bytes
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: no space for the disk within 4 hours'
+          description: 'The disk of volume {{ $labels.volume }} is a sparse file, and its file system fills up. The disk fails when it is full.'
       - alert: DrbdPeerGone
         expr: drbd_connection_state{drbd_connection_state="Connected"} == 0
         for: 5m

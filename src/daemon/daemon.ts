@@ -124,6 +124,7 @@ export class Daemon {
         },
         facts: (resource) => host.facts(resource),
         openers: () => host.openers(),
+        fileSpace: () => ports.files.space(),
         // Events that nobody reads are not made.
         onFollowed: (followed) => {
           stopPublishing?.();

@@ -19,11 +19,13 @@ export function enginePorts(
   wrapDisks: (disks: Disks) => Disks,
   namespaceOf: NamespaceOf,
   runDirectory: string,
-): EnginePorts & { readonly helpers: UsermodeHelpers } {
+): EnginePorts & { readonly helpers: UsermodeHelpers; readonly files: FileDisks } {
+  const files = new FileDisks(queue, log, readDiskIo(process.env));
   return {
+    files,
     scheduler: queue,
     random: new SecureRandom(),
-    disks: wrapDisks(new FileDisks(queue, log, readDiskIo(process.env))),
+    disks: wrapDisks(files),
     network: new TcpNetwork(queue, namespaceOf, { pageSocket: pageSocketPath(runDirectory), log }),
     digests: new NodeDigests(),
     helpers: new UsermodeHelpers(queue, helper),

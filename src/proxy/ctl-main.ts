@@ -1,5 +1,6 @@
 /** The program drbd-proxy-ctl. */
 import readline from 'node:readline';
+import { Readable } from 'node:stream';
 import tty from 'node:tty';
 import { ControlError } from '../control/channel/control-error';
 import { runDirectoryPath } from '../control/channel/run-directory';
@@ -8,6 +9,7 @@ import { ask, startAndAsk } from './control/client';
 import { COMMAND_HELP } from './control/help';
 import { RELEASE, type Reply } from './control/places';
 import { ProxyError } from '../control/proxy-settings/proxy-error';
+import { scriptText } from './control/script-text';
 
 const HELP = `Usage: drbd-proxy-ctl COMMAND
        drbd-proxy-ctl -c 'COMMAND' [-c 'COMMAND'...]
@@ -21,6 +23,8 @@ const print = (descriptor: number, text: string): void => writeOutput(descriptor
 
 async function replyTo(command: string): Promise<Reply> {
   if (command === 'help') return { output: COMMAND_HELP };
+  if (/[^\P{Cc}\t\r\n]/u.test(command))
+    return { error: 'A command contains control characters. Save the script as plain text in UTF-8.' };
   const directory = runDirectoryPath(process.env);
   try {
     const reply = await ask(directory, command);
@@ -49,7 +53,7 @@ async function run(command: string): Promise<boolean> {
 async function runInput(): Promise<void> {
   const isTyped = tty.isatty(0);
   const lines = readline.createInterface({
-    input: process.stdin,
+    input: isTyped ? process.stdin : Readable.from(scriptText(process.stdin)),
     ...(isTyped && { output: process.stdout }),
   });
   if (isTyped) lines.prompt();

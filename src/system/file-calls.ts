@@ -15,6 +15,9 @@ const fadvise = cFunction<[number, number, number, number]>(
 const pwritev2 = cFunction<[number, ArrayBufferView, number, number, number]>(
   () => `long ${withLargeOffsets('pwritev2', 'pwritev64v2')}(int, void *, int, int64_t, int)`,
 );
+const fstatvfs = cFunction<[number, ArrayBufferView]>(
+  () => `int ${withLargeOffsets('fstatvfs')}(int, void *)`,
+);
 const ioctl = cFunction<[number, number, ArrayBufferView]>('int ioctl(int, unsigned long, void *)');
 const fcntl = cFunction<[number, number, number]>('int fcntl(int, int, long)');
 const statx = cFunction<[number, string, number, number, ArrayBufferView]>(
@@ -67,6 +70,17 @@ export async function directAlignmentOf(fd: number): Promise<number | undefined>
   const answer = new Uint32Array(64);
   const result = await statx.onThread(fd, '', AT_EMPTY_PATH, STATX_DIOALIGN, answer);
   return result < 0 || ((answer[0] ?? 0) & STATX_DIOALIGN) === 0 ? undefined : answer[39];
+}
+
+/** Bytes of the file system that holds the file; `free` leaves out what is reserved for root. */
+export async function fileSystemSpaceOf(fd: number): Promise<{ free: number; total: number } | undefined> {
+  const answer = Buffer.alloc(256);
+  if ((await fstatvfs.onThread(fd, answer)) < 0) return undefined;
+  // Two longs, of which the second is the unit, and then counts of 64 bits: all blocks, free ones, available ones.
+  const long = processor().pointerBytes;
+  const bytes = (index: number): number =>
+    Number(answer.readBigUInt64LE(2 * long + 8 * index)) * answer.readUInt32LE(long);
+  return { free: bytes(2), total: bytes(0) };
 }
 
 /** Sets or clears a flag of open(2), such as O_DIRECT. Never waits. */

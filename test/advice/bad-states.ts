@@ -14,16 +14,26 @@ export interface Write {
 function layoutOf(random: RandomStream): Layout {
   const hosts = random.between(2, 4);
   const quorum = hosts > 2 && random.chance(0.6);
+  const fencing = random.chance(0.3) && random.pick(['resource-only', 'resource-and-stonith'] as const);
   return {
     hosts,
     disks: hosts > 2 && random.chance(0.4) ? hosts - 1 : hosts,
     volumes: random.chance(0.2) ? [0, 1] : [0],
     resource: {
-      'auto-promote': false,
+      // Only with auto-promote can a Secondary be read.
+      'auto-promote': random.chance(0.5),
       'on-no-data-accessible': random.pick(['io-error', 'suspend-io'] as const),
       ...(quorum && { quorum: 'majority', 'on-no-quorum': random.pick(['io-error', 'suspend-io'] as const) }),
     },
-    net: { 'ping-int': 2, 'connect-int': 2 },
+    net: {
+      'ping-int': 2,
+      'connect-int': 2,
+      'ko-count': random.pick([0, 2, 7]),
+      ...(fencing && { fencing }),
+      ...(random.chance(0.2) && { 'allow-two-primaries': true }),
+    },
+    // The handler fails, or takes a peer that it cannot reach for dead.
+    fenceExitCode: random.pick([1, 5]),
   };
 }
 
@@ -52,6 +62,7 @@ export class TroubledCluster {
     for (const node of this.nodes) this.start(node);
     this.world.run(5000);
     for (const line of ['new-current-uuid', 'primary']) type(this.node('alpha'), `drbdadm ${line} r0`);
+    if (this.layout.net['allow-two-primaries'] === true) this.type(this.node('beta'), 'drbdadm primary r0');
     this.write();
     if (!this.isHealthy(this.nodes)) throw new Error(`seed ${seed} does not come up`);
   }
@@ -99,6 +110,7 @@ export class TroubledCluster {
   }
 
   mendDisks(node: SimulatedNode): void {
+    node.diskTrouble.kind = undefined;
     for (const volume of node.diskVolumes)
       Object.assign(node.machine.faults(diskPath(volume)), { writeError: 0, readError: 0 });
   }
@@ -149,6 +161,10 @@ export class TroubledCluster {
           this.nodes.forEach((other) => one !== other && this.link(one, other, 'heal')),
         ),
       'has failing disks': failDisk,
+      'has disks that hang': () => (node.diskTrouble.kind = 'hangs'),
+      'has disks that are full': () => (node.diskTrouble.kind = 'full'),
+      'is read by a program': () => node.startReader(),
+      'is read by a program while it is disconnected': () => (command('disconnect r0')(), node.startReader()),
       'has its disks repaired': () => (this.mendDisks(node), command('attach r0')()),
       'gets new disks': () => {
         if (

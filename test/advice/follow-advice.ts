@@ -1,7 +1,9 @@
 /** An administrator who reads nothing but the text of `drbdadm why --cluster`, and does what it says. */
+import { Role } from '../../src/control/contract/states';
 import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
 import { generationOf } from '../../src/control/diagnosis/cluster/generations';
 import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
+import { Weight } from '../../src/control/diagnosis/finding';
 import { clusterText } from '../../src/drbdadm/why/cluster-text';
 import { TroubledCluster, type Write } from './bad-states';
 import { RESOURCE, type SimulatedNode } from './simulated-node';
@@ -29,6 +31,24 @@ export interface Outcome {
   readonly rounds: number;
   /** Flushed writes that the advice gave up, saying so. */
   readonly givenUp: number;
+}
+
+function mustComplain(node: SimulatedNode, about: string): void {
+  if (diagnoseHost(node.state).every(({ weight }) => weight === Weight.Note))
+    throw new Error(`why sees no problem on ${node.name}, where a write ${about}`);
+}
+
+function settle(cluster: TroubledCluster): void {
+  cluster.world.run(SETTLE);
+  for (const node of cluster.nodes) if (node.waiting.size > 0) mustComplain(node, 'hangs');
+}
+
+/** One more write on each Primary, which meets the faults that are there now. */
+function probe(cluster: TroubledCluster): void {
+  const before = cluster.nodes.map(({ failedWrites }) => failedWrites);
+  cluster.write();
+  for (const node of cluster.nodes)
+    if (node.failedWrites !== before[node.nodeId]) mustComplain(node, 'fails');
 }
 
 class Administrator {
@@ -71,12 +91,14 @@ class Administrator {
 
   private prepare(node: SimulatedNode, first: string): void {
     const { cluster } = this;
-    const unreached = /^repair the network.* does not reach (\w+)/.exec(first)?.[1];
+    const unreached = /^(?:repair the network|remove the reason).* does not reach (\w+)/.exec(first)?.[1];
     if (unreached !== undefined) cluster.link(node, cluster.node(unreached), 'heal');
-    else if (/^repair (or replace )?the disk/.test(first)) cluster.mendDisks(node);
+    else if (/^repair (or replace )?the disk|^free space/.test(first)) cluster.mendDisks(node);
     else if (/^start \w+, or make it reachable/.test(first)) node.boot();
     else if (first.startsWith('stop ')) node.stopPrograms();
-    else if (!/^$|^make protocol the same|^make sure that all disks are empty/.test(first))
+    else if (
+      !/^$|^make protocol the same|^make sure that (all disks are empty|\w+ is switched off)/.test(first)
+    )
       throw new Error(`nobody can: ${first}`);
   }
 
@@ -97,6 +119,25 @@ class Administrator {
     }
   }
 
+  /** When no step is left a host can be Primary, and its writes complete. */
+  private useIt(): void {
+    const { cluster, nodes } = this;
+    // A fault that no request has met yet is nothing that why could know of.
+    nodes.forEach((one) => cluster.mendDisks(one));
+    const secondaries = nodes.filter(({ snapshot }) => snapshot?.info.role !== Role.Primary);
+    secondaries.forEach((one) => one.stopPrograms());
+    const node = secondaries.length === nodes.length ? nodes.find(({ hasDisk }) => hasDisk) : undefined;
+    if (node !== undefined && cluster.type(node, 'drbdadm primary r0') !== 0)
+      throw new Error('no step is advised, and no host can be promoted');
+    const failed = (): number => nodes.reduce((sum, one) => sum + one.failedWrites, 0);
+    const before = failed();
+    cluster.write();
+    cluster.world.run(1000);
+    if (failed() > before) throw new Error('no step is advised, and a write fails');
+    if (nodes.some(({ waiting }) => waiting.size > 0))
+      throw new Error('no step is advised, and a write hangs');
+  }
+
   repair(): Outcome {
     const { cluster, nodes } = this;
     const state = nodes
@@ -115,13 +156,16 @@ class Administrator {
     const hadOnePrimary = !cluster.story.some((line) => /drbdadm primary (--force )?r0$/.test(line));
     const before = cluster.flushed.length;
     if (!nodes.some(({ machine }) => machine.alive)) nodes[0]?.boot();
-    let rounds = 0;
+    const plans: string[] = [];
     for (let steps = stepsIn(this.read()); steps.length > 0; steps = stepsIn(this.read())) {
-      if (++rounds > ROUNDS) throw new Error(`not healthy after ${ROUNDS} plans`);
+      const plan = JSON.stringify(steps);
+      if (plans.at(-1) === plan) throw new Error('the same plan is printed twice');
+      if (plans.push(plan) > ROUNDS) throw new Error(`not healthy after ${ROUNDS} plans`);
       this.follow(steps);
-      cluster.world.run(SETTLE);
+      settle(cluster);
     }
     if (!cluster.isHealthy(nodes)) throw new Error('no step is advised, and the cluster is not healthy');
+    this.useIt();
     const missing = [...saved, ...cluster.flushed.slice(before)].filter((write) =>
       nodes.some((node) => node.hasDisk && !cluster.holds(node, write)),
     );
@@ -130,7 +174,7 @@ class Administrator {
       throw new Error(`flushed writes are lost unannounced: ${JSON.stringify(unannounced)}`);
     if (hadOnePrimary && missing.length > 0)
       throw new Error('flushed writes were given up, and there was no conflict');
-    return { state, rounds, givenUp: missing.length };
+    return { state, rounds: plans.length, givenUp: missing.length };
   }
 }
 
@@ -139,7 +183,8 @@ export function followAdvice(seed: number): Outcome {
   const cluster = new TroubledCluster(seed);
   try {
     cluster.makeTrouble();
-    cluster.world.run(SETTLE);
+    probe(cluster);
+    settle(cluster);
     return new Administrator(cluster).repair();
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);

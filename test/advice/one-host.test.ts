@@ -140,13 +140,9 @@ test("a refused 'down' names the program that has the device open, until it has 
   const cluster = clusterOf(2);
   const alpha = cluster.node('alpha');
   expect(cluster.type(alpha, 'drbdadm down r0')).not.toBe(0);
-  const state = (): HostState => ({
-    ...alpha.state,
-    openers: alpha.state.openers?.map((one) => ({ ...one, since: 0 })),
-  });
-  expect(said(state())).toMatch(/'down' was refused.*held open by writer \(pid 1\)/s);
+  expect(said(alpha.state)).toMatch(/'down' was refused.*held open by writer \(pid 1\)/s);
   alpha.stopPrograms();
-  expect(diagnoseHost(state())).toEqual([]);
+  expect(diagnoseHost(alpha.state)).toEqual([]);
 });
 
 test.each([

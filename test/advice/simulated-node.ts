@@ -10,7 +10,7 @@ import { createHost } from '../../src/engine/create-host';
 import { type Host } from '../../src/engine/host';
 import { INDEX_INTERNAL } from '../../src/metadata/layout';
 import { DeviceFlag } from '../../src/metadata/superblock-flags';
-import { type NetOptions, type ResourceOptions } from '../../src/options/option-values';
+import { type DiskOptions, type NetOptions, type ResourceOptions } from '../../src/options/option-values';
 import {
   createMetadata,
   diskSizeFor,
@@ -19,6 +19,7 @@ import {
 } from '../../src/simulation/metadata-tool';
 import { type SimulatedHost } from '../../src/simulation/world/simulated-host';
 import { type World } from '../../src/simulation/world/world';
+import { type DiskTrouble, troubledDisks } from './troubled-disks';
 
 export const RESOURCE = 'r0';
 export const BLOCK = 4096;
@@ -32,6 +33,9 @@ export interface Layout {
   readonly volumes: readonly number[];
   readonly resource: ResourceOptions;
   readonly net: NetOptions;
+  readonly disk?: DiskOptions;
+  /** Of the fence-peer handler. */
+  readonly fenceExitCode?: number;
 }
 
 export const diskPath = (volume: number): string => `/dev/disk${volume}`;
@@ -43,6 +47,11 @@ export class SimulatedNode {
   readonly hasDisk: boolean;
   /** By volume. */
   readonly openers = new Map<number, Opener>();
+  readonly diskTrouble: DiskTrouble = { kind: undefined };
+  /** Writes of this host's program that have not been flushed yet. */
+  readonly waiting = new Set<number>();
+  failedWrites = 0;
+  private readers: Opener[] = [];
   private readonly devices = new Map<number, ExportedDevice>();
   private engine: Host | undefined;
   private journal = new Journal();
@@ -55,7 +64,9 @@ export class SimulatedNode {
     this.name = NAMES[nodeId] ?? '';
     this.hasDisk = nodeId < layout.disks;
     this.machine = world.addHost(this.name, [addressOf(nodeId)]);
-    this.machine.onStopped = () => this.openers.clear();
+    this.machine.onStopped = () => this.forgetPrograms();
+    this.machine.helperScript = ({ command }) =>
+      command === 'fence-peer' ? { exitCode: layout.fenceExitCode ?? 1, takes: 5 } : undefined;
     for (const volume of this.diskVolumes) {
       this.machine.addDisk(diskPath(volume), diskSizeFor((BLOCKS * BLOCK) / 512, layout.hosts - 1));
       createMetadata(this.disk(volume), layout.hosts - 1);
@@ -74,11 +85,15 @@ export class SimulatedNode {
     return this.machine.alive ? this.engine?.snapshots(RESOURCE)[0] : undefined;
   }
 
+  private get wallClock(): number {
+    return this.engine?.ports.scheduler.wallClock() ?? 0;
+  }
+
   /** The machine and its daemon; the resource is not up yet. */
   boot(): void {
     if (this.machine.alive) return;
     const ports = this.machine.start();
-    const journal = (this.journal = new Journal(() => Math.round(this.world.now())));
+    const journal = (this.journal = new Journal(() => ports.scheduler.wallClock()));
     const write: typeof ports.log.write = (level, line) => {
       ports.log.write(level, line);
       journal.addLine(level, line);
@@ -88,8 +103,13 @@ export class SimulatedNode {
       onDeviceResized: () => undefined,
       onDeviceGone: () => undefined,
     };
+    const disks = troubledDisks(ports.disks, this.diskTrouble, ports.scheduler);
     this.machine.input(
-      () => (this.engine = createHost({ ...ports, log: { write } }, { nodeName: this.name, exportListener })),
+      () =>
+        (this.engine = createHost(
+          { ...ports, disks, log: { write } },
+          { nodeName: this.name, exportListener },
+        )),
     );
   }
 
@@ -97,7 +117,7 @@ export class SimulatedNode {
   ask(request: ControlRequest): number {
     const { engine, journal, world } = this;
     if (engine === undefined || !this.machine.alive) return NaN;
-    const asked = Math.round(world.now());
+    const asked = this.wallClock;
     let reply: ControlReply | undefined;
     const answer = (given: ControlReply): void => journal.addRequest(request, (reply = given), asked);
     this.machine.input(() => handleRequest(engine, request, answer));
@@ -107,13 +127,20 @@ export class SimulatedNode {
 
   /** A write and a flush, by a program that keeps the device open. */
   write(volume: number, block: number, bytes: Uint8Array, onFlushed: () => void): void {
-    const submit = (opener: Opener): void =>
+    const end = (error: number): void => {
+      if (!this.waiting.delete(block)) return;
+      if (error === 0) onFlushed();
+      else this.failedWrites++;
+    };
+    const submit = (opener: Opener): void => {
+      this.waiting.add(block);
       opener.write(block * BLOCK, bytes, false, {
-        onIoDone: (failed) => {
-          if (failed === 0 && this.openers.get(volume) === opener)
-            opener.flush({ onIoDone: (error) => void (error === 0 && onFlushed()) });
+        onIoDone: (error) => {
+          if (error === 0 && this.openers.get(volume) === opener) opener.flush({ onIoDone: end });
+          else end(error);
         },
       });
+    };
     const onOpened = (opener: Opener): void => {
       if (this.openers.has(volume)) return opener.close();
       this.openers.set(volume, opener);
@@ -129,9 +156,26 @@ export class SimulatedNode {
     });
     this.world.run(20);
   }
-  stopPrograms(): void {
-    const openers = [...this.openers.values()];
+  /** A program that opens the device for reading, and keeps it open. */
+  startReader(volume = 0): void {
+    if (this.snapshot === undefined) return;
+    const waiter = {
+      onOpened: (opener: Opener) => void this.readers.push(opener),
+      onOpenFailed: () => undefined,
+    };
+    this.machine.input(() =>
+      this.devices.get(volume)?.open({ command: 'reader', pid: 2 }, false, true, waiter),
+    );
+    this.world.run(20);
+  }
+  private forgetPrograms(): void {
     this.openers.clear();
+    this.waiting.clear();
+    this.readers = [];
+  }
+  stopPrograms(): void {
+    const openers = [...this.openers.values(), ...this.readers];
+    this.forgetPrograms();
     if (this.machine.alive) this.machine.input(() => openers.forEach((opener) => opener.close()));
     this.world.run(20);
   }
@@ -164,6 +208,7 @@ export class SimulatedNode {
       events: this.journal.of(RESOURCE, layout.volumes),
       facts: this.engine?.facts(RESOURCE)[0],
       openers: this.engine?.openers(),
+      at: this.wallClock,
       configured: { nodeId, hosts, peers: hosts.filter((host) => host.nodeId !== nodeId), volumes },
     };
   }

@@ -27,7 +27,7 @@ function attach(node: SimulatedNode, volume: number): number {
     backingDevice: path,
     metaDevice: path,
     metaIndex: MetaIndex.FlexInternal,
-    options: {},
+    options: node.layout.disk ?? {},
   });
 }
 

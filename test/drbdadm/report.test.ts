@@ -117,3 +117,24 @@ test.each([
   fs.writeFileSync(file, bytes);
   expect(await whyFrom([file])).toMatch(wanted);
 });
+
+test.each(['status.json', 'show.json'])(
+  'a %s that would fill the heap is refused in a sentence',
+  async (name) => {
+    const text = '['.repeat(24e6);
+    const file = path.join(directory, 'large.tar.gz');
+    const about = JSON.stringify({ host: 'a', written: 1, booted: 1 });
+    fs.writeFileSync(
+      file,
+      packArchive(
+        new Map([
+          ['report.json', about],
+          ['status.json', '[]'],
+          [name, text],
+        ]),
+        0,
+      ),
+    );
+    expect(await whyFrom([file])).toContain(`its ${name} is too large for the memory of this process`);
+  },
+);

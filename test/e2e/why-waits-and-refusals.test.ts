@@ -213,9 +213,5 @@ test('a promotion that fencing forbids; after a power cut, whole data of which n
   );
   await drbdadm(0, 'up', 'fenced', 'first');
   await untilWhy(1, 'first', WELL);
-  await untilWhy(
-    1,
-    'fenced',
-    /Need access to UpToDate data\. The disk is UpToDate now\..*\$ drbdadm primary fenced tries again/,
-  );
+  await untilWhy(1, 'fenced', WELL);
 });

@@ -189,7 +189,7 @@ test('a new disk that is too small is named with both sizes', async () => {
   await drbdadm(2, 'up', 'r0');
   await untilWhy(
     0,
-    /disk of gamma is too small: it has room for 15\d+ KiB, and the device's size is 16\d+ KiB.*First make the disk of gamma larger/,
+    /First make the disk of gamma larger.*disk of gamma is too small: it has room for 15\d+ KiB, and the device's size is 16\d+ KiB/,
     '--cluster',
   );
 });

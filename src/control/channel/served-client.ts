@@ -11,6 +11,7 @@ import { type DeviceOpener } from '../contract/openers';
 import { isSuccess } from '../contract/codes';
 import { type ControlReply, type ControlRequest } from '../contract/requests';
 import { type ResourceSnapshot } from '../contract/snapshot';
+import { type FileSpace } from '../diagnosis/disk-space';
 import { ControlError } from './control-error';
 import { type Journal } from './journal';
 import { LineReader } from './line-reader';
@@ -25,6 +26,8 @@ export interface ControlServerCallbacks {
   snapshots(scope?: DumpScope): Iterable<ResourceSnapshot>;
   facts?(resource?: string): readonly ResourceFacts[];
   openers?(): readonly DeviceOpener[];
+  /** Of all attached disks that are files. */
+  fileSpace?(): Promise<readonly FileSpace[]>;
   /** Somebody wants events from now on, or nobody any more: then none need be published. */
   onFollowed?(followed: boolean): void;
   /** What is about to be sent waits for this: who has an answer finds its lines in the log. */

@@ -67,9 +67,9 @@ export class ControlServer {
     return control;
   }
 
-  private async serveMetrics(place: MetricsPlace, { snapshots }: ControlServerCallbacks): Promise<void> {
+  private async serveMetrics(place: MetricsPlace, callbacks: ControlServerCallbacks): Promise<void> {
     const { MetricsServer } = await import('../metrics/metrics-server');
-    this.metrics = new MetricsServer({ ...this.options, snapshots }, place);
+    this.metrics = new MetricsServer({ ...this.options, ...callbacks }, place);
   }
 
   /** Sends an event to every reader. */

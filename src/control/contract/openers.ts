@@ -9,3 +9,9 @@ export interface DeviceOpener {
   /** Milliseconds since 1970. */
   readonly since: number;
 }
+
+export function byResource(openers: readonly DeviceOpener[]): ReadonlyMap<string, readonly DeviceOpener[]> {
+  const groups = new Map<string, DeviceOpener[]>();
+  for (const opener of openers) groups.set(opener.resource, [...(groups.get(opener.resource) ?? []), opener]);
+  return groups;
+}

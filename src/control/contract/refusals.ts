@@ -28,6 +28,8 @@ export const connectionRefusals = {
   'not-exposed-data': { volume: 'number' },
   'peer-lacks-writes': { volume: 'number' },
   'two-primaries': {},
+  /** A program reads the device on this Secondary, and the other side has a Primary. */
+  'held-open': {},
   'dry-run': {},
   'peer-fault': { text: 'text' },
   'state-refused': { code: 'number' },
@@ -40,9 +42,15 @@ export const connectionRefusals = {
 
 export const deviceRefusals = {
   'disk-error': { place: 'text' },
+  /** `paths`: the disk, or with external meta-data the two that it may be. */
+  'disk-full': { paths: 'text' },
+  /** The disk was given up, because a request had waited for so long. */
+  'disk-timeout': { milliseconds: 'number' },
   'attach-refused': { code: 'number', text: 'text' },
   /** `absent`: a node with a disk was not reached, so its size is not known. */
   'resize-limited': { size: 'number', possible: 'number', absent: 'flag' },
+  /** The external meta-data have no room for the bitmap of a larger device. */
+  'meta-disk-too-small': { size: 'number', possible: 'number' },
 } as const;
 
 interface FactTypes {
@@ -79,6 +87,8 @@ export interface VolumeFacts {
   /** Node ids of the peers whose disks a verify has found different. */
   readonly differingNodes?: readonly number[];
   readonly otherSectorSizes?: readonly OtherSectorSize[];
+  /** Milliseconds for which the oldest request to the disk has been under way. */
+  readonly diskWait?: number;
 }
 
 /** A `connect` with one of these flags, whose handshake has not ended yet. */
@@ -96,4 +106,6 @@ export interface ResourceFacts {
   readonly volumes: readonly VolumeFacts[];
   readonly connections: readonly { readonly peerNodeId: number; readonly refusal: ConnectionRefusal }[];
   readonly attempts?: readonly ConnectAttemptFacts[];
+  /** Connected peers that owe an answer, with the age of the oldest such request. */
+  readonly peerWaits?: readonly { readonly peerNodeId: number; readonly milliseconds: number }[];
 }

@@ -368,10 +368,12 @@ export const serverMessageSchema: Schema = {
           'isResyncDue?': flag,
           'differingNodes?': list(count),
           'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
+          'diskWait?': count,
         }),
       ),
       connections: list(object({ peerNodeId: count, refusal: refusalSchema(connectionRefusals) })),
       'attempts?': list(object({ peerNodeId: count, tentative: flag, discardMyData: flag })),
+      'peerWaits?': list(object({ peerNodeId: count, milliseconds: count })),
     }),
     deviceOpener: object({
       resource: text,

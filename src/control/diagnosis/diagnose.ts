@@ -3,10 +3,13 @@ import { drbdadm } from './commands';
 import { driftFindings } from './configuration-drift';
 import { connectionFindings } from './connections';
 import { diskFindings } from './disks';
+import { spaceFindings } from './disk-space';
 import { divergenceFindings } from './diverged-data';
 import { type Case, type Finding, Weight } from './finding';
-import { caseOf, type HostState } from './host-state';
+import { hangingFindings } from './hanging-io';
+import { caseOf, type HostState, isStandby } from './host-state';
 import { promotionFindings } from './promotion';
+import { readerFindings } from './readers';
 import { refusedCommandFindings } from './refused-commands';
 import { refusedOpenFindings } from './refused-opens';
 import { resyncFindings } from './resyncs';
@@ -19,13 +22,16 @@ export function diagnose(subject: Case): readonly Finding[] {
   const defect = engineDefect(subject);
   if (defect !== undefined) return [defect];
   return [
+    ...hangingFindings(subject),
     ...suspensionFindings(subject),
     ...diskFindings(subject),
+    ...spaceFindings(subject),
     ...divergenceFindings(subject),
     ...driftFindings(subject),
     ...connectionFindings(subject),
     ...resyncFindings(subject),
     ...sectorSizeFindings(subject),
+    ...readerFindings(subject),
     ...promotionFindings(subject),
     ...refusedCommandFindings(subject),
     ...refusedOpenFindings(subject),
@@ -46,7 +52,16 @@ const notUp = (name: string): Finding => ({
   ],
 });
 
+const standby = (lower: string): Finding => ({
+  id: 'standby',
+  weight: Weight.Note,
+  title: 'on standby',
+  meaning: `The resource is stacked on ${lower}. It runs only on the host where ${lower} is Primary, which is not this one.`,
+  steps: [],
+});
+
 export function diagnoseHost(state: HostState): readonly Finding[] {
   const subject = caseOf(state);
-  return subject === undefined ? [notUp(state.name)] : diagnose(subject);
+  if (subject !== undefined) return diagnose(subject);
+  return [isStandby(state) ? standby(state.configured?.lower?.name ?? '') : notUp(state.name)];
 }

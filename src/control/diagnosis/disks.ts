@@ -1,4 +1,5 @@
 /** This host's own disks. */
+import { type DeviceRefusal } from '../contract/refusals';
 import { type DeviceSnapshot, type PeerDeviceSnapshot } from '../contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../contract/states';
 import {
@@ -13,10 +14,12 @@ import {
   Weight,
 } from './finding';
 import { drbdadm, inTurn } from './commands';
+import { bytesText } from './disk-space';
 import { divergedPeers } from './diverged-data';
+import { goodPeers } from './hanging-io';
 import { lastLine, lastRequest } from './history';
 import { connectStep } from './not-connected';
-import { deviceRefusalWords } from './refusal-words';
+import { deviceRefusalWords, diskRemedy } from './refusal-words';
 import { deviceRefusal } from './refusals';
 import { ErrorCode } from '../contract/codes';
 
@@ -25,8 +28,7 @@ const peersOf = (subject: Case, volume: number): readonly PeerDeviceSnapshot[] =
     peerDevices.filter((one) => one.volume === volume),
   );
 
-const hasGoodPeer = (subject: Case, volume: number): boolean =>
-  peersOf(subject, volume).some(({ info }) => info.disk === DiskState.UpToDate);
+const hasGoodPeer = (subject: Case, volume: number): boolean => goodPeers(subject, volume).length > 0;
 
 const isFetching = (subject: Case, volume: number): boolean =>
   peersOf(subject, volume).some(
@@ -67,6 +69,19 @@ function replaceSteps(subject: Case, device: DeviceSnapshot): readonly Step[] {
       loses: 'whatever is on the new disk',
     },
   ];
+}
+
+function fullDisk(
+  subject: Case,
+  volume: number,
+  refusal: DeviceRefusal,
+): Pick<Finding, 'id' | 'title' | 'meaning'> {
+  const free = subject.space?.find((one) => one.volume === volume)?.free;
+  return {
+    id: 'disk-full',
+    title: `no space left for the disk${ofVolume(subject, volume)}`,
+    meaning: `${deviceRefusalWords(refusal)} The disk itself is not broken.${free === undefined ? '' : ` ${bytesText(free)} are free now.`}`,
+  };
 }
 
 function diskless(subject: Case, device: DeviceSnapshot): Finding {
@@ -110,7 +125,14 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
       meaning: `The configured disk${of} has no DRBD meta-data: it is new, or it is the wrong disk.`,
       steps: replaceSteps(subject, device),
     };
-  if (refusal?.kind === 'disk-error')
+  const first = diskRemedy(refusal, subject.host);
+  if (refusal?.kind === 'disk-full')
+    return {
+      ...common,
+      ...fullDisk(subject, volume, refusal),
+      steps: [{ ...attach, ...(first && { first }) }],
+    };
+  if (refusal !== undefined && first !== undefined)
     return {
       ...common,
       id: 'disk-failed',
@@ -180,6 +202,19 @@ function inconsistent(subject: Case, device: DeviceSnapshot): Finding {
   const since = lastLine(subject.events, /^disk\( .* -> Inconsistent \)/, { volume })?.at;
   const disks = peers.filter(({ info }) => info.intentionalDiskless !== true);
   const areAllHere = disks.every(({ info }) => info.disk === DiskState.Inconsistent);
+  const refusal = deviceRefusal(subject, volume);
+  const first = diskRemedy(refusal, subject.host);
+  if (refusal !== undefined && first !== undefined)
+    return {
+      id: 'disk-failed',
+      title: `disk failed${ofVolume(subject, volume)}`,
+      meaning: deviceRefusalWords(refusal),
+      ...(refusal.kind === 'disk-full' && fullDisk(subject, volume, refusal)),
+      weight: Weight.Broken,
+      since,
+      data: 'The disk stays attached (on-io-error pass_on), and is Inconsistent until it is resynced.',
+      steps: [{ first, ...askCluster(subject) }],
+    };
   const isFresh =
     !hasGoodPeer(subject, volume) && /^0{15}[0-9A-F]$/.test(device.statistics?.currentUuid ?? '');
   if (isFresh)

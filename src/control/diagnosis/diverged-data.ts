@@ -70,6 +70,7 @@ function splitBrain(subject: Case, peers: readonly ConnectionSnapshot[]): Findin
     id: 'split-brain',
     weight: Weight.Broken,
     title: `split brain with ${names}`,
+    shared: 'split brain',
     since: lastLine(events, /^Split-Brain detected .*unresolved/)?.at,
     meaning:
       `${host} and ${names} were both written to while they were disconnected${lost === undefined ? '' : `, since ${clock(lost.at)}`}. ` +
@@ -95,6 +96,7 @@ function unrelated(subject: Case, peers: readonly ConnectionSnapshot[]): Finding
     id: 'unrelated-data',
     weight: Weight.Broken,
     title: `unrelated data on ${names}`,
+    shared: 'unrelated data',
     since: lastLine(events, /^Unrelated data/)?.at,
     meaning: `The disks of ${host} and ${names} hold unrelated data: their UUIDs have no common history.`,
     data: 'One side has to be overwritten by a full sync.',

@@ -5,6 +5,7 @@ import { type ResourceFacts } from '../contract/refusals';
 import { type ConnectionSnapshot, type DeviceSnapshot, type ResourceSnapshot } from '../contract/snapshot';
 import { ConnectionState } from '../contract/states';
 import { drbdadm } from './commands';
+import { type VolumeSpace } from './disk-space';
 import { type Configured } from './host-state';
 
 /** Worst first in lists: data or service are lost, redundancy is, something is under way, or good to know. */
@@ -28,6 +29,8 @@ export interface Finding {
   readonly weight: Weight;
   /** For a list: a few words. */
   readonly title: string;
+  /** Its title in the view of the cluster, if other hosts see the same thing under another title. */
+  readonly shared?: string;
   /** The state, and how it came about. */
   readonly meaning: string;
   /** Milliseconds since 1970. */
@@ -48,6 +51,10 @@ export interface Case {
   readonly facts?: ResourceFacts | undefined;
   readonly configured?: Configured | undefined;
   readonly openers?: readonly DeviceOpener[] | undefined;
+  /** Of the volumes whose disk is a file. */
+  readonly space?: readonly VolumeSpace[] | undefined;
+  /** When the host was asked, in milliseconds since 1970 by its own clock. */
+  readonly at?: number | undefined;
 }
 
 export const peerName = ({ name, peerNodeId }: ConnectionSnapshot): string => name || `node ${peerNodeId}`;

@@ -46,6 +46,14 @@ export const isLater = (
 ): boolean =>
   first !== undefined && (second === undefined || events.lastIndexOf(first) > events.lastIndexOf(second));
 
+/** Milliseconds after which nobody waits for the outcome of a refused command any more. */
+const RECENT = 600_000;
+
+export const isRecent = (entry: JournalEntry, now: number | undefined): boolean =>
+  now === undefined || now - entry.at < RECENT;
+
 /** What was before says nothing of the connections that there are now. */
-export const sinceDown = (events: readonly JournalEntry[]): readonly JournalEntry[] =>
-  events.slice(events.findLastIndex((entry) => entry === lastRequest(events, ['down'], true)) + 1);
+export function sinceDown(events: readonly JournalEntry[]): readonly JournalEntry[] {
+  const down = lastRequest(events, ['down'], true);
+  return down === undefined ? events : events.slice(events.lastIndexOf(down) + 1);
+}

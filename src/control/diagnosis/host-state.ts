@@ -5,6 +5,8 @@ import { type Case } from './finding';
 export interface NamedNode {
   readonly name: string;
   readonly nodeId: number;
+  /** Of a stacked resource: the hosts of the lower one, any of which may be this node. */
+  readonly runsOn?: readonly string[];
 }
 
 export interface ConfiguredPeer extends NamedNode {
@@ -36,6 +38,8 @@ export interface Configured {
   readonly volumes: readonly ConfiguredVolume[];
   /** Options of the resource and of its connections that run with another value: `quorum (off, not majority)`. */
   readonly otherOptions?: readonly string[];
+  /** The resource that it is stacked on here. */
+  readonly lower?: { readonly name: string; readonly isPrimary: boolean };
 }
 
 export interface HostState extends Omit<Case, 'resource'> {
@@ -54,6 +58,10 @@ export function caseOf(state: HostState): Case | undefined {
   const { resource } = state;
   return resource === undefined ? undefined : { ...state, resource };
 }
+
+/** A stacked resource that is down, and cannot be up here. */
+export const isStandby = ({ resource, configured }: HostState): boolean =>
+  resource === undefined && configured?.lower?.isPrimary === false;
 
 export const nodeIdOf = ({ resource, configured }: HostState): number =>
   resource?.nodeId ?? configured?.nodeId ?? -1;

@@ -3,7 +3,7 @@ import { type ConnectionRefusal } from '../contract/refusals';
 import { type ConnectionSnapshot } from '../contract/snapshot';
 import { ConnectionState, connectionStateName, Role } from '../contract/states';
 import { drbdadm, inTurn, onConnection } from './commands';
-import { demoteStep, isOpen } from './demote';
+import { demoteStep, isOpen, openerNames, stopReaders } from './demote';
 import { askCluster, type Case, changedHere, type Finding, peerName, type Step, Weight } from './finding';
 import { isLater, lastLine, lastRequest, sinceDown } from './history';
 import { clock, sizeText } from './quantities';
@@ -63,10 +63,15 @@ function stepsAfter(
       const command = inTurn(demote.command, ...connect.map((step) => step.command));
       const effect = `${demote.effect}${isOpen(subject) ? '. This host then' : ', and'} resyncs the newer data from ${peer}`;
       return [
-        { command, effect },
+        { ...demote, command, effect },
         { where: peer, ...adjust },
       ];
     }
+    case 'held-open':
+      return [
+        { first: stopReaders(subject), ...adjust },
+        { where: peer, ...adjust },
+      ];
     case 'refused-by-peer':
       return [
         askThere(subject, peer),
@@ -84,7 +89,8 @@ function stepsAfter(
 
 function refused(subject: Case, connection: ConnectionSnapshot, refusal: ConnectionRefusal): Finding {
   const peer = peerName(connection);
-  const { title, words } = connectionRefusalWords(refusal, subject.host, peer);
+  const { title, words: cause } = connectionRefusalWords(refusal, subject.host, peer);
+  const words = refusal.kind === 'held-open' ? `${cause}. It is open in ${openerNames(subject)}` : cause;
   const common = {
     weight: Weight.Degraded,
     data: apart(subject, connection),
@@ -107,7 +113,7 @@ function refused(subject: Case, connection: ConnectionSnapshot, refusal: Connect
       id: 'waiting-for-peer',
       title: title ?? `waits for ${peer}`,
       since: since(LOST),
-      meaning: `${peer} answers, but the connection is refused: ${words}. This host keeps trying to connect.`,
+      meaning: `${refusal.kind === 'peer-fault' ? 'This host ended the connection' : `${peer} answers, but the connection is refused`}: ${words}. This host keeps trying to connect.`,
     };
   return {
     ...common,
@@ -178,6 +184,30 @@ function proxySteps(subject: Case, connection: ConnectionSnapshot): readonly Ste
   ];
 }
 
+/** Lines that come just before the end of a connection which this host has given up. */
+const TIMEOUTS: readonly (readonly [RegExp, string])[] = [
+  [/^PingAck did not arrive/, 'did not answer a ping within ping-timeout'],
+  [/sending time expired/, 'took no more data, as when its disk hangs'],
+  [
+    /^The peer has not confirmed the new current UUID/,
+    'did not confirm a new current UUID, as when its disk hangs',
+  ],
+  [/^Remote failed to /, 'did not complete a request in time, as when its disk hangs'],
+];
+
+/** A sentence, if this host has dropped the peer. */
+function whyDropped({ events }: Case, connection: ConnectionSnapshot): string {
+  const about = { peer: connection.name };
+  const lost = lastLine(events, LOST, about);
+  const [connected, end] = [lastLine(events, CONNECTED, about), lost && events.lastIndexOf(lost)];
+  const last = events
+    .slice(0, end ?? 0)
+    .findLast((one) => one.kind === 'line' && one.peer === connection.name);
+  if (last?.kind !== 'line' || !isLater(events, last, connected)) return '';
+  const [, words] = TIMEOUTS.find(([pattern]) => pattern.test(last.text)) ?? [];
+  return words === undefined ? '' : `This host dropped ${peerName(connection)}, which ${words}. `;
+}
+
 function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
   const { resource, events } = subject;
   const about = { peer: connection.name };
@@ -194,7 +224,7 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
     weight: Weight.Degraded,
     title: `waits for ${peer}`,
     since: lastLine(events, LOST, about)?.at,
-    meaning: `${state} This host keeps trying to connect.`,
+    meaning: `${whyDropped(subject, connection)}${state} This host keeps trying to connect.`,
     data: apart(subject, connection),
     steps: [
       ...proxySteps(subject, connection),

@@ -1,19 +1,57 @@
-/** A `primary` that was refused, and not made up for since. */
+/** A `primary` that was refused, as long as the cause is there. */
+import { type JournalRequest } from '../contract/journal';
+import { type ConnectionSnapshot } from '../contract/snapshot';
 import { StateCode, stateCodeText } from '../contract/codes';
-import { ConnectionState, DiskState, Role } from '../contract/states';
-import { type Case, type Finding, askCluster, peerName, type Step, Weight } from './finding';
-import { isLater, lastLine, lastRequest } from './history';
+import { DiskState, Role } from '../contract/states';
+import { type Case, type Finding, askCluster, isConnected, peerName, type Step, Weight } from './finding';
+import { isLater, isRecent, lastLine, lastRequest, sinceDown } from './history';
+import { goodPeers } from './hanging-io';
 import { drbdadm } from './commands';
 
 /** Who said no, by name. */
 const DECLINED = /^Declined by peer (\S+)/m;
+
+const BECAME_PRIMARY = /(role|peer)\( \w+ -> Primary \)/;
+const OTHER_CHANGE = /peer\( Primary -> |conn\( Connected -> |-> Connected \)/;
+
+/** Lost peers that have to be fenced before this host may become Primary. */
+export const unfencedPeers = ({ resource }: Case): readonly ConnectionSnapshot[] =>
+  resource.connections.filter(
+    (connection) =>
+      !isConnected(connection) &&
+      connection.options.fencing !== 'dont-care' &&
+      connection.peerDevices.some(({ info }) => info.disk > DiskState.Outdated),
+  );
+
+function stillHolds(subject: Case, refused: JournalRequest): boolean {
+  const { events, resource, at } = subject;
+  const { devices, info } = resource;
+  if (!isLater(events, refused, lastLine(events, BECAME_PRIMARY))) return false;
+  switch (refused.code) {
+    case StateCode.NoUpToDateDisk:
+      return devices.some(
+        (one) => one.info.disk !== DiskState.UpToDate && goodPeers(subject, one.volume).length === 0,
+      );
+    case StateCode.NoQuorum:
+      return devices.some((one) => !one.info.hasQuorum);
+    case StateCode.PrimaryNop:
+      return unfencedPeers(subject).length > 0;
+    case StateCode.DeviceInUse:
+      return info.failIo;
+    default:
+      // A request that was not understood is no state of the resource.
+      if (refused.code > 0) return false;
+      // The cause is on another host, and need not be a fault at all.
+      return isRecent(refused, at) && isLater(events, refused, lastLine(events, OTHER_CHANGE));
+  }
+}
 
 function wayOut(
   subject: Case,
   code: number,
   texts: string,
 ): { readonly now: string; readonly steps: readonly Step[] } {
-  const { name, connections, devices } = subject.resource;
+  const { name, connections } = subject.resource;
   const rival = connections.find(({ info }) => info.role === Role.Primary);
   const take = { command: drbdadm('primary', name), effect: 'tries again; overwrites nothing' };
   if (rival !== undefined)
@@ -36,13 +74,14 @@ function wayOut(
         {
           where: decliner,
           command: drbdadm('why', name),
-          effect: 'shows why that host declined, and which host is Primary; changes nothing',
+          effect:
+            'shows why that host declined, such as a program that reads the device there; changes nothing',
         },
         take,
       ],
     };
-  const lost = connections.filter(({ info }) => info.connection !== ConnectionState.Connected).map(peerName);
-  if (code === StateCode.PrimaryNop && lost.length > 0)
+  const lost = unfencedPeers(subject).map(peerName);
+  if (code === StateCode.PrimaryNop)
     return {
       now: `The fence-peer handler has not confirmed the fencing of ${lost.join(' and ')}.`,
       steps: [
@@ -54,17 +93,16 @@ function wayOut(
         askCluster(subject),
       ],
     };
-  if (devices.some((device) => device.info.disk !== DiskState.UpToDate))
+  if (code === StateCode.NoUpToDateDisk)
     return { now: 'A promotion needs UpToDate data: solve the problem of the disk first.', steps: [] };
-  return { now: code === StateCode.NoUpToDateDisk ? 'The disk is UpToDate now.' : '', steps: [take] };
+  return { now: '', steps: [take] };
 }
 
 export function promotionFindings(subject: Case): readonly Finding[] {
   const { events, resource } = subject;
   if (resource.info.role === Role.Primary) return [];
-  const refused = lastRequest(events, ['primary'], false);
-  const made = lastLine(events, /role\( \w+ -> Primary \)/);
-  if (refused === undefined || !isLater(events, refused, made)) return [];
+  const refused = lastRequest(sinceDown(events), ['primary'], false);
+  if (refused === undefined || !stillHolds(subject, refused)) return [];
   const { now, steps } = wayOut(subject, refused.code, refused.infoTexts.join('\n'));
   const reason = stateCodeText(refused.code) ?? `error ${refused.code}`;
   const more = refused.infoTexts.join(' ').trim();

@@ -1,7 +1,7 @@
 /** Words for every reason that the engine records. The switches are exhaustive: a new reason does not compile without them. */
 import { errorCodeText, stateCodeText } from '../contract/codes';
 import { type ConnectionRefusal, type DeviceRefusal } from '../contract/refusals';
-import { exactSizeText } from './quantities';
+import { durationText, exactSizeText } from './quantities';
 
 export interface RefusalWords {
   /** For a list, if more can be said than "refused". */
@@ -135,11 +135,19 @@ function dataRefusalWords(
       };
     case 'two-primaries':
       return { words: 'that would connect two Primaries, and allow-two-primaries is not set' };
+    case 'held-open':
+      return {
+        title: `a reader keeps ${peer} out`,
+        words: `the device is open for reading on ${host}, which therefore accepts no Primary`,
+      };
     case 'dry-run':
       return { words: 'the connection was only a test (connect --dry-run); the log has its result' };
     case 'peer-fault':
       return {
-        words: `the connection was dropped because ${peer} sent something unacceptable or did not answer in time (${refusal.text})`,
+        title: `dropped ${peer}`,
+        words: refusal.text.startsWith('Remote failed to')
+          ? `${peer} answered pings, but did not complete a request in time, as when its disk hangs (${refusal.text})`
+          : `${peer} sent something unacceptable (${refusal.text})`,
       };
     case 'congestion':
       return {
@@ -161,6 +169,12 @@ export function deviceRefusalWords(refusal: DeviceRefusal): string {
   switch (refusal.kind) {
     case 'disk-error':
       return `The disk gave an I/O error (in ${refusal.place}). See the kernel log for errors of the disk itself.`;
+    case 'disk-full':
+      return `A write failed because there was no space left (ENOSPC): the file system or thin pool that holds ${refusal.paths} ran full.`;
+    case 'disk-timeout':
+      return `The disk was given up, because it had not completed a request for ${durationText(refusal.milliseconds / 1000)}. It cannot be attached while that request still hangs.`;
+    case 'meta-disk-too-small':
+      return `'resize' stopped at ${exactSizeText(refusal.size)}, although the disk has ${exactSizeText(refusal.possible)}: the meta-disk has no room for a larger bitmap.`;
     case 'attach-refused': {
       const general = errorCodeText(refusal.code) ?? stateCodeText(refusal.code) ?? `error ${refusal.code}`;
       return `The disk could not be attached: ${(refusal.text || general).replaceAll('\n', ' ')}`;
@@ -168,8 +182,22 @@ export function deviceRefusalWords(refusal: DeviceRefusal): string {
     case 'resize-limited': {
       const cause = refusal.absent
         ? 'A host with a disk was not connected, so its size is not known.'
-        : "A peer's disk is not larger.";
+        : "A peer's disk is not larger, or its meta-disk is too small.";
       return `'resize' left the size at ${exactSizeText(refusal.size)}, although the disk here has room for ${exactSizeText(refusal.possible)}. ${cause}`;
     }
+  }
+}
+
+/** What a person has to do about a disk that has failed; undefined if it has not. */
+export function diskRemedy(refusal: DeviceRefusal | undefined, host: string): string | undefined {
+  switch (refusal?.kind) {
+    case 'disk-error':
+      return `repair the disk of ${host}, which has failed. If you replace it, keep the old one and ask again`;
+    case 'disk-timeout':
+      return `repair the disk of ${host}, which has stopped answering. If you replace it, keep the old one and ask again`;
+    case 'disk-full':
+      return `free space on the file system or thin pool that holds ${refusal.paths} on ${host}, or make it larger`;
+    default:
+      return undefined;
   }
 }

@@ -34,10 +34,13 @@ function heldOpen(subject: Case): readonly Finding[] {
 const notGrown = (subject: Case): readonly Finding[] =>
   subject.resource.devices.flatMap((device) => {
     const refusal = deviceRefusal(subject, device.volume);
-    if (refusal?.kind !== 'resize-limited') return [];
-    const first = refusal.absent
-      ? 'connect all hosts that have a disk, and make their disks larger'
-      : 'make the disks of all hosts larger';
+    if (refusal?.kind !== 'resize-limited' && refusal?.kind !== 'meta-disk-too-small') return [];
+    const first =
+      refusal.kind === 'meta-disk-too-small'
+        ? 'make the meta-disk larger on all hosts: it needs 32 KiB per GiB and peer, and 1 MiB more. One with an index cannot grow'
+        : refusal.absent
+          ? 'connect all hosts that have a disk, and make their disks larger'
+          : 'make the disks of all hosts larger';
     return [
       {
         id: 'not-grown',

@@ -51,6 +51,7 @@ function resync(place: Place): Finding {
     id: isPaused ? 'resync-paused' : 'resync',
     weight: pause?.isTurn === false ? Weight.Degraded : Weight.Working,
     title: `${isPaused ? 'resync paused' : 'resync'} ${isTarget ? 'from' : 'to'} ${peer}`,
+    ...(!isPaused && { shared: `resync ${direction}${ofVolume(subject, volume)}` }),
     since: lastLine(subject.events, /repl\( .* -> (SyncSource|SyncTarget|PausedSync.) \)/, {
       peer,
       volume,
@@ -107,6 +108,7 @@ function aheadOrBehind({ subject, peer, peerDevice }: Place): Finding {
     id: isAhead ? 'ahead' : 'behind',
     weight: Weight.Degraded,
     title: isAhead ? `ahead of ${peer}` : `behind ${peer}`,
+    shared: `${writer} is ahead of ${other}${ofVolume(subject, volume)}`,
     since: lastLine(subject.events, /repl\( .* -> (Ahead|Behind) \)/, { peer, volume })?.at,
     meaning:
       `The link did not keep up, so ${writer} writes without sending the data to ${other} (on-congestion pull-ahead): ` +

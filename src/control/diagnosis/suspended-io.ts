@@ -1,23 +1,19 @@
 /** I/O that stands still or ends in errors, by its cause; and lost quorum. */
-import { ConnectionState, Role } from '../contract/states';
+import { Role } from '../contract/states';
 import { demoteStep, openerNames } from './demote';
 import { isSuperseded } from './refusals';
-import { askCluster, type Case, type Finding, peerName, type Step, Weight } from './finding';
+import { askCluster, type Case, type Finding, type Step, Weight } from './finding';
 import { lastLine } from './history';
 import { drbdadm } from './commands';
+import { missingPeers, quorumCause } from './lost-quorum';
 
 const since = ({ events }: Case, cause: string): number | undefined =>
   lastLine(events, new RegExp(`susp-io\\( .* -> \\S*${cause}\\S* \\)`))?.at;
 
-const missing = ({ resource }: Case): readonly string[] =>
-  resource.connections
-    .filter(({ info }) => info.connection !== ConnectionState.Connected)
-    .map((connection) => peerName(connection));
-
 const bringBack = (subject: Case): readonly Step[] =>
   isSuperseded(subject)
     ? [demoteStep(subject)]
-    : missing(subject).map((peer) => ({
+    : missingPeers(subject).map((peer) => ({
         where: peer,
         command: drbdadm('adjust', subject.resource.name),
         effect:
@@ -35,14 +31,13 @@ function quorum(subject: Case): Finding | undefined {
   const { info } = resource;
   const lost = resource.devices.filter((device) => !device.info.hasQuorum);
   if (lost.length === 0 && !info.suspQuorum) return undefined;
-  const peers = missing(subject);
   const isPrimary = info.role === Role.Primary;
   return {
     id: 'quorum',
     weight: Weight.Broken,
     title: info.suspQuorum ? 'I/O suspended: no quorum' : 'no quorum',
     since: lastLine(subject.events, /quorum\( yes -> no \)/)?.at,
-    meaning: `Too few hosts are connected for quorum${peers.length > 0 ? `: ${peers.join(', ')} missing` : ''}.`,
+    meaning: quorumCause(subject),
     data: info.suspQuorum
       ? waits(subject)
       : isPrimary

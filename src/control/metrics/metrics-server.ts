@@ -3,23 +3,30 @@ import fs from 'node:fs';
 import type http from 'node:http';
 import { journalOf } from '../channel/journal';
 import { socketPath } from '../channel/run-directory';
-import { type ResourceSnapshot } from '../contract/snapshot';
+import { type ControlServerCallbacks } from '../channel/served-client';
+import { byResource } from '../contract/openers';
 import { diagnose } from '../diagnosis/diagnose';
+import { type FileSpace, spaceFinder } from '../diagnosis/disk-space';
 import { serveMetrics } from './metrics-http';
 import { type MetricsPlace } from './metrics-place';
 import { MetricsText } from './metrics-text';
 
-export interface MetricsSource {
+export interface MetricsSource extends Pick<
+  ControlServerCallbacks,
+  'snapshots' | 'facts' | 'openers' | 'fileSpace'
+> {
   readonly directory: string;
   readonly nodeName: string;
   readonly release: string;
-  snapshots(): Iterable<ResourceSnapshot>;
 }
 
 /** Milliseconds after which I/O gets its turn. */
 const SLICE = 4;
 /** Milliseconds for which an answer is good for others, too. */
 const FRESH = 500;
+
+/** Milliseconds for which a scrape waits for the free space of file systems. */
+const PATIENCE = 2000;
 
 /** Standard error is the daemon's log, or that of its service manager. */
 function complain(text: string): void {
@@ -33,6 +40,8 @@ function complain(text: string): void {
 export class MetricsServer {
   private readonly server: http.Server;
   private latest: { readonly at: number; readonly text: Promise<string> } | undefined;
+  /** One at a time: a file system that hangs must not take a thread with every scrape. */
+  private look: Promise<readonly FileSpace[]> | undefined;
 
   constructor(
     private readonly source: MetricsSource,
@@ -54,16 +63,33 @@ export class MetricsServer {
     return this.latest.text;
   }
 
+  private fileSpace(): Promise<readonly FileSpace[]> {
+    this.look ??= this.source.fileSpace?.().finally(() => (this.look = undefined));
+    const late = new Promise<[]>((resolve) => setTimeout(resolve, PATIENCE, []).unref());
+    return Promise.race([this.look ?? [], late]);
+  }
+
   private async collect(): Promise<string> {
     const { directory, nodeName, release } = this.source;
     const metrics = new MetricsText(release);
+    const spaceOf = spaceFinder(await this.fileSpace());
+    const openers = byResource(this.source.openers?.() ?? []);
     let began = performance.now();
     for (const resource of this.source.snapshots()) {
       const events = journalOf(directory).of(
         resource.name,
         resource.devices.map(({ minor }) => minor),
       );
-      metrics.add(resource, diagnose({ host: nodeName, resource, events }));
+      const subject = {
+        host: nodeName,
+        resource,
+        events,
+        facts: this.source.facts?.(resource.name)[0],
+        openers: openers.get(resource.name),
+        space: resource.devices.flatMap(({ volume, disk }) => spaceOf(volume, disk?.backingDevice)),
+        at: Date.now(),
+      };
+      metrics.add(subject, diagnose(subject));
       if (performance.now() - began < SLICE) continue;
       await new Promise((resolve) => setImmediate(resolve));
       began = performance.now();

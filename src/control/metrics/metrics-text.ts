@@ -3,12 +3,7 @@
  * dashboards made for it work. What is ours alone begins with `udrbd_`.
  */
 import { promotionOf } from '../contract/promotion';
-import {
-  type ConnectionSnapshot,
-  type DeviceSnapshot,
-  type PeerDeviceSnapshot,
-  type ResourceSnapshot,
-} from '../contract/snapshot';
+import { type ConnectionSnapshot, type DeviceSnapshot, type PeerDeviceSnapshot } from '../contract/snapshot';
 import {
   ConnectionState,
   connectionStateName,
@@ -17,7 +12,8 @@ import {
   Role,
   roleName,
 } from '../contract/states';
-import { type Finding } from '../diagnosis/finding';
+import { type VolumeSpace } from '../diagnosis/disk-space';
+import { type Case, type Finding } from '../diagnosis/finding';
 
 const SECTOR = 512;
 
@@ -50,6 +46,16 @@ const descriptions = {
   drbd_device_upperpending: ['gauge', 'Pending application requests'],
   drbd_device_lowerpending: ['gauge', 'Pending requests to the local disk'],
   drbd_device_alsuspended: ['gauge', '1 while activity log updates are suspended'],
+  udrbd_device_disk_wait_seconds: ['gauge', 'Age of the oldest request to the local disk'],
+  udrbd_device_filesystem_free_bytes: [
+    'gauge',
+    'Free space of the file system that holds a disk which is a file',
+  ],
+  udrbd_device_filesystem_size_bytes: ['gauge', 'Size of that file system'],
+  udrbd_device_filesystem_promised_bytes: [
+    'gauge',
+    'By how much the sparse disks on that file system can still grow',
+  ],
   udrbd_resource_problem: ['gauge', "1 for each problem that 'drbdadm why' explains"],
 } as const;
 type Name = keyof typeof descriptions;
@@ -70,7 +76,7 @@ export class MetricsText {
     this.put('drbd_version', labelsOf({ kmod: release, utils: release }), 1);
   }
 
-  add(resource: ResourceSnapshot, findings: readonly Finding[]): void {
+  add({ resource, facts, space }: Case, findings: readonly Finding[]): void {
     this.resources += 1;
     const { info, name } = resource;
     const labels = labelsOf({ name });
@@ -82,7 +88,14 @@ export class MetricsText {
     this.put('drbd_resource_promotionscore', labels, promotion.score);
     this.put('drbd_resource_forceiofailures', labels, info.failIo);
     for (const connection of resource.connections) this.connection(name, connection);
-    for (const device of resource.devices) this.device(name, device);
+    for (const device of resource.devices) {
+      const { volume, minor } = device;
+      const ofDevice = labelsOf({ name, volume, minor });
+      this.device(ofDevice, device);
+      const wait = facts?.volumes.find((one) => one.volume === volume)?.diskWait ?? 0;
+      this.put('udrbd_device_disk_wait_seconds', ofDevice, wait / 1000);
+      for (const one of space ?? []) if (one.volume === volume) this.space(ofDevice, one);
+    }
     for (const problem of new Set(findings.map(({ id }) => id)))
       this.put('udrbd_resource_problem', labelsOf({ name, problem }), 1);
   }
@@ -116,8 +129,13 @@ export class MetricsText {
     this.put('drbd_peerdevice_received_bytes', labels, (statistics?.received ?? 0) * SECTOR);
   }
 
-  private device(resource: string, { volume, minor, info, statistics }: DeviceSnapshot): void {
-    const labels = labelsOf({ name: resource, volume, minor });
+  private space(labels: string, { free, total, promised }: VolumeSpace): void {
+    this.put('udrbd_device_filesystem_free_bytes', labels, free);
+    this.put('udrbd_device_filesystem_size_bytes', labels, total);
+    this.put('udrbd_device_filesystem_promised_bytes', labels, promised);
+  }
+
+  private device(labels: string, { info, statistics }: DeviceSnapshot): void {
     const isClient = info.intentionalDiskless === true;
     this.oneOf('drbd_device_state', labels, DiskState, info.disk, diskStateName);
     this.put('drbd_device_client', labels, isClient);

@@ -1,6 +1,7 @@
 /** Opening and claiming backing disks, and choosing how each is reached. Nothing here waits on the event loop. */
 import fs from 'node:fs';
 import { promisify } from 'node:util';
+import { type FileSpace } from '../../control/diagnosis/disk-space';
 import { errorCode } from '../../control/program/system-error';
 import {
   type Disk,
@@ -19,7 +20,7 @@ import { type Geometry, geometryOf } from './disk-geometry';
 import { type DiskIo } from './disk-settings';
 import { FileDisk } from './file-disk';
 import { MemoryDisk } from './memory-disk';
-import { type OpenedFile } from './opened-disk';
+import { type OpenedDisk, type OpenedFile } from './opened-disk';
 import { errnoOf } from '../os-error';
 import { ThreadShare } from './thread-share';
 
@@ -71,6 +72,7 @@ async function openClaimed(path: string, found: fs.Stats): Promise<Claimed | Dis
 export class FileDisks implements Disks {
   private readonly held = new Map<string, Held>();
   private readonly closing = new Map<string, Promise<void>>();
+  private readonly opened = new Map<OpenedFile, OpenedDisk>();
   private readonly errors: DiskErrorLog | undefined;
   /** Opened for the first disk that needs it. */
   private ring: { readonly opened: DiskRing | undefined } | undefined;
@@ -91,6 +93,13 @@ export class FileDisks implements Disks {
           'kind' in result ? waiter.onDiskOpenFailed(result) : waiter.onDiskOpened(result),
         ),
       );
+  }
+
+  /** Of the open disks that are files, one after the other. */
+  async space(): Promise<readonly FileSpace[]> {
+    const found: FileSpace[] = [];
+    for (const disk of this.opened.values()) found.push(...(await disk.space()));
+    return found;
   }
 
   private async openDisk(path: string, claim: string): Promise<Disk | DiskOpenFailure> {
@@ -147,10 +156,11 @@ export class FileDisks implements Disks {
       keepFromOthers: () => void (held.hanging += hangs = 1),
       release: () => {
         held.hanging -= hangs;
+        this.opened.delete(file);
         return release();
       },
     };
-    if (file.geometry.kind === 'memory') return new MemoryDisk(file);
+    if (file.geometry.kind === 'memory') return this.remember(new MemoryDisk(file));
     await dropCleanPages(fd);
     // Only the file's owner may ask for it; for others a read now and then writes the inode.
     setOpenFlag(fd, O_NOATIME, true);
@@ -158,7 +168,11 @@ export class FileDisks implements Disks {
     // Through the page cache the kernel's workers would make files wait for each other.
     const ring = isDirect && this.diskIo === 'auto' ? this.openRing() : undefined;
     const calls = ring === undefined ? file.threads : new RingCalls(fd, ring, file.geometry.kind === 'file');
-    return new FileDisk(file, calls, isDirect);
+    return this.remember(new FileDisk(file, calls, isDirect));
+  }
+  private remember(disk: OpenedDisk): Disk {
+    this.opened.set(disk.file, disk);
+    return disk;
   }
   private turnOnDirectIo(path: string, fd: number, { alignment, size }: Geometry): boolean {
     if (this.diskIo === 'cached') return false;

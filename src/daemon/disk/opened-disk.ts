@@ -2,8 +2,11 @@
  * What all backing disks share: an opened file or block device, its size, holes, discards and end. Subclasses read,
  * write and flush.
  */
+import fs from 'node:fs';
+import { promisify } from 'node:util';
+import { type FileSpace, unallocatedIn } from '../../control/diagnosis/disk-space';
 import { type Disk, type DiskWaiter, Errno, type ErrnoCode, type SeekWaiter } from '../../engine/ports';
-import { seek } from '../../system/file-calls';
+import { fileSystemSpaceOf, seek } from '../../system/file-calls';
 import { type InputQueue } from '../network/input-queue';
 import { type ThreadCalls } from './disk-calls';
 import { type DiskErrorLog } from './disk-error-log';
@@ -77,6 +80,17 @@ export abstract class OpenedDisk implements Disk {
         this.complete('size', undefined, result < 0 ? -result : 0, waiter);
       },
     });
+  }
+  /** Empty for a block device, and where the file system does not tell. */
+  async space(): Promise<readonly FileSpace[]> {
+    const { fd, geometry } = this.file;
+    if (this.closed || this.isAbandoned || geometry.kind === 'block-device') return [];
+    this.begin('space');
+    const stat = await promisify(fs.fstat)(fd).catch(() => undefined);
+    const room = await fileSystemSpaceOf(fd);
+    this.end();
+    if (stat === undefined || room === undefined) return [];
+    return [{ path: this.path, fileSystem: stat.dev, unallocated: unallocatedIn(stat), ...room }];
   }
   protected resized(size: number): void {
     this.size = size;

@@ -43,14 +43,14 @@ export function packArchive(files: ReadonlyMap<string, string>, time: number): B
 }
 
 /** By the names of the files without their folders. Throws where it is not gzipped, or too large. */
-export function unpackArchive(archive: Buffer): ReadonlyMap<string, string> {
+export function unpackArchive(archive: Buffer): ReadonlyMap<string, Buffer> {
   const bytes = zlib.gunzipSync(archive, { maxOutputLength: LARGEST_ARCHIVE });
-  const files = new Map<string, string>();
+  const files = new Map<string, Buffer>();
   for (let at = 0; at + BLOCK <= bytes.length;) {
     const size = Number.parseInt(bytes.toString('latin1', at + 124, at + 136), 8);
     if (!(size >= 0)) break;
     const [name = ''] = bytes.toString('utf8', at, at + 100).split('\0');
-    files.set(name.slice(name.lastIndexOf('/') + 1), bytes.toString('utf8', at + BLOCK, at + BLOCK + size));
+    files.set(name.slice(name.lastIndexOf('/') + 1), bytes.subarray(at + BLOCK, at + BLOCK + size));
     at += BLOCK + padded(size);
   }
   return files;

@@ -5,6 +5,7 @@ import { shellWord } from '../../control/diagnosis/commands';
 import { peerName } from '../../control/diagnosis/finding';
 import {
   type HostState,
+  isStandby,
   type NamedNode,
   nodeIdOf,
   type SilentHost,
@@ -68,20 +69,48 @@ export function otherNodes(state: HostState): readonly NamedNode[] {
   return (state.configured?.hosts ?? running ?? []).filter(({ nodeId }) => nodeId !== nodeIdOf(state));
 }
 
+/** The hosts to ask. Each host of the resource below a stacked one may run that node, this host's own too. */
+const hostsToAsk = (state: HostState): readonly NamedNode[] => [
+  ...otherNodes(state).flatMap(({ name, nodeId, runsOn = [name] }) =>
+    runsOn.map((one) => ({ name: one, nodeId })),
+  ),
+  ...(isStandby(state) ? (state.configured?.hosts ?? []) : [])
+    .filter(({ nodeId }) => nodeId === nodeIdOf(state))
+    .flatMap(({ nodeId, runsOn = [] }) =>
+      runsOn.filter((name) => name !== state.host).map((name) => ({ name, nodeId })),
+    ),
+];
+
+/** Of the hosts that can run one node of a stacked resource: the one that does, or else the first. */
+export const withoutStandbys = (hosts: readonly HostState[]): readonly HostState[] =>
+  hosts.filter((host) => {
+    if (!isStandby(host)) return true;
+    const same = hosts.filter((other) => nodeIdOf(other) === nodeIdOf(host));
+    return same.every(isStandby) && same[0] === host;
+  });
+
 function sideBySide(own: HostState, answers: ReadonlyMap<string, Answer>): ClusterAnswers {
   const hosts = [own];
-  const silent: SilentHost[] = [];
-  for (const { name: host, nodeId } of otherNodes(own)) {
+  const silent: (SilentHost & { readonly nodeId: number })[] = [];
+  for (const { name: host, nodeId } of hostsToAsk(own)) {
     const answer = answers.get(host) ?? 'it was declared gone';
     const state = typeof answer === 'string' ? undefined : answer.find(({ name }) => name === own.name);
-    if (typeof answer === 'string') silent.push({ host, problem: answer });
-    else if (state === undefined)
-      silent.push({ host, problem: `${own.name} is neither configured nor running there` });
+    const lacks = (problem: string): void => void silent.push({ host, problem, nodeId });
+    if (typeof answer === 'string') lacks(answer);
+    else if (state === undefined) lacks(`${own.name} is neither configured nor running there`);
     else if (nodeIdOf(state) !== nodeId && hosts.some((one) => nodeIdOf(one) === nodeIdOf(state)))
-      silent.push({ host, problem: `the host that answered has node-id ${nodeIdOf(state)}, not ${nodeId}` });
+      lacks(`the host that answered has node-id ${nodeIdOf(state)}, not ${nodeId}`);
     else hosts.push({ ...state, host });
   }
-  return { name: own.name, hosts: hosts.sort((a, b) => nodeIdOf(a) - nodeIdOf(b)), silent };
+  const runsElsewhere = (nodeId: number): boolean =>
+    hosts.some((one) => nodeIdOf(one) === nodeId && one.configured?.lower?.isPrimary === true);
+  return {
+    name: own.name,
+    hosts: withoutStandbys(hosts).toSorted((a, b) => nodeIdOf(a) - nodeIdOf(b)),
+    silent: silent
+      .filter(({ nodeId }) => !runsElsewhere(nodeId))
+      .map(({ host, problem }) => ({ host, problem })),
+  };
 }
 
 interface Ways {
@@ -96,7 +125,7 @@ export async function askCluster(
   names: readonly string[],
   ways: Ways,
 ): Promise<readonly ClusterAnswers[]> {
-  const others = new Set(own.flatMap(otherNodes).map(({ name }) => name));
+  const others = new Set(own.flatMap(hostsToAsk).map(({ name }) => name));
   const ask = async (host: string): Promise<readonly [string, Answer]> => {
     const local = ways.labHosts.find(({ name }) => name === host);
     return [host, await (local === undefined ? overSsh(host, names, ways.env) : inLab(local, names))];

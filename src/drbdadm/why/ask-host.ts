@@ -3,9 +3,14 @@ import { type LoadResult } from '../../config/load-types';
 import { type Resource } from '../../config/model';
 import { connectToDaemon, type ControlClient } from '../../control/channel/client';
 import { ControlError } from '../../control/channel/control-error';
+import { byResource } from '../../control/contract/openers';
+import { type ResourceFacts } from '../../control/contract/refusals';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
+import { spaceFinder } from '../../control/diagnosis/disk-space';
+import { hangingDisks } from '../../control/diagnosis/hanging-io';
 import { type HostState } from '../../control/diagnosis/host-state';
-import { configuredOf, utf8 } from './configured';
+import { configuredOf, mayHang, utf8 } from './configured';
+import { fileSpace } from './file-space';
 import { type runDrbdmeta } from '../../drbdmeta/run';
 
 export interface LocalHost {
@@ -13,7 +18,7 @@ export interface LocalHost {
   readonly env: NodeJS.ProcessEnv;
   /** Absent: nothing is compared with the configuration. */
   readonly load?: () => LoadResult;
-  /** Reads the disks that are configured and not attached. Absent: no disk is touched. */
+  /** Reads the disks that are configured and not attached; free space is looked at only with it. Absent: no disk is touched. */
   readonly drbdmeta?: typeof runDrbdmeta;
 }
 
@@ -41,6 +46,31 @@ const withoutSecrets = (resource: ResourceSnapshot): ResourceSnapshot => ({
 function configuredResources({ load }: LocalHost): ReadonlyMap<string, Resource> {
   const resources = load?.().config.resources.filter(({ ignore }) => !ignore) ?? [];
   return new Map(resources.map((resource) => [utf8(resource.name), resource]));
+}
+
+/** By volume. A disk that has failed is known from the configuration alone. */
+function diskPaths(
+  { devices }: ResourceSnapshot,
+  wanted: Resource | undefined,
+): readonly (readonly [number, string])[] {
+  return devices.flatMap(({ volume, disk }) => {
+    const configured = wanted?.me?.volumes.find(({ vnr }) => vnr === volume)?.disk;
+    const path = disk?.backingDevice ?? (configured && utf8(configured));
+    return path === undefined ? [] : [[volume, path] as const];
+  });
+}
+
+/** By resource. While a disk hangs its file system may hang, too, and hold up whoever looks at it. */
+function spaceOf(
+  running: readonly ResourceSnapshot[],
+  configured: ReadonlyMap<string, Resource>,
+  facts: readonly ResourceFacts[],
+): ReadonlyMap<string, HostState['space']> {
+  if (facts.some((one) => hangingDisks({ facts: one }).length > 0 || one.volumes.some(mayHang)))
+    return new Map();
+  const disks = running.map((one) => [one.name, diskPaths(one, configured.get(one.name))] as const);
+  const find = spaceFinder(disks.flatMap(([, paths]) => paths.flatMap(([, path]) => fileSpace(path))));
+  return new Map(disks.map(([name, paths]) => [name, paths.flatMap(([volume, path]) => find(volume, path))]));
 }
 
 export class HostQuestions {
@@ -72,10 +102,9 @@ export class HostQuestions {
     if (this.client?.usable !== true) this.client = await reach(env);
     const running = new Map((await this.client?.dump(undefined, PATIENCE))?.map((one) => [one.name, one]));
     const facts = new Map((await this.ask((client) => client.facts()))?.map((one) => [one.name, one]));
-    const openers = new Map<string, NonNullable<HostState['openers']>>();
-    for (const opener of (await this.ask((client) => client.openers())) ?? [])
-      openers.set(opener.resource, [...(openers.get(opener.resource) ?? []), opener]);
+    const openers = byResource((await this.ask((client) => client.openers())) ?? []);
     const configured = configuredResources(this.host);
+    const space = drbdmeta && spaceOf([...running.values()], configured, [...facts.values()]);
     const states: HostState[] = [];
     for (const name of new Set(names.length > 0 ? names : [...running.keys(), ...configured.keys()])) {
       const [resource, wanted] = [running.get(name), configured.get(name)];
@@ -87,7 +116,10 @@ export class HostQuestions {
         events: [],
         facts: facts.get(name),
         openers: openers.get(name),
-        configured: wanted && (await configuredOf(wanted, resource, drbdmeta && { env, drbdmeta })),
+        space: space?.get(name),
+        at: Date.now(),
+        configured:
+          wanted && (await configuredOf(wanted, running, facts.get(name), drbdmeta && { env, drbdmeta })),
       });
     }
     return states;

@@ -1,4 +1,4 @@
-/** What `why --cluster` and `why --from` say, as text: each host's findings, one plan, one timeline. */
+/** What `why --cluster` and `why --from` say, as text: one plan, the findings of all hosts, one timeline. */
 import { type ClusterPlan } from '../../control/diagnosis/cluster/cluster-plan';
 import { diagnoseHost } from '../../control/diagnosis/diagnose';
 import { eventWords } from '../../control/diagnosis/event-words';
@@ -25,13 +25,26 @@ export const timeline = (hosts: readonly HostState[]): readonly Moment[] =>
     )
     .sort((a, b) => a.at - b.at);
 
-function hostText(state: HostState, columns: number): string {
-  const findings = diagnoseHost(state).map(
-    ({ title, meaning }) => `* ${title}\n${filled(meaning, '  ', columns)}`,
-  );
-  return findings.length === 0
-    ? `${state.host}: sees nothing wrong.\n`
-    : `${state.host}:\n${findings.join('')}`;
+/** A finding that several hosts share is told once. Worst first. */
+function findingsText(hosts: readonly HostState[], columns: number): string {
+  const all = hosts
+    .flatMap((state) => diagnoseHost(state).map((finding) => ({ ...finding, host: state.host })))
+    .sort((a, b) => b.weight - a.weight);
+  const groups = new Map<string, typeof all>();
+  for (const one of all) {
+    const key = one.shared ?? `${one.title}\n${one.meaning}`;
+    groups.set(key, [...(groups.get(key) ?? []), one]);
+  }
+  const texts = [...groups.values()].map(([first, ...others]) => {
+    if (first === undefined) return '';
+    const where = [...new Set([first, ...others].map(({ host }) => host))].join(', ');
+    const title = others.length === 0 ? first.title : (first.shared ?? first.title);
+    return `* ${where}: ${title}\n${filled(first.meaning, '  ', columns)}`;
+  });
+  const well = hosts.filter(({ host }) => all.every((one) => one.host !== host)).map(({ host }) => host);
+  const rest =
+    well.length === 0 ? '' : `${well.join(', ')}: ${well.length === 1 ? 'sees' : 'see'} nothing wrong.\n`;
+  return `\nWhat the hosts see:\n${texts.join('')}${rest}`;
 }
 
 function planText({ steps }: ClusterPlan, again: string, columns: number): string {
@@ -67,6 +80,5 @@ export function clusterText(
     plan.notes.length + plan.steps.length === 0 && hosts.every((host) => diagnoseHost(host).length === 0);
   if (isWell) return `${title} all is as it should be.\n`;
   const notes = plan.notes.map((note) => filled(note, '', columns)).join('');
-  const views = hosts.map((host) => hostText(host, columns)).join('\n');
-  return `${title}\n\n${views}${notes === '' ? '' : `\n${notes}`}${planText(plan, again, columns)}${timelineText(hosts, columns)}`;
+  return `${title}\n${notes === '' ? '' : `\n${notes}`}${planText(plan, again, columns)}${findingsText(hosts, columns)}${timelineText(hosts, columns)}`;
 }

@@ -1,10 +1,14 @@
 /** A resource of drbd.conf as `why` compares it with what runs, and the meta-data of its disks that are not attached. */
 import { type Connection, type Host, type OptionList, type Resource, type Volume } from '../../config/model';
+import { ErrorCode } from '../../control/contract/codes';
+import { type ResourceFacts, type VolumeFacts } from '../../control/contract/refusals';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
+import { Role } from '../../control/contract/states';
 import {
   type Configured,
   type ConfiguredPeer,
   type ConfiguredVolume,
+  type NamedNode,
 } from '../../control/diagnosis/host-state';
 import { configuration } from '../bundles/configuration';
 import { type runDrbdmeta } from '../../drbdmeta/run';
@@ -94,21 +98,42 @@ function peerOf({ ignore, peer, name, paths }: Connection): readonly ConfiguredP
   ];
 }
 
-/** Undefined where the configuration is too faulty to tell. */
+const nodeOf = (host: Host): NamedNode => ({
+  name: hostName(host),
+  nodeId: Number(host.nodeId),
+  ...(host.kind === 'stacked' && { runsOn: host.names.map(utf8) }),
+});
+
+/** The daemon has given the disk up, and keeps it claimed until its requests end. Reading it could take as long. */
+export const mayHang = ({ refusal }: VolumeFacts): boolean =>
+  refusal?.kind === 'disk-timeout' ||
+  (refusal?.kind === 'attach-refused' && refusal.code === ErrorCode.BackingDeviceClaimed);
+
+/** Undefined where the configuration is too faulty to tell. `all`: what runs on this host, by name. */
 export async function configuredOf(
   resource: Resource,
-  running: ResourceSnapshot | undefined,
+  all: ReadonlyMap<string, ResourceSnapshot>,
+  facts: ResourceFacts | undefined,
   reader: MetaDataReader | undefined,
 ): Promise<Configured | undefined> {
   const { me } = resource;
   if (me?.nodeId === undefined || configuration().resolvePeers(resource).exitCode !== undefined)
     return undefined;
+  const running = all.get(utf8(resource.name));
+  const lowerName = me.lowerName && utf8(me.lowerName);
+  const lower = lowerName
+    ? { name: lowerName, isPrimary: all.get(lowerName)?.info.role === Role.Primary }
+    : undefined;
   const volumes: ConfiguredVolume[] = [];
   for (const volume of me.volumes) {
     const hasDisk = volume.disk !== undefined;
     const isAttached =
       running?.devices.some((one) => one.volume === volume.vnr && one.disk !== undefined) === true;
-    const isReadable = hasDisk && !isAttached && volume.metaDisk !== undefined;
+    const hangs =
+      facts?.volumes.some((one) => one.volume === volume.vnr && (mayHang(one) || (one.diskWait ?? 0) > 0)) ===
+      true;
+    const isReadable =
+      hasDisk && !isAttached && !hangs && lower?.isPrimary !== false && volume.metaDisk !== undefined;
     volumes.push({
       volume: volume.vnr,
       hasDisk,
@@ -117,9 +142,10 @@ export async function configuredOf(
   }
   return {
     nodeId: Number(me.nodeId),
-    hosts: resource.hosts.map((host) => ({ name: hostName(host), nodeId: Number(host.nodeId) })),
+    hosts: resource.hosts.map(nodeOf),
     peers: resource.connections.flatMap(peerOf),
     volumes,
+    ...(lower && { lower }),
     ...(running && { otherOptions: otherOptions(resource, running) }),
   };
 }

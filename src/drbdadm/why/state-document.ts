@@ -37,7 +37,7 @@ const isGeneration = shape({
   history: listOf(isUuid),
   isConsistent: isFlag,
 });
-const isNode = shape({ name: isText, nodeId: Number.isInteger });
+const isNode = shape({ name: isText, nodeId: Number.isInteger, runsOn: optional(listOf(isText)) });
 const isPeer: Check = (value) => isNode(value) && shape({ proxyOn: optional(isText) })(value);
 const isVolume = shape({
   volume: Number.isInteger,
@@ -46,6 +46,13 @@ const isVolume = shape({
     (value) => value === 'no-meta-data' || value === 'v08' || value === 'unreadable' || isGeneration(value),
   ),
 });
+const isSpace = shape({
+  volume: Number.isInteger,
+  path: isText,
+  free: Number.isFinite,
+  total: Number.isFinite,
+  promised: Number.isFinite,
+});
 const isState = shape({
   name: isText,
   host: isText,
@@ -53,6 +60,8 @@ const isState = shape({
   events: sentAs((entries) => ({ type: 'journal', entries })),
   facts: optional(sentAs((facts) => ({ type: 'facts', facts: [facts] }))),
   openers: optional(sentAs((openers) => ({ type: 'openers', openers }))),
+  space: optional(listOf(isSpace)),
+  at: optional(Number.isSafeInteger),
   configured: optional(
     shape({
       nodeId: Number.isInteger,
@@ -60,6 +69,7 @@ const isState = shape({
       peers: listOf(isPeer),
       volumes: listOf(isVolume),
       otherOptions: optional(listOf(isText)),
+      lower: optional(shape({ name: isText, isPrimary: isFlag })),
     }),
   ),
 });

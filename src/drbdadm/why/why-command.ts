@@ -2,7 +2,7 @@
 import { ControlError } from '../../control/channel/control-error';
 import { type Wishes } from '../../control/diagnosis/cluster/cluster-plan';
 import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { type HostState } from '../../control/diagnosis/host-state';
+import { type HostState, isStandby } from '../../control/diagnosis/host-state';
 import { readReports } from '../report/read-reports';
 import { askCluster, type ClusterAnswers } from './ask-cluster';
 import { askHost, HostQuestions, type LocalHost } from './ask-host';
@@ -42,7 +42,7 @@ const NAMED = 20;
 /** Resources with which something is wrong, by what that is. */
 function alike(states: readonly HostState[]): ReadonlyMap<string, readonly HostState[]> {
   const groups = new Map<string, HostState[]>();
-  for (const state of states) {
+  for (const state of states.filter((one) => !isStandby(one))) {
     const titles = diagnoseHost(state)
       .map(({ title }) => title)
       .join('; ');
@@ -67,17 +67,12 @@ function othersText(titles: string, states: readonly HostState[], columns: numbe
   );
 }
 
-async function overview(
-  states: readonly HostState[],
-  questions: HostQuestions,
-  columns: number,
-): Promise<string> {
+function overview(states: readonly HostState[], columns: number): string {
   if (states.length === 0) return 'No resource is configured for this host, and none runs.\n';
   const groups = alike(states);
   const texts: string[] = [];
   for (const [titles, group] of groups) {
-    for (const state of group.slice(0, EXPLAINED))
-      texts.push(whyText(await questions.withJournal(state), columns));
+    for (const state of group.slice(0, EXPLAINED)) texts.push(whyText(state, columns));
     if (group.length > EXPLAINED) texts.push(othersText(titles, group.slice(EXPLAINED), columns));
   }
   const well = states.length - [...groups.values()].flat().length;
@@ -117,12 +112,12 @@ async function fromDaemon(request: WhyRequest, world: WhyWorld, questions: HostQ
   const unknown = names.find((name) => !present.some((state) => state.name === name));
   if (unknown !== undefined && source !== 'state')
     throw new WhyError(`'${unknown}' is neither configured nor running on this host.`);
+  const states: HostState[] = [];
+  for (const state of present) states.push(await questions.withJournal(state));
   const alone = (states: readonly HostState[]): readonly ClusterAnswers[] =>
     states.map((state) => ({ name: state.name, hosts: [state], silent: [] }));
   if (source === 'host' && !isJson && names.length === 0)
-    return { text: await overview(present, questions, columns), resources: alone(present) };
-  const states: HostState[] = [];
-  for (const state of present) states.push(await questions.withJournal(state));
+    return { text: overview(states, columns), resources: alone(states) };
   if (source === 'cluster') {
     const ways = { env: world.host.env, labHosts: world.labHosts, gone: wishes.gone };
     return aboutCluster(await askCluster(states, names, ways), request, world);

@@ -15,7 +15,7 @@ import { changeClusterWide } from '../twopc/coordinator';
 import { EMPTY_CHANGE } from '../twopc/change-words';
 import { type Answer, findMinor, OK, refuse } from './answer';
 import { applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
-import { determineSize, misses } from '../size/device-size';
+import { determineSize, misses, sizeText } from '../size/device-size';
 
 /** Of the area of an activity log, in KiB. */
 const LARGEST_LOG = 16 * 1024 * 1024;
@@ -78,7 +78,7 @@ function agree(device: Device, request: Resize, answer: Answer): void {
   const { resource } = device;
   const userSize = request.size ?? 0;
   const own = maximumSize(device);
-  if (userSize > own) return answer(refuse(ErrorCode.DiskTooSmall));
+  if (userSize > own) return answer(refuse(ErrorCode.DiskTooSmall, ...noteSmallMetaDisk(device)));
   const ddsFlags =
     (request.assumePeerHasSpace ? DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE : 0) |
     (request.assumeClean ? DDS.NO_RESYNC : 0);
@@ -115,20 +115,33 @@ function agree(device: Device, request: Resize, answer: Answer): void {
       afterDeferred(resource, () => {
         if (shrinks) answer(refuse(ErrorCode.ImplicitShrink));
         else if (!isSuccess(code)) answer(refuse(code, ...infoTexts));
-        else answer(device.size === before && userSize === 0 ? explainUnchanged(device) : OK);
+        else answer(userSize === 0 ? explainLimit(device, before) : OK);
       }),
   );
 }
 
-/** The disk here has room, and the device has not grown: the kernel module says nothing of that. */
-function explainUnchanged(device: Device): ControlReply {
+/** The text for the user, if the bitmap in external meta-data covers less than the disk. */
+function noteSmallMetaDisk(device: Device): string[] {
   const { backing, size, resource } = device;
-  if (backing === undefined || backing.maxSectors <= size) return OK;
+  if (backing === undefined || backing.metaDisk === backing.dataDisk) return [];
+  const possible = Math.floor(backing.dataDisk.size / 512);
+  if (backing.maxSectors >= possible) return [];
+  device.refusal = { kind: 'meta-disk-too-small', size, possible };
+  const limit = `The meta-disk ${backing.metaDisk.path} limits the size to ${sizeText(backing.maxSectors)}`;
+  return [`${limit}, and the disk has ${sizeText(possible)}. See 'drbdadm why ${resource.name}'.`];
+}
+
+/** The device has not grown to the size of its disk: the kernel module says nothing of that. */
+function explainLimit(device: Device, before: number): ControlReply {
+  const { backing, size, resource } = device;
+  if (backing === undefined) return OK;
+  if (backing.maxSectors <= size) return { ...OK, infoTexts: noteSmallMetaDisk(device) };
+  if (size !== before) return OK;
   const absent = misses(device, backing, directlyConnected(resource));
   device.refusal = { kind: 'resize-limited', size, possible: backing.maxSectors, absent };
   const cause = absent
     ? 'a node with a disk is not connected, so its size is not known'
-    : "a peer's disk is not larger";
+    : "a peer's disk is not larger, or its meta-disk is too small";
   return { ...OK, infoTexts: [`The size is unchanged: ${cause}. See 'drbdadm why ${resource.name}'.`] };
 }
 

@@ -75,12 +75,11 @@ function afterFailure(receiver: Receiver, connection: Connection, code: number):
     resource.options.onSuspendedPrimaryOutdated === 'force-secondary';
   const retry = options.rrConflict === 'retry-connect' || forceSecondary;
   const refused = code === StateCode.RefusedByPeer || code === StateCode.TwoPrimaries;
-  if (
-    code === StateCode.PrimaryReader ||
-    code === StateCode.Timeout ||
-    code === StateCode.ConcurrentStateChange
-  ) {
+  if (code === StateCode.Timeout || code === StateCode.ConcurrentStateChange)
     return attemptAfter(receiver, connection, MIN_PAUSE + ownTurn(resource));
+  if (code === StateCode.PrimaryReader) {
+    noteRefusal(connection, { kind: 'held-open' });
+    return attemptAfter(receiver, connection, RETRY_PAUSE);
   }
   if (code === StateCode.TwoPrimaries) noteRefusal(connection, { kind: 'two-primaries' });
   else if (refused || code === StateCode.HandshakeDisconnect)

@@ -1,5 +1,5 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
-import { type WatchedDisk } from './disk/disk-watch';
+import { type DiskWatch, type WatchedDisk } from './disk/disk-watch';
 import { RequestDepth } from './request-depth';
 import { type IoWaiter } from '../application-io';
 import { type PeerDevice } from '../objects';
@@ -129,6 +129,8 @@ export class DeviceIo {
   suspendCount = 0;
   /** Application requests in the engine: the statistics counter upper-pending. */
   upperPending = 0;
+  /** Of the last attach, from its first request on. */
+  diskWatch: DiskWatch | undefined;
   readonly depth = new RequestDepth();
   /** Position in the stream of writes of the last one that was answered, and of the last one that was sent again. */
   answeredUpTo = 0;

@@ -47,8 +47,10 @@ export function commitConnect(connection: Connection): HandlerResult {
     connection.next.peerRole = peerRoleOf(connection);
     for (const peerDevice of peerDevices) if (peerDevice.staged) applyVolume(peerDevice, peerDevice.staged);
   });
-  if (code === StateCode.PrimaryReader)
+  if (code === StateCode.PrimaryReader) {
+    noteRefusal(connection, { kind: 'held-open' });
     return connectAgain(connection, 'The peer is Primary, and a device is open here');
+  }
   if (!isSuccess(code)) {
     noteRefusal(
       connection,

@@ -10,6 +10,7 @@ import {
 import { fromHex64, toHex64 } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
+import { owedSince } from '../data/writes/request-timer';
 import { type Connection, type Device, type Resource } from '../objects';
 import { differingBlocks } from '../state/verify-choice';
 import { logicalBlockSize } from '../size/device-limits';
@@ -32,6 +33,8 @@ function stillHolds(resource: Resource, refusal: ConnectionRefusal): boolean {
     case 'peer-lacks-writes':
     case 'two-primaries':
       return resource.now.role === Role.Primary;
+    case 'held-open':
+      return resource.devices.some(({ openCount, writable }) => openCount > 0 && !writable);
     case 'not-exposed-data':
       return resource.volume(refusal.volume)?.now.disk !== DiskState.UpToDate;
     default:
@@ -40,7 +43,7 @@ function stillHolds(resource: Resource, refusal: ConnectionRefusal): boolean {
 }
 
 const holdsForDevice = ({ now, size }: Device, refusal: DeviceRefusal): boolean =>
-  refusal.kind === 'resize-limited' ? size === refusal.size : now.disk !== DiskState.UpToDate;
+  'size' in refusal ? size === refusal.size : now.disk !== DiskState.UpToDate;
 
 function otherSectorSizes(device: Device): readonly OtherSectorSize[] {
   const own = logicalBlockSize(device);
@@ -68,12 +71,20 @@ function volumeFacts(device: Device): VolumeFacts {
     isResyncDue: device.peerDevices.some(({ passOnTimers }) => passOnTimers > 0),
     ...(differingNodes.length > 0 && { differingNodes }),
     ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
+    diskWait: Math.floor(device.io.diskWatch?.longestWait ?? 0),
   };
 }
 
 function attemptOf({ peerNodeId, now, dryRun, discardMyData }: Connection): readonly ConnectAttemptFacts[] {
   const isOver = now.cstate === ConnectionState.StandAlone || now.cstate === ConnectionState.Connected;
   return isOver || !(dryRun || discardMyData) ? [] : [{ peerNodeId, tentative: dryRun, discardMyData }];
+}
+
+function peerWaitOf(connection: Connection): NonNullable<ResourceFacts['peerWaits']> {
+  const { peerNodeId, now, resource } = connection;
+  if (now.cstate !== ConnectionState.Connected) return [];
+  const milliseconds = Math.floor(resource.host.ports.scheduler.now() - owedSince(connection));
+  return milliseconds > 0 ? [{ peerNodeId, milliseconds }] : [];
 }
 
 export const resourceFacts = (resource: Resource): ResourceFacts => ({
@@ -84,4 +95,5 @@ export const resourceFacts = (resource: Resource): ResourceFacts => ({
     refusal !== undefined && stillHolds(resource, refusal) ? [{ peerNodeId, refusal }] : [],
   ),
   attempts: resource.connections.flatMap(attemptOf),
+  peerWaits: resource.connections.flatMap(peerWaitOf),
 });

@@ -1,6 +1,7 @@
 /** A participant's own vote. */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
 import { DiskState, Role } from '../../control/contract/states';
+import { noteRefusal } from '../refusals';
 import { openersInShort } from '../roles/opener-texts';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
@@ -32,6 +33,8 @@ export function validate(remote: RemoteTransaction): Vote {
     { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
     () => editRemoteChange(remote.edit, 'prepare', undefined),
   );
+  if (code === StateCode.PrimaryReader && remote.isConnect && affected !== undefined)
+    noteRefusal(affected, { kind: 'held-open' });
   // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
   if (
     code === StateCode.TwoPrimaries &&

@@ -5,18 +5,14 @@
 import { ConnectionState } from '../../contract/states';
 import { drbdadm } from '../commands';
 import { diagnoseHost } from '../diagnose';
+import { lowSpace, makeRoomStep } from '../disk-space';
 import { listed, Weight } from '../finding';
-import { caseOf, type HostState, type SilentHost } from '../host-state';
+import { caseOf, type HostState, isStandby, type SilentHost } from '../host-state';
+import { candidates, chooseKeeper } from './choose-keeper';
 import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluster-view';
-import {
-  bringUpApart,
-  candidates,
-  chooseKeeper,
-  endDivergence,
-  losersTo,
-  testHandshakes,
-} from './end-divergence';
-import { harmlessSteps, networkRemedy } from './harmless-steps';
+import { bringUpApart, endDivergence, losersTo, testHandshakes } from './end-divergence';
+import { hangingSteps } from './hanging-steps';
+import { closeReaders, harmlessSteps, networkRemedy } from './harmless-steps';
 import { initializeDisks, isCopying, lastResorts } from './last-resorts';
 import { restartSteps } from '../engine-defect';
 import { afterVerify } from './after-verify';
@@ -65,11 +61,12 @@ function divergencePlan(view: ClusterView, isComplete: boolean, keep: HostState 
   const choice = keep === undefined ? chooseKeeper(view) : { keeper: keep, because: 'you have chosen it' };
   if (steps.length > 0 || !isComplete || choice === undefined) return { notes: [split], steps };
   const { keeper, because } = choice;
+  const readers = closeReaders(view);
   const tests = testHandshakes(view, keeper);
-  if (tests.length > 0) return { notes: [split], steps: tests };
+  if (tests.length > 0) return { notes: [split], steps: [...readers, ...tests] };
   const others = listed(losersTo(view, keeper).map(({ host }) => host));
   const chosen = `This plan keeps the data of ${keeper.host}, because ${because}. Save what you need from ${others} first, or choose otherwise with --keep HOST.`;
-  return { notes: [split, chosen], steps: endDivergence(view, keeper) };
+  return { notes: [split, chosen], steps: [...readers, ...endDivergence(view, keeper)] };
 }
 
 /** Both try, neither has refused: the network. */
@@ -109,8 +106,10 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
     return subject === undefined ? [] : restartSteps(subject).map((step) => ({ ...step, where: host.host }));
   });
   if (restarts.length > 0) return { notes: [], steps: restarts };
-  if (view.hasDiverged) return divergencePlan(view, isComplete, keep);
   const only = (steps: readonly PlanStep[]): ClusterPlan => ({ notes: [], steps });
+  const hanging = hangingSteps(view);
+  if (hanging.length > 0) return only(hanging);
+  if (view.hasDiverged) return divergencePlan(view, isComplete, keep);
   const harmless = harmlessSteps(view);
   if (harmless.length > 0 || !isComplete) return only(harmless);
   const blank = initializeDisks(view);
@@ -132,10 +131,15 @@ export function planCluster(
   const isHere = ({ host }: { readonly host: string }): boolean => !wishes.gone.includes(host);
   const view = new ClusterView(name, hosts.filter(isHere));
   const missing = silent.filter(isHere);
-  const isWell = view.hosts.every((host) => diagnoseHost(host).every(({ weight }) => weight === Weight.Note));
+  const isWell = view.hosts.every(
+    (host) => !isStandby(host) && diagnoseHost(host).every(({ weight }) => weight === Weight.Note),
+  );
   const unknown = unknownNotes(view, missing);
   if (isWell && !view.hasDiverged) return { notes: unknown, steps: [] };
   const plan = remedy(view, unknown.length === 0, wishes);
+  const room = view.hosts.flatMap((host) =>
+    lowSpace(host).map((space) => ({ ...makeRoomStep(host, space), where: host.host })),
+  );
   const reach = missing.map(({ host }) => ({
     where: host,
     first: `start ${host}, or make it reachable`,
@@ -156,6 +160,6 @@ export function planCluster(
       ...(unknown.length > 0 ? [OTHERWISE] : []),
       ...gone,
     ],
-    steps: [...plan.steps, ...reach],
+    steps: [...(plan.steps.length > 0 ? plan.steps : room), ...reach],
   };
 }

@@ -1,7 +1,7 @@
 /** The answers of all hosts about one resource, put side by side. */
 import { type ConnectionSnapshot } from '../../contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../contract/states';
-import { isConnected, type Step } from '../finding';
+import { changedHere, isConnected, type Step } from '../finding';
 import { caseOf, type Generation, type HostState, nodeIdOf } from '../host-state';
 import { generationOf, isBlankUuid, type Relation, relationOf } from './generations';
 import { connectionRefusal } from '../refusals';
@@ -22,6 +22,12 @@ export const connectionTo = (from: HostState, to: HostState): ConnectionSnapshot
 export function areConnected(one: HostState, other: HostState): boolean {
   const connection = connectionTo(one, other);
   return connection !== undefined && isConnected(connection);
+}
+
+/** Sectors that the host has out of sync with the peer. */
+export function changedOn(host: HostState, peer: HostState): number {
+  const connection = connectionTo(host, peer);
+  return connection === undefined ? 0 : changedHere(connection);
 }
 
 export function refusalBetween(host: HostState, peer: HostState): ReturnType<typeof connectionRefusal> {

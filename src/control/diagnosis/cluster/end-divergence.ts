@@ -3,16 +3,14 @@ import { type ConnectAttemptFacts } from '../../contract/refusals';
 import { ConnectionState } from '../../contract/states';
 import { drbdadm, inTurn, onConnection } from '../commands';
 import { startAnew } from '../diverged-data';
-import { changedHere } from '../finding';
 import { type HostState, nodeIdOf } from '../host-state';
 import { sizeText } from '../quantities';
 import {
   areConnected,
+  changedOn,
   type ClusterView,
   connectionTo,
   detachedVolumes,
-  isPrimary,
-  isSuspended,
   type PlanStep,
   refusalBetween,
 } from './cluster-view';
@@ -22,16 +20,12 @@ const APART = 'keeps the hosts disconnected until you have chosen whose data to 
 /** Reasons that come after the settings were agreed on, and end with the next `connect`. */
 const ABOUT_DATA: readonly string[] = [
   'dry-run',
+  'held-open',
   'primary-is-older',
   'two-primaries',
   'refused-by-peer',
   'not-exposed-data',
 ];
-
-const changedOn = (host: HostState, peer: HostState): number => {
-  const connection = connectionTo(host, peer);
-  return connection === undefined ? 0 : changedHere(connection);
-};
 
 /**
  * Brings up every disk without letting it meet a peer. A handshake could end the split brain by itself, by quorum or by an
@@ -130,65 +124,6 @@ export function testHandshakes(view: ClusterView, keeper: HostState): readonly P
         })),
       ];
     });
-}
-
-/** The hosts that have the newest data of their side. */
-export function candidates(view: ClusterView): readonly HostState[] {
-  const holders = view.hosts.filter((host) => view.hasData(host));
-  const isBehind = (host: HostState): boolean =>
-    holders.some(
-      (other) =>
-        view.volumesWhere(host, other, 'older').length > 0 &&
-        view.volumesWhere(host, other, 'newer', 'diverged').length === 0,
-    );
-  const newest = holders.filter((host) => !isBehind(host));
-  return newest.length > 0 ? newest : holders;
-}
-
-interface Choice {
-  readonly keeper: HostState;
-  readonly because: string;
-}
-
-/** The first criterion that tells the sides apart decides. */
-export function chooseKeeper(view: ClusterView): Choice | undefined {
-  const serves = (host: HostState): boolean =>
-    view.hosts.some(
-      (one) => isPrimary(one) && !isSuspended(one) && (one === host || areConnected(one, host)),
-    );
-  const changed = (host: HostState): number =>
-    Math.max(
-      0,
-      ...view.others(host).map((other) => (view.haveDiverged(host, other) ? changedOn(host, other) : 0)),
-    );
-  const criteria: readonly (readonly [string, (host: HostState) => number | boolean])[] = [
-    [
-      'its disk is consistent',
-      (host) => view.volumes.every((volume) => view.data(host, volume)?.isConsistent !== false),
-    ],
-    ['the other side has changed nothing', (host) => changed(host) > 0],
-    ['it has quorum', ({ resource }) => resource?.devices.every(({ info }) => info.hasQuorum) === true],
-    ['a Primary is using it', serves],
-    [
-      'more hosts have it',
-      (host) => view.hosts.filter((other) => view.hasData(other) && !view.haveDiverged(host, other)).length,
-    ],
-    ['more was changed there', changed],
-    ['nothing else tells the sides apart', (host) => -nodeIdOf(host)],
-  ];
-  let left = candidates(view);
-  for (const [because, value] of criteria) {
-    const best = Math.max(...left.map((host) => Number(value(host))));
-    left = left.filter((host) => Number(value(host)) === best);
-    const [keeper] = left;
-    if (keeper === undefined || left.some((host) => view.haveDiverged(host, keeper))) continue;
-    // A Secondary is no source for a host that does not reach its Primary.
-    const primary = candidates(view).find(
-      (host) => isPrimary(host) && areConnected(host, keeper) && !view.haveDiverged(host, keeper),
-    );
-    return { keeper: primary ?? keeper, because };
-  }
-  return undefined;
 }
 
 /** Hosts that have writes which the keeper lacks. */

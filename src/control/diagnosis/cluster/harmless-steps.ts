@@ -5,8 +5,9 @@ import { drbdadm, inTurn, onConnection } from '../commands';
 import { forgetStep, leftOverVoters, missingParts } from '../configuration-drift';
 import { demoteStep, isOpen, openerNames } from '../demote';
 import { listed, volumeName } from '../finding';
-import { caseOf, type HostState } from '../host-state';
-import { connectionRefusalWords, deviceRefusalWords } from '../refusal-words';
+import { caseOf, type HostState, isStandby } from '../host-state';
+import { connectionRefusalWords, deviceRefusalWords, diskRemedy } from '../refusal-words';
+import { keepsPrimaryOut, readerFindings, stopReadersStep } from '../readers';
 import { deviceRefusal } from '../refusals';
 import {
   areConnected,
@@ -93,6 +94,15 @@ export function start(view: ClusterView, host: HostState): readonly PlanStep[] {
   const subject = caseOf(host);
   const missing = subject === undefined ? [] : missingParts(subject);
   if (blankVolumes(host).length > 0 || (subject !== undefined && missing.length === 0)) return [];
+  const lower = host.configured?.lower?.name;
+  if (lower !== undefined && isStandby(host))
+    return [
+      {
+        where: host.host,
+        command: inTurn(drbdadm('primary', lower), drbdadm('up', view.name)),
+        effect: `starts the resource, which needs ${lower} as Primary. If a cluster manager runs ${lower}, leave that to it`,
+      },
+    ];
   const isUnreadable = view.volumes.some((volume) => storedOf(host, volume) === 'unreadable');
   return [
     {
@@ -119,9 +129,10 @@ export function attach(host: HostState): readonly PlanStep[] {
       refusal.code > ErrorCode.NoError &&
       !PASSING.includes(refusal.code);
     const first =
-      refusal?.kind === 'disk-error' || storedOf(host, volume) === 'unreadable'
-        ? `repair the disk of ${host.host}, which has failed. If you replace it, keep the old one and ask again`
-        : isLasting && `remove the cause. ${deviceRefusalWords(refusal)}`;
+      diskRemedy(refusal, host.host) ??
+      (storedOf(host, volume) === 'unreadable'
+        ? `repair the disk of ${host.host}, which cannot be read. If you replace it, keep the old one and ask again`
+        : isLasting && `remove the cause. ${deviceRefusalWords(refusal)}`);
     const command = drbdadm('attach', volumeName(subject, { volume }));
     return {
       where: host.host,
@@ -150,6 +161,18 @@ function restartClient(view: ClusterView, host: HostState): readonly PlanStep[] 
   ];
 }
 
+/** Readers on Secondaries that a Primary has to connect to, or that have declined a promotion. */
+export function closeReaders(view: ClusterView): readonly PlanStep[] {
+  return view.hosts.flatMap((host) => {
+    const subject = caseOf(host);
+    if (subject === undefined || !keepsPrimaryOut(subject)) return [];
+    const isInTheWay =
+      readerFindings(subject).length > 0 ||
+      (view.hosts.some(isPrimary) && view.others(host).some((peer) => !areConnected(host, peer)));
+    return isInTheWay ? [{ ...stopReadersStep(subject), where: host.host }] : [];
+  });
+}
+
 /** What a person has to change before these two can connect. */
 export function remedyBetween(one: HostState, other: HostState): string | undefined {
   const remedyOn = (host: HostState, peer: HostState): string | undefined => {
@@ -164,6 +187,12 @@ export function networkRemedy(one: HostState, other: HostState): string {
   if (connection !== undefined && proxyHostOf(one, connection) !== undefined)
     return `run '${drbdadm('proxy-up', one.name)}' for both proxies, and repair what 'drbd-proxy-ctl show hconnections' names: ${one.host} does not reach ${other.host} through them`;
   const at = connection === undefined ? '' : ` at ${addressesOf(connection)}`;
+  for (const [host, peer] of [[one, other] as const, [other, one] as const]) {
+    const refusal = refusalBetween(host, peer);
+    if (refusal?.kind !== 'peer-fault') continue;
+    const { words } = connectionRefusalWords(refusal, host.host, peer.host);
+    return `remove the reason for which ${host.host} dropped ${peer.host}: ${words}. If that is over, check why ${one.host} does not reach ${other.host}${at}`;
+  }
   return `repair the network, unless the hosts have only just been started: ${one.host} does not reach ${other.host}${at}`;
 }
 
@@ -230,6 +259,7 @@ export function harmlessSteps(view: ClusterView): readonly PlanStep[] {
   const starts = hosts.flatMap((host) => [...start(view, host), ...restartClient(view, host)]);
   const renewed = new Set(starts.map(({ where }) => where));
   const steps = [
+    ...closeReaders(view),
     ...demotions(view),
     ...hosts.flatMap(attach),
     ...starts,

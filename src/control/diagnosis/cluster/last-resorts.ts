@@ -2,7 +2,10 @@
 import { DiskState, ReplicationState } from '../../contract/states';
 import { drbdadm, drbdsetup, inTurn, onConnection } from '../commands';
 import { changedHere, listed } from '../finding';
-import { type HostState } from '../host-state';
+import { caseOf, type HostState } from '../host-state';
+import { unfencedPeers } from '../promotion';
+import { diskRemedy } from '../refusal-words';
+import { deviceRefusal } from '../refusals';
 import {
   type ClusterView,
   connectionTo,
@@ -61,6 +64,7 @@ function force(view: ClusterView, source: HostState, gone: readonly string[]): r
     ...view.hosts.flatMap((host) => demote(host, 'it has no usable data')),
     {
       where: source.host,
+      ...repairFirst(view, source),
       command: inTurn(drbdadm('primary', '--force', view.name), drbdadm('secondary', view.name)),
       effect: `declares the data of ${source.host} UpToDate`,
       loses:
@@ -72,6 +76,31 @@ function force(view: ClusterView, source: HostState, gone: readonly string[]): r
 
 const hasUpToDateDisks = (view: ClusterView): boolean =>
   view.volumes.every((volume) => view.hosts.some((host) => diskOf(host, volume) === DiskState.UpToDate));
+
+/**
+ * The host to promote by force, if failed fencing lets none be promoted. One at most: each forced promotion creates a new
+ * current UUID, and two in a row can end in a split brain.
+ */
+function awaitingFence(view: ClusterView): readonly HostState[] {
+  const isBlocked = (host: HostState): boolean => {
+    const subject = caseOf(host);
+    const peers = subject === undefined ? [] : unfencedPeers(subject);
+    return peers.some(({ options }) => options.fencing !== undefined);
+  };
+  const able = view.hosts.filter((host) =>
+    view.volumes.every((volume) => diskOf(host, volume) === DiskState.UpToDate),
+  );
+  return view.hosts.some(isPrimary) || !able.every(isBlocked) ? [] : able.slice(0, 1);
+}
+
+/** A disk that has failed and is still attached (on-io-error pass_on) would fail the resync, too. */
+function repairFirst(view: ClusterView, host: HostState): { first?: string } {
+  const subject = caseOf(host);
+  const first = view.volumes
+    .map((volume) => subject && diskRemedy(deviceRefusal(subject, volume), host.host))
+    .find(Boolean);
+  return first === undefined ? {} : { first };
+}
 
 /** Only hosts that are gone for good keep the others from working. */
 function goOnWithout(view: ClusterView, gone: readonly string[]): readonly PlanStep[] {
@@ -91,6 +120,13 @@ function goOnWithout(view: ClusterView, gone: readonly string[]): readonly PlanS
       where: host,
       command: drbdadm('resume-io', view.name),
       effect: 'resumes I/O although the peer is not fenced',
+      loses,
+    })),
+    ...awaitingFence(view).map(({ host }) => ({
+      where: host,
+      first: `make sure that ${listed(gone)} is switched off`,
+      command: inTurn(drbdadm('primary', '--force', view.name), drbdadm('secondary', view.name)),
+      effect: `takes the place of the fence-peer handler: ${listed(gone)} counts as Outdated, and ${host} can be promoted`,
       loses,
     })),
   ];
@@ -119,6 +155,7 @@ function reconnect(view: ClusterView): readonly PlanStep[] {
       return [
         {
           where: target.host,
+          ...repairFirst(view, target),
           command,
           effect: `reconnects ${target.host} and ${source.host}, which resyncs the out-of-sync blocks`,
           ...(differs && { loses }),

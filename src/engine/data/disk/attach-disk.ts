@@ -43,7 +43,7 @@ export function openBackingFor(device: Device, request: Attach, waiter: AttachWa
     currentSize: device.size,
     firstTransaction: device.io.nextTransaction,
   };
-  openBacking(resource.host.ports.disks, owner, where, {
+  device.io.diskWatch = openBacking(resource.host.ports.disks, owner, where, {
     onBackingOpened: (backing) => {
       // A slow disk can take longer to open than its minor lives.
       if (device.unregistered)

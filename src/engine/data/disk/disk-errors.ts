@@ -1,4 +1,5 @@
 /** What an error of the local disk does (engine.md 9.3). */
+import { type DeviceRefusal } from '../../../control/contract/refusals';
 import { DiskState } from '../../../control/contract/states';
 import { type Device } from '../../objects';
 import { Errno, type ErrnoCode } from '../../ports';
@@ -6,11 +7,19 @@ import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
 import { type Patience } from './disk-watch';
 
+function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
+  if (backing === undefined || io.diskWatch?.lastError !== Errno.ENOSPC) return { kind: 'disk-error', place };
+  return {
+    kind: 'disk-full',
+    paths: [...new Set([backing.dataDisk.path, backing.metaDisk.path])].join(' or '),
+  };
+}
+
 /** `data`: a read or write of data, which the policy pass_on lets live; meta-data errors always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
   const policy = device.diskOptions?.onIoError ?? 'detach';
   if (device.now.disk <= DiskState.Failed) return;
-  device.refusal = { kind: 'disk-error', place };
+  device.refusal = causeOf(device, place);
   if (policy === 'pass_on' && kind === 'data') {
     logLine(device, 'error', `Local IO failed in ${place}.`);
     if (device.now.disk > DiskState.Inconsistent) changeLater(device, DiskState.Inconsistent);
@@ -52,6 +61,7 @@ export function giveUpHangingDisk(device: Device, patience: number): void {
   logLine(device, 'warning', text);
   if (device.backing !== undefined) device.backing.aborted = true;
   handleDiskError(device, 'request_timer_fn', 'meta-data');
+  device.refusal = { kind: 'disk-timeout', milliseconds: patience };
 }
 
 /** Disk errors may be noticed inside a transaction: the change is a task of its own if so. */

@@ -50,6 +50,8 @@ class Watched implements DiskWaiter {
 
 export class DiskWatch {
   gaveUp = false;
+  /** Of the request that failed last. */
+  lastError: ErrnoCode = 0;
   private readonly disks = new Set<Disk>();
   private oldest: Watched | undefined;
   private newest: Watched | undefined;
@@ -57,6 +59,11 @@ export class DiskWatch {
   private answeredAt = -Infinity;
 
   constructor(private readonly owner: DiskWatchOwner) {}
+
+  /** Milliseconds for which the oldest request has been under way. */
+  get longestWait(): number {
+    return this.oldest === undefined ? 0 : this.owner.scheduler.now() - this.oldest.since;
+  }
 
   open(disks: Disks, path: string, claim: string, waiter: WatchedOpenWaiter): void {
     let report = (): void => waiter.onDiskOpenFailed({ kind: 'cannot-open', errno: Errno.ETIMEDOUT });
@@ -98,6 +105,7 @@ export class DiskWatch {
   ended(request: Watched, error: ErrnoCode): void {
     if (this.gaveUp) return;
     this.answeredAt = this.owner.scheduler.now();
+    if (error !== 0) this.lastError = error;
     const { older, newer } = request;
     if (older) older.newer = newer;
     else this.oldest = newer;

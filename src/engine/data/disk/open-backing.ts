@@ -60,14 +60,16 @@ export function openBacking(
   owner: BackingOwner,
   request: AttachRequest,
   waiter: AttachWaiter,
-): void {
-  new BackingOpener(disks, owner, request, waiter).start();
+): DiskWatch {
+  const opener = new BackingOpener(disks, owner, request, waiter);
+  opener.start();
+  return opener.watch;
 }
 
 class BackingOpener {
   private dataDisk: WatchedDisk | undefined;
   private metaDisk: WatchedDisk | undefined;
-  private readonly watch: DiskWatch;
+  readonly watch: DiskWatch;
 
   constructor(
     private readonly disks: Disks,

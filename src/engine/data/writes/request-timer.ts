@@ -48,6 +48,15 @@ function lookAtPeer(connection: Connection, now: number): number {
   const times = `(sent at ${Math.floor(io.barrierSentAt)} jif; now=${Math.floor(now)} jif)`;
   return giveUp(connection, `Remote failed to answer a P_BARRIER ${times} within ${settings}`);
 }
+/** Scheduler time of the oldest read, write or barrier that the peer has not answered; Infinity: none. */
+export function owedSince(connection: Connection): number {
+  const { io } = connection;
+  const write = io.sentWrites.first();
+  const read = oldestRead(connection);
+  if (write === undefined) return read;
+  if (isOwed(connection, write)) return Math.min(read, write.submittedAt);
+  return io.openEpoch === write.epoch ? read : Math.min(read, io.barrierSentAt);
+}
 function isOwed(connection: Connection, write: WriteRequest): boolean {
   return (write.pendingMask & bitOf(connection.peerNodeId)) !== 0;
 }

@@ -1,0 +1,23 @@
+/** The free space below disks that are files, as the command sees it. */
+import fs from 'node:fs';
+import { type FileSpace, unallocatedIn } from '../../control/diagnosis/disk-space';
+
+/** Empty for a block device, and for what cannot be looked at: other findings tell that. */
+export function fileSpace(path: string): readonly FileSpace[] {
+  try {
+    const stat = fs.statSync(path);
+    if (!stat.isFile()) return [];
+    const { bsize, bavail, blocks } = fs.statfsSync(path);
+    return [
+      {
+        path,
+        fileSystem: stat.dev,
+        unallocated: unallocatedIn(stat),
+        free: bavail * bsize,
+        total: blocks * bsize,
+      },
+    ];
+  } catch {
+    return [];
+  }
+}
