@@ -32,7 +32,7 @@ const may = {
     'drbdadm',
     'drbdsetup',
     'system',
-    'control/channel/nbd-exchanges',
+    'control/channel',
     'daemon/block-device',
     'daemon/lab-failures/failure-files',
   ],
@@ -67,6 +67,7 @@ const engineMay = {
   data: ['state', 'uuid', 'size', 'twopc', 'roles'],
   handshake: ['state', 'uuid', 'twopc', 'roles', 'connection'],
   connection: ['state', 'uuid', 'size', 'twopc', 'handshake'],
+  restart: ['state', 'uuid', 'notify', 'roles', 'data', 'admin'],
   drbd84: ['state', 'uuid', 'size', 'twopc', 'handshake', 'connection'],
 };
 const engineLayers = Object.entries(engineMay).map(([folder, allowed]) => ({

@@ -50,8 +50,10 @@ async function withLab(wishes, action) {
     lab('up', ...wishes);
     const run = (host) => path.join(directory, host, 'run');
     const on = (host, ...words) => lab('exec', host, '--', ...words);
-    const kill = (host) =>
+    const kill = (host) => {
+      fs.writeFileSync(path.join(run(host), 'no-restart'), '');
       process.kill(Number(fs.readFileSync(path.join(run(host), 'drbdd.pid'), 'latin1')), 'SIGKILL');
+    };
     const start = (host) => startPlain(directory, host, (...words) => on(host, ...words));
     withPlainDaemons(directory, ['alpha', 'beta'], on);
     lab('wait', '--for', 'disk=UpToDate', '--for', 'connection=Connected');

@@ -171,6 +171,7 @@ function giveUp(hosts) {
   for (const host of hosts) {
     process.stderr.write(`--- ${host.name}\n${fs.readFileSync(host.log, 'utf8')}`);
     try {
+      fs.writeFileSync(path.join(host.disks, 'udrbd/no-restart'), '');
       process.kill(daemonOf(host), 'SIGKILL');
     } catch {
       // It had ended, or not begun.

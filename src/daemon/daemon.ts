@@ -1,10 +1,12 @@
 /** One running host: engine, ports, exports and control server put together, and taken apart in order. */
 import { DebugFiles } from './module-files/debug-files';
-import { ControlServer } from '../control/channel/server';
+import { ControlServer, type KeptControl } from '../control/channel/server';
+import { type KeptPlace } from '../control/channel/host-place';
 import { isSuccess } from '../control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../control/contract/requests';
 import { handleRequest } from '../engine/admin/handle-request';
 import { createHost } from '../engine/create-host';
+import { type ExportedDevice } from '../engine/application-io';
 import { type Host } from '../engine/host';
 import { type Disk, type Disks } from '../engine/ports';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
@@ -21,20 +23,22 @@ import { LabFailures } from './lab-failures/lab-failures';
 import { LongTurns } from './process/long-turns';
 import { PathNamespaces } from './namespaces/path-namespaces';
 import { type NetworkSettings } from './nbd/network-settings';
-import { type ResidentTools } from './process/resident-tools';
 import { serveResyncLimit } from './module-files/resync-limit';
 import { afterLastUsers, type Parting } from './exports/last-users';
-import { whyNotRestorable } from './restart/resource-record';
+import { KeptDisks } from './restart/kept-disks';
+import { type Records } from './restart/records';
+import { SharedBitmaps } from './restart/shared-bitmaps';
+import { type SupervisorLink } from './restart/supervisor-link';
+import { PLACE } from './supervisor/messages';
 import { type RestartSettings, Restarts } from './restart/restarts';
 import { StackedDisks } from './disk/stacked-disks';
-import { type OwnHelper } from './handlers/usermode-helpers';
 
 export interface DaemonSettings {
   readonly directory: string;
   readonly nodeName: string;
   readonly release: string;
-  /** Usermode helper program, our own drbdadm, or `disabled`. */
-  readonly helper: string | OwnHelper;
+  /** Usermode helper program, or `disabled`. */
+  readonly helper: string;
   readonly log: DaemonLog;
   /** Where to serve all devices over NBD, besides the unix sockets. */
   readonly nbdAddress?: NetworkSettings | undefined;
@@ -46,8 +50,9 @@ export interface DaemonSettings {
   readonly faultDirectory?: string | undefined;
   /** Directory of what tests of DRBD look into (debug-files.ts); undefined: none. */
   readonly debugDirectory?: string | undefined;
-  /** Undefined: every command has a process of its own. */
-  readonly residentTools?: ResidentTools | undefined;
+  readonly supervisor: SupervisorLink;
+  /** Lock and socket of the worker before this one. */
+  readonly control: KeptControl | undefined;
   readonly restart: RestartSettings;
   /** An input of the engine threw: its state cannot be trusted any more. */
   readonly onFault: (error: unknown) => void;
@@ -70,48 +75,15 @@ export class Daemon {
 
   /** Undefined if another daemon serves the run directory. Throws ControlError if that cannot be used. */
   static async start(settings: DaemonSettings): Promise<Daemon | undefined> {
-    const { directory, nodeName, release, log } = settings;
-    const longTurns = new LongTurns(log);
-    const queue = new InputQueue(settings.onFault, longTurns);
-    const blockDevices =
-      settings.blockDevices &&
-      new BlockDevices(
-        directory,
-        settings.blockDevices,
-        queue,
-        log,
-        factsOf(() => host),
-        (minor) => restarts.records?.update(host.minors.get(minor)?.resource.name ?? ''),
-      );
-    const exports = new DeviceExports(directory, queue, log, blockDevices);
-    const lab = LabFailures.of(directory, queue);
-    const layers = new DiskLayers(settings, queue, exports, lab, () => host);
-    const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
-      handle(host, queue, blockDevices, request, (reply) => {
-        restarts.records?.updateSoon(resourceOf(host, request));
-        respond(reply);
-      });
-    const namespaces = new PathNamespaces(() => host, ask);
-    const ports = enginePorts(queue, log, settings.helper, layers.wrap, namespaces.namespaceOf, directory);
-    const network = lab?.wrapNetwork(ports.network) ?? ports.network;
-    const host: Host = createHost(
-      { ...ports, network },
-      {
-        nodeName,
-        exportListener: exports,
-        onViolation: 'isolate',
-        onMetaDataMoved: rememberMovedMetaData(directory, log),
-        ...(blockDevices && {
-          lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),
-        }),
-      },
-    );
-    if (blockDevices) host.subscribe(({ resource }) => followState(host, blockDevices, resource));
-    if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);
+    const { directory, nodeName, release, log, supervisor } = settings;
+    const { longTurns, lab, ports, ask, parts } = assemble(settings, () => restarts.records);
+    const { host, queue, exports, blockDevices, namespaces } = parts;
     const removeParameter = await setUpResyncLimit(settings, host, queue);
+    const onPlaced = ({ lock, listener }: KeptPlace): void =>
+      PLACE.forEach((name, index) => supervisor.keep(name, index === 0 ? lock : listener));
     let stopPublishing: (() => void) | undefined;
     const control: ControlServer | undefined = await ControlServer.listen(
-      { directory, nodeName, release, held: true, kept: settings.restart.inheritance?.control },
+      { directory, nodeName, release, held: true, kept: settings.control, onPlaced },
       {
         onRequest: (request, respond, from) => {
           restarts.onRequest(request);
@@ -130,10 +102,10 @@ export class Daemon {
           stopPublishing?.();
           stopPublishing = followed ? host.subscribe((event) => control?.publish(event)) : undefined;
         },
-        beforeSending: () => log.written(),
+        beforeSending: () => both(log.written(), supervisor.dropped()),
         reload: (command) => restarts.reload(command),
         onLeft: () => {
-          settings.residentTools?.onCommandEnded();
+          supervisor.services.onCommandEnded().catch(() => undefined);
           restarts.onCommandEnded();
         },
       },
@@ -144,13 +116,7 @@ export class Daemon {
     }
     ports.helpers.publish(directory);
     lab?.listen();
-    const cannotRestore = (name: string): string | undefined =>
-      whyNotRestorable(host.resources.get(name), layers.stackedOn, namespaces);
-    const parts = { directory, host, queue, log, exports, blockDevices, control, cannotRestore };
-    const restarts: Restarts = new Restarts(
-      { ...parts, ask: (request) => askPatiently(host, queue, blockDevices, request) },
-      settings.restart,
-    );
+    const restarts: Restarts = new Restarts({ ...parts, control }, settings.restart);
     await restarts.begin();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
     return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter, restarts);
@@ -162,7 +128,8 @@ export class Daemon {
    */
   async stop(parting: Parting): Promise<readonly string[]> {
     const devices = {
-      blockDevices: () => this.blockDevices?.uses() ?? [],
+      blockDevices: async () => (await this.blockDevices?.uses()) ?? [],
+      services: this.settings.supervisor.services,
       unflushed: () => this.exports.unflushedDevices(),
     };
     await this.restarts.beforeEnd();
@@ -176,6 +143,7 @@ export class Daemon {
     }
     await this.blockDevices?.closeAll();
     await this.removeParameter?.();
+    await this.settings.supervisor.dismiss();
     await this.control.close();
     return stubborn;
   }
@@ -196,10 +164,75 @@ export class Daemon {
   }
 }
 
+/** The engine with its ports and exports. */
+function assemble(settings: DaemonSettings, records: () => Records | undefined) {
+  const { directory, nodeName, log, supervisor } = settings;
+  const longTurns = new LongTurns(log);
+  const queue = new InputQueue(settings.onFault, longTurns);
+  const nameOf = (minor: number): string => host.minors.get(minor)?.resource.name ?? '';
+  const blockDevices =
+    settings.blockDevices &&
+    new BlockDevices(
+      directory,
+      settings.blockDevices,
+      queue,
+      log,
+      factsOf(() => host),
+      supervisor,
+      (minor) => records()?.update(nameOf(minor)),
+    );
+  const exports = new DeviceExports(directory, queue, log, blockDevices, supervisor);
+  const lab = LabFailures.of(directory, queue);
+  const layers = new DiskLayers(settings, queue, exports, lab, () => host);
+  const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
+    handle(host, queue, blockDevices, request, (reply) => {
+      records()?.updateSoon(resourceOf(host, request));
+      respond(reply);
+    });
+  const namespaces = new PathNamespaces(() => host, ask);
+  const disks = new KeptDisks(supervisor);
+  const ports = enginePorts(
+    queue,
+    log,
+    settings.helper,
+    layers.wrap,
+    namespaces.namespaceOf,
+    directory,
+    supervisor.services,
+    disks,
+  );
+  const network = lab?.wrapNetwork(ports.network) ?? ports.network;
+  const host: Host = createHost(
+    {
+      ...ports,
+      network,
+      sharedMemory: settings.restart.wait > 0 ? new SharedBitmaps(supervisor, log) : undefined,
+    },
+    {
+      nodeName,
+      exportListener: exports,
+      onViolation: 'isolate',
+      onMetaDataMoved: (minor, disk) => {
+        rememberMovedMetaData(directory, log)(minor, disk);
+        records()?.updateSoon(nameOf(minor));
+      },
+      onUuidExposed: (minor) => records()?.updateSoon(nameOf(minor)),
+      ...(blockDevices && {
+        lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),
+      }),
+    },
+  );
+  if (blockDevices) host.subscribe(({ resource }) => followState(host, blockDevices, resource));
+  if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);
+  const resourceBelow = (path: string): string | undefined => layers.stackedOn.get(path)?.resourceName;
+  const parts = { directory, host, queue, log, exports, blockDevices, supervisor, disks, namespaces };
+  return { longTurns, lab, ports, ask, parts: { ...parts, resourceBelow } };
+}
+
 /** What lies between the engine and the machine's disks. */
 class DiskLayers {
-  /** Paths of disks that are devices of this host. */
-  stackedOn: ReadonlySet<string> = new Set();
+  /** The disks that are devices of this host, by path. */
+  stackedOn: ReadonlyMap<string, ExportedDevice> = new Map();
 
   constructor(
     private readonly settings: DaemonSettings,
@@ -237,6 +270,9 @@ function askPatiently(
     });
   });
 }
+
+const both = (one?: Promise<unknown>, other?: Promise<unknown>): Promise<unknown> | undefined =>
+  one && other ? Promise.all([one, other]) : (one ?? other);
 
 const resourceOf = (host: Host, request: ControlRequest): string =>
   'resource' in request ? request.resource : (host.minors.get(request.minor)?.resource.name ?? '');

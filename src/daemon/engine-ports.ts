@@ -6,21 +6,25 @@ import { type InputQueue } from './network/input-queue';
 import { NodeDigests } from './digests/node-digests';
 import { SecureRandom } from './digests/secure-random';
 import { type NamespaceOf, TcpNetwork } from './network/tcp-network';
-import { type OwnHelper, UsermodeHelpers } from './handlers/usermode-helpers';
+import { UsermodeHelpers } from './handlers/usermode-helpers';
+import { type KeptDisks } from './restart/kept-disks';
+import { type Services } from './supervisor/services';
 
 /**
- * What this machine offers to the engine. `helper`: the usermode helper program, our own, or `disabled`;
+ * What this machine offers to the engine. `helper`: the usermode helper program, or `disabled`;
  * `wrapDisks` may put something between the engine and its disks.
  */
 export function enginePorts(
   queue: InputQueue,
   log: Log,
-  helper: string | OwnHelper,
+  helper: string,
   wrapDisks: (disks: Disks) => Disks,
   namespaceOf: NamespaceOf,
   runDirectory: string,
+  services: Services,
+  keptDisks: KeptDisks,
 ): EnginePorts & { readonly helpers: UsermodeHelpers; readonly files: FileDisks } {
-  const files = new FileDisks(queue, log, readDiskIo(process.env));
+  const files = new FileDisks(queue, log, readDiskIo(process.env), keptDisks);
   return {
     files,
     scheduler: queue,
@@ -28,7 +32,7 @@ export function enginePorts(
     disks: wrapDisks(files),
     network: new TcpNetwork(queue, namespaceOf, { pageSocket: pageSocketPath(runDirectory), log }),
     digests: new NodeDigests(),
-    helpers: new UsermodeHelpers(queue, helper),
+    helpers: new UsermodeHelpers(queue, helper, services.runHandler),
     log,
   };
 }

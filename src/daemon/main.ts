@@ -4,7 +4,7 @@ import os from 'node:os';
 import { Command, Option } from 'commander';
 import { connectToDaemon } from '../control/channel/client';
 import { ControlError } from '../control/channel/control-error';
-import { ANOTHER_SERVES, daemonCommand } from '../control/channel/start-daemon';
+import { ANOTHER_SERVES, daemonCommand, STARTS_ONLY } from '../control/channel/start-daemon';
 import { isSuccess } from '../control/contract/codes';
 import { errorMessage } from '../control/program/system-error';
 import {
@@ -14,7 +14,12 @@ import {
   runDirectoryPath,
   runningPid,
 } from '../control/channel/run-directory';
-import { chooseBlockDevices, whatIsMissing } from './block-device/block-device-settings';
+import {
+  type BlockDeviceChoice,
+  type BlockDeviceSettings,
+  chooseBlockDevices,
+  whatIsMissing,
+} from './block-device/block-device-settings';
 import { requestTimeoutWarning } from './block-device/request-timeouts';
 import { Daemon } from './daemon';
 import { enlargeThreadPool } from './disk/thread-share';
@@ -22,14 +27,16 @@ import { DaemonLog } from './logs/daemon-log';
 import { readStopWait } from './exports/last-users';
 import { readNetworkSettings } from './nbd/network-settings';
 import { optimiseEarlyOnceDataFlows } from './process/optimise-early';
-import { ResidentTools } from './process/resident-tools';
+import { becomeIoFlusher, protectMemory } from './process/memory-protection';
+import { becomeSupervisorIfMain } from './process/main-process';
 import { readResyncLimit } from './module-files/resync-limit';
-import { ServiceManager } from './process/service-manager';
+import { notify, ServiceManager } from './process/service-manager';
 import { standFor } from './process/stand-by';
-import { applyActivityLogs } from './restart/apply-logs';
-import { takeInheritance, TRIAL_ANSWER } from './restart/inheritance';
+import { acceptFrom, readPredecessor } from './restart/inheritance';
+import { SupervisorLink } from './restart/supervisor-link';
+import { TRIAL_ANSWER } from './restart/trial-start';
 import { readRestartWait } from './restart/restarts';
-import { ownHelper } from './handlers/usermode-helpers';
+import { ownHelper } from './handlers/handler-programs';
 import { ENVIRONMENT_HELP } from './process/environment-help';
 
 declare const __UDRBD_VERSION__: string | undefined;
@@ -67,18 +74,7 @@ function dieOf(log: DaemonLog, error: unknown): never {
   process.exit(EX_SOFTWARE);
 }
 
-async function serve(options: Options): Promise<void> {
-  enlargeThreadPool();
-  const inheritance = takeInheritance(process.env);
-  const startedByCommand = process.env.UDRBD_STARTED_BY === 'command';
-  delete process.env.UDRBD_STARTED_BY;
-  const environment = { ...process.env };
-  const directory = runDirectoryPath(process.env);
-  const nodeName = hostName(process.env, os.hostname);
-  ensureRunDirectory(directory);
-  process.title = `drbdd ${directory}`;
-  process.umask(0o077);
-  optimiseEarlyOnceDataFlows();
+function openLog(directory: string, options: Options): DaemonLog {
   const log = new DaemonLog({
     file: logFilePath(directory),
     toStandardError: true,
@@ -86,102 +82,115 @@ async function serve(options: Options): Promise<void> {
     kernelLog: process.env.UDRBD_KERNEL_LOG,
   });
   process.on('exit', () => log.writeRest());
-  const onFault = (error: unknown): never => dieOf(log, error);
-  process.on('uncaughtException', onFault);
-  process.on('unhandledRejection', onFault);
-  const serviceManager = ServiceManager.take(process.env, log);
-  const wait = readStopWait(process.env.UDRBD_STOP_WAIT);
-  const own = ownHelper(directory, process.env);
-  const helper = process.env.UDRBD_USERMODE_HELPER ?? own ?? 'disabled';
-  const residentTools =
-    own === undefined || process.env.UDRBD_RESIDENT === 'no'
-      ? undefined
-      : new ResidentTools(own.launcher, directory, process.env);
-  const choice = chooseBlockDevices(process.env, directory, whatIsMissing);
+  process.on('uncaughtException', (error) => dieOf(log, error));
+  process.on('unhandledRejection', (error) => dieOf(log, error));
+  return log;
+}
+
+/** Undefined: none. */
+function blockDevicesOf(choice: BlockDeviceChoice, log: DaemonLog): BlockDeviceSettings | undefined {
   if (choice.kind === 'refused') throw new ControlError('not-permitted', choice.reason);
-  if (choice.kind === 'off' && choice.reason !== undefined)
-    log.write('info', `drbdd makes no block devices: ${choice.reason}`);
-  const blockDevices = choice.kind === 'on' ? choice.settings : undefined;
-  const timeouts = blockDevices && requestTimeoutWarning();
+  if (choice.kind === 'off') {
+    if (choice.reason !== undefined) log.write('info', `drbdd makes no block devices: ${choice.reason}`);
+    return undefined;
+  }
+  const timeouts = requestTimeoutWarning();
   if (timeouts !== undefined) log.write('warning', timeouts);
-  const network = readNetworkSettings(process.env);
+  return choice.settings;
+}
+
+async function serve(options: Options): Promise<void> {
+  const { env } = process;
+  const isTrial = options.trial === true;
+  const flags = options.verbose === true ? ['--verbose'] : [];
+  const command = [...daemonCommand({}), ...flags];
+  const directory = runDirectoryPath(env);
+  ensureRunDirectory(directory);
+  const predecessor = readPredecessor(env);
+  const { inheritance, control, isSupervised } = predecessor;
+  const choice = chooseBlockDevices(env, directory, whatIsMissing);
+  if (!isTrial && !isSupervised && inheritance === undefined) becomeSupervisorIfMain(directory, command);
+  if (!isTrial && choice.kind === 'on') becomeIoFlusher(command, predecessor.descriptors);
+  acceptFrom(predecessor, env);
+  enlargeThreadPool();
+  const startedByCommand = env.UDRBD_STARTED_BY === 'command';
+  delete env.UDRBD_STARTED_BY;
+  const environment = { ...env };
+  const nodeName = hostName(env, os.hostname);
+  process.title = `drbdd ${directory}`;
+  process.umask(0o077);
+  optimiseEarlyOnceDataFlows();
+  const log = openLog(directory, options);
+  const blockDevices = blockDevicesOf(choice, log);
+  const [wait, stopWait] = [readRestartWait(env.UDRBD_RESTART_WAIT), readStopWait(env.UDRBD_STOP_WAIT)];
+  const worker = {
+    pid: process.pid,
+    command,
+    environment,
+    wait,
+    deviceDirectory: blockDevices?.deviceDirectory,
+  };
+  const supervisor = new SupervisorLink(directory, worker, log);
+  const signals = new StopSignals();
   const daemon = await Daemon.start({
-    directory,
-    nodeName,
-    release,
-    helper,
-    log,
-    nbdAddress: network,
-    blockDevices,
-    resyncLimit: readResyncLimit(process.env.UDRBD_MAX_PARALLEL_RESYNCS),
-    faultDirectory: process.env.UDRBD_MODULE_PARAMETERS,
-    debugDirectory: process.env.UDRBD_DEBUG_DIRECTORY,
-    residentTools,
-    restart: {
-      wait: readRestartWait(process.env.UDRBD_RESTART_WAIT),
-      inheritance,
-      isService: serviceManager !== undefined,
-      startedByCommand,
-      options: options.verbose === true ? ['--verbose'] : [],
-      environment,
-    },
-    onFault,
+    ...{ directory, nodeName, release, log, blockDevices, supervisor, control },
+    helper: env.UDRBD_USERMODE_HELPER ?? ownHelper(directory, env)?.launcher ?? 'disabled',
+    nbdAddress: readNetworkSettings(env),
+    resyncLimit: readResyncLimit(env.UDRBD_MAX_PARALLEL_RESYNCS),
+    faultDirectory: env.UDRBD_MODULE_PARAMETERS,
+    debugDirectory: env.UDRBD_DEBUG_DIRECTORY,
+    restart: { wait, inheritance, isTrial, startedByCommand, options: flags, environment },
+    onFault: (error) => dieOf(log, error),
   });
-  if (options.trial === true) return endTrial();
-  if (daemon === undefined) {
-    const pid = runningPid(directory);
-    if (serviceManager !== undefined && pid !== undefined) return standBy(serviceManager, pid);
+  if (isTrial) {
+    fs.writeSync(1, TRIAL_ANSWER);
+    process.exit(0);
+  }
+  if (daemon === undefined) return yieldTo(directory, log);
+  log.write('info', `drbdd ${release} serves ${nodeName} in ${directory}, pid ${process.pid}`);
+  if (blockDevices !== undefined) protectMemory(log);
+  const serviceManager = env.NOTIFY_SOCKET ? new ServiceManager(supervisor.services.notify, log) : undefined;
+  serviceManager?.ready();
+  log.write('info', `drbdd ends: ${await signals.first}`);
+  const onWaiting = (text: string): void => serviceManager?.stopping(text);
+  const stubborn = await daemon.stop({ wait: stopWait, hurry: signals.second, log, onWaiting });
+  if (stubborn.length > 0) log.write('error', `drbdd could not take down: ${stubborn.join(', ')}`);
+  log.write('info', 'drbdd ended');
+  const status = stubborn.length > 0 ? 1 : 0;
+  supervisor.ending(status);
+  await log.written(LOG_PATIENCE);
+  process.exit(status);
+}
+
+/** From the start on: the supervisor would take a worker that such a signal ends for one that has crashed. */
+class StopSignals {
+  private readonly hurry = new AbortController();
+  readonly second = this.hurry.signal;
+  readonly first = new Promise<string>((resolve) => {
+    let count = 0;
+    const onSignal = (signal: string): void => (count++ === 0 ? resolve(signal) : this.hurry.abort());
+    process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
+    process.on('SIGHUP', () => undefined).on('SIGPIPE', () => undefined);
+  });
+}
+
+/** Another daemon serves the run directory. A service stands for it. */
+async function yieldTo(directory: string, log: DaemonLog): Promise<void> {
+  const { NOTIFY_SOCKET: socket } = process.env;
+  if (!socket) {
     say(`drbdd: another daemon serves ${directory}`);
     process.exitCode = ANOTHER_SERVES;
     return;
   }
-  log.write('info', `drbdd ${release} serves ${nodeName} in ${directory}, pid ${process.pid}`);
-  serviceManager?.ready();
-  endOnSignals(daemon, wait, log, serviceManager);
-}
-
-/** `wait`: milliseconds, for users of the devices. */
-function endOnSignals(daemon: Daemon, wait: number, log: DaemonLog, serviceManager?: ServiceManager): void {
-  const hurry = new AbortController();
-  let stopping = false;
-  const stop = (signal: string): void => {
-    if (stopping) {
-      hurry.abort();
-      return;
-    }
-    stopping = true;
-    log.write('info', `drbdd ends: ${signal}`);
-    const onWaiting = (text: string): void => serviceManager?.stopping(text);
-    void daemon.stop({ wait, hurry: hurry.signal, log, onWaiting }).then(async (stubborn) => {
-      if (stubborn.length > 0) log.write('error', `drbdd could not take down: ${stubborn.join(', ')}`);
-      log.write('info', 'drbdd ended');
-      await log.written(LOG_PATIENCE);
-      process.exit(stubborn.length > 0 ? 1 : 0);
-    });
-  };
-  process.on('SIGTERM', stop);
-  process.on('SIGINT', stop);
-  process.on('SIGHUP', () => undefined);
-  process.on('SIGPIPE', () => undefined);
-}
-
-/** The service of a daemon that was there before it. */
-async function standBy(serviceManager: ServiceManager, pid: number): Promise<void> {
+  const other = `the daemon with pid ${runningPid(directory) ?? 'unknown'}`;
   say(
-    `drbdd: the daemon with pid ${pid} serves this host already; the service stands for it: it passes a stop request on, and exits with that daemon`,
+    `drbdd: ${other} serves this host already; the service stands for it: it passes a stop request on, and exits with that daemon`,
   );
+  const serviceManager = new ServiceManager(async (text) => notify(socket, text), log);
   serviceManager.ready();
-  const asked = await standFor(pid, () => serviceManager.stopping(`waits for the daemon with pid ${pid}`));
+  const asked = await standFor(directory, () => serviceManager.stopping(`waits for ${other}`));
   // Else a service manager starts a daemon of its own now.
   process.exit(asked ? 0 : 1);
-}
-
-/** Started by a daemon that wants to know whether it can become this program. */
-async function endTrial(): Promise<never> {
-  const complaint = await applyActivityLogs([], LOG_PATIENCE * 4);
-  if (complaint === undefined) fs.writeSync(1, TRIAL_ANSWER);
-  else say(complaint);
-  process.exit(complaint === undefined ? 0 : EX_SOFTWARE);
 }
 
 async function reload(): Promise<void> {
@@ -200,7 +209,7 @@ async function reload(): Promise<void> {
 }
 
 async function detach(): Promise<void> {
-  const client = await connectToDaemon({ env: process.env, start: true });
+  const client = await connectToDaemon({ env: { ...process.env, ...STARTS_ONLY }, start: true });
   client.close();
 }
 

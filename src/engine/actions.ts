@@ -119,6 +119,8 @@ export interface WriteActions {
   hasUnsentWrites(peerDevice: PeerDevice): boolean;
   /** Writes of the application are on their way. */
   hasUnansweredWrites(resource: Resource): boolean;
+  /** Scheduler time of the oldest request that the peer has not answered; Infinity: none. */
+  owedSince(connection: Connection): number;
   /** A peer that was restarted may not have all that it acknowledged of the writes kept for a resend. */
   mayLackAcknowledged(peerDevice: PeerDevice): boolean;
   /** Sets this peer's bits for every write it has not acknowledged (2.7 step 4e), before its bitmap is sent. */

@@ -27,6 +27,8 @@ export interface HostSettings {
   readonly lookAtOpeners?: (done: () => void) => void;
   /** Internal meta-data have followed the end of their disk. */
   readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
+  /** The minor works on another current UUID. No event tells of that, and the next daemon has to know it. */
+  readonly onUuidExposed?: (minor: number) => void;
   /** `isolate` stops the I/O and the connections of that resource alone. `createHost` makes `throw` the default. */
   readonly onViolation?: 'throw' | 'isolate';
   /** Told of every packet that breaks the protocol: between hosts of this engine, a defect of one of the two. */

@@ -284,7 +284,16 @@ export interface Log {
   write(level: LogLevel, line: string): void;
 }
 
+/** Memory that survives a crash of the daemon, and not one of its machine. */
+export interface SharedMemory {
+  /** Zero words that take the place of the minor's former ones; undefined if so many cannot be had. */
+  allocate(minor: number, words: number): Uint32Array | undefined;
+  /** No daemon will need them. They stay usable. */
+  release(minor: number): void;
+}
+
 export interface EnginePorts {
+  readonly sharedMemory?: SharedMemory | undefined;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly disks: Disks;

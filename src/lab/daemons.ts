@@ -1,6 +1,8 @@
 /** Ending what runs on the hosts of a lab. Only our own programs that serve or use one of its run directories are touched. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { isServed } from '../control/channel/host-lock';
+import { noRestartFile } from '../control/channel/run-directory';
 import { type LabHost } from './lab-host';
 
 /** Milliseconds a daemon gets to take its resources down. */
@@ -55,12 +57,15 @@ function statusOf(pid: number): string {
 }
 /** From now on the host is off, or may be started. */
 export function markOff(host: LabHost, isOff: boolean): void {
-  if (isOff) fs.writeFileSync(offFile(host), '');
-  else fs.rmSync(offFile(host), { force: true });
+  if (!isOff) return fs.rmSync(offFile(host), { force: true });
+  fs.writeFileSync(offFile(host), '');
+  if (fs.existsSync(host.runDirectory)) fs.writeFileSync(noRestartFile(host.runDirectory), '');
 }
 
 const PROGRAMS = /drbd(d|adm|setup|meta|-proxy)\b/;
-const KEEPER = /udrbd-keeper/;
+/** A lab of an earlier release has the second. */
+const SUPERVISOR = /udrbd-(supervisor|keeper)/;
+const ALL_PROGRAMS = new RegExp(`${PROGRAMS.source}|${SUPERVISOR.source}`);
 
 function isOurProgram(pid: number, names: RegExp): boolean {
   try {
@@ -108,16 +113,16 @@ export async function killPrograms(host: LabHost): Promise<void> {
     await pause(1);
   }
   const deadline = Date.now() + PATIENCE;
-  while ([...killed].some(holdsFiles) && Date.now() < deadline) await pause(1);
+  while (([...killed].some(holdsFiles) || isServed(host.runDirectory)) && Date.now() < deadline)
+    await pause(1);
   // This process must see its own connections to the daemon close.
   await pause(1);
 }
 
-/** The keeper outlives a daemon, but not its host: I/O that waits for the next daemon fails. */
-export async function killKeeper(host: LabHost): Promise<void> {
-  if (!fs.existsSync(path.join(host.runDirectory, 'keeper.sock'))) return;
-  for (let keepers = programsOf(host, KEEPER); keepers.length > 0; keepers = programsOf(host, KEEPER)) {
-    send(keepers, 'SIGKILL');
+/** The supervisor outlives a worker, but not its host: I/O that waits for the next daemon fails. */
+export async function killSupervisor(host: LabHost): Promise<void> {
+  for (let left = programsOf(host, SUPERVISOR); left.length > 0; left = programsOf(host, SUPERVISOR)) {
+    send(left, 'SIGKILL');
     await pause(1);
   }
 }
@@ -126,7 +131,7 @@ async function stopPrograms(host: Place, patience: number): Promise<void> {
   const deadline = Date.now() + patience;
   const asked = new Map<number, number>();
   for (let quiet = 0; quiet < LOOKS;) {
-    const running = programsOf(host);
+    const running = programsOf(host, ALL_PROGRAMS);
     quiet = running.length > 0 ? 0 : quiet + 1;
     if (Date.now() >= deadline) send(running, 'SIGKILL');
     else {

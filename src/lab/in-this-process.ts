@@ -1,4 +1,5 @@
 /** What drbdsetup and drbdadm do and say on a host, in this process: starting programs takes longer than most of what they do. */
+import { STARTS_ONLY } from '../control/channel/start-daemon';
 import { runDrbdadm } from '../drbdadm/run';
 import { sharedConnections } from '../drbdsetup/connections';
 import { runDrbdsetup } from '../drbdsetup/run';
@@ -44,6 +45,6 @@ export function drbdadm(lab: Lab, host: LabHost, ...words: readonly string[]): P
 /** The daemon of each host, all at once. */
 export async function startDaemons(lab: Lab): Promise<void> {
   const start = (host: LabHost): Promise<unknown> =>
-    sharedConnections(hostEnvironment(host, lab.configFile)).connect(true);
+    sharedConnections({ ...hostEnvironment(host, lab.configFile), ...STARTS_ONLY }).connect(true);
   await unlessEnding(() => Promise.all(lab.hosts.map(start)));
 }

@@ -5,7 +5,7 @@ import { whyNotOurs } from '../../bin/ownership.cjs';
 import { removeWithMounts } from './remove-with-mounts';
 import { removeStaleDevices } from '../daemon/block-device/stale-devices';
 import { failureDirectory } from '../daemon/lab-failures/failure-files';
-import { dropDaemons, killKeeper, stopDaemons } from './daemons';
+import { dropDaemons, stopDaemons } from './daemons';
 import { beginNothingMore } from './run-on-host';
 import { freeAddresses } from './free-addresses';
 import { diskFiles, labConfiguration, type LabShape } from './lab-configuration';
@@ -178,7 +178,6 @@ export async function destroyLab(lab: Lab): Promise<void> {
   const [ready, slow] = [lab.hosts.filter(endsAtOnce), lab.hosts.filter((host) => !endsAtOnce(host))];
   await dropDaemons(ready);
   await stopDaemons(slow);
-  for (const host of lab.hosts) await killKeeper(host);
   // A daemon that died has nobody to clear away its block devices.
   for (const { directory, runDirectory } of lab.hosts)
     if (fs.existsSync(runDirectory)) await removeStaleDevices(runDirectory, path.join(directory, 'dev'));

@@ -1,5 +1,5 @@
 /** Hosts of a lab that crash, freeze, lose their power and come back. */
-import { hostState, killKeeper, killPrograms, markOff, signalHost } from './daemons';
+import { hostState, killPrograms, killSupervisor, markOff, signalHost } from './daemons';
 import { askDaemon, drbdadm, startDaemons } from './in-this-process';
 import { type Lab, LabError, startCommands } from './lab';
 import { type LabHost } from './lab-host';
@@ -28,7 +28,7 @@ export async function powerOff(lab: Lab, hosts: readonly LabHost[]): Promise<voi
       signalHost(host, 'SIGCONT');
       await told;
       await killPrograms(host);
-      await killKeeper(host);
+      await killSupervisor(host);
     }),
   );
 }
@@ -58,7 +58,10 @@ export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   markOff(host, false);
   // On a busy machine the start of a daemon can take longer than drbdadm waits for its first command.
   await startDaemons({ ...lab, hosts: [host] });
-  for (const command of startCommands(lab, host)) {
+  // The daemon itself brings back the resources whose block devices are open, with a smaller resync than `up`.
+  const isPartlyUp = (await askDaemon(lab, host, 'status')).stdout.includes('role:');
+  for (const wanted of startCommands(lab, host)) {
+    const command = wanted === 'up' && isPartlyUp ? 'adjust' : wanted;
     const { exitCode, stdout, stderr } = await drbdadm(lab, host, command, 'all');
     if (exitCode !== 0)
       throw new LabError(

@@ -4,11 +4,9 @@ import { cFunction, checked, ffi } from './libc';
 
 const [F_SETFD, F_DUPFD_CLOEXEC, FD_CLOEXEC] = [2, 1030, 1];
 const MFD_CLOEXEC = 1;
-const WNOHANG = 1;
 
 const fcntl = cFunction<[number, number, number]>('int fcntl(int, int, long)');
 const memfdCreate = cFunction<[string, number]>('int memfd_create(const char *, unsigned int)');
-const waitpid = cFunction<[number, null, number]>('int waitpid(int, void *, int)');
 const execve = cFunction<[string, ArrayBufferView, ArrayBufferView]>(
   'int execve(const char *, void *, void *)',
 );
@@ -49,6 +47,14 @@ function stringArray(strings: readonly string[]): Buffer {
   return all;
 }
 
+/** `argv` and `envp`, as execve(2) takes them. */
+export function programArguments(argv: readonly string[], env: NodeJS.ProcessEnv): [Buffer, Buffer] {
+  const variables = Object.entries(env).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}=${value}`,
+  );
+  return [stringArray(argv), stringArray(variables)];
+}
+
 /** Makes this process another program, with standard input and output and `kept`. Comes back only by throwing. */
 export function replaceProgram(
   argv: readonly string[],
@@ -56,15 +62,9 @@ export function replaceProgram(
   kept: readonly number[],
 ): void {
   const [program = ''] = argv;
-  const variables = Object.entries(env).flatMap(([name, value]) =>
-    value === undefined ? [] : `${name}=${value}`,
-  );
   const fds = [0, 1, 2, ...kept];
   closeOnExec(fds, false);
-  const result = execve(program, stringArray(argv), stringArray(variables));
+  const result = execve(program, ...programArguments(argv, env));
   closeOnExec(fds, true);
   checked(result, 'execve', program);
 }
-
-/** Collects a child that Node does not know of. False while it runs. */
-export const reap = (pid: number): boolean => waitpid(pid, null, WNOHANG) !== 0;

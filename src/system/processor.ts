@@ -59,7 +59,13 @@ export function ioctlNumber(
   return (bits | (bytes << 16) | (type << 8) | number) >>> 0;
 }
 
-const BLOCK_IOCTLS = { BLKROSET: 93, BLKSSZGET: 104, BLKDISCARD: 119, BLKZEROOUT: 127 } as const;
+const BLOCK_IOCTLS = {
+  BLKROSET: 93,
+  BLKROGET: 94,
+  BLKSSZGET: 104,
+  BLKDISCARD: 119,
+  BLKZEROOUT: 127,
+} as const;
 
 /** The ioctls of linux/fs.h. Those of loop devices and sockets are plain numbers, the same everywhere. */
 export const blockIoctl = (name: keyof typeof BLOCK_IOCTLS, on = processor()): number =>

@@ -2,9 +2,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { ConfiguredHandlers } from '../../src/daemon/handlers/configured-handlers';
-import { InputQueue } from '../../src/daemon/network/input-queue';
-import { UsermodeHelpers } from '../../src/daemon/handlers/usermode-helpers';
-import { throwing } from './port-waiters';
+import { HandlerPrograms } from '../../src/daemon/handlers/handler-programs';
 
 let folder: string;
 beforeEach(() => (folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-handlers-'))));
@@ -50,11 +48,9 @@ test('a few handlers run at a time, and all of them in the end', async () => {
   const log = path.join(folder, 'log');
   const program = write('helper', `#!/bin/sh\necho + >> ${log}\nsleep 0.05\necho - >> ${log}\nexit 3\n`);
   fs.chmodSync(program, 0o755);
-  const helpers = new UsermodeHelpers(new InputQueue(throwing), program);
-  const run = (_: unknown, i: number): Promise<number> =>
-    new Promise((resolve) =>
-      helpers.run('disconnected', `r${i}`, { PATH: '/bin' }, { onHelperDone: (code) => resolve(code) }),
-    );
+  const handlers = new HandlerPrograms(undefined);
+  const run = async (_: unknown, i: number): Promise<number> =>
+    (await handlers.run(program, 'disconnected', `r${i}`, { PATH: '/bin' }))[0];
   expect(await Promise.all(Array.from({ length: 24 }, run))).toEqual(new Array(24).fill(3));
   let [now, most] = [0, 0];
   for (const line of fs.readFileSync(log, 'utf8').trim().split('\n')) {

@@ -6,7 +6,8 @@ import { InputQueue } from '../../src/daemon/network/input-queue';
 import { NodeDigests } from '../../src/daemon/digests/node-digests';
 import { errnoOf } from '../../src/daemon/os-error';
 import { SecureRandom } from '../../src/daemon/digests/secure-random';
-import { type OwnHelper, UsermodeHelpers } from '../../src/daemon/handlers/usermode-helpers';
+import { HandlerPrograms, type OwnHelper } from '../../src/daemon/handlers/handler-programs';
+import { UsermodeHelpers } from '../../src/daemon/handlers/usermode-helpers';
 import { throwing } from './port-waiters';
 
 let folder: string;
@@ -84,7 +85,9 @@ describe('helper programs', () => {
     environment: Record<string, string> = {},
   ): Promise<[number, number]> =>
     new Promise((resolve) =>
-      new UsermodeHelpers(queue, program).run('fence-peer', 'r0', environment, {
+      new UsermodeHelpers(queue, typeof program === 'string' ? program : program.launcher, (...words) =>
+        new HandlerPrograms(typeof program === 'string' ? undefined : program).run(...words),
+      ).run('fence-peer', 'r0', environment, {
         onHelperDone: (exitCode, rawStatus) => resolve([exitCode, rawStatus]),
       }),
     );

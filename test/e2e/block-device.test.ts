@@ -30,7 +30,7 @@ const role = async (cluster: Cluster, index: number): Promise<string> =>
 const hashOf = (file: string): string => createHash('sha256').update(fs.readFileSync(file)).digest('hex');
 
 const environment = (cluster: Cluster, index: number): readonly string[] => [
-  // Without a keeper, as on a kernel that cannot send requests again.
+  // Nothing outlives a crash, as on a kernel that cannot send requests again.
   'UDRBD_RESTART_WAIT=0',
   ...['UDRBD_BLOCK_DEVICES=yes', `UDRBD_DEVICE_DIR=${deviceDirectory(cluster, index)}`],
 ];

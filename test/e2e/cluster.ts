@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { noRestartFile } from '../../src/control/channel/run-directory';
 import { daemonOf, holdsFiles } from '../../src/lab/daemons';
 import { createLab, destroyLab, type Lab } from '../../src/lab/lab';
 import { hostNames, labConfiguration } from '../../src/lab/lab-configuration';
@@ -97,10 +98,21 @@ export class Cluster {
     const daemons = this.lab.hosts.map((_, index) => this.daemon(index));
     for (const pid of daemons) process.kill(pid, 'SIGSTOP');
     meanwhile();
+    this.lab.hosts.forEach((_, index) => this.keepDead(index));
     await killDaemons(daemonsBelow(this.lab.directory));
   }
   kill(...indexes: readonly number[]): Promise<void> {
+    for (const index of indexes) this.keepDead(index);
     return killDaemons(indexes.map((index) => this.daemon(index)));
+  }
+  /** Kills the worker, and resolves when the next one serves. */
+  async crash(index: number): Promise<void> {
+    const pid = this.daemon(index);
+    await killDaemons([pid]);
+    await until('the next worker', () => (daemonOf(this.host(index)) ?? pid) !== pid);
+  }
+  private keepDead(index: number): void {
+    fs.writeFileSync(noRestartFile(this.host(index).runDirectory), '');
   }
   /** The last `lines` lines of every daemon. */
   logs(lines = 30): string {

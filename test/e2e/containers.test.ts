@@ -89,7 +89,7 @@ onMachine('a daemon that starts again leaves the devices of other containers alo
     const two = await Container.start(folder, 'two');
     containers.push(two);
     const node = one.run('stat -c %t:%T dev/drbd0');
-    two.run('kill -9 $(cat run/drbdd.pid)');
+    two.run('touch run/no-restart && kill -9 $(cat run/drbdd.pid) && flock run true');
     two.bringUp();
     expect([one.read(), two.read()]).toEqual(['data of one', 'data of two']);
     // A new device of the one must not be what the other one's name leads to.

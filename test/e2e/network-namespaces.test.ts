@@ -26,6 +26,10 @@ async function connectAndDelete(cluster: Cluster): Promise<void> {
   await cluster.untilDisks(0, 'Inconsistent/Inconsistent');
   await cluster.run(0, 'drbdadm', 'primary', '--force', 'r0');
   await cluster.untilDisks(0, 'UpToDate/UpToDate');
+  await cluster.run(0, 'drbdd', '--reload');
+  await cluster.untilDisks(0, 'UpToDate/UpToDate');
+  await cluster.crash(1);
+  await cluster.untilDisks(1, 'UpToDate/UpToDate');
 
   const outside = await cluster.ask(
     0,

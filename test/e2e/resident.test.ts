@@ -338,6 +338,7 @@ test('whoever sees its pipe is heard', async () => {
 test('what is under way when the daemon is killed comes to its own end', async () => {
   const child = await underWay();
   const resident = path.join(runDirectory, 'resident');
+  fs.writeFileSync(path.join(runDirectory, 'no-restart'), '');
   process.kill(daemonPid(), 'SIGKILL');
   expect(await endOf(child)).toMatchObject({ status: 0 });
   await until('the resident to end', () => !fs.existsSync(resident));

@@ -137,8 +137,17 @@ onMachine('three sites through drbdadm, and the upper resource moves with the lo
     await untilSaid(2, 'upper', 'UpToDate/UpToDate');
     const data = randomBytes(MiB);
     const client = await NbdClient.open(deviceSocket(cluster.host(0), 10));
+    await on(0, 'drbdd', '--reload');
     await client.write(MiB, data);
+    await client.flush();
     await client.close();
+    await cluster.crash(0);
+    const again = await NbdClient.open(deviceSocket(cluster.host(0), 10));
+    expect((await again.read(MiB, MiB)).equals(data)).toBe(true);
+    await again.close();
+    expect((await on(0, 'drbdadm', '-S', 'role', 'upper')).trim()).toBe('Primary');
+    await untilSaid(2, 'upper', 'UpToDate/UpToDate');
+    await untilSaid(0, 'r0', 'UpToDate/UpToDate');
     await on(0, 'drbdadm', '-S', 'down', 'upper');
     await on(0, 'drbdadm', 'secondary', 'r0');
     await on(1, 'drbdadm', 'primary', 'r0');

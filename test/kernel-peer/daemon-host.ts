@@ -81,6 +81,7 @@ export class DaemonHost {
   /** Ends the daemon without a chance to clean up. */
   async kill(): Promise<void> {
     const pid = this.daemonPid();
+    fs.writeFileSync(path.join(this.runDirectory, 'no-restart'), '');
     process.kill(pid, 'SIGKILL');
     while (fs.existsSync(`/proc/${pid}`)) await new Promise((resolve) => setTimeout(resolve, 20));
   }

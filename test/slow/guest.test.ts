@@ -105,7 +105,7 @@ withGuest(
       );
       await untilMore(guest, 'at all');
       expect((await cluster.run(0, 'drbdadm', 'role', 'r0')).trim()).toBe('Primary');
-      process.kill(cluster.daemon(0), 'SIGKILL');
+      await cluster.kill(0);
       await untilMore(guest, 'on the other host');
       expect((await cluster.run(1, 'drbdadm', 'role', 'r0')).trim()).toBe('Primary');
       expect(daemonOf(cluster.host(0))).toBeUndefined();

@@ -42,9 +42,14 @@ onMachine(
             await underLoad();
             await lab.sh('on alpha drbdd --reload');
             await underLoad();
-            await lab.sh(`kill -9 ${lab.pid('alpha')} && flock lab/alpha/run true`);
-            // Both ways to come back: set up by a command, and by the daemon itself.
-            await lab.sh(round % 2 === 0 ? 'on alpha drbdadm up r0' : 'on alpha drbdd --detach');
+            // The three ways to come back: by the supervisor, set up by a command, and started by one.
+            const command = [undefined, 'drbdadm up r0', 'drbdd --detach'][round % 3];
+            const kill = `kill -9 ${lab.pid('alpha')}`;
+            if (command === undefined) await lab.sh(kill);
+            else
+              await lab.sh(
+                `touch lab/alpha/run/no-restart && ${kill} && flock lab/alpha/run true && on alpha ${command}`,
+              );
             await until(
               'it goes on',
               () => resumed() === 2 * round || lab.log('alpha').includes('get I/O errors'),

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
 
 const reloads = testWith('reloads', ['mkfs.ext4', 'fio']);
-const crashes = testWith('crashes with a keeper', ['mkfs.ext4'], oldKernel());
+const crashes = testWith('crashes', ['mkfs.ext4'], oldKernel());
 
 /** A busy machine must not look like a lost peer. */
 const LAB = '--size 32M --option ping-timeout=100 --option socket-check-timeout=5';
@@ -87,9 +87,7 @@ reloads(
       const broken = await lab.refused('on alpha env UDRBD_DRBDD=/bin/true drbdd --reload');
       expect(broken).toContain('/bin/true does not start');
       await lab.sh(`on alpha drbdadm detach r0 && ${WRITE}`);
-      expect(await lab.refused('on alpha drbdd --reload')).toContain(
-        'r0 cannot be handed over: it is in use without',
-      );
+      await lab.sh(`on alpha drbdd --reload && ${WRITE}`);
       expect(await lab.refused('on beta drbdd --reload')).toContain('the Primary has no other UpToDate data');
       await lab.sh(`${WRITE} && on alpha drbdadm attach r0`);
       await lab.untilSays('on beta drbdadm dstate r0', /^UpToDate\/UpToDate/);

@@ -107,6 +107,7 @@ function failures(it: jest.It): void {
       dd if=/dev/zero of=/run/mnt/file bs=1M count=1 ${DIRECT}`);
     await pair.dropWrites('alpha', true);
     await pair.run(`dd if=/run/file of=/run/mnt/file bs=1M ${DIRECT}
+      touch /run/alpha/no-restart
       for process in $(grep -lz '^UDRBD_RUN_DIR=/run/alpha$' /proc/[0-9]*/environ | cut -d / -f 3); do kill -9 $process || true; done`);
     await logged('beta', 'thick .*peer\\( Primary -> Unknown');
     await pair.run(`on beta drbdadm primary thick

@@ -13,7 +13,8 @@ afterEach(() => machines.destroy());
 
 async function reported(): Promise<ReadonlyMap<string, string>> {
   const file = (await machines.must('a', 'udrbd', 'report')).trim();
-  const files = unpackArchive(fs.readFileSync(machines.file(file)));
+  const archive = unpackArchive(fs.readFileSync(machines.file(file)));
+  const files = new Map([...archive].map(([name, bytes]) => [name, bytes.toString()]));
   expect([...files.values()].join()).not.toContain('ub4dor');
   return files;
 }

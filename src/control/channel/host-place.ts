@@ -37,6 +37,7 @@ export class HostPlace {
     private readonly release: string,
     private readonly onConnection: (socket: net.Socket, fd: number) => void,
     private lock: HostLock,
+    private readonly onPlaced: ((place: KeptPlace) => void) | undefined,
   ) {}
 
   /** Undefined if another daemon serves the directory. Throws ControlError if that cannot be used. */
@@ -45,12 +46,13 @@ export class HostPlace {
     release: string,
     onConnection: (socket: net.Socket, fd: number) => void,
     kept?: KeptPlace,
+    onPlaced?: (place: KeptPlace) => void,
   ): Promise<HostPlace | undefined> {
     ensureRunDirectory(directory);
     const socket = controlSocketPath(directory);
     const lock = await takeHostLock(directory, kept?.lock);
     if (lock === undefined) return undefined;
-    const place = new HostPlace(directory, release, onConnection, lock);
+    const place = new HostPlace(directory, release, onConnection, lock, onPlaced);
     try {
       place.appear(kept?.listener);
     } catch (error) {
@@ -74,6 +76,7 @@ export class HostPlace {
     this.socketInode = inodeOf(socket);
     writeProcFile(directory, release);
     writeWhole(pidFilePath(directory), `${process.pid}\n`);
+    this.onPlaced?.(this.describe());
   }
 
   describe(): KeptPlace {

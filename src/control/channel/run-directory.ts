@@ -52,6 +52,8 @@ export function socketPath(directory: string, name: string): string {
 
 export const controlSocketPath = (directory: string): string => socketPath(directory, 'control.sock');
 export const pidFilePath = (directory: string): string => path.join(directory, 'drbdd.pid');
+/** While it is there, a daemon that dies stays dead. The next one removes it. */
+export const noRestartFile = (directory: string): string => path.join(directory, 'no-restart');
 export const logFilePath = (directory: string): string => path.join(directory, 'drbdd.log');
 
 function refuse(directory: string, why: string): never {

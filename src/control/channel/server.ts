@@ -26,6 +26,8 @@ export interface ControlServerOptions {
   readonly held?: boolean;
   /** What the daemon before a reload has left. */
   readonly kept?: KeptControl | undefined;
+  /** Told of the descriptors of lock and socket, and again when they had to be made anew. */
+  readonly onPlaced?: (place: KeptPlace) => void;
   /** Default 512. */
   readonly maxClients?: number;
 }
@@ -59,7 +61,13 @@ export class ControlServer {
     const metricsPlace = readMetricsPlace(process.env);
     // Nobody is accepted in this turn of the event loop.
     const onConnection = (socket: net.Socket, fd: number): void => control?.accept(socket, fd, callbacks);
-    const place = await HostPlace.take(options.directory, options.release, onConnection, options.kept);
+    const place = await HostPlace.take(
+      options.directory,
+      options.release,
+      onConnection,
+      options.kept,
+      options.onPlaced,
+    );
     const control = place && new ControlServer(place, options);
     if (options.held === true) control?.stopAccepting();
     for (const kept of options.kept?.clients ?? []) control?.adopt(kept, callbacks);

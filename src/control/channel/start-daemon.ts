@@ -33,8 +33,11 @@ function highestDescriptor(): number {
 function daemonEnvironment(env: Environment, directory: string): NodeJS.ProcessEnv {
   const unwanted = ['NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS', 'DRBD_RESOURCE', 'NOTIFY_SOCKET'];
   const kept = Object.entries(env).filter(([name]) => !unwanted.includes(name));
-  return { ...Object.fromEntries(kept), UDRBD_RUN_DIR: directory, UDRBD_STARTED_BY: 'command' };
+  return { UDRBD_STARTED_BY: 'command', ...Object.fromEntries(kept), UDRBD_RUN_DIR: directory };
 }
+
+/** For a starter that sets up no resource itself: the daemon need not leave those of a dead one to it. */
+export const STARTS_ONLY = { UDRBD_STARTED_BY: 'starter' } as const;
 
 /** Exit code of a daemon that found another one in its run directory (sysexits.h: EX_TEMPFAIL). */
 export const ANOTHER_SERVES = 75;

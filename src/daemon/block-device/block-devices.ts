@@ -10,7 +10,10 @@ import { type InputQueue } from '../network/input-queue';
 import { type BlockDeviceSettings } from './block-device-settings';
 import { type DeviceUse } from './device-use';
 import { HolderWatch } from './holder-watch';
-import { findHolders, usersAmong } from './openers';
+import { fuseName } from './fuse-block-device';
+import { type Holder, usersAmong } from './holders';
+import { inTime, SEARCH_PATIENCE } from './in-time';
+import { type SupervisorLink } from '../restart/supervisor-link';
 import { type DeviceContext, type DeviceFacts, type KeptBlockDevice, ServedDevice } from './served-device';
 import { fuseFile, removeKeptDevice, removeStaleDevices } from './stale-devices';
 
@@ -40,26 +43,36 @@ export class BlockDevices implements ExportListener {
   private toldOfOldKernel = false;
   private readonly stepWaiters: (() => void)[] = [];
 
-  /** `onUseChanged`: a minor was opened or closed. */
+  /** `onChanged`: what `survivor` says of a minor has changed. */
   constructor(
     private readonly runDirectory: string,
     { deviceDirectory }: BlockDeviceSettings,
     queue: InputQueue,
     log: Log,
     facts: DeviceFacts,
-    onUseChanged: (minor: number) => void,
+    supervisor: SupervisorLink,
+    onChanged: (minor: number) => void,
   ) {
-    this.watch = new HolderWatch(() => (this.held ? [] : [...this.served.values()]), queue, facts.openCount);
+    const { services } = supervisor;
+    this.watch = new HolderWatch(
+      () => (this.held ? [] : [...this.served.values()]),
+      queue,
+      facts.openCount,
+      services,
+    );
     this.context = {
       deviceDirectory,
       queue,
       log,
       facts,
+      services,
+      kept: supervisor,
+      onChanged,
       openEvents: new OpenEvents(),
       track: (work) => this.track(work),
       onUseChanged: ({ device }) => {
         this.watch.lookSoon();
-        if (!this.held) onUseChanged(device.minor);
+        if (!this.held) onChanged(device.minor);
       },
       onNodeClosed: () => this.watch.lookAfterClose(),
     };
@@ -165,15 +178,14 @@ export class BlockDevices implements ExportListener {
   }
 
   /** Who uses the devices at this moment. */
-  uses(): readonly DeviceUse[] {
+  async uses(): Promise<readonly DeviceUse[]> {
     const all = [...this.served.values()];
-    const found = findHolders(
-      all.flatMap(({ wanted }) => wanted ?? []),
-      process.pid,
-    );
-    return all.flatMap(({ block: { loop }, device, node, requests, holder }) => {
+    if (all.length === 0) return [];
+    const loops = all.map(({ block }) => block.loop ?? -1);
+    const found = await inTime<Holder[][]>(this.context.services.findHolders(loops), [], SEARCH_PATIENCE);
+    return all.flatMap(({ block: { loop }, device, node, requests, holder }, index) => {
       if (loop === undefined) return [];
-      const seen = usersAmong(found.get(loop));
+      const seen = usersAmong(found[index] ?? (holder && [holder]));
       // While it is open the watch has not yet heard from the kernel that nobody claims it.
       const holders = seen.length === 0 && requests.isOpen && holder?.pid === 0 ? [holder] : seen;
       const busy = !requests.isQuiet || (holders.length === 0 && requests.isWritable);
@@ -190,13 +202,12 @@ export class BlockDevices implements ExportListener {
 
   // --- from one daemon to the next
 
-  /** For the keeper: a device that is open, on a kernel that can send its requests again. */
-  survivor(minor: number): InheritedBlockDevice | undefined {
+  /** What outlives a crash, on a kernel that can send requests again. */
+  survivor(minor: number): KeptBlockDevice | undefined {
     const served = this.served.get(minor);
     const kept = served?.describe();
-    const fd = served?.block.resendableFd;
+    if (served?.block.canResend === true) return kept;
     if (kept?.use === undefined) return undefined;
-    if (fd !== undefined) return { ...kept, fd };
     if (!this.toldOfOldKernel)
       this.context.log.write(
         'notice',
@@ -254,6 +265,7 @@ export class BlockDevices implements ExportListener {
     const { kept, device } = this.inherited.get(minor) ?? {};
     if (kept === undefined) return;
     this.inherited.delete(minor);
+    this.context.kept.drop(fuseName(minor));
     const removal = removeKeptDevice(kept, this.context.deviceDirectory).then((problems) =>
       this.complain(problems),
     );

@@ -14,7 +14,7 @@ import { Errno, type ErrnoCode } from '../../engine/ports';
 import { dataFlows } from '../process/optimise-early';
 import { type InputQueue } from '../network/input-queue';
 import { type FileServer, type Transfer } from './fuse-session';
-import { findMounter, type Holder } from './openers';
+import { type Holder } from './holders';
 
 /** Milliseconds after a refusal in which the same program does not wait for auto-promote-timeout again. */
 const REFUSAL_LASTS = 10_000;
@@ -22,8 +22,8 @@ const REFUSAL_LASTS = 10_000;
 const changesData = ({ kind }: Transfer): boolean => kind === 'write' || kind === 'punch' || kind === 'zero';
 
 export interface RequestsOwner {
-  /** Who has the block device open now. */
-  findHolders(): readonly Holder[];
+  /** Who has the block device open now; if nobody, the mount(8) that may be reading it. `done` is an input. */
+  findHolders(done: (holders: readonly Holder[], mounter?: OpenerIdentity) => void): void;
   /** Whether the disk below discards. Else only zeroes by name are served, and mkfs does not zero whole disks. */
   canDiscard(): boolean;
   /** Why the resource cannot be promoted; undefined if it can, or is Primary. */
@@ -153,11 +153,17 @@ export class DeviceRequests implements FileServer {
   /** Opens the device for a request, or for a holder that was found without one. */
   private open(changes: boolean): void {
     if (this.opening) return;
-    const holders = this.owner.findHolders();
+    this.opening = true;
+    this.owner.findHolders((holders, mounter) => {
+      this.opening = false;
+      if (!this.gone) this.openFor(changes, holders, mounter);
+    });
+  }
+  private openFor(changes: boolean, holders: readonly Holder[], mounter: OpenerIdentity | undefined): void {
     // The engine refuses udev, but not those who come at the same time.
     const holder =
       holders.find((one) => one.write) ?? holders.find(({ command }) => !isUdev(command)) ?? holders[0];
-    this.nameOpener(holder ?? findMounter(`drbd${this.device.minor}`) ?? { command: 'kernel', pid: 0 });
+    this.nameOpener(holder ?? mounter ?? { command: 'kernel', pid: 0 });
     const write = changes || holder?.write === true;
     const isBlocked = this.owner.obstacle() !== undefined;
     const again = this.recentRefusal();

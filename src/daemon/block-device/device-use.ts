@@ -1,7 +1,7 @@
 /** Who uses a block device, in words, and having the kernel write what it keeps for it. */
 import { type ExportedDevice } from '../../engine/application-io';
 import { loopPath } from './loop-device';
-import { FLUSHER, type Holder } from './openers';
+import { FLUSHER, type Holder } from './holders';
 import { runProgram } from './run-program';
 
 export interface DeviceUse {
@@ -34,7 +34,7 @@ export const flushPageCache = (loop: number): Promise<boolean> =>
   );
 
 /** Has written what file systems and the page cache above the device still keep. Resolves however that ends. */
-export async function writeBack({ loop, holders }: DeviceUse): Promise<void> {
+export async function writeBack(loop: number, holders: readonly Holder[]): Promise<void> {
   const places = holders.flatMap(({ pid, mountPoint }) =>
     mountPoint === undefined ? [] : [`/proc/${pid}/root${mountPoint}`],
   );

@@ -219,15 +219,14 @@ export class FuseSession {
       this.isProbed = false;
     }
   }
-  /** Lets the kernel ask again for the file's size; resolves when it knows it. */
-  async announceSize(): Promise<void> {
+  /** The kernel asks for the file's size again at the next stat(2). */
+  announceSize(): void {
     this.channel.write([attributesChanged()]);
-    await fs.promises.stat(this.file);
   }
   /** Whoever still uses the file gets errors. */
   async unmount(): Promise<void> {
     this.unmounting = true;
-    // The keeper may hold the descriptor, too.
+    // The supervisor holds the descriptor, too.
     await detachMount(this.file, { abort: true });
     fs.rmSync(this.file, { force: true });
   }

@@ -1,9 +1,9 @@
 /** Keeps the engine's openers in step with those who hold the block devices. In doubt a device stays open. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type InputQueue } from '../network/input-queue';
-import { flushPageCache } from './device-use';
-import { isClaimed } from './loop-device';
-import { findHolders, type Holder, unseenClaimant, usersAmong } from './openers';
+import { type Services } from '../supervisor/services';
+import { type Holder, unseenClaimant, usersAmong } from './holders';
+import { inTime, SEARCH_PATIENCE } from './in-time';
 import { type ServedDevice } from './served-device';
 
 /** Milliseconds between two looks at open devices: after a close, after a change, and at most. */
@@ -25,6 +25,7 @@ export class HolderWatch {
     private readonly devices: () => readonly ServedDevice[],
     private readonly queue: InputQueue,
     private readonly openCount: (minor: number) => number,
+    private readonly services: Services,
   ) {}
 
   lookSoon(): void {
@@ -77,29 +78,52 @@ export class HolderWatch {
    */
   private async adjust(candidates: readonly ServedDevice[], afresh: boolean): Promise<void> {
     const quiet = candidates.filter(({ block, requests }) => block.loop !== undefined && requests.isQuiet);
-    // Behind a remembered reader there may be a writer.
-    const unsure = quiet.filter(
-      ({ holder, requests }) =>
-        afresh || holder?.stillThere() !== true || (requests.isWritable && !holder.write),
-    );
+    const unsure = afresh ? quiet : await this.withoutKnownHolder(quiet);
     if (unsure.length === 0) return;
-    const found = findHolders(
-      unsure.flatMap(({ wanted }) => wanted ?? []),
-      process.pid,
-    );
-    await Promise.all(
-      unsure.map((served) => this.settle(served, usersAmong(found.get(served.block.loop ?? -1)))),
-    );
+    const before = unsure.map(({ requests: { changes }, opens }) => ({ changes, opens }));
+    const loops = unsure.map(({ block }) => block.loop ?? -1);
+    const found = await inTime<Holder[][]>(this.services.findHolders(loops), [], SEARCH_PATIENCE);
+    const settle = async (served: ServedDevice, index: number): Promise<void> => {
+      const [holders, { changes = -1, opens } = {}] = [found[index], before[index]];
+      if (holders === undefined) return;
+      await this.settle(served, usersAmong(holders), changes);
+      // Who opened it during the search may have been missed.
+      if (served.opens !== opens)
+        void this.inTurn(() =>
+          this.adjust(
+            this.devices().filter((one) => one === served),
+            true,
+          ),
+        );
+    };
+    await Promise.all(unsure.map(settle));
   }
-  private async settle(served: ServedDevice, holders: readonly Holder[]): Promise<void> {
+  private async withoutKnownHolder(devices: readonly ServedDevice[]): Promise<readonly ServedDevice[]> {
+    // Behind a remembered reader there may be a writer.
+    const known = devices.flatMap((served) => {
+      const { holder, requests, block } = served;
+      if (holder === undefined || (requests.isWritable && !holder.write)) return [];
+      return [{ served, question: [block.loop ?? -1, holder] as const }];
+    });
+    if (known.length === 0) return devices;
+    const questions = known.map(({ question }) => question);
+    const answers = await inTime<boolean[]>(this.services.areStillThere(questions), [], SEARCH_PATIENCE);
+    const held = new Set(known.filter((_, index) => answers[index] !== false).map(({ served }) => served));
+    return devices.filter((served) => !held.has(served));
+  }
+  /** `changes`: the device's count from before the search. */
+  private async settle(served: ServedDevice, holders: readonly Holder[], changes: number): Promise<void> {
     const { requests, device } = served;
-    const changes = requests.changes;
-    const holder = await strongestHolder(served, holders);
+    const holder = await strongestHolder(served, holders, this.services);
     served.holder = holder;
     if (holder !== undefined) requests.nameOpener(holder);
     if (requests.isOpen && (holder === undefined || (requests.isWritable && !holder.write))) {
       // Only the last close writes back: what the writer has left must not come after the demotion.
-      if (holder !== undefined && !(await inTime(flushPageCache(served.block.loop ?? -1), false))) return;
+      if (
+        holder !== undefined &&
+        !(await inTime(this.services.flushPageCache(served.block.loop ?? -1), false, PATIENCE))
+      )
+        return;
       const isUsedAgain = holder === undefined && requests.changes !== changes;
       if (isUsedAgain || !requests.isQuiet || !this.devices().includes(served)) return;
       const before = this.openCount(device.minor);
@@ -116,22 +140,15 @@ export class HolderWatch {
 async function strongestHolder(
   served: ServedDevice,
   holders: readonly Holder[],
+  services: Services,
 ): Promise<Holder | undefined> {
   const { requests, block } = served;
   const seen = holders.find(({ write }) => write) ?? holders[0];
   const isExplained = holders.some(({ write, mountPoint }) => write || mountPoint !== undefined);
   const matters = seen === undefined ? requests.isOpen : requests.isWritable;
   if (isExplained || !matters || block.loop === undefined) return seen;
-  const claimed = await inTime(isClaimed(block.loop, block.blockSize), true);
+  const claimed = await inTime(services.isClaimed(block.loop, block.blockSize), true, PATIENCE);
   return claimed ? unseenClaimant(requests.isWritable) : seen;
-}
-
-async function inTime(work: Promise<boolean>, otherwise: boolean): Promise<boolean> {
-  const timer = new AbortController();
-  const late = pause(PATIENCE, otherwise, { signal: timer.signal }).catch(() => otherwise);
-  const result = await Promise.race([work.catch(() => otherwise), late]);
-  timer.abort();
-  return result;
 }
 
 async function waitFor(holds: () => boolean): Promise<void> {

@@ -1,4 +1,4 @@
-/** Loop devices, by the ioctls of loop(4). All calls run on threads: most of them make the kernel ask our FUSE file. */
+/** Loop devices, by the ioctls of loop(4). All calls run on threads of the supervisor: most of them make the kernel ask our FUSE file. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -47,10 +47,10 @@ async function withOpen<T>(file: string, flags: number, use: (fd: number) => Pro
 }
 async function command(
   loop: number,
-  name: keyof typeof Request | 'BLKROSET',
+  name: keyof typeof Request | 'BLKROSET' | 'BLKROGET',
   argument?: number | Buffer,
 ): Promise<void> {
-  const request = name === 'BLKROSET' ? blockIoctl(name) : Request[name];
+  const request = name === 'BLKROSET' || name === 'BLKROGET' ? blockIoctl(name) : Request[name];
   const result = await withOpen(loopPath(loop), O_RDONLY, (fd) => ioctl(fd, request, argument));
   checked(result, `ioctl ${name}`, loopPath(loop));
 }
@@ -58,8 +58,8 @@ async function command(
 let ioctlTellsClaims: boolean | undefined;
 let lastAttach: Promise<unknown> = Promise.resolve();
 
-/** Attaches `file` with direct I/O to a free loop device and returns its number. `blockSize` in bytes. */
-export async function attachLoop(file: string, blockSize: number): Promise<number> {
+/** Attaches `file` with direct I/O to a free loop device and returns its number. Sizes in bytes. */
+export async function attachLoop(file: string, blockSize: number, mostDirty = 0): Promise<number> {
   // One at a time, or all would be given the same free device.
   const attached = lastAttach.then(() =>
     withOpen(file, O_RDWR | O_DIRECT, (backing) => attachToFree(file, backing, blockSize)),
@@ -70,9 +70,17 @@ export async function attachLoop(file: string, blockSize: number): Promise<numbe
   await fs.promises
     .writeFile(path.join(BLOCKS, `loop${loop}`, 'queue/stable_writes'), '1')
     .catch(() => undefined);
+  if (mostDirty > 0) await limitDirtyPages(loop, { max_bytes: mostDirty, strict_limit: 1 });
   // Found out now, while the exclusive open that it takes can be in nobody's way.
   if (ioctlTellsClaims === undefined) await isClaimed(loop, blockSize).catch(() => undefined);
   return loop;
+}
+/** From Linux 6.2 on. The settings outlive the device's user. */
+async function limitDirtyPages(loop: number, settings: Readonly<Record<string, number>>): Promise<void> {
+  for (const [name, value] of Object.entries(settings))
+    await fs.promises
+      .writeFile(path.join(BLOCKS, `loop${loop}`, 'bdi', name), String(value))
+      .catch(() => undefined);
 }
 async function attachToFree(file: string, backing: number, blockSize: number): Promise<number> {
   for (let tries = 1; ; tries++) {
@@ -108,6 +116,7 @@ async function configure(fd: number, file: string, backing: number, blockSize: n
 /** Lets go of the file; a loop device in use does so when it is closed for the last time. */
 export async function detachLoop(loop: number): Promise<void> {
   await setReadOnly(loop, false);
+  await limitDirtyPages(loop, { strict_limit: 0, max_ratio: 100 });
   await command(loop, 'CLR_FD');
 }
 /** Changes the logical block size, bytes, of a loop device that nobody uses. */
@@ -115,6 +124,11 @@ export const setLoopBlockSize = (loop: number, blockSize: number): Promise<void>
   command(loop, 'SET_BLOCK_SIZE', blockSize);
 /** Makes the loop device as large as its file is now. */
 export const adoptFileSize = (loop: number): Promise<void> => command(loop, 'SET_CAPACITY');
+export async function isReadOnly(loop: number): Promise<boolean> {
+  const flag = Buffer.alloc(4);
+  await command(loop, 'BLKROGET', flag);
+  return flag.readInt32LE() !== 0;
+}
 /** While it is read-only, write(2) fails at once and nothing gets into the page cache. */
 export const setReadOnly = (loop: number, readOnly: boolean): Promise<void> =>
   command(loop, 'BLKROSET', Buffer.from(new Int32Array([Number(readOnly)]).buffer));

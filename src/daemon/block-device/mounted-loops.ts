@@ -1,7 +1,8 @@
 /** Loop devices with a file system mounted, read from the mount table of a process. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { LOOP_MAJOR, majorOf, minorOf } from './loop-device';
+import { blockDeviceAt } from '../../system/device-files';
+import { LOOP_MAJOR } from './loop-device';
 
 export interface MountedLoop {
   readonly loop: number;
@@ -13,16 +14,6 @@ export interface MountedLoop {
 /** Text as mount tables have it, blanks and their like in octal. */
 export const unescapeMount = (text: string): string =>
   text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
-
-/** Device number of a block device's node; undefined for anything else. */
-export function loopOfNode(file: string): number | undefined {
-  try {
-    const stat = fs.statSync(file);
-    return stat.isBlockDevice() && majorOf(stat.rdev) === LOOP_MAJOR ? minorOf(stat.rdev) : undefined;
-  } catch {
-    return undefined;
-  }
-}
 
 /**
  * `proc`: the process's directory in /proc. Btrfs shows a number of its own (major 0) instead of the device's: there the
@@ -72,8 +63,7 @@ function loopsIn(table: string, proc: string): readonly MountedLoop[] {
   });
 }
 function loopOfSource(proc: string, source: string): number | undefined {
-  // Only names of devices: to look at a file on a mount of ours would be to wait for ourselves.
-  return /^\/dev\/|^\/.*\/drbd\d+$/.test(source)
-    ? loopOfNode(`${proc}/root${unescapeMount(source)}`)
-    : undefined;
+  const device = source.startsWith('/') ? blockDeviceAt(`${proc}/root${unescapeMount(source)}`) : undefined;
+  const [major, minor] = (device ?? '').split(':').map(Number);
+  return major === LOOP_MAJOR ? minor : undefined;
 }

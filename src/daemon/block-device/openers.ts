@@ -1,43 +1,19 @@
 /**
  * Who has a loop device open. A loop device does not tell its server about open and close, so /proc is looked at:
- * descriptors of processes, mounts in every mount namespace, swap space, and devices stacked on top.
+ * descriptors of processes, mounts in every mount namespace, swap space, and devices stacked on top. A device is known by its
+ * number, whatever its node is called. This can wait for the device itself, and runs in a thread of the supervisor.
  */
 import fs from 'node:fs';
-import { isUdev } from '../../engine/application-io';
-import { allLoops, loopFile } from './loop-device';
-import { loopOfNode, mountedLoops, mountedLoopsOfAll } from './mounted-loops';
+import { blockDeviceAt } from '../../system/device-files';
+import { commandOf, type Holder } from './holders';
+import { allLoops, LOOP_MAJOR, loopFile } from './loop-device';
+import { mountedLoops, mountedLoopsOfAll, unescapeMount } from './mounted-loops';
 
-export interface Holder {
-  readonly command: string;
-  readonly pid: number;
-  readonly write: boolean;
-  /** Opened with O_NDELAY. */
-  readonly nonBlocking: boolean;
-  /** Of a mounted file system, as its mount namespace names it. */
-  readonly mountPoint?: string;
-  /** Whether it is still there, at a fraction of the cost of finding it. */
-  stillThere(): boolean;
-}
-/** A block device that is looked for: the loop device's number, and the node's base name. */
-export interface Wanted {
-  readonly loop: number;
-  readonly name: string;
-}
-
-const O_ACCMODE = 3;
-const O_NONBLOCK = 0o4000;
-const PROC = '/proc';
+const [O_ACCMODE, O_NONBLOCK, O_PATH] = [3, 0o4000, 0o10000000];
 
 function readText(file: string): string {
   try {
     return fs.readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
-}
-function readLink(file: string): string {
-  try {
-    return fs.readlinkSync(file);
   } catch {
     return '';
   }
@@ -50,139 +26,93 @@ function list(directory: string): readonly string[] {
   }
 }
 
-/** The program by which the daemon has the page cache written back. */
-export const FLUSHER = 'blockdev';
+const allPids = (): readonly number[] =>
+  list('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map(Number);
 
-/** Neither udev's look nor a flush is a use: nobody waits for its end. */
-export const usersAmong = (holders: readonly Holder[] = []): readonly Holder[] =>
-  holders.filter(({ command, write }) => !isUdev(command) && (write || command !== FLUSHER));
-
-export const commandOf = (pid: number | string): string | undefined =>
-  readText(`${PROC}/${pid}/comm`).trimEnd() || undefined;
-
-const allPids = (): readonly string[] => list(PROC).filter((name) => /^\d+$/.test(name));
-
-/** Tells which of the wanted devices an open file is, from its name and a path that leads to it. */
-function matcher(wanted: readonly Wanted[]): (name: string, file: string) => number | undefined {
-  const names = new Map(
-    wanted.flatMap(({ loop, name }) => [[name, loop] as const, [`loop${loop}`, loop] as const]),
+/** Tells which of the loop devices a file is, or is a partition of. */
+type Match = (file: string) => number | undefined;
+function matcher(loops: readonly number[]): Match {
+  const numbers = new Map(
+    loops.flatMap((loop) => {
+      const folder = `/sys/block/loop${loop}`;
+      const partitions = list(folder).filter((name) => name.startsWith(`loop${loop}p`));
+      const others = ['', ...partitions].map((name) => readText(`${folder}/${name}/dev`).trim());
+      return [`${LOOP_MAJOR}:${loop}`, ...others].map((number) => [number, loop] as const);
+    }),
   );
-  return (name, file) => {
-    const [, whole = '', partition] = /\/((?:drbd|loop)\d+)(p\d+)?(?: \(deleted\))?$/.exec(name) ?? [];
-    // Only names of ours are looked at closer: stat of a file on our own FUSE mount would wait for ourselves.
-    const loop = names.get(whole);
-    if (loop === undefined) return undefined;
-    return (partition === undefined ? loopOfNode(file) === loop : whole === `loop${loop}`) ? loop : undefined;
-  };
-}
-function* descriptorsOf(pid: string, match: ReturnType<typeof matcher>): Generator<[number, Holder]> {
-  for (const fd of list(`${PROC}/${pid}/fd`)) {
-    const link = readLink(`${PROC}/${pid}/fd/${fd}`);
-    const loop = match(link, `${PROC}/${pid}/fd/${fd}`);
-    if (loop !== undefined) yield [loop, new Descriptor(pid, fd, link)];
-  }
+  return (file) => numbers.get(blockDeviceAt(file) ?? 'none');
 }
 
-export const hasOpenForWriting = (pid: number, wanted: Wanted): boolean =>
-  [...descriptorsOf(String(pid), matcher([wanted]))].some(([, { write }]) => write);
+function descriptor(pid: number, fd: string, match: Match): [number, Holder] | undefined {
+  const loop = match(`/proc/${pid}/fd/${fd}`);
+  if (loop === undefined) return undefined;
+  const flags = /^flags:\s*([0-7]+)$/m.exec(readText(`/proc/${pid}/fdinfo/${fd}`))?.[1];
+  const bits = Number.parseInt(flags ?? '0', 8);
+  if (flags === undefined || (bits & O_PATH) !== 0) return undefined;
+  const [write, nonBlocking] = [(bits & O_ACCMODE) !== 0, (bits & O_NONBLOCK) !== 0];
+  return [loop, { command: commandOf(pid) ?? '?', pid, write, nonBlocking, fd }];
+}
+const descriptorsOf = (pid: number, match: Match): [number, Holder][] =>
+  list(`/proc/${pid}/fd`).flatMap((fd) => {
+    const found = descriptor(pid, fd, match);
+    return found === undefined ? [] : [found];
+  });
 
-/** Holders of each wanted device, in one pass over /proc. Descriptors of the process `ignored` do not count. */
-export function findHolders(
-  wanted: readonly Wanted[],
-  ignored?: number,
-): ReadonlyMap<number, readonly Holder[]> {
-  const found = new Map<number, Holder[]>(wanted.map(({ loop }) => [loop, []]));
-  const match = matcher(wanted);
+/** Swap space, and device mapper, RAID or loop devices on top. */
+function usersInKernel(loops: readonly number[], match: Match): [number, Holder][] {
+  const user = (loop: number | undefined, write: boolean): [number, Holder][] =>
+    loop === undefined ? [] : [[loop, { command: 'kernel', pid: 0, write, nonBlocking: false }]];
+  const swaps = readText('/proc/swaps').match(/^\/\S+/gm) ?? [];
+  return [
+    ...allLoops().flatMap((upper) => {
+      const below = match(loopFile(upper) ?? '');
+      return user(below, below !== undefined && readText(`/sys/block/loop${upper}/ro`).trim() !== '1');
+    }),
+    ...swaps.flatMap((file) => user(match(unescapeMount(file)), true)),
+    ...loops.flatMap((loop) => (list(`/sys/block/loop${loop}/holders`).length > 0 ? user(loop, true) : [])),
+  ];
+}
+
+/** Holders of each loop device, in one pass over /proc. Descriptors of the process `ignored` do not count. */
+function findHolders(loops: readonly number[], ignored = process.pid): Holder[][] {
+  const found = new Map<number, Holder[]>(loops.map((loop) => [loop, []]));
+  const match = matcher(loops);
   const pids = allPids();
-  const mounts = mountedLoopsOfAll(pids.map((pid) => `${PROC}/${pid}`));
+  const mounts = mountedLoopsOfAll(pids.map((pid) => `/proc/${pid}`));
   for (const pid of pids) {
-    if (Number(pid) !== ignored)
+    if (pid !== ignored)
       for (const [loop, holder] of descriptorsOf(pid, match)) found.get(loop)?.push(holder);
-    for (const { loop, write, point } of mounts.get(`${PROC}/${pid}`) ?? [])
-      found.get(loop)?.push(new Mount(pid, loop, write, point));
+    for (const { loop, write, point } of mounts.get(`/proc/${pid}`) ?? [])
+      found.get(loop)?.push({ command: 'mount', pid, write, nonBlocking: false, mountPoint: point });
   }
-  // A loop device on top claims nothing.
-  for (const upper of allLoops()) {
-    const file = loopFile(upper) ?? '';
-    const write = (): boolean => readText(`/sys/block/loop${upper}/ro`).trim() !== '1';
-    found.get(match(file, file) ?? -1)?.push(inKernel(write(), () => loopFile(upper) === file));
-  }
-  for (const { loop, name } of wanted) {
-    const other = kernelUser(loop, name);
-    if (other !== undefined) found.get(loop)?.push(other);
-  }
-  return found;
+  for (const [loop, holder] of usersInKernel(loops, match)) found.get(loop)?.push(holder);
+  return loops.map((loop) => found.get(loop) ?? []);
+}
+
+/** At a fraction of the cost of finding it. */
+function isStillThere(loop: number, { pid, fd, write, mountPoint }: Holder): boolean {
+  if (mountPoint !== undefined) return mountedLoops(`/proc/${pid}`).some((mounted) => mounted.loop === loop);
+  const match = matcher([loop]);
+  // The descriptor's number may have been used again.
+  return fd === undefined
+    ? usersInKernel([loop], match).length > 0
+    : descriptor(pid, fd, match)?.[1].write === write;
 }
 
 /** The mount(8) whose file system is reading its superblock: it has no descriptor, and is in no mount table yet. */
-export function findMounter(name: string): { command: string; pid: number } | undefined {
+function findMounter(name: string): { command: string; pid: number } | undefined {
   const mounters = allPids().filter((pid) => commandOf(pid) === 'mount');
-  const pid = mounters.find((one) => readText(`${PROC}/${one}/cmdline`).includes(`${name}\0`)) ?? mounters[0];
-  return pid === undefined ? undefined : { command: 'mount', pid: Number(pid) };
+  const pid = mounters.find((one) => readText(`/proc/${one}/cmdline`).includes(`${name}\0`)) ?? mounters[0];
+  return pid === undefined ? undefined : { command: 'mount', pid };
 }
 
-class Descriptor implements Holder {
-  readonly pid: number;
-  readonly command: string;
-  readonly write: boolean;
-  readonly nonBlocking: boolean;
-  constructor(
-    private readonly process: string,
-    private readonly fd: string,
-    private readonly link: string,
-  ) {
-    this.pid = Number(process);
-    this.command = commandOf(process) ?? '?';
-    const bits = openFlags(process, fd);
-    this.write = (bits & O_ACCMODE) !== 0;
-    this.nonBlocking = (bits & O_NONBLOCK) !== 0;
-  }
-  stillThere(): boolean {
-    const { process, fd, link } = this;
-    if (readLink(`${PROC}/${process}/fd/${fd}`) !== link) return false;
-    // The number may have been used again.
-    return ((openFlags(process, fd) & O_ACCMODE) !== 0) === this.write;
-  }
-}
-function openFlags(process: string, fd: string): number {
-  const text = readText(`${PROC}/${process}/fdinfo/${fd}`);
-  return Number.parseInt(/^flags:\s*([0-7]+)$/m.exec(text)?.[1] ?? '0', 8);
-}
-class Mount implements Holder {
-  readonly command = 'mount';
-  readonly pid: number;
-  readonly nonBlocking = false;
-  constructor(
-    private readonly process: string,
-    private readonly loop: number,
-    readonly write: boolean,
-    readonly mountPoint: string,
-  ) {
-    this.pid = Number(process);
-  }
-  stillThere(): boolean {
-    return mountedLoops(`${PROC}/${this.process}`).some(({ loop }) => loop === this.loop);
-  }
-}
-/** Swap space, or a device mapper or RAID device on top. */
-function kernelUser(loop: number, name: string): Holder | undefined {
-  const present = (): boolean =>
-    list(`/sys/block/loop${loop}/holders`).length > 0 ||
-    readText(`${PROC}/swaps`)
-      .split('\n')
-      .some((line) => line.startsWith(`/dev/${name} `) || line.startsWith(`/dev/loop${loop} `));
-  return present() ? inKernel(true, present) : undefined;
-}
-const inKernel = (write: boolean, stillThere: () => boolean): Holder => ({
-  command: 'kernel',
-  pid: 0,
-  write,
-  nonBlocking: false,
-  stillThere,
-});
-
-/**
- * Whoever has claimed a device without showing in /proc: a file system on a partition, in another PID namespace, or
- * mounted nowhere any more. It is asked for again at every look.
- */
-export const unseenClaimant = (write: boolean): Holder => inKernel(write, () => false);
+export const searches = {
+  findHolders,
+  findMounter,
+  areStillThere: (holders: readonly (readonly [loop: number, holder: Holder])[]): boolean[] =>
+    holders.map(([loop, holder]) => isStillThere(loop, holder)),
+  hasOpenForWriting: (pid: number, loop: number): boolean =>
+    descriptorsOf(pid, matcher([loop])).some(([, { write }]) => write),
+};

@@ -7,9 +7,11 @@ import { type OpenEvent, type OpenEvents } from '../../system/open-events';
 import { type InputQueue } from '../network/input-queue';
 import { DeviceNode } from './device-node';
 import { DeviceRequests, type Use } from './device-requests';
-import { flushPageCache } from './device-use';
 import { FuseBlockDevice, type LoopOverFile, type Loss } from './fuse-block-device';
-import { commandOf, findHolders, type Holder, hasOpenForWriting, usersAmong, type Wanted } from './openers';
+import { inTime, SEARCH_PATIENCE } from './in-time';
+import { commandOf, type Holder, usersAmong } from './holders';
+import { type KeptDescriptors } from '../restart/supervisor-link';
+import { type Services } from '../supervisor/services';
 
 /** Processes whose names are remembered between their open and their close. */
 const MOST_NAMES = 64;
@@ -33,6 +35,10 @@ export interface DeviceContext {
   readonly log: Log;
   readonly facts: DeviceFacts;
   readonly openEvents: OpenEvents;
+  readonly services: Services;
+  readonly kept: KeptDescriptors;
+  /** What the next daemon needs of the minor has changed. */
+  onChanged(minor: number): void;
   /** Commands are answered when such work has ended. */
   track(work: Promise<void>): void;
   /** The device was opened or closed in the engine. */
@@ -55,6 +61,8 @@ export class ServedDevice {
   /** One who has it open, a writer if there is one. */
   holder: Holder | undefined;
   takenAtLastLook = 0;
+  /** Of its node, so far: tells whether there were any during a search for openers. */
+  opens = 0;
   private gone = false;
   private obstacle: string | undefined;
   private resyncedSectors = 0;
@@ -73,7 +81,8 @@ export class ServedDevice {
     const { facts } = context;
     this.node = new DeviceNode(context.deviceDirectory, minor, path.dirname(file));
     this.requests = new DeviceRequests(device, context.queue, {
-      findHolders: () => this.holders(),
+      findHolders: (done) =>
+        void this.findOpener().then((found) => context.queue.input(() => done(...found))),
       canDiscard: () => facts.canDiscard(minor),
       obstacle: () => facts.obstacle(minor),
       flagSettled: () => this.block.flagSettled(),
@@ -84,16 +93,27 @@ export class ServedDevice {
       },
       onRefused: (identity, write) => this.logRefusal(identity, write),
     });
-    this.block = new FuseBlockDevice(file, this.requests, this.node, (loss) => this.onLost(loss));
+    this.block = new FuseBlockDevice(file, this.requests, this.node, {
+      minor,
+      services: context.services,
+      kept: context.kept,
+      onLost: (loss) => this.onLost(loss),
+      onChanged: () => context.onChanged(minor),
+    });
   }
 
-  get wanted(): Wanted | undefined {
+  private async holders(): Promise<readonly Holder[]> {
     const { loop } = this.block;
-    return loop === undefined ? undefined : { loop, name: `drbd${this.device.minor}` };
+    return loop === undefined ? [] : ((await this.context.services.findHolders([loop]))[0] ?? []);
   }
-  private holders(): readonly Holder[] {
-    const { wanted } = this;
-    return wanted === undefined ? [] : (findHolders([wanted], process.pid).get(wanted.loop) ?? []);
+  /** Requests go on whatever becomes of the search. */
+  private async findOpener(): Promise<[readonly Holder[], OpenerIdentity | undefined]> {
+    const search = async (): Promise<[readonly Holder[], OpenerIdentity | undefined]> => {
+      const holders = await this.holders();
+      const name = `drbd${this.device.minor}`;
+      return [holders, holders.length > 0 ? undefined : await this.context.services.findMounter(name)];
+    };
+    return inTime(search(), [[], undefined], SEARCH_PATIENCE);
   }
 
   start(): void {
@@ -141,9 +161,10 @@ export class ServedDevice {
     // The flag first: nothing can be written before there is a size.
     this.followState();
     await block.flagSettled();
-    await block.adoptSize(() => requests.isOpen || usersAmong(this.holders()).length > 0);
+    await block.adoptSize(async () => requests.isOpen || usersAmong(await this.holders()).length > 0);
     const backing = this.context.facts.backing(device.minor);
     if (backing !== '') node.linkDisk(backing);
+    this.context.onChanged(device.minor);
   }
 
   /**
@@ -166,7 +187,10 @@ export class ServedDevice {
     const isStale =
       (changed && obstacle !== undefined) || (resynced !== this.resyncedSectors && !this.requests.isWritable);
     this.resyncedSectors = resynced;
-    if (isStale && mayBeCached) void Promise.resolve(block.flagSettled()).then(() => flushPageCache(loop));
+    if (isStale && mayBeCached)
+      void Promise.resolve(block.flagSettled())
+        .then(() => context.services.flushPageCache(loop))
+        .catch((error: unknown) => this.logError(error));
   }
 
   /** A node that somebody has removed is there again afterwards. */
@@ -187,7 +211,9 @@ export class ServedDevice {
     this.stopWatching = this.context.openEvents.watch(this.node.path, (event) => this.onNodeEvent(event));
   }
   private onNodeEvent({ pid, opened, closed }: OpenEvent): void {
-    const { names, requests, wanted, context } = this;
+    const { names, requests, context } = this;
+    const { loop } = this.block;
+    if (opened) this.opens++;
     // At once: a program whose write is refused is gone in a moment.
     const command = (opened ? commandOf(pid) : undefined) ?? names.get(pid) ?? 'a program';
     if (names.size >= MOST_NAMES) names.clear();
@@ -196,8 +222,11 @@ export class ServedDevice {
     if (closed === 'writer' && this.obstacle !== undefined) this.logRefusal({ command, pid }, true);
     if (closed !== undefined && requests.isOpen) context.onNodeClosed();
     // As with DRBD, the open promotes: what is written may stay in the page cache for long.
-    const mayPromote = opened && wanted !== undefined && !requests.isWritable && this.obstacle === undefined;
-    if (mayPromote && hasOpenForWriting(pid, wanted)) context.queue.input(() => requests.noticeHolder(true));
+    if (!opened || loop === undefined || requests.isWritable || this.obstacle !== undefined) return;
+    context.services.hasOpenForWriting(pid, loop).then(
+      (writes) => writes && !this.gone && context.queue.input(() => requests.noticeHolder(true)),
+      (error: unknown) => this.logError(error),
+    );
   }
   private logRefusal({ command, pid }: OpenerIdentity, write: boolean): void {
     const { resourceName, volume, minor } = this.device;

@@ -4,7 +4,6 @@
  * nobody has files open there.
  */
 import fs from 'node:fs';
-import { type DeviceUse } from './device-use';
 import { mountedLoops } from './mounted-loops';
 import { runProgram } from './run-program';
 
@@ -23,11 +22,10 @@ export class ShutdownUnmounts {
   private next = 0;
 
   /** Call it again and again; does nothing unless the machine is being shut down. */
-  attempt(uses: readonly DeviceUse[]): void {
+  attempt(loops: readonly number[]): void {
     if (this.trying || performance.now() < this.next) return;
-    const loops = new Set(uses.map(({ loop }) => loop));
     // The last one mounted may be in the way of the others.
-    const points = mountedLoops('/proc/self').filter(({ loop }) => loops.has(loop));
+    const points = mountedLoops('/proc/self').filter(({ loop }) => loops.includes(loop));
     if (points.length === 0) return;
     this.trying = true;
     void this.unmount(points.map(({ point }) => point).reverse()).then(() => {

@@ -13,8 +13,7 @@ const session = randomBytes(8).toString('hex');
 
 const allSessions = (runDirectory: string): string => path.join(fs.realpathSync(runDirectory), 'block');
 /**
- * Where FUSE files are, below the run directory, as the kernel shows it: without symbolic links. The files' names must
- * not look like those of devices (openers.ts).
+ * Where FUSE files are, below the run directory, as the kernel shows it: without symbolic links.
  */
 export const fileDirectory = (runDirectory: string): string => path.join(allSessions(runDirectory), session);
 export const fuseFile = (runDirectory: string, minor: number): string =>

@@ -1,5 +1,6 @@
 /** Opening and claiming backing disks, and choosing how each is reached. Nothing here waits on the event loop. */
 import fs from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { type FileSpace } from '../../control/diagnosis/disk-space';
 import { errorCode } from '../../control/program/system-error';
@@ -43,6 +44,23 @@ interface Held {
   hanging: number;
 }
 
+/** A disk that the worker before this one had open. */
+export interface FormerDisk {
+  /** A name that leads to the very file. */
+  readonly file: string;
+  /** Bytes that were in use: the meta-data are at their end until the next resize. */
+  readonly size: number;
+  /** Of performance.now(). Until then a claim is waited for: it lasts until the last request of a dead worker has ended. */
+  readonly deadline: number;
+}
+export interface DiskKeeping {
+  formerDisk(path: string): FormerDisk | undefined;
+  /** Resolves with what is to be called when the disk is closed. */
+  keep(path: string, fd: number): Promise<() => void>;
+}
+/** Milliseconds between two tries to claim a former disk. */
+const CLAIM_AGAIN = 20;
+
 const identityOf = (stat: fs.Stats): string =>
   stat.isBlockDevice() ? `block ${stat.rdev}` : `file ${stat.dev}:${stat.ino}`;
 
@@ -69,6 +87,13 @@ async function openClaimed(path: string, found: fs.Stats): Promise<Claimed | Dis
   }
 }
 
+async function openWhenFree(file: string, found: fs.Stats, deadline = 0): Promise<Claimed | DiskOpenFailure> {
+  for (; ; await pause(CLAIM_AGAIN)) {
+    const result = await openClaimed(file, found).catch(failureOf);
+    if (result !== CLAIMED || performance.now() > deadline) return result;
+  }
+}
+
 export class FileDisks implements Disks {
   private readonly held = new Map<string, Held>();
   private readonly closing = new Map<string, Promise<void>>();
@@ -81,6 +106,7 @@ export class FileDisks implements Disks {
     private readonly queue: InputQueue,
     private readonly log?: Log,
     private readonly diskIo: DiskIo = 'auto',
+    private readonly keeping?: DiskKeeping,
   ) {
     this.errors = log && new DiskErrorLog(log);
   }
@@ -103,14 +129,16 @@ export class FileDisks implements Disks {
   }
 
   private async openDisk(path: string, claim: string): Promise<Disk | DiskOpenFailure> {
-    const stat = await fs.promises.stat(path);
+    const former = this.keeping?.formerDisk(path);
+    const file = former?.file ?? path;
+    const stat = await fs.promises.stat(file);
     if (!stat.isFile() && !stat.isBlockDevice()) return { kind: 'not-a-disk' };
     const identity = identityOf(stat);
     const held = this.held.get(identity) ?? {
       claim,
-      opening: Promise.resolve(this.closing.get(identity))
-        .then(() => openClaimed(path, stat))
-        .catch(failureOf),
+      opening: Promise.resolve(this.closing.get(identity)).then(() =>
+        openWhenFree(file, stat, former?.deadline),
+      ),
       threads: new ThreadShare(),
       users: 0,
       hanging: 0,
@@ -124,7 +152,9 @@ export class FileDisks implements Disks {
     this.held.set(identity, held);
     held.users++;
     const claimed = await held.opening;
+    const forget = 'kind' in claimed ? undefined : await this.keeping?.keep(path, claimed.fd);
     const release = async (): Promise<void> => {
+      forget?.();
       if (--held.users > 0) return;
       this.held.delete(identity);
       if ('kind' in claimed) return;
@@ -146,10 +176,12 @@ export class FileDisks implements Disks {
     release: () => Promise<void>,
   ): Promise<Disk> {
     let hangs = 0;
+    const geometry = await geometryOf(fd, stat);
+    const size = Math.min(geometry.size, this.keeping?.formerDisk(path)?.size ?? Infinity);
     const file: OpenedFile = {
       path,
       fd,
-      geometry: await geometryOf(fd, stat),
+      geometry: { ...geometry, size },
       threads: new ThreadCalls(fd, held.threads, this.queue),
       queue: this.queue,
       errors: this.errors,

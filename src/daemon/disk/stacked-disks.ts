@@ -146,8 +146,8 @@ class StackedDisk implements Disk {
 
 export class StackedDisks implements Disks {
   private readonly held = new Map<number, Held>();
-  /** Paths that named a device of this host when they were opened last. */
-  readonly ownPaths = new Set<string>();
+  /** Paths that named a device of this host when they were opened last, with that device. */
+  readonly ownPaths = new Map<string, ExportedDevice>();
 
   constructor(
     private readonly below: Disks,
@@ -159,7 +159,7 @@ export class StackedDisks implements Disks {
     void ownDeviceAt(file, this.own).then((device) =>
       this.queue.input(() => {
         this.ownPaths.delete(file);
-        if (device !== undefined) this.ownPaths.add(file);
+        if (device !== undefined) this.ownPaths.set(file, device);
         if (device === undefined) this.below.open(file, claim, waiter);
         else this.openOwn(device, file, claim, waiter);
       }),

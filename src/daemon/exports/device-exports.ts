@@ -14,11 +14,14 @@ import { AllDevices, SingleDevice } from '../nbd/device-directory';
 import { type KeptSocket, NbdServer } from '../nbd/nbd-server';
 import { type NetworkSettings, warningOf } from '../nbd/network-settings';
 import { type OwnDevices } from '../disk/stacked-disks';
+import { type KeptDescriptors } from '../restart/supervisor-link';
 
 /** Milliseconds that the daemon's end waits for requests in flight. Suspended I/O never ends. */
 const LAST_REQUESTS = 2000;
 
 export const exportSocketName = (minor: number): string => `drbd${minor}.sock`;
+/** The name under which the supervisor keeps that socket: after a crash, clients that connect again wait there. */
+export const listenerName = (minor: number): string => `nbd/${minor}`;
 const linkName = ({ resourceName, volume }: ExportedDevice): string =>
   path.join('by-res', resourceName, `${volume}.sock`);
 
@@ -46,7 +49,8 @@ export class DeviceExports implements ExportListener {
     private readonly directory: string,
     private readonly queue: InputQueue,
     private readonly log: Log,
-    private readonly blockDevices?: BlockDevices,
+    private readonly blockDevices: BlockDevices | undefined,
+    private readonly kept: KeptDescriptors,
   ) {}
 
   /** Serves all devices on a TCP address. */
@@ -101,6 +105,7 @@ export class DeviceExports implements ExportListener {
     try {
       if (kept === undefined) server.listenUnix(socketPath(this.directory, name));
       else server.adopt(socketPath(this.directory, name), kept);
+      if (server.listener !== undefined) this.kept.keep(listenerName(device.minor), server.listener);
       fs.mkdirSync(path.dirname(link), { recursive: true, mode: 0o700 });
       const isThere = fs.lstatSync(link, { throwIfNoEntry: false }) !== undefined;
       if (isThere && kept === undefined) fs.rmSync(link, { force: true });
@@ -123,6 +128,7 @@ export class DeviceExports implements ExportListener {
     const present = this.exports.get(device.minor);
     if (present === undefined) return;
     this.exports.delete(device.minor);
+    this.kept.drop(listenerName(device.minor));
     present.server.close();
     fs.rmSync(present.link, { force: true });
     for (const folder of [path.dirname(present.link), path.join(this.directory, 'by-res')]) {
@@ -210,6 +216,7 @@ export class DeviceExports implements ExportListener {
     this.blockDevices?.abandon(minor);
     if (kept === undefined) return;
     this.inherited.delete(minor);
+    this.kept.drop(listenerName(minor));
     for (const fd of [kept.listener, ...kept.clients.map((client) => client.fd)]) fs.closeSync(fd);
     fs.rmSync(path.join(this.directory, exportSocketName(minor)), { force: true });
     if (device !== undefined) this.serve(device);

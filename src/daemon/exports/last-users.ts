@@ -6,8 +6,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { ControlError } from '../../control/channel/control-error';
 import { type ExportedDevice } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
-import { type DeviceUse, usersOf, writeBack } from '../block-device/device-use';
-import { ShutdownUnmounts } from '../block-device/shutdown-unmounts';
+import { type DeviceUse, usersOf } from '../block-device/device-use';
+import { type Services } from '../supervisor/services';
 
 /** Seconds to wait for users, unless UDRBD_STOP_WAIT says otherwise. */
 const USUAL_WAIT = 60;
@@ -23,7 +23,8 @@ const LAST_WRITE_BACK = 10_000;
 
 export interface UsedDevices {
   /** Block devices, with whoever has them open. */
-  blockDevices(): readonly DeviceUse[];
+  blockDevices(): Promise<readonly DeviceUse[]>;
+  readonly services: Services;
   /** Of each NBD client that has written what it has not flushed. */
   unflushed(): readonly ExportedDevice[];
 }
@@ -50,12 +51,12 @@ export async function afterLastUsers(devices: UsedDevices, parting: Parting): Pr
   const { log, hurry, wait } = parting;
   const began = performance.now();
   const activity = new Activity();
-  const unmounts = new ShutdownUnmounts();
+  const { services } = devices;
   let writing: Promise<void> | undefined;
   let told = '';
   let reminded = began;
   for (;;) {
-    const uses = devices.blockDevices();
+    const uses = await devices.blockDevices();
     activity.look(uses);
     const users = describe(uses, activity, devices.unflushed());
     if (users === '') {
@@ -70,15 +71,15 @@ export async function afterLastUsers(devices: UsedDevices, parting: Parting): Pr
       parting.onWaiting(text);
     }
     told = users;
-    unmounts.attempt(uses);
-    writing ??= writeAll(uses).then(() => activity.allWritten());
+    services.unmountAtShutdown(uses.map(({ loop }) => loop)).catch(() => undefined);
+    writing ??= writeAll(uses, services).then(() => activity.allWritten());
     const late = now - began >= wait && !activity.isWritingBack;
     if (hurry.aborted || late) break;
     await pause(LOOK, undefined, { signal: hurry }).catch(() => undefined);
   }
   const reason = hurry.aborted ? 'a second stop signal arrived' : `${wait / 1000} s have passed`;
   log.write('error', `drbdd takes devices from their users, since ${reason}: ${told}`);
-  await atMost(LAST_WRITE_BACK, writeAll(devices.blockDevices()));
+  await atMost(LAST_WRITE_BACK, writeAll(await devices.blockDevices(), services));
 }
 
 function describe(
@@ -98,8 +99,9 @@ function describe(
 }
 const nameOf = ({ resourceName, volume }: ExportedDevice): string => `${resourceName}/${volume}`;
 
-async function writeAll(uses: readonly DeviceUse[]): Promise<void> {
-  await Promise.all(uses.filter((use) => usersOf(use).length > 0).map(writeBack));
+async function writeAll(uses: readonly DeviceUse[], services: Services): Promise<void> {
+  const used = uses.filter((use) => usersOf(use).length > 0);
+  await Promise.allSettled(used.map(({ loop, holders }) => services.writeBack(loop, holders)));
 }
 async function atMost(ms: number, action: Promise<void>): Promise<void> {
   const limit = new AbortController();

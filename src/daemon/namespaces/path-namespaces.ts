@@ -5,7 +5,7 @@ import { plainHost } from '../../control/contract/host-address';
 import { type ChangePath, type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { refuse } from '../../engine/admin/answer';
 import { type Host } from '../../engine/host';
-import { type Connection } from '../../engine/objects';
+import { type Connection, type Resource } from '../../engine/objects';
 import { type Endpoint } from '../../engine/ports';
 import { logLine } from '../../engine/state/object-log';
 import { type NamedNamespace, namedNamespaces, namespaceOfClient, stillExists } from './named-namespace';
@@ -19,6 +19,8 @@ const isOurs = (host: string): boolean =>
   /^(127\.|0\.0\.0\.0$|::1?$)/.test(host) ||
   Object.values(os.networkInterfaces()).some((all) => all?.some(({ address }) => address === host));
 
+export type KeptNamespace = readonly [localEndpoint: string, namespace: NamedNamespace];
+
 export class PathNamespaces {
   /** By local endpoint. */
   private readonly namespaces = new Map<string, NamedNamespace>();
@@ -31,6 +33,16 @@ export class PathNamespaces {
 
   /** Undefined: it is in the daemon's namespace. */
   readonly namespaceOf = (local: Endpoint): NamedNamespace | undefined => this.namespaces.get(keyOf(local));
+
+  /** For the next daemon. */
+  describe({ connections }: Resource): KeptNamespace[] {
+    const keys = connections.flatMap(({ paths }) => paths.map(({ local }) => keyOf(local)));
+    return [...this.namespaces].filter(([key]) => keys.includes(key));
+  }
+  /** When the paths are there, and before they connect. */
+  inherit(kept: readonly KeptNamespace[]): void {
+    for (const [key, namespace] of kept) this.assign(key, namespace);
+  }
 
   /** `client`: descriptor of the connection by which it was asked for. */
   newPath(request: ChangePath, client: number, respond: Respond): void {

@@ -197,6 +197,9 @@ export class NbdServer {
 
   // --- from one daemon to the next
 
+  get listener(): number | undefined {
+    return this.server?.fd;
+  }
   /** Instead of `listenUnix`. */
   adopt(path: string, { listener, clients }: KeptSocket): void {
     this.server = new ListeningSocket(listener, (client) => this.accept(client), path);

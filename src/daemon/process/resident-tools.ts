@@ -1,6 +1,6 @@
 /**
- * The process that does the commands of a host which is asked often (docs/internals/resident.md). It is the daemon's child, started
- * between two commands, and ends with the daemon, or when nobody has needed it for a while.
+ * The process that does the commands of a host which is asked often (docs/internals/resident.md). It is the supervisor's child, started
+ * between two commands, and ends with the supervisor, or when nobody has needed it for a while.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';

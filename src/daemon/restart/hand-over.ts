@@ -1,41 +1,42 @@
-/** The old daemon's steps of a reload: stop taking requests, leave the peers so that none can take over, take all down. */
+/** The old worker's steps of a reload: stop taking requests, leave the peers so that none can take over, take all down. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ControlReply } from '../../control/contract/requests';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
-import { disconnect } from '../../engine/admin/disconnect';
-import { type Connection } from '../../engine/objects';
-import { type Parts } from './parts';
-import { isInUse, recordOf, type ResourceRecord, whyNotResumable } from './resource-record';
-import { refusalText } from './restore';
+import { type Resource } from '../../engine/objects';
+import {
+  drain,
+  hasPrimaryPeer,
+  keepRole,
+  leavePeers,
+  takeDown,
+  whyNotNow,
+} from '../../engine/restart/leave-cluster';
+import { whyNotResumable } from '../../engine/restart/resource-record';
+import { connectSteps, runSteps } from '../../engine/restart/set-up';
+import { inEngine, type Parts } from './parts';
+import { type FormerHost, type HostRecord, hostRecordOf } from './records';
+import { Milestones, stackedOn } from './restore';
 
-/** Milliseconds: for commands to end, for NBD clients to choose an export, for I/O to complete, for a peer to agree. */
-const [COMMAND_PATIENCE, NEGOTIATION_PATIENCE, IO_PATIENCE, PEER_PATIENCE] = [10_000, 1_000, 5_000, 10_000];
+/** Milliseconds: for commands to end, for NBD clients to choose an export, for I/O to complete. */
+const [COMMAND_PATIENCE, NEGOTIATION_PATIENCE, IO_PATIENCE] = [10_000, 1_000, 5_000];
 
-function isNeededByPrimary({ devices, connections }: ResourceSnapshot): boolean {
-  const isGood = ({ info }: { readonly info: { readonly disk: DiskState } }): boolean =>
-    info.disk === DiskState.UpToDate;
-  const peerDevices = connections.flatMap((connection) => connection.peerDevices);
-  const isOnlyCopy = ({ volume }: { readonly volume: number }): boolean =>
-    !peerDevices.some((peer) => peer.volume === volume && isGood(peer));
-  return (
-    connections.some(({ info }) => info.role === Role.Primary) && devices.filter(isGood).some(isOnlyCopy)
-  );
+export interface Refusal {
+  readonly reason: string;
+  /** Another host may be reloading, or a resync may be about to end. */
+  readonly isWorthWaiting: boolean;
 }
-function obstacleOf({ cannotRestore }: Parts, snapshot: ResourceSnapshot): string | undefined {
-  const { suspUser, suspNoData, suspFencing, suspQuorum } = snapshot.info;
-  if (isInUse(snapshot) && (suspUser || suspNoData || suspFencing || suspQuorum))
-    return 'its I/O is suspended';
-  if (isNeededByPrimary(snapshot)) return 'the Primary has no other UpToDate data';
-  return cannotRestore(snapshot.name) ?? (isInUse(snapshot) ? whyNotResumable(snapshot) : undefined);
-}
+
+const cannot = (name: string, reason: string): string => `${name} cannot be handed over: ${reason}`;
+const firstOf = (reasons: readonly (string | undefined)[]): string | undefined =>
+  reasons.find((reason) => reason !== undefined);
+
 /** Why there can be no reload now; undefined if there can. */
-export function reloadObstacle(parts: Parts): string | undefined {
-  for (const snapshot of parts.host.snapshots()) {
-    const obstacle = obstacleOf(parts, snapshot);
-    if (obstacle !== undefined) return `${snapshot.name} cannot be handed over: ${obstacle}`;
-  }
-  return undefined;
+export function reloadObstacle({ host }: Parts): Refusal | undefined {
+  const snapshots = host.snapshots();
+  const find = (whyNot: (snapshot: ResourceSnapshot) => string | undefined): string | undefined =>
+    firstOf(snapshots.map((snapshot) => whyNot(snapshot)?.replace(/^/, () => cannot(snapshot.name, ''))));
+  const lasting = find(whyNotResumable);
+  const reason = lasting ?? find(whyNotNow);
+  return reason === undefined ? undefined : { reason, isWorthWaiting: lasting === undefined };
 }
 
 /** Resolves with what `busy` still says when the time is up. */
@@ -45,74 +46,93 @@ async function stillBusy(busy: () => string | undefined, patience: number): Prom
   return busy();
 }
 
-/** Afterwards no command and no I/O is under way, or the reason is given. Either way `release` ends the pause. */
-export async function bringToRest(parts: Parts): Promise<string | undefined> {
-  const { control, exports } = parts;
-  control.stopAccepting();
-  const command = await stillBusy(
-    () => (control.isAtRest ? undefined : 'a command is still running'),
-    COMMAND_PATIENCE,
-  );
-  if (command !== undefined) return command;
-  control.hold();
-  exports.stopAccepting();
-  await stillBusy(() => (exports.isNegotiating ? 'negotiating' : undefined), NEGOTIATION_PATIENCE);
-  await exports.hold();
-  return (await stillBusy(() => exports.whatIsBusy(), IO_PATIENCE)) ?? reloadObstacle(parts);
-}
-export function release({ control, exports }: Parts): void {
-  exports.release();
-  control.release();
-}
+/** One attempt. */
+export class HandOver {
+  /** Of the resources that have begun to leave their peers, from before that. */
+  private readonly left = new Map<Resource, HostRecord>();
 
-/** The Secondary side becomes Outdated, as with fencing: nobody can be promoted while this host is away. */
-function leave({ queue }: Parts, connection: Connection): Promise<ControlReply | undefined> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(undefined), PEER_PATIENCE);
-    queue.input(() =>
-      disconnect(connection, { force: false, outdate: true, tag: 'reload' }, (code, infoTexts) => {
-        clearTimeout(timer);
-        resolve({ code, infoTexts });
-      }),
+  constructor(private readonly parts: Parts) {}
+
+  private get resources(): Resource[] {
+    return [...this.parts.host.resources.values()];
+  }
+  private async forEach(
+    resources: readonly Resource[],
+    operation: (resource: Resource, done: (refusal: string | undefined) => void) => void,
+  ): Promise<string | undefined> {
+    const one = async (resource: Resource): Promise<string | undefined> => {
+      const refusal = await inEngine<string | undefined>(this.parts, (done) => operation(resource, done));
+      return refusal && cannot(resource.name, refusal);
+    };
+    return firstOf(await Promise.all(resources.map(one)));
+  }
+
+  /** Afterwards no command and no I/O is under way. If it is refused, `undo` makes all as it was. */
+  async prepare(): Promise<Refusal | undefined> {
+    const { parts } = this;
+    const { control } = parts;
+    const obstacle = reloadObstacle(parts);
+    if (obstacle !== undefined) return obstacle;
+    control.stopAccepting();
+    const running = (): string | undefined => (control.isAtRest ? undefined : 'a command is still running');
+    const command = await stillBusy(running, COMMAND_PATIENCE);
+    if (command !== undefined) return { reason: command, isWorthWaiting: false };
+    control.hold();
+    const needed = await this.leavePrimaries();
+    if (needed !== undefined) return { reason: needed, isWorthWaiting: true };
+    const busy = await this.holdIo();
+    return busy === undefined ? reloadObstacle(parts) : { reason: busy, isWorthWaiting: false };
+  }
+  /** No I/O has to pause for that. One goes first: two hosts that reload at once would each get half of them. */
+  private async leavePrimaries(): Promise<string | undefined> {
+    const all = this.resources.filter(hasPrimaryPeer).sort((one, two) => (one.name < two.name ? -1 : 1));
+    const leave = (resources: readonly Resource[]): Promise<string | undefined> =>
+      this.forEach(resources, (resource, done) => {
+        this.left.set(resource, hostRecordOf(this.parts, resource));
+        leavePeers(resource, done);
+      });
+    return (await leave(all.slice(0, 1))) ?? leave(all.slice(1));
+  }
+  private async holdIo(): Promise<string | undefined> {
+    const { exports } = this.parts;
+    exports.stopAccepting();
+    await stillBusy(() => (exports.isNegotiating ? 'negotiating' : undefined), NEGOTIATION_PATIENCE);
+    await exports.hold();
+    const busy = await stillBusy(() => exports.whatIsBusy(), IO_PATIENCE);
+    return busy ?? this.forEach(this.resources, (resource, done) => drain(resource, IO_PATIENCE, done));
+  }
+  async undo(): Promise<void> {
+    const { host, exports, control } = this.parts;
+    exports.release();
+    for (const { snapshot } of this.left.values())
+      await inEngine<unknown>(this.parts, (done) => runSteps(host, connectSteps(host, snapshot), done));
+    control.release();
+  }
+
+  /** After `prepare`. Whether or not a step is refused, what it returns sets everything up again. */
+  async takeAllDown(): Promise<{ readonly former: FormerHost; readonly refusal: string | undefined }> {
+    const { parts, resources } = this;
+    const before = resources.map((resource) => this.left.get(resource) ?? hostRecordOf(parts, resource));
+    const records = [...before];
+    resources.forEach(keepRole);
+    const kept = { exports: parts.exports.giveUp(), disks: parts.disks.describe(), bitmaps: new Map() };
+    const ended = new Milestones<string | undefined>();
+    const end = async (resource: Resource, index: number): Promise<string | undefined> => {
+      const above = firstOf(await ended.reached(stackedOn(resource.name, before)));
+      const record = before[index];
+      const refusal = above ?? (await this.forEach([resource], leavePeers));
+      if (refusal !== undefined || record === undefined) return refusal;
+      return this.forEach([resource], (_, done) =>
+        takeDown(resource, record, (last, refused) => {
+          records[index] = { ...record, ...last };
+          done(refused);
+        }),
+      );
+    };
+    resources.forEach(
+      (resource, index) => void end(resource, index).then((refusal) => ended.reach(resource.name, refusal)),
     );
-  });
-}
-/** Resolves with the first refusal. */
-export async function leavePeers(parts: Parts): Promise<string | undefined> {
-  const refusals = await Promise.all(
-    [...parts.host.resources.values()].map(async ({ name, connections, now }) => {
-      const good = connections
-        .flatMap(({ peerDevices }) => peerDevices)
-        .filter((peer) => peer.now.pdsk === DiskState.UpToDate);
-      const wasPrimary = now.role === Role.Primary;
-      for (const connection of [...connections]) {
-        if (connection.now.cstate === ConnectionState.StandAlone) continue;
-        const refusal = refusalText(await leave(parts, connection));
-        if (refusal !== undefined) return `${name} cannot disconnect from ${connection.name}: ${refusal}`;
-      }
-      // A connection that breaks meanwhile counts as disconnected, too.
-      const missed = wasPrimary ? good.find((peer) => peer.now.pdsk > DiskState.Outdated) : undefined;
-      return missed && `${name} has lost ${missed.connection.name} before that peer was Outdated`;
-    }),
-  );
-  return refusals.find((refusal) => refusal !== undefined);
-}
-
-/** Nobody has the devices open any more. The record gets the UUIDs with which the disks are left. */
-export async function takeDown(
-  { host, ask }: Parts,
-  record: ResourceRecord,
-): Promise<{ readonly record: ResourceRecord; readonly refusal: string | undefined }> {
-  const { name: resource, devices } = record.snapshot;
-  const demotion = refusalText(await ask({ command: 'secondary', resource, force: false }));
-  const last = recordOf(host, resource)?.snapshot.devices ?? [];
-  const withUuids = devices.map((device, index) => {
-    const statistics = last[index]?.statistics;
-    return statistics === undefined ? device : { ...device, statistics };
-  });
-  const refusal = demotion ?? refusalText(await ask({ command: 'down', resource }));
-  return {
-    record: { ...record, snapshot: { ...record.snapshot, devices: withUuids } },
-    refusal: refusal && `${resource} cannot be taken down: ${refusal}`,
-  };
+    const refusal = firstOf(await ended.reached(resources.map(({ name }) => name)));
+    return { former: { ...kept, records }, refusal };
+  }
 }

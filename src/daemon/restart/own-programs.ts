@@ -2,8 +2,8 @@
 import path from 'node:path';
 import { daemonCommand } from '../../control/channel/start-daemon';
 
-/** The arguments with which Node runs one of the bundles in dist/. */
-export function bundleArguments(bundle: string): string[] {
+export function supervisorCommand(): string[] {
   const launcher = daemonCommand({}).at(-1) ?? '';
-  return [path.join(path.dirname(launcher), 'start.cjs'), bundle, bundle];
+  const name = 'udrbd-supervisor';
+  return [process.execPath, path.join(path.dirname(launcher), 'start.cjs'), name, name];
 }

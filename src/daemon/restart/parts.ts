@@ -1,11 +1,13 @@
 /** The parts of a daemon that a restart works with. */
 import { type ControlServer } from '../../control/channel/server';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { type Host } from '../../engine/host';
 import { type BlockDevices } from '../block-device/block-devices';
 import { type DeviceExports } from '../exports/device-exports';
 import { type DaemonLog } from '../logs/daemon-log';
+import { type PathNamespaces } from '../namespaces/path-namespaces';
 import { type InputQueue } from '../network/input-queue';
+import { type KeptDisks } from './kept-disks';
+import { type SupervisorLink } from './supervisor-link';
 
 export interface Parts {
   readonly directory: string;
@@ -15,8 +17,15 @@ export interface Parts {
   readonly exports: DeviceExports;
   readonly blockDevices: BlockDevices | undefined;
   readonly control: ControlServer;
-  /** Undefined: no answer in time. */
-  ask(request: ControlRequest): Promise<ControlReply | undefined>;
-  /** Why the resource cannot be set up again from its snapshot; undefined if it can. */
-  cannotRestore(resource: string): string | undefined;
+  readonly supervisor: SupervisorLink;
+  readonly disks: KeptDisks;
+  readonly namespaces: PathNamespaces;
+  /** The resource whose device the disk at this path is; undefined for any other disk. */
+  readonly resourceBelow: (path: string) => string | undefined;
 }
+
+/** Runs an operation of the engine to its end. */
+export const inEngine = <Result = void>(
+  { queue }: Parts,
+  operation: (done: (result: Result) => void) => void,
+): Promise<Result> => new Promise((resolve) => queue.input(() => operation(resolve), 'a restart'));

@@ -5,18 +5,19 @@ import { ControlError } from '../../control/channel/control-error';
 import { ErrorCode } from '../../control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { errorMessage } from '../../control/program/system-error';
-import { CrashRecords, readCrashRecords } from './crash-records';
-import { bringToRest, leavePeers, release, reloadObstacle, takeDown } from './hand-over';
-import { become, type Inheritance, whyItDoesNotStart } from './inheritance';
-import { type Kept, KeeperLink } from './keeper-link';
+import { relieveKeeper } from './former-keeper';
+import { HandOver, reloadObstacle } from './hand-over';
+import { become, type Inheritance } from './inheritance';
 import { type Parts } from './parts';
-import { RECORD_FORMAT, recordOf, type ResourceRecord } from './resource-record';
+import { type FormerHost, readRemains, Records } from './records';
 import { Restore } from './restore';
 
 /** Seconds for which I/O waits for the next daemon, unless UDRBD_RESTART_WAIT says otherwise. */
 const [USUAL_WAIT, LONGEST_WAIT] = [20, 3_600];
 /** Milliseconds: that resources have to come back after a reload, and that commands wait for that. */
 const [RELOAD_PATIENCE, COMMANDS_WAIT] = [20_000, 4_000];
+/** Milliseconds that a reload waits for its turn, and at most between two attempts. */
+const [TURN_PATIENCE, TRY_AGAIN] = [10_000, 1_000];
 /** Milliseconds that the command which has started the daemon has to set up resources itself. */
 const STARTER_WAIT = 3_000;
 
@@ -32,11 +33,11 @@ export function readRestartWait(text: string | undefined): number {
 }
 
 export interface RestartSettings {
-  /** Milliseconds; 0: no keeper. */
+  /** Milliseconds; 0: nothing outlives a crash. */
   readonly wait: number;
   readonly inheritance: Inheritance | undefined;
-  /** A service manager starts the daemon again after a crash. */
-  readonly isService: boolean;
+  /** It only shows that it can start, and needs no supervisor. */
+  readonly isTrial: boolean;
   /** `drbdadm up`, perhaps, which would fail on a resource that is there. */
   readonly startedByCommand: boolean;
   /** Options and environment for the next program. */
@@ -45,10 +46,11 @@ export interface RestartSettings {
 }
 
 const refused = (...infoTexts: string[]): ControlReply => ({ code: ErrorCode.InvalidRequest, infoTexts });
+const atMost = (milliseconds: number, work: Promise<unknown>): Promise<unknown> =>
+  Promise.race([work, pause(milliseconds, undefined, { ref: false })]);
 
 export class Restarts {
-  private readonly keeper: KeeperLink;
-  readonly records: CrashRecords | undefined;
+  readonly records: Records | undefined;
   private busy: string | undefined = 'the daemon is still starting';
   private reloading: Promise<unknown> | undefined;
   private restore: Restore | undefined;
@@ -59,24 +61,30 @@ export class Restarts {
     private readonly parts: Parts,
     private readonly settings: RestartSettings,
   ) {
-    this.keeper = new KeeperLink(parts.directory, settings.wait, parts.log, () => this.records?.updateAll());
-    const keeps = settings.wait > 0 && parts.blockDevices !== undefined;
-    this.records = keeps ? new CrashRecords(parts, this.keeper, settings.isService) : undefined;
+    this.records = settings.wait > 0 ? new Records(parts) : undefined;
   }
 
-  /** Resolves when commands are taken. Resources may still be on their way back then. */
+  /** Resolves when commands are about to be taken. Resources may still be on their way back then. */
   async begin(): Promise<void> {
-    const { exports, control } = this.parts;
-    const { inheritance } = this.settings;
-    const kept = await this.keeper.adopt();
-    if (inheritance === undefined) return this.afterCrash(kept);
-    for (const fd of kept?.descriptors.values() ?? []) fs.closeSync(fd);
+    const { exports, control, supervisor, directory } = this.parts;
+    const { inheritance, isTrial } = this.settings;
+    if (isTrial) return;
+    const own = await supervisor.connect(inheritance?.supervisor);
+    const ofKeeper = await relieveKeeper(directory);
+    if (inheritance === undefined) {
+      const remains = ofKeeper ?? own;
+      return this.afterCrash(readRemains(remains, this.parts), remains.left);
+    }
+    for (const fd of [own, ofKeeper].flatMap((remains) => [...(remains?.descriptors.values() ?? [])]))
+      fs.closeSync(fd);
     exports.inherit(inheritance.exports);
     await exports.removeStale();
-    const problems = await this.afterReload(inheritance.records);
-    control.answerReload(
-      problems.length === 0 ? { code: ErrorCode.NoError, infoTexts: [] } : refused(...problems),
-    );
+    void this.afterReload({ disks: [], ...inheritance, bitmaps: new Map() }).then((problems) => {
+      if (inheritance.supervisor !== undefined) supervisor.replaceSupervisor();
+      control.answerReload(
+        problems.length === 0 ? { code: ErrorCode.NoError, infoTexts: [] } : refused(...problems),
+      );
+    });
   }
   /** Of a client. */
   onRequest(request: ControlRequest): void {
@@ -86,111 +94,119 @@ export class Restarts {
     this.starterLeft();
   }
 
-  private async afterCrash(kept: Kept | undefined): Promise<void> {
-    const { exports, control, blockDevices, log } = this.parts;
-    const deadline = performance.now() + (kept?.left ?? 0);
-    const { records, blockDevices: devices } = readCrashRecords(kept ?? { descriptors: new Map(), left: 0 });
-    if (blockDevices === undefined) for (const { fd } of devices) fs.closeSync(fd);
-    exports.inherit({ sockets: [], blockDevices: devices });
-    const restore = this.watch(records);
+  private async afterCrash(former: FormerHost, left: number): Promise<void> {
+    const { exports, control, log } = this.parts;
+    const count = former.records.length;
+    exports.inherit(former.exports);
+    const restore = this.watch(former, 'crash', left);
     await exports.removeStale();
-    if (records.length > 0)
-      log.write('notice', `drbdd brings back ${records.length} resources of a daemon that died`);
-    if (this.settings.startedByCommand && records.length > 0) {
+    if (count > 0) log.write('notice', `drbdd brings back ${count} resources of a daemon that died`);
+    if (this.settings.startedByCommand && count > 0) {
       control.release();
-      await Promise.race([new Promise<void>((resolve) => (this.starterLeft = resolve)), pause(STARTER_WAIT)]);
+      await atMost(STARTER_WAIT, new Promise<void>((resolve) => (this.starterLeft = resolve)));
     }
-    await restore.setUp('crash');
+    const finished = this.finish(restore, left);
+    await atMost(COMMANDS_WAIT, count === 0 ? finished : restore.whenAttached());
     control.release();
-    const finished = this.finish(restore, deadline);
-    if (records.length === 0) await finished;
   }
-  private async afterReload(records: readonly ResourceRecord[]): Promise<readonly string[]> {
+  private async afterReload(former: FormerHost): Promise<readonly string[]> {
     const { control, exports, blockDevices } = this.parts;
-    const restore = this.watch(records);
-    await restore.setUp('reload');
-    const finished = this.finish(restore, performance.now() + RELOAD_PATIENCE);
-    // A cluster manager must not see a Primary on its way back as a Secondary.
-    await Promise.race([finished, pause(COMMANDS_WAIT, undefined, { ref: false })]);
+    const restore = this.watch(former, 'reload', RELOAD_PATIENCE);
+    const finished = this.finish(restore, RELOAD_PATIENCE);
+    // A cluster manager must not see a Primary on its way back as one without quorum.
+    await atMost(COMMANDS_WAIT, finished);
     await blockDevices?.settled();
     exports.release();
     control.release();
-    await finished;
-    return restore.problems;
+    const hasEnded = await atMost(
+      RELOAD_PATIENCE,
+      finished.then(() => true),
+    );
+    return hasEnded === true
+      ? restore.problems
+      : [...restore.problems, 'I/O still waits for quorum or for a disk'];
   }
-  private watch(records: readonly ResourceRecord[]): Restore {
-    const restore = new Restore(this.parts, records);
+  private watch(former: FormerHost, after: 'reload' | 'crash', patience: number): Restore {
+    const restore = new Restore(this.parts, former, after, performance.now() + patience);
     this.restore = restore;
-    if (this.records !== undefined) this.records.isFrozen = (resource) => restore.isWaiting(resource);
+    if (this.records === undefined) return restore;
+    this.records.isFrozen = (resource) => restore.isWaiting(resource);
+    for (const record of former.records) {
+      const isOwn = ({ minor }: { readonly minor: number }): boolean =>
+        record.snapshot.devices.some((device) => device.minor === minor);
+      this.records.keep(record, former.exports.blockDevices.filter(isOwn));
+    }
     return restore;
   }
-  private async finish(restore: Restore, deadline: number): Promise<void> {
-    const { records, keeper } = this;
-    await restore.finish(deadline, (resource) => records?.update(resource));
-    if (records === undefined) keeper.keepOnly(() => false);
-    records?.updateAll();
-    keeper.serving();
+  private async finish(restore: Restore, patience: number): Promise<void> {
+    const finished = restore.run((resource) => this.records?.update(resource));
+    void atMost(Math.max(patience, COMMANDS_WAIT), finished).then(() => this.parts.supervisor.serving());
+    this.busy = 'resources are not back from the last restart';
+    await finished;
     this.busy = undefined;
   }
 
   /** Makes this process the daemon that `command` starts. Resolves only if that was refused, and this one serves on. */
   async reload(command: readonly string[]): Promise<ControlReply> {
-    if (this.busy !== undefined) return refused(`Not reloaded: ${this.busy}`);
-    this.busy = 'another reload is under way';
+    const deadline = performance.now() + TURN_PATIENCE;
+    while (this.busy !== undefined && this.reloading === undefined && performance.now() < deadline)
+      await pause(10);
+    const busy = this.reloading === undefined ? this.busy : 'another reload is under way';
+    if (busy !== undefined || this.isEnding) return refused(`Not reloaded: ${busy ?? 'the daemon ends'}`);
     const attempt = this.tryReload(command);
     this.reloading = attempt;
     const [reason = '', ...problems] = await attempt;
-    this.busy = undefined;
+    this.reloading = undefined;
     this.parts.log.write('warning', `drbdd is not reloaded: ${reason}`);
     return refused(`Not reloaded, the old daemon keeps running: ${reason}`, ...problems);
   }
   private async tryReload(command: readonly string[]): Promise<readonly string[]> {
     const { parts } = this;
     const obstacle = reloadObstacle(parts);
-    if (obstacle !== undefined) return [obstacle];
-    const failure = await whyItDoesNotStart(command, parts.directory);
+    if (obstacle?.isWorthWaiting === false) return [obstacle.reason];
+    const failure = await parts.supervisor.services.whyItDoesNotStart(command).catch(errorMessage);
     if (failure !== undefined) return [`${command.join(' ')} does not start: ${failure}`];
-    const unrest = (await bringToRest(parts)) ?? (this.isEnding ? 'the daemon ends' : undefined);
-    if (unrest !== undefined) {
-      release(parts);
-      return [unrest];
+    for (const deadline = performance.now() + TURN_PATIENCE; ; await pause(TRY_AGAIN * Math.random())) {
+      const handOver = new HandOver(parts);
+      const refusal = await handOver.prepare();
+      if (refusal === undefined && !this.isEnding) return this.handOver(handOver, command);
+      await handOver.undo();
+      if (refusal === undefined || this.isEnding) return ['the daemon ends'];
+      if (!refusal.isWorthWaiting || performance.now() > deadline) return [refusal.reason];
     }
-    return this.handOver(command);
   }
   /** Where a step fails, this daemon takes everything back as the next one would have. */
-  private async handOver(command: readonly string[]): Promise<readonly string[]> {
+  private async handOver(handOver: HandOver, command: readonly string[]): Promise<readonly string[]> {
     const { parts, settings } = this;
     parts.log.write('notice', `drbdd hands over to ${command.join(' ')}`);
     if (this.records !== undefined) this.records.isFrozen = () => true;
-    let records = [...parts.host.resources.keys()].flatMap((name) => recordOf(parts.host, name) ?? []);
-    let refusal = await leavePeers(parts);
-    const exports = parts.exports.giveUp();
-    if (refusal === undefined) {
-      const downs = await Promise.all(records.map((record) => takeDown(parts, record)));
-      records = downs.map(({ record }) => record);
-      refusal = downs.find((down) => down.refusal !== undefined)?.refusal;
-    }
-    await parts.log.written();
+    const { former, refusal } = await handOver.takeAllDown();
+    await Promise.all([parts.log.written(), parts.supervisor.heard()]);
+    let reason = refusal ?? 'the daemon ends';
     try {
       if (refusal === undefined && !this.isEnding) {
-        const inheritance = { format: RECORD_FORMAT, records, exports, control: parts.control.describe() };
-        become([...command, ...settings.options], settings.environment, inheritance);
+        const { records, exports, disks } = former;
+        const descriptors = { control: parts.control.describe(), supervisor: parts.supervisor.descriptor };
+        become([...command, ...settings.options], settings.environment, {
+          records,
+          exports,
+          disks,
+          ...descriptors,
+        });
       }
     } catch (error) {
-      refusal = errorMessage(error);
+      reason = errorMessage(error);
     }
-    return [refusal ?? 'the daemon ends', ...(await this.afterReload(records))];
+    return [reason, ...(await this.afterReload(former))];
   }
 
   /** The daemon has been asked to end. Resolves when a reload that was under way has been given up. */
   async beforeEnd(): Promise<void> {
     this.isEnding = true;
     await this.reloading;
-    this.busy = 'the daemon ends';
   }
   /** No daemon is to go on where this one stops. */
   end(): void {
-    if (this.records !== undefined) this.records.isFrozen = () => true;
-    this.keeper.keepOnly(() => false);
+    this.parts.supervisor.ending(1);
   }
 }

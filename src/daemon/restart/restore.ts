@@ -1,97 +1,152 @@
-/** Sets resources up again from their records, after a crash or a reload. */
-import { errorCodeText, isSuccess, stateCodeText } from '../../control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { applyActivityLogs } from './apply-logs';
-import { type Parts } from './parts';
-import { connectRequests, diskRequests, objectRequests, type ResourceRecord } from './resource-record';
-import { Resumption } from './resumption';
+/** Sets the resources of a former worker up again, lower ones before those that are stacked on them, and gives them back to their users. */
+import fs from 'node:fs';
+import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
+import { Resumption } from '../../engine/restart/resumption';
+import { inEngine, type Parts } from './parts';
+import { diskPathsOf, type FormerHost, type HostRecord } from './records';
 
-/** Milliseconds. */
-const APPLY_PATIENCE = 60_000;
+/** Promises that are kept by name, and asked for before or after that. */
+export class Milestones<Value> {
+  private readonly all = new Map<string, { readonly promise: Promise<Value>; resolve(value: Value): void }>();
 
-export function refusalText(reply: ControlReply | undefined): string | undefined {
-  if (reply === undefined) return 'no answer in time';
-  const { code, infoTexts } = reply;
-  if (isSuccess(code)) return undefined;
-  return [errorCodeText(code) ?? stateCodeText(code) ?? `error ${code}`, ...infoTexts]
-    .join('; ')
-    .replaceAll('\n', ' ');
+  private of(name: string): { readonly promise: Promise<Value>; resolve(value: Value): void } {
+    let resolve: (value: Value) => void = () => undefined;
+    const entry = this.all.get(name) ?? {
+      promise: new Promise<Value>((given) => (resolve = given)),
+      resolve,
+    };
+    this.all.set(name, entry);
+    return entry;
+  }
+  reach(name: string, value: Value): void {
+    this.of(name).resolve(value);
+  }
+  reached(names: readonly string[]): Promise<Value[]> {
+    return Promise.all(names.map((name) => this.of(name).promise));
+  }
+}
+
+export const namesOf = (records: readonly HostRecord[]): string[] =>
+  records.map(({ snapshot }) => snapshot.name);
+export const stackedOn = (name: string, records: readonly HostRecord[]): string[] =>
+  namesOf(records.filter(({ below = [] }) => below.includes(name)));
+
+/** Bytes that were in use. A daemon without a supervisor has not recorded them, but `drbdadm up` has. */
+function sizeInUse(
+  { volumes, snapshot }: HostRecord,
+  path: string,
+  runDirectory: string,
+): number | undefined {
+  if (volumes !== undefined)
+    return volumes.flatMap(({ disks }) => disks).find((disk) => disk.path === path)?.size;
+  const device = snapshot.devices.find(
+    ({ disk }) => disk?.backingDevice === path && disk.metaDevice === path,
+  );
+  const file = lastKnownDiskFile(runDirectory, device?.minor ?? -1);
+  const [size, known] = fs.existsSync(file) ? fs.readFileSync(file, 'utf8').split(/[\t\n]/) : [];
+  return known === path ? Number(size) : undefined;
 }
 
 export class Restore {
   private readonly waiting = new Map<string, Resumption>();
-  private readonly unsubscribe: () => void;
+  private readonly attached = new Milestones<void>();
+  /** With the reason if its users get errors. */
+  private readonly served = new Milestones<string | undefined>();
   readonly problems: string[] = [];
 
-  /** From now on the resources are watched, whoever sets them up. */
+  /** From now on the resources are watched, whoever sets them up. `deadline`: of performance.now(). */
   constructor(
     private readonly parts: Parts,
-    records: readonly ResourceRecord[],
+    private readonly former: FormerHost,
+    private readonly after: 'reload' | 'crash',
+    private readonly deadline: number,
   ) {
-    for (const record of records) this.waiting.set(record.snapshot.name, new Resumption(parts, record));
-    this.unsubscribe = parts.host.subscribe(({ resource }) => this.waiting.get(resource)?.look());
+    for (const record of former.records)
+      this.waiting.set(record.snapshot.name, new Resumption(parts.host, record, after));
   }
 
   cancel(resource: string): void {
-    this.waiting.get(resource)?.cancel();
+    const resumption = this.waiting.get(resource);
+    if (resumption !== undefined) this.parts.queue.input(() => resumption.cancel());
   }
   isWaiting(resource: string): boolean {
     return this.waiting.has(resource);
   }
+  whenAttached(): Promise<unknown> {
+    return this.attached.reached(namesOf(this.former.records.filter(({ below = [] }) => below.length === 0)));
+  }
 
-  /**
-   * `after` a reload the peers are Outdated, and a Primary is promoted before it connects, so that none of them is ever
-   * promotable. After a crash it has to meet them first, and what a command has set up already is left alone.
-   */
-  async setUp(after: 'reload' | 'crash'): Promise<void> {
-    const { host, log } = this.parts;
+  /** After a crash, what a command has set up already is left alone. Where a reload was given up, some of it is still there. */
+  async run(onDone: (resource: string) => void): Promise<void> {
+    const { host, namespaces } = this.parts;
+    const { records } = this.former;
     const existing = new Set(host.resources.keys());
-    const all = [...this.waiting.values()].filter(({ name }) => after === 'reload' || !existing.has(name));
-    const devices = all.flatMap(({ record }) => record.snapshot.devices);
-    const disks = devices.flatMap(
-      ({ minor, disk }) => (host.minors.get(minor)?.backing === undefined && disk) || [],
-    );
-    const applied = disks.length === 0 ? undefined : applyActivityLogs(disks, APPLY_PATIENCE);
-    // Where a reload was given up, some of it is still there.
-    const ask = (name: string, requests: readonly ControlRequest[]): Promise<void> =>
-      this.inTurn(name, requests, existing.has(name));
-    await Promise.all(all.map(({ name, record }) => ask(name, objectRequests(record.snapshot))));
-    const complaint = await applied;
-    if (complaint !== undefined) log.write('error', `drbdd: apply-al: ${complaint}`);
+    const isOurs = (name: string): boolean => this.after === 'reload' || !existing.has(name);
+    const forgetDisks = this.inheritDisks();
+    for (const record of records) {
+      const { name } = record.snapshot;
+      if (!isOurs(name)) continue;
+      const refusals = await inEngine<readonly string[]>(this.parts, (done) =>
+        this.waiting.get(name)?.createObjects(done),
+      );
+      namespaces.inherit(record.namespaces ?? []);
+      if (!existing.has(name)) this.complain(name, refusals);
+    }
+    void this.attached.reached(namesOf(records)).then(forgetDisks);
     await Promise.all(
-      all.map(async (resumption) => {
-        const { name, record } = resumption;
-        await ask(name, diskRequests(record.snapshot));
-        if (after === 'reload') await resumption.promoteAfterReload();
-        await ask(name, connectRequests(record.snapshot));
+      records.map(async (record) => {
+        await this.bringBack(record, isOurs(record.snapshot.name));
+        this.waiting.delete(record.snapshot.name);
+        onDone(record.snapshot.name);
       }),
     );
   }
-  private async inTurn(name: string, requests: readonly ControlRequest[], mayFail: boolean): Promise<void> {
-    for (const request of requests) {
-      const refusal = refusalText(await this.parts.ask(request));
-      if (refusal !== undefined && !mayFail)
-        this.complain(name, `${request.command} after the restart: ${refusal}`);
-    }
+  private inheritDisks(): () => void {
+    const { disks, directory } = this.parts;
+    const descriptors = new Map(this.former.disks.map(({ path, fd }) => [path, fd]));
+    const forget = this.former.records.flatMap((record) =>
+      diskPathsOf(record).map((path) => {
+        const fd = descriptors.get(path);
+        descriptors.delete(path);
+        return disks.inherit(
+          { path, fd },
+          sizeInUse(record, path, directory),
+          this.deadline - performance.now(),
+        );
+      }),
+    );
+    for (const fd of descriptors.values()) if (fd !== undefined) fs.closeSync(fd);
+    return () => forget.forEach((action) => action());
   }
-  private complain(name: string, text: string): void {
+
+  private async bringBack({ snapshot, below = [] }: HostRecord, setsUp: boolean): Promise<void> {
+    const { parts, former } = this;
+    const { name } = snapshot;
+    const resumption = this.waiting.get(name);
+    if (resumption === undefined) return;
+    const lower = await this.served.reached(below.filter((one) => namesOf(former.records).includes(one)));
+    if (lower.some((failure) => failure !== undefined))
+      parts.queue.input(() => resumption.cancel('the resource below it has failed'));
+    else if (setsUp)
+      this.complain(name, await inEngine(parts, (done) => resumption.attachAndConnect(former.bitmaps, done)));
+    this.attached.reach(name, undefined);
+    const patience = this.deadline - performance.now();
+    const failure = await inEngine<string | undefined>(parts, (done) => resumption.whenReady(patience, done));
+    for (const { minor } of snapshot.devices) {
+      if (failure === undefined) parts.exports.resume(minor);
+      else parts.exports.abandon(minor);
+    }
+    if (failure === undefined) parts.log.write('notice', `drbd ${name}: Goes on after the restart of drbdd`);
+    else this.report(name, `Its users get I/O errors after the restart of drbdd: ${failure}`);
+    this.served.reach(name, failure);
+    await this.attached.reached(stackedOn(name, former.records));
+    await inEngine(parts, (done) => resumption.settleRole(failure !== undefined, () => done()));
+  }
+  private complain(name: string, refusals: readonly string[]): void {
+    for (const refusal of refusals) this.report(name, `after the restart: ${refusal}`);
+  }
+  private report(name: string, text: string): void {
     this.problems.push(`${name}: ${text}`);
     this.parts.log.write('error', `drbd ${name}: ${text}`);
-  }
-
-  /** `deadline`: of performance.now(). `onDone` is called for each resource. */
-  async finish(deadline: number, onDone: (resource: string) => void): Promise<void> {
-    await Promise.all(
-      [...this.waiting.values()].map(async (resumption) => {
-        const { name } = resumption;
-        const failure = await resumption.finish(deadline);
-        if (failure === undefined)
-          this.parts.log.write('notice', `drbd ${name}: Goes on after the restart of drbdd`);
-        else this.complain(name, `Its users get I/O errors after the restart of drbdd: ${failure}`);
-        this.waiting.delete(name);
-        onDone(name);
-      }),
-    );
-    this.unsubscribe();
   }
 }

@@ -1,6 +1,5 @@
 /** Attach a disk (engine.md 9.1): open and check, take over its meta-data, agree with the connected peers. */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { type Attach } from '../../control/contract/requests';
 import {
   ConnectionState,
   DiskState,
@@ -12,6 +11,7 @@ import { mayLackWrites } from '../../metadata/generation-mark';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskOptions } from '../apply-options';
+import { type AttachOrder } from '../data/disk/attach-disk';
 import { type BackingDevice } from '../data/disk/backing-device';
 import { WhenDone } from '../data/disk/meta-data-target';
 import { type AttachFailure } from '../data/disk/open-backing';
@@ -35,7 +35,7 @@ import { allocateBitmapSlots } from './bitmap-slots';
 import { determineSize, sizeOfPeers, sizeText } from '../size/device-size';
 import { tellUnusedDisk } from './unused-disk';
 
-export function attach(device: Device, request: Attach, tell: Answer): void {
+export function attach(device: Device, request: AttachOrder, tell: Answer): void {
   if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching) {
     return tell(refuse(ErrorCode.DiskConfigured));
   }

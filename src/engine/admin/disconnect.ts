@@ -13,8 +13,8 @@ import { forgetWish } from './connect-wishes';
 
 export interface DisconnectOptions {
   readonly force: boolean;
-  /** The Secondary side becomes Outdated even without fencing or quorum. */
-  readonly outdate?: boolean;
+  /** The Secondary side becomes Outdated even without fencing or quorum, and the caller holds back this host's I/O. */
+  readonly forReload?: boolean;
   readonly tag: string;
 }
 /** Milliseconds that a successful disconnect waits for StandAlone. */
@@ -41,10 +41,13 @@ function setDisconnecting(connection: Connection, tag: string): number {
 }
 
 /** Whose disk becomes Outdated: that of the Secondary side, if anybody counts on it (engine.md 6.2). */
-function outdated(connection: Connection, { outdate = false }: DisconnectOptions): 'own' | 'peer' | 'nobody' {
+function outdated(
+  connection: Connection,
+  { forReload = false }: DisconnectOptions,
+): 'own' | 'peer' | 'nobody' {
   const { resource } = connection;
   const matters =
-    outdate || connection.options.fencing !== 'dont-care' || resource.options.quorum !== QUORUM_OFF;
+    forReload || connection.options.fencing !== 'dont-care' || resource.options.quorum !== QUORUM_OFF;
   const self = resource.now.role === Role.Primary;
   const peer = connection.now.peerRole === Role.Primary;
   if (!matters || self === peer) return 'nobody';
@@ -67,7 +70,7 @@ function tryDisconnect(
     resource,
     {
       kind: 'disconnect',
-      options: { tag: options.tag, verbose: true, ignOutdFail: true },
+      options: { tag: options.tag, verbose: true, ignOutdFail: true, isIoHeld: options.forReload === true },
       volume: NO_VOLUME,
       target: connection,
       edit: (_phase, outcome) => {

@@ -36,7 +36,7 @@ function whenDrained(resource: Resource, done: () => void): void {
 }
 
 /** Whatever disk-flushes and md-flushes say: they speak of the disk's own cache, and a snapshot is taken below the page cache. */
-function flushDisks(device: Device, waiter: DiskWaiter): void {
+export function flushDisks(device: Device, waiter: DiskWaiter): void {
   const { backing } = device;
   if (backing === undefined || device.now.disk < DiskState.Inconsistent) return waiter.onDiskDone(0);
   backing.hold();

@@ -1,6 +1,5 @@
 /** The fence-peer helper and what its exit code means (engine.md 13.2). */
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
-import { PeerFlag } from '../../metadata/superblock-flags';
 import { type Connection, type Resource } from '../objects';
 import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
@@ -22,6 +21,8 @@ export function evaluateFencing(connection: Connection): void {
   const { resource, options } = connection;
   if (options.fencing === 'dont-care' || resource.now.role !== Role.Primary) return;
   if (highestPeerDisk(connection) < DiskState.DUnknown) return;
+  // A reload has outdated the peer, and has lost quorum by that, without which nobody counts as Outdated.
+  if (connection.leftInOrder && !resource.cachedAllDevicesHaveQuorum) return;
   fencePeer(connection, 'outdate-async', () => undefined);
 }
 
@@ -39,23 +40,6 @@ export function fenceAll(resource: Resource, tag: string, done: (all: boolean) =
     fencePeer(connection, tag, (fenced) => next(all && fenced));
   };
   next(true);
-}
-
-/**
- * For a caller who knows that the disks were detached only a moment ago: peers that the meta-data call Outdated still are,
- * and a promotion need not have them fenced.
- */
-export function recallOutdatedPeers(resource: Resource, tag: string): void {
-  changeState(resource, { tag }, () => {
-    for (const { options, peerDevices, peerNodeId } of resource.connections) {
-      if (options.fencing === 'dont-care') continue;
-      for (const { device, next } of peerDevices) {
-        const flags = device.backing?.superblock.peers[peerNodeId]?.flags ?? 0;
-        if (next.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) !== 0)
-          next.pdsk = DiskState.Outdated;
-      }
-    }
-  });
 }
 
 /** `done(true)`: the peer's disks are at most Outdated. */

@@ -24,6 +24,10 @@ export interface ChangeOptions {
   readonly fpOutdatePeers?: boolean;
   /** A forced demotion: openers do not prevent it. */
   readonly fsIgnOpeners?: boolean;
+  /** The daemon is being replaced, and holds back all requests: a Primary may be without data, quorum or fenced peers. */
+  readonly isIoHeld?: boolean;
+  /** It had quorum before its daemon was restarted, so a tiebreaker may keep that. */
+  readonly hadQuorum?: boolean;
   /** Commit of a two-phase commit: the nodes that took part; becomes `members` (engine.md 7.6). */
   readonly reachable?: NodeMask;
   /** Gets the reason of a refusal beyond its code (V15, openers). */

@@ -12,6 +12,7 @@ export function setExposedUuid(device: Device, uuid: bigint, log = false): boole
   if (sameUuid(device.exposedUuid, uuid) || uuid === JUST_CREATED) return false;
   const primary = device.resource.now.role === Role.Primary;
   device.exposedUuid = primary ? uuid | 1n : withoutPrimaryBit(uuid);
+  device.resource.host.settings.onUuidExposed?.(device.minor);
   if (log) logLine(device, 'info', `Setting exposed data uuid: ${hex16(device.exposedUuid)}`);
   return true;
 }

@@ -78,7 +78,11 @@ const YIELDED: QuorumDecision = {
 };
 
 /** Computes the quorum of a device on one side of a change. */
-export function computeQuorum(node: DeviceChange, side: Side): QuorumDecision {
+export function computeQuorum(
+  node: DeviceChange,
+  side: Side,
+  hadQuorum = node.device.now.quorum,
+): QuorumDecision {
   const { device } = node;
   const { resource } = device;
   const { disk } = node[side];
@@ -89,7 +93,7 @@ export function computeQuorum(node: DeviceChange, side: Side): QuorumDecision {
     minimumRedundancy: resource.options.quorumMinimumRedundancy,
     disk,
     intentionalDiskless: device.options.intentionalDiskless,
-    quorumNow: device.now.quorum,
+    quorumNow: hadQuorum,
     countedDisks: device.now.countedDisks,
     hadTiebreaker: device.tiebreakerQuorum,
     peers:

@@ -18,6 +18,8 @@ export type Evidence =
   | 'equal-peer'
   /** A two-phase commit has found no Primary that went on without us. */
   | 'cluster'
+  /** It was a Primary's UpToDate disk when the daemon was restarted, and its meta-data still say so. */
+  | 'restart'
   /** The disk was UpToDate, and no peer says otherwise. */
   | 'meta-data';
 
@@ -31,6 +33,7 @@ function suffices(evidence: Evidence, node: DeviceChange): boolean {
       return !missesOnePrimary(node.device.resource);
     case 'equal-peer':
     case 'cluster':
+    case 'restart':
       return mayReturnToUpToDate(node, 'new');
     case 'meta-data':
       return mayBeUpToDate(node, 'new');

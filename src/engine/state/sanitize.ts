@@ -115,7 +115,7 @@ function sanitizeDevice(
     settleReplication(change, node, peer);
   }
   for (const peer of node.peers) distrustOlderPeer(change, node, peer);
-  settleQuorum(node, notes);
+  settleQuorum(node, notes, options);
 }
 
 /** It has the data that we exposed last. */
@@ -174,9 +174,9 @@ function sanitizeLink(
 }
 
 /** May this node go on? What it says where nobody asks for quorum. */
-function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes): void {
+function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: ChangeOptions): void {
   const { device } = node;
-  const decision = computeQuorum(node, 'new');
+  const decision = computeQuorum(node, 'new', options.hadQuorum);
   node.new.quorum = decision.have;
   node.new.countedDisks = decision.countedDisks;
   if (decision.byTiebreaker && decision.have && !(device.tiebreakerQuorum && node.old.quorum))

@@ -22,7 +22,8 @@ export function checkSoftRules(change: StateChange, options: ChangeOptions): Sta
     if (deviceCode < OK) return deviceCode;
     for (const peer of node.peers) {
       const peerCode = checkPeerDeviceRules(change, node, peer);
-      if (peerCode < OK) return peerCode;
+      const isExcused = peerCode === StateCode.PrimaryNop && options.isIoHeld === true;
+      if (peerCode < OK && !isExcused) return peerCode;
     }
   }
   return OK;
@@ -88,7 +89,7 @@ function deviceRules(change: StateChange, node: DeviceChange, options: ChangeOpt
   }
   if (from === DiskState.Diskless && to > DiskState.Attaching) return StateCode.IsDiskless;
   if (becomesOutdatedFromBelow(node)) return StateCode.LowerThanOutdated;
-  return dataRules(change, node, options);
+  return options.isIoHeld === true ? OK : dataRules(change, node, options);
 }
 
 /** V12. */

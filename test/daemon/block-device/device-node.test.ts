@@ -6,7 +6,8 @@ import path from 'node:path';
 import { whatIsMissing } from '../../../src/daemon/block-device/block-device-settings';
 import { DeviceNode, majorOf, minorOf } from '../../../src/daemon/block-device/device-node';
 import { attachLoop, detachLoop, loopFile, loopsBelow } from '../../../src/daemon/block-device/loop-device';
-import { findHolders } from '../../../src/daemon/block-device/openers';
+import { type Holder } from '../../../src/daemon/block-device/holders';
+import { searches } from '../../../src/daemon/block-device/openers';
 import { mountsBelow } from '../../../src/daemon/block-device/stale-devices';
 
 const missing = whatIsMissing();
@@ -88,18 +89,26 @@ onMachine('openers are found, with how they opened it, and are missed when they 
   await withLoop(({ dev, files, loop }) => {
     const node = new DeviceNode(dev, 3, files);
     node.create(loop);
-    const holders = () => findHolders([{ loop, name: 'drbd3' }]).get(loop) ?? [];
+    const holders = () => searches.findHolders([loop], 0)[0] ?? [];
+    const isThere = (holder?: Holder) => holder && searches.areStillThere([[loop, holder]])[0];
     expect(holders()).toEqual([]);
     const reader = fs.openSync(node.path, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
     const [found] = holders();
     expect(found).toMatchObject({ pid: process.pid, write: false, nonBlocking: true });
-    expect(found?.stillThere()).toBe(true);
+    expect(isThere(found)).toBe(true);
     fs.closeSync(reader);
-    expect(found?.stillThere()).toBe(false);
+    expect(isThere(found)).toBe(false);
     const writer = fs.openSync(node.path, 'r+');
     expect(holders()).toMatchObject([{ pid: process.pid, write: true, nonBlocking: false }]);
     // The descriptor's number is used again, for writing: that is another opener.
-    expect(found?.stillThere()).toBe(false);
+    expect(isThere(found)).toBe(false);
     fs.closeSync(writer);
+    // As a pod has a raw block volume.
+    fs.renameSync(node.path, path.join(dev, 'xvda'));
+    const [other, pathOnly] = ['r+', 0o10000000].map((flags) => fs.openSync(path.join(dev, 'xvda'), flags));
+    expect(holders()).toMatchObject([{ fd: String(other), write: true }]);
+    fs.rmSync(path.join(dev, 'xvda'));
+    expect(holders()).toHaveLength(1);
+    for (const fd of [other, pathOnly]) fs.closeSync(fd ?? -1);
   });
 });

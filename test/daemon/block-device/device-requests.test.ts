@@ -2,7 +2,7 @@
 import { type ExportedDevice, type Opener, type OpenWaiter } from '../../../src/engine/application-io';
 import { DeviceRequests } from '../../../src/daemon/block-device/device-requests';
 import { type Transfer, type TransferKind } from '../../../src/daemon/block-device/fuse-session';
-import { type Holder } from '../../../src/daemon/block-device/openers';
+import { type Holder } from '../../../src/daemon/block-device/holders';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
 
 const EROFS = 30;
@@ -66,7 +66,7 @@ function setUp(holders: readonly Holder[] = [], canDiscard = true, obstacle?: st
     throw error;
   });
   const owner = {
-    findHolders: () => holders,
+    findHolders: (done: (found: readonly Holder[]) => void) => done(holders),
     canDiscard: () => canDiscard,
     obstacle: () => obstacle,
     flagSettled: () => undefined,
@@ -84,7 +84,6 @@ const holder = (command: string, write: boolean, nonBlocking = false): Holder =>
   pid: 42,
   write,
   nonBlocking,
-  stillThere: () => true,
 });
 
 test('the first request opens the device for whoever has it open, and waits for that', async () => {

@@ -25,6 +25,8 @@ export class TestHost {
   readonly peerFaults: string[] = [];
   /** The highest protocol that it offers from its next start. */
   protocolMax: number | undefined;
+  /** Of its bitmap. */
+  sharedMemory: Uint32Array | undefined;
 
   constructor(
     private readonly world: World,
@@ -46,11 +48,19 @@ export class TestHost {
   }
   start(): void {
     applyActivityLog({ medium: this.machine.medium(DISK), index: INDEX_INTERNAL });
+    this.startDaemon();
+  }
+  /** Without what `drbdadm up` does to the meta-data. */
+  startDaemon(): void {
     const ports = this.machine.start();
     this.machine.input(() => {
       this.host = createHost(
         {
           ...ports,
+          sharedMemory: {
+            allocate: (_, words) => (this.sharedMemory = new Uint32Array(words)),
+            release: () => undefined,
+          },
           log: {
             write: (level, line) => void this.log.push(`${this.world.now().toFixed(1)} ${level} ${line}`),
           },

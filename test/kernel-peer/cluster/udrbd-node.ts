@@ -38,6 +38,7 @@ export class UdrbdNode extends Node {
   async crash(): Promise<void> {
     const pid = Number(this.runFile('drbdd.pid'));
     if (pid === 0) return;
+    fs.writeFileSync(path.join(this.folder, 'run/no-restart'), '');
     if (isAlive(pid)) process.kill(pid, 'SIGKILL');
     await until(`the end of ${this.name}'s daemon`, () => !isAlive(pid));
     fs.rmSync(path.join(this.folder, 'run/drbdd.pid'), { force: true });

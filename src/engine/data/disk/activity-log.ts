@@ -49,6 +49,8 @@ class Slot {
   constructor(public index: number) {}
 }
 interface Waiting {
+  readonly sector: number;
+  readonly sectors: number;
   readonly first: number;
   readonly last: number;
   readonly waiter: ExtentWaiter;
@@ -106,7 +108,8 @@ export class ActivityLog implements Task {
 
   constructor(
     private readonly target: MetaDataTarget,
-    private readonly bitmap: () => { readonly bitmap: DeviceBitmap; readonly writer: BitmapWriter },
+    private readonly bitmap: () => DeviceBitmap,
+    private readonly bitmapWriter: BitmapWriter,
     settings: ActivityLogSettings,
   ) {
     this.nextTransaction = settings.firstTransaction;
@@ -170,14 +173,16 @@ export class ActivityLog implements Task {
         const slot = this.byExtent.get(first);
         if (slot !== undefined && !slot.pending) {
           if (slot.references++ === 0) this.unlink(slot);
+          this.bitmap().writeBegins(sector, sectors);
           return true;
         }
       } else if (this.allActive(first, last)) {
         this.reference(first, last);
+        this.bitmap().writeBegins(sector, sectors);
         return true;
       }
     }
-    this.queue.push({ first, last, waiter });
+    this.queue.push({ sector, sectors, first, last, waiter });
     this.schedule();
     return false;
   }
@@ -195,6 +200,7 @@ export class ActivityLog implements Task {
       if (--slot.references > 0) continue;
       slot.idleSince = this.target.dataDisk.flushMark;
       this.pushNewest(slot);
+      this.bitmap().writesEnded(extent * AL_EXTENT_SECTORS, AL_EXTENT_SECTORS);
       this.onExtentIdle(extent);
     }
     if (this.hasWork) this.schedule();
@@ -396,17 +402,16 @@ export class ActivityLog implements Task {
     }
     this.writeEvictedPages(evicted, (error) => {
       if (error !== 0) finish(error);
-      else if (this.target.dataDisk.isFlushedSince(this.evictedSince) && this.bitmap().writer.isFlushed)
+      else if (this.target.dataDisk.isFlushedSince(this.evictedSince) && this.bitmapWriter.isFlushed)
         writeBlock(0);
       else flushBefore(this.target, writeBlock);
     });
   }
   private writeEvictedPages(evicted: readonly number[], done: (error: ErrnoCode) => void): void {
-    const loaded = this.bitmap();
-    const pages = pagesOfExtents(loaded.bitmap, evicted);
+    const pages = pagesOfExtents(this.bitmap(), evicted);
     // A job in flight may hold versions of these pages: then an empty job waits behind it.
-    if (pages.length === 0 && loaded.writer.idle) done(0);
-    else loaded.writer.writePages(pages, new WhenDone(done));
+    if (pages.length === 0 && this.bitmapWriter.idle) done(0);
+    else this.bitmapWriter.writePages(pages, new WhenDone(done));
   }
   private writeBlock(before: Uint32Array, updates: readonly AlUpdate[], waiter: DiskWaiter): void {
     const slots = before.length;
@@ -434,7 +439,10 @@ export class ActivityLog implements Task {
       for (const request of granted) this.dropReferences(request);
       this.target.onMetaDataError('__al_write_transaction', error);
     }
-    for (const { waiter } of granted) waiter.onExtentsActive(error);
+    for (const { sector, sectors, waiter } of granted) {
+      if (error === 0) this.bitmap().writeBegins(sector, sectors);
+      waiter.onExtentsActive(error);
+    }
     this.checkHeld();
     if (this.hasWork) this.schedule();
     else if (!this.writing) this.target.writerPaused();

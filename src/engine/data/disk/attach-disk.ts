@@ -17,11 +17,13 @@ import { type BackingDevice, type BackingOwner } from './backing-device';
 import { giveUpHangingDisk, handleDiskError, patienceWithDisk } from './disk-errors';
 import { WhenDone } from './meta-data-target';
 import { type AttachWaiter, openBacking } from './open-backing';
+import { type Recovery } from './recover-bitmap';
 
 export type { AttachWaiter } from './open-backing';
+export type AttachOrder = Attach & { readonly recovery?: Recovery };
 
 /** `device.diskOptions` must be set. */
-export function openBackingFor(device: Device, request: Attach, waiter: AttachWaiter): void {
+export function openBackingFor(device: Device, request: AttachOrder, waiter: AttachWaiter): void {
   const { resource, minor } = device;
   const options = device.diskOptions;
   if (options === undefined) throw new Error(`drbd${minor} has no disk options`);
@@ -32,6 +34,9 @@ export function openBackingFor(device: Device, request: Attach, waiter: AttachWa
     patience: () => patienceWithDisk(device),
     onDiskHangs: (limit) => giveUpHangingDisk(device, limit),
     onDirtyTimer: () => logLine(device, 'warning', 'md_sync_timer expired! Worker calls drbd_md_sync().'),
+    share: (words) => resource.host.ports.sharedMemory?.allocate(minor, words),
+    unshare: () => resource.host.ports.sharedMemory?.release(minor),
+    recovery: request.recovery,
   };
   const where = {
     dataPath: request.backingDevice,

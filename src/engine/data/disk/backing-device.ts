@@ -14,6 +14,8 @@ import { DeviceBitmap } from '../marks/device-bitmap';
 import { type DiskWatchOwner, type WatchedDisk } from './disk-watch';
 import { loadBitmap } from './load-bitmap';
 import { DiskBatch, type MetaDataTarget, WhenDone } from './meta-data-target';
+import { type Share } from '../marks/shared-bitmap';
+import { recoverBitmap, type Recovery } from './recover-bitmap';
 import { SuperblockWriter } from './superblock-writer';
 import { DifferingBlocks } from '../marks/differing-blocks';
 
@@ -23,6 +25,10 @@ export interface BackingOwner extends DiskWatchOwner {
   onMetaDataError(where: string, error: ErrnoCode): void;
   /** The dirty timer of the superblock expired (a log line). */
   onDirtyTimer(): void;
+  readonly share?: Share;
+  readonly unshare?: () => void;
+  /** For an attach after a restart of the daemon, before which nobody has applied the activity log. */
+  readonly recovery?: Recovery | undefined;
 }
 
 export interface OpenedDisks {
@@ -86,8 +92,7 @@ export class BackingDevice implements MetaDataTarget {
         writeBitmap: (waiter) => this.bitmapWriter.writeDirty(waiter),
       },
     );
-    const written = { bitmap: () => this.bitmap, writer: this.bitmapWriter };
-    this.activityLog = new ActivityLog(this, () => ({ bitmap: written.bitmap(), writer: written.writer }), {
+    this.activityLog = new ActivityLog(this, () => this.bitmap, this.bitmapWriter, {
       slots: owner.diskOptions().alExtents,
       geometry: opened.superblock,
       alByte: opened.layout.alByte,
@@ -137,7 +142,12 @@ export class BackingDevice implements MetaDataTarget {
       : Math.min(Math.floor(this.dataDisk.size / 512), capacity);
   }
   private emptyBitmap(sectors: number): DeviceBitmap {
-    return new DeviceBitmap(sectors, this.superblock.bmMaxPeers, this.superblock.bmBytesPerBit);
+    return new DeviceBitmap(
+      sectors,
+      this.superblock.bmMaxPeers,
+      this.superblock.bmBytesPerBit,
+      this.owner.share,
+    );
   }
 
   // --- superblock
@@ -166,9 +176,15 @@ export class BackingDevice implements MetaDataTarget {
   /** Reads the bitmap for a device of `sectors`; what lies beyond is ignored. */
   loadBitmap(sectors: number, waiter: DiskWaiter): void {
     const bitmap = this.emptyBitmap(sectors);
+    const { recovery } = this.owner;
+    const finish = (error: ErrnoCode): void => {
+      bitmap.setComplete(error === 0);
+      waiter.onDiskDone(error);
+    };
     const done = new WhenDone((error) => {
       if (error === 0) this.useBitmap(bitmap);
-      waiter.onDiskDone(error);
+      if (error === 0 && recovery !== undefined) recoverBitmap(this, recovery, finish);
+      else finish(error);
     });
     if (bitmap.pages === 0) this.scheduler.soon({ run: () => done.onDiskDone(0) });
     else loadBitmap(this.metaDisk, this.layout.bitmapByte, bitmap, done);
@@ -177,6 +193,8 @@ export class BackingDevice implements MetaDataTarget {
   resizeBitmap(sectors: number, setNewBits: boolean): void {
     const bitmap = this.emptyBitmap(sectors);
     bitmap.adoptFrom(this.bitmap, setNewBits);
+    this.bitmap.setComplete(false);
+    bitmap.setComplete(true);
     this.useBitmap(bitmap);
   }
   private useBitmap(bitmap: DeviceBitmap): void {
@@ -242,6 +260,8 @@ export class BackingDevice implements MetaDataTarget {
   /** Closes both disks; nothing may be in flight. */
   close(done: () => void): void {
     this.closed = true;
+    this.bitmap.setComplete(false);
+    this.owner.unshare?.();
     this.superblockWriter.stop();
     const batch = new DiskBatch(done);
     this.dataDisk.close(batch.add());

@@ -138,7 +138,8 @@ class BackingOpener {
       superblock.alStripeSize4k = 8;
     }
     const defect =
-      contentDefect(superblock, request) ?? geometryDefect(superblock, request.metaIndex, metaDisk.size, at);
+      contentDefect(superblock, request, this.owner) ??
+      geometryDefect(superblock, request.metaIndex, metaDisk.size, at);
     if (defect) {
       this.fail(defect);
       return;
@@ -203,7 +204,11 @@ const unclean: AttachFailure = {
   info: 'Found unclean meta data. Did you "drbdadm apply-al"?\n',
 };
 
-function contentDefect(sb: Superblock09, request: AttachRequest): AttachFailure | undefined {
+function contentDefect(
+  sb: Superblock09,
+  request: AttachRequest,
+  owner: BackingOwner,
+): AttachFailure | undefined {
   switch (sb.magic) {
     case MAGIC_09:
       break;
@@ -215,7 +220,7 @@ function contentDefect(sb: Superblock09, request: AttachRequest): AttachFailure 
     default:
       return invalid('Meta data magic not found. Did you "drbdadm create-md"?');
   }
-  if ((sb.flags & DeviceFlag.AL_CLEAN) === 0) return unclean;
+  if ((sb.flags & DeviceFlag.AL_CLEAN) === 0 && owner.recovery === undefined) return unclean;
   if (!isLegalBytesPerBit(sb.bmBytesPerBit))
     return invalid(`unsupported bitmap granularity: ${sb.bmBytesPerBit} bytes per bit`);
   if (sb.bmMaxPeers < 1 || sb.bmMaxPeers > 31) return invalid();

@@ -7,7 +7,8 @@
 import { bitmapBits, bitmapWordIndex, bitmapWordsPerSlot } from '../../../metadata/bitmap-geometry';
 import { bitmapBytes } from '../../../metadata/layout';
 import { DirtyPages, PAGE_CLEARED, PAGE_SET } from './dirty-pages';
-import { PART_WORDS, PartMemory, SlotBits } from './slot-bits';
+import { type Share, SharedParts } from './shared-bitmap';
+import { PART_BITS, PART_WORDS, PartMemory, SlotBits } from './slot-bits';
 
 const BLOCK_BYTES = 4096;
 /** 32-bit words of one page of 4 KiB. */
@@ -48,19 +49,29 @@ export class DeviceBitmap {
   private grownFrom = Infinity;
   /** Slots of nodes that were as we were when data of ours was replaced by other data of the same generation. */
   private readonly replaced: boolean[];
+  private readonly shared: SharedParts | undefined;
+  /** Blocks that were written since their extent of the activity log was last idle; kept only in shared memory. */
+  private readonly inFlight: SlotBits | undefined;
 
   constructor(
     readonly sectors: number,
     readonly slots: number,
     /** What a bit on disk stands for. */
     private readonly bytesPerBit: number,
+    share?: Share,
   ) {
     this.bits = bitmapBits(sectors, BLOCK_BYTES);
     this.pages = bitmapBytes(sectors, bytesPerBit, slots) / BITMAP_PAGE_BYTES;
     this.dirty = new DirtyPages(this.pages);
     const words = bitmapWordsPerSlot(sectors, bytesPerBit) * slots;
     this.surplus = new Uint32Array(this.pages * PAGE_WORDS - words);
-    const memory = new PartMemory();
+    this.shared = share && SharedParts.create(share, slots + 1, this.bits);
+    const memory = this.shared ?? new PartMemory();
+    if (this.shared !== undefined) {
+      const neverWritten = new DirtyPages(Math.ceil(this.bits / PART_BITS) * (slots + 1));
+      const place = { slot: slots, slots: slots + 1, blocksPerBit: 1 };
+      this.inFlight = new SlotBits(this.bits, place, memory, neverWritten);
+    }
     for (let slot = 0; slot < slots; slot++)
       this.slotBits.push(
         new SlotBits(this.bits, { slot, slots, blocksPerBit: bytesPerBit / BLOCK_BYTES }, memory, this.dirty),
@@ -260,7 +271,22 @@ export class DeviceBitmap {
       this.replaced[slot] = other.isReplaced(slot);
       if (newBits && this.bits > other.bits) this.setBits(slot, other.bits, this.bits);
     }
+    if (other.inFlight !== undefined) this.inFlight?.merge(other.inFlight);
     this.dirty.markEverything();
+  }
+
+  // --- for the next daemon (shared-bitmap.ts)
+
+  /** Whether it has all that the bitmap and the activity log on disk stand for. */
+  setComplete(isComplete: boolean): void {
+    this.shared?.setComplete(isComplete);
+  }
+  writeBegins(sector: number, sectors: number): void {
+    this.inFlight?.set(this.bitOfSector(sector), this.endBit(sector, sectors));
+  }
+  /** Whatever the writes to this range have left out of sync is in the slots. */
+  writesEnded(sector: number, sectors: number): void {
+    this.inFlight?.clear(this.bitOfSector(sector), this.endBit(sector, sectors));
   }
 
   // --- dirty pages

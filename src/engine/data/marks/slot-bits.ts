@@ -8,7 +8,7 @@ import { PartCounts } from './part-counts';
 
 /** 32-bit words of a part, and of a page on disk: the parts of all slots fill as many pages as there are slots. */
 export const PART_WORDS = 1024;
-const PART_BITS = PART_WORDS * 32;
+export const PART_BITS = PART_WORDS * 32;
 const ALL = 0xffffffff;
 
 function popcount(word: number): number {
@@ -29,17 +29,20 @@ export class PartMemory {
   private made = 0;
 
   take(fill: number): Uint32Array {
-    if (this.free.length === 0) {
-      const parts = Math.min(256, Math.max(1, this.made));
-      const slab = new Uint32Array(parts * PART_WORDS);
-      for (let i = 0; i < parts; i++) this.free.push(slab.subarray(i * PART_WORDS, (i + 1) * PART_WORDS));
-      this.made += parts;
-    }
+    if (this.free.length === 0) this.free.push(...this.grow());
     return (this.free.pop() ?? new Uint32Array(PART_WORDS)).fill(fill);
   }
   give(words: Uint32Array): void {
     this.free.push(words);
   }
+  protected grow(): Uint32Array[] {
+    const length = Math.min(256, Math.max(1, this.made));
+    const slab = new Uint32Array(length * PART_WORDS);
+    this.made += length;
+    return Array.from({ length }, (_, i) => slab.subarray(i * PART_WORDS, (i + 1) * PART_WORDS));
+  }
+  /** What a part consists of has changed. */
+  place(_slot: number, _part: number, _content: Uint32Array | 'clear' | 'set'): void {}
 }
 
 /** Where the bits of a slot are on disk. */
@@ -141,6 +144,11 @@ export class SlotBits {
     for (let page = this.pageOf(part, 0); page <= this.pageOf(part, lastWord); page++)
       this.dirty.mark(page, kind);
     this.counts.add(part, count - this.counts.of(part));
+    this.place(part, undefined);
+  }
+  private place(part: number, words: Uint32Array | undefined): void {
+    this.mixed[part] = words;
+    this.memory.place(this.slot, part, words ?? (this.counts.of(part) > 0 ? 'set' : 'clear'));
   }
   /** The words of a part, to be changed. */
   private open(part: number): Uint32Array {
@@ -149,14 +157,14 @@ export class SlotBits {
     const isSet = this.counts.of(part) > 0;
     const words = this.memory.take(isSet ? ALL : 0);
     if (isSet) cutAfter(words, this.counts.sizeOf(part));
-    this.mixed[part] = words;
+    this.place(part, words);
     return words;
   }
   private close(part: number, words: Uint32Array, change: number): void {
     const { counts } = this;
     counts.add(part, change);
     if (counts.of(part) > 0 && counts.of(part) < counts.sizeOf(part)) return;
-    this.mixed[part] = undefined;
+    this.place(part, undefined);
     this.memory.give(words);
   }
   private pageOf(part: number, word: number): number {
@@ -287,7 +295,7 @@ export class SlotBits {
     cutAfter(words, size);
     let count = 0;
     for (const word of words) count += popcount(word);
-    this.mixed[part] = words;
+    this.place(part, words);
     this.close(part, words, count);
   }
   private loadCoarse(part: number, interleaved: Uint32Array): void {
@@ -314,8 +322,10 @@ export class SlotBits {
   /** The same for a part that is all set. */
   loadFull(part: number): void {
     const first = part * this.blocksPerBit;
-    for (let i = first; i < Math.min(this.counts.parts, first + this.blocksPerBit); i++)
+    for (let i = first; i < Math.min(this.counts.parts, first + this.blocksPerBit); i++) {
       this.counts.add(i, this.counts.sizeOf(i));
+      this.place(i, undefined);
+    }
   }
 }
 

@@ -10,6 +10,7 @@ import { answerConfirmed, answerWithheld, giveUpConfirmation } from './complete-
 import { beginUnconfirmedGeneration } from './confirm-generation';
 import { drainWrites } from './drain-writes';
 import { followOwnCache } from './own-cache';
+import { owedSince } from './request-timer';
 import { followFlushes } from './flush-requests';
 import { hasUnansweredWrites, hasWritesInLog, loseRequests, markUnackedOutOfSync } from './lost-peer-writes';
 import {
@@ -76,6 +77,7 @@ export const writeActions: WriteActions = {
   hasWritesInTransferLog: hasWritesInLog,
   hasUnsentWrites: hasUnsent,
   hasUnansweredWrites,
+  owedSince,
   mayLackAcknowledged,
   markUnackedOutOfSync,
   markUnackedForSource,

@@ -1,0 +1,120 @@
+/** Helper programs, as the kernel's usermode helper runs them (engine.md 13.1). */
+import { spawn } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { ConfiguredHandlers } from './configured-handlers';
+
+/** Programs started and not yet at an end. More only wait for each other's processor time. */
+const AT_A_TIME = 8;
+/** One that runs for longer than this waits for something, perhaps for what another one is to do: it does not count. */
+const BUSY_MS = 3000;
+
+/** What runs instead of `/sbin/drbdadm`, which may be the real one and knows nothing of this daemon. */
+export interface OwnHelper {
+  /** Our drbdadm, run by this Node. */
+  readonly launcher: string;
+  readonly runDirectory: string;
+  /** Variables that tell drbdadm, and handlers, which host they are on. */
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** What a lab says of its hosts comes last. */
+const PASSED_ON = [
+  'UDRBD_CONFIG',
+  '__DRBD_NODE__',
+  'UDRBD_LAB',
+  'UDRBD_DEVICE',
+  'UDRBD_BLOCK_DEVICES',
+  'UDRBD_DEVICE_DIR',
+];
+
+/** Where drbdadm is: `bin/` next to the bundle, or of the source tree. */
+export function ownHelper(runDirectory: string, environment: NodeJS.ProcessEnv): OwnHelper | undefined {
+  const candidates = ['..', '../..'].map((up) => path.resolve(__dirname, up, 'bin', 'drbdadm'));
+  const launcher = candidates.find((candidate) => fs.existsSync(candidate));
+  if (launcher === undefined) return undefined;
+  const passed: Record<string, string> = { UDRBD_RUN_DIR: runDirectory };
+  for (const name of PASSED_ON) {
+    const value = environment[name];
+    if (value !== undefined) passed[name] = value;
+  }
+  return { launcher, runDirectory, environment: passed };
+}
+
+/**
+ * The kernel's helpers find programs in four folders. What handlers call there (drbdadm, drbdsetup) may be the real one and
+ * knows nothing of this daemon, so ours come first. They want Node: where that lies elsewhere (/usr/local, a folder of the
+ * user) its own folder comes last.
+ */
+function searchPath(searched: string | undefined, own: OwnHelper | undefined): string {
+  const folders = searched === undefined ? [] : searched.split(':');
+  if (own !== undefined) folders.unshift(path.dirname(own.launcher));
+  const node = path.dirname(process.execPath);
+  return (folders.includes(node) ? folders : [...folders, node]).join(':');
+}
+
+const signalNumber = (name: string): number =>
+  Object.entries(os.constants.signals).find(([signal]) => signal === name)?.[1] ?? 9;
+
+/** The exit code, and the status as of wait(2). */
+export type HandlerEnd = readonly [exitCode: number, rawStatus: number];
+
+export class HandlerPrograms {
+  private readonly configured = new ConfiguredHandlers();
+  private busy = 0;
+  private readonly waiting: (() => void)[] = [];
+
+  constructor(private readonly ours: OwnHelper | undefined) {}
+
+  /** A resource that came from no configuration has no handlers: our drbdadm could only complain. */
+  private hasHandler(own: OwnHelper | undefined, command: string, resourceName: string): boolean {
+    if (own === undefined) return true;
+    const registered = path.join(own.runDirectory, `drbd-resource-${resourceName}.conf`);
+    const file = own.environment['UDRBD_CONFIG'] ?? registered;
+    if (file === registered && !fs.existsSync(file)) return false;
+    return this.configured.mayHave(file, command);
+  }
+
+  async run(
+    program: string,
+    command: string,
+    resourceName: string,
+    environment: Readonly<Record<string, string>>,
+  ): Promise<HandlerEnd> {
+    const own = program === this.ours?.launcher ? this.ours : undefined;
+    if (!this.hasHandler(own, command, resourceName)) return [0, 0];
+    const argv = [...(own === undefined ? [] : [process.execPath]), program, command, resourceName];
+    const env = { ...environment, PATH: searchPath(environment['PATH'], own), ...own?.environment };
+    return new Promise((resolve) => this.inTurn((ended) => resolve(runToEnd(argv, env).finally(ended))));
+  }
+
+  /** Calls `start` when few enough are at work; it calls back at the end. */
+  private inTurn(start: (ended: () => void) => void): void {
+    if (this.busy >= AT_A_TIME) {
+      this.waiting.push(() => this.inTurn(start));
+      return;
+    }
+    this.busy++;
+    let counts = true;
+    const ended = (): void => {
+      clearTimeout(timer);
+      if (!counts) return;
+      counts = false;
+      this.busy--;
+      this.waiting.shift()?.();
+    };
+    const timer = setTimeout(ended, BUSY_MS).unref();
+    start(ended);
+  }
+}
+
+/** A program that cannot be started raises no objection. */
+const runToEnd = ([program = '', ...words]: readonly string[], env: NodeJS.ProcessEnv): Promise<HandlerEnd> =>
+  new Promise<HandlerEnd>((resolve, reject) =>
+    spawn(program, words, { cwd: '/', env, stdio: ['ignore', 'ignore', 'inherit'] })
+      .on('error', reject)
+      .on('exit', (code, signal) =>
+        resolve(signal === null ? [code ?? 0, (code ?? 0) << 8] : [0, signalNumber(signal)]),
+      ),
+  ).catch(() => [0, 0] as const);

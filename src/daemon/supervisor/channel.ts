@@ -1,0 +1,90 @@
+/** One end of the connection between worker and supervisor: JSON messages, each with a descriptor at most. It never waits. */
+import fs from 'node:fs';
+import os from 'node:os';
+import { duplicate, memoryFile, readMemoryFile } from '../../system/descriptors';
+import { LONGEST_MESSAGE, type Message, receiveNow, sendMessage } from '../../system/message-socket';
+import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
+
+/** Stands for a message that is too long, and travels in a file. */
+const IN_FILE = 'file';
+/** Milliseconds between tries to send. */
+const RETRY = 2;
+const { EAGAIN, ETOOMANYREFS = 109 } = os.constants.errno as Record<string, number>;
+
+export class Channel<In, Out> {
+  /** What the socket did not take, with copies of the descriptors. */
+  private readonly unsent: Message[] = [];
+  private retry: NodeJS.Timeout | undefined;
+  private watch: DescriptorWatch | undefined;
+
+  /** Takes over `fd`. `onMessage` gets a descriptor that is its own to close. */
+  constructor(
+    readonly fd: number,
+    private readonly onMessage: (message: In, fd: number | undefined) => void,
+    private readonly onEnd: () => void,
+  ) {
+    this.watch = watchDescriptor(fd, () => this.receive());
+  }
+
+  /** Takes all that has come. */
+  receive(): void {
+    while (this.watch !== undefined) {
+      const message = receiveNow(this.fd);
+      if (message === 'none') return;
+      if (message === undefined) {
+        this.close();
+        this.onEnd();
+      } else if (message.text !== IN_FILE) this.onMessage(JSON.parse(message.text) as In, message.fd);
+      else if (message.fd !== undefined) {
+        const text = readMemoryFile(message.fd);
+        fs.closeSync(message.fd);
+        this.onMessage(JSON.parse(text) as In, undefined);
+      }
+    }
+  }
+
+  /** The caller keeps its descriptor. A message that has one is short. */
+  send(message: Out, fd?: number): void {
+    if (this.watch === undefined) return;
+    const text = JSON.stringify(message);
+    if (Buffer.byteLength(text) <= LONGEST_MESSAGE) return this.put({ text, fd });
+    const file = memoryFile(text);
+    this.put({ text: IN_FILE, fd: file });
+    fs.closeSync(file);
+  }
+  private put(message: Message): void {
+    if (this.unsent.length === 0 && this.trySend(message)) return;
+    this.unsent.push({
+      text: message.text,
+      fd: message.fd === undefined ? undefined : duplicate(message.fd),
+    });
+    this.retry ??= setTimeout(() => this.sendRest(), RETRY);
+  }
+  private sendRest(): void {
+    this.retry = undefined;
+    while (this.unsent[0] !== undefined && this.trySend(this.unsent[0])) this.forgetFirst();
+    if (this.unsent.length > 0) this.retry = setTimeout(() => this.sendRest(), RETRY);
+  }
+  /** False: later. That the other end has gone is noticed by reading. */
+  private trySend(message: Message): boolean {
+    const errno = -sendMessage(this.fd, message, 'now');
+    return errno !== EAGAIN && errno !== ETOOMANYREFS;
+  }
+  private forgetFirst(): void {
+    const fd = this.unsent.shift()?.fd;
+    if (fd !== undefined) fs.closeSync(fd);
+  }
+
+  /** The channel alone does not keep the process alive. */
+  unref(): void {
+    this.watch?.keepAlive(false);
+  }
+  close(): void {
+    if (this.watch === undefined) return;
+    this.watch.close();
+    this.watch = undefined;
+    clearTimeout(this.retry);
+    while (this.unsent.length > 0) this.forgetFirst();
+    fs.closeSync(this.fd);
+  }
+}

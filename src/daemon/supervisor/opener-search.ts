@@ -1,0 +1,76 @@
+/**
+ * The search for openers runs in a thread. It can hang: whoever closes the mount table of a process that has just ended unmounts
+ * that process's file systems, and waits for their devices. Then another thread takes over.
+ */
+import path from 'node:path';
+import threading from 'node:worker_threads';
+import { type searches } from '../block-device/openers';
+
+/** Milliseconds after which a thread counts as hanging. */
+const PATIENCE = 3_000;
+const MOST_THREADS = 4;
+
+type Searches = typeof searches;
+export interface Question {
+  readonly name: keyof Searches;
+  readonly args: readonly unknown[];
+}
+
+const threads = new Set<SearchThread>();
+let current: SearchThread | undefined;
+
+class SearchThread {
+  private readonly worker = new threading.Worker(path.join(__dirname, 'opener-search.cjs'), {
+    resourceLimits: { maxYoungGenerationSizeMb: 1 },
+  });
+  /** It answers in the order in which it was asked. */
+  private readonly waiting: Asker[] = [];
+
+  constructor() {
+    threads.add(this);
+    this.worker.on('message', (value) => {
+      this.waiting.shift()?.resolve(value);
+      if (current !== this && this.waiting.length === 0) void this.worker.terminate();
+    });
+    this.worker.on('error', (error) => {
+      for (const { reject } of this.waiting.splice(0)) reject(error);
+    });
+    this.worker.on('exit', () => {
+      threads.delete(this);
+      if (current === this) current = undefined;
+    });
+  }
+  ask(question: Question): Promise<unknown> {
+    this.worker.postMessage(question);
+    return new Promise((resolve, reject) => this.waiting.push({ resolve, reject }));
+  }
+}
+interface Asker {
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** The first answer counts: a thread may only have been slow. */
+function ask(question: Question): Promise<unknown> {
+  const thread = (current ??= new SearchThread());
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => {
+      if (current === thread && threads.size < MOST_THREADS) current = undefined;
+      if (current !== thread) resolve(Promise.race([answer, ask(question)]));
+    }, PATIENCE);
+    const answer = thread.ask(question).finally(() => clearTimeout(timer));
+    answer.then(resolve, reject);
+  });
+}
+
+const inThread =
+  <Name extends keyof Searches>(name: Name) =>
+  (...args: Parameters<Searches[Name]>): Promise<ReturnType<Searches[Name]>> =>
+    ask({ name, args }) as Promise<ReturnType<Searches[Name]>>;
+
+export const openerSearch = {
+  findHolders: inThread('findHolders'),
+  areStillThere: inThread('areStillThere'),
+  findMounter: inThread('findMounter'),
+  hasOpenForWriting: inThread('hasOpenForWriting'),
+};

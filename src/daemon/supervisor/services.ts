@@ -1,0 +1,51 @@
+/** What the supervisor does for its worker: all that starts a program, looks at other processes, or may wait for the worker's own devices. */
+import fs from 'node:fs';
+import { runDirectoryPath } from '../../control/channel/run-directory';
+import { flushPageCache, writeBack } from '../block-device/device-use';
+import {
+  adoptFileSize,
+  attachLoop,
+  detachLoop,
+  isClaimed,
+  isReadOnly,
+  setLoopBlockSize,
+  setReadOnly,
+} from '../block-device/loop-device';
+import { ShutdownUnmounts } from '../block-device/shutdown-unmounts';
+import { HandlerPrograms, ownHelper } from '../handlers/handler-programs';
+import { ResidentTools } from '../process/resident-tools';
+import { notify } from '../process/service-manager';
+import { whyItDoesNotStart } from '../restart/trial-start';
+import { openerSearch } from './opener-search';
+
+/** `environment`: the worker's. */
+export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.ProcessEnv) {
+  const directory = runDirectoryPath(environment);
+  const own = ownHelper(directory, environment);
+  const handlers = new HandlerPrograms(environment.UDRBD_USERMODE_HELPER === undefined ? own : undefined);
+  const hasResident = own !== undefined && environment.UDRBD_RESIDENT !== 'no';
+  const resident = hasResident ? new ResidentTools(own.launcher, directory, environment) : undefined;
+  const unmounts = new ShutdownUnmounts();
+  return {
+    /** When it is answered, all that was sent before has been done. */
+    nothing: (): void => undefined,
+    runHandler: handlers.run.bind(handlers),
+    onCommandEnded: (): void => resident?.onCommandEnded(),
+    notify: (text: string): void => notify(NOTIFY_SOCKET ?? '', text),
+    whyItDoesNotStart: (command: readonly string[]) => whyItDoesNotStart(command, directory, environment),
+    ...{ attachLoop, detachLoop, setLoopBlockSize, adoptFileSize, isReadOnly, setReadOnly, isClaimed },
+    /** Makes the kernel ask for the size of a FUSE file. */
+    lookAtFile: async (file: string): Promise<void> => void (await fs.promises.stat(file)),
+    ...{ flushPageCache, writeBack },
+    unmountAtShutdown: (loops: readonly number[]): void => unmounts.attempt(loops),
+    ...openerSearch,
+  };
+}
+
+type Local = ReturnType<typeof createServices>;
+/** As the worker calls them. */
+export type Services = {
+  readonly [Name in keyof Local]: (
+    ...args: Parameters<Local[Name]>
+  ) => Promise<Awaited<ReturnType<Local[Name]>>>;
+};

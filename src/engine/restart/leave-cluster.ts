@@ -1,0 +1,126 @@
+/** How a resource leaves its peers for a reload: so that no peer can take over, and no Primary's I/O fails. */
+import { type ResourceSnapshot } from '../../control/contract/snapshot';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { disconnect } from '../admin/disconnect';
+import { flushDisks } from '../admin/suspend-io';
+import { DiskBatch } from '../data/disk/meta-data-target';
+import { type Connection, type Resource } from '../objects';
+import { isInUse, recordOf, type ResourceRecord } from './resource-record';
+import { refusalText, requestStep, runSteps } from './set-up';
+
+/** Milliseconds between two looks whether the peers have all writes. */
+const LOOK = 5;
+
+function isOnlyDataOfPrimary({ devices, connections }: ResourceSnapshot): boolean {
+  const isGood = ({ info }: { readonly info: { readonly disk: DiskState } }): boolean =>
+    info.disk === DiskState.UpToDate;
+  const peerDevices = connections.flatMap((connection) => connection.peerDevices);
+  const isOnlyCopy = ({ volume }: { readonly volume: number }): boolean =>
+    !peerDevices.some((peer) => peer.volume === volume && isGood(peer));
+  return (
+    connections.some(({ info }) => info.role === Role.Primary) && devices.filter(isGood).some(isOnlyCopy)
+  );
+}
+
+/** Why it cannot leave at this moment; undefined if it can try. */
+export function whyNotNow(snapshot: ResourceSnapshot): string | undefined {
+  if (isOnlyDataOfPrimary(snapshot)) return 'the Primary has no other UpToDate data';
+  if (!isInUse(snapshot)) return undefined;
+  const { suspUser, suspNoData, suspFencing, suspQuorum } = snapshot.info;
+  if (suspUser || suspNoData || suspFencing || suspQuorum) return 'its I/O is suspended';
+  const isSettled = snapshot.devices.every(
+    ({ info: { disk } }) => disk === DiskState.UpToDate || disk === DiskState.Diskless,
+  );
+  return isSettled ? undefined : 'it is in use, and its disk is not UpToDate yet';
+}
+
+export const hasPrimaryPeer = ({ connections }: Resource): boolean =>
+  connections.some(({ now }) => now.peerRole === Role.Primary);
+
+/**
+ * Finds out, without changing anything, whether leaving would be quick: the disks answer, and the peers have all writes.
+ * `done` gets what is still not so after `patience` milliseconds. The caller holds back new requests.
+ */
+export function drain(
+  resource: Resource,
+  patience: number,
+  done: (obstacle: string | undefined) => void,
+): void {
+  const { dataActions, ports } = resource.host;
+  const deadline = ports.scheduler.now() + patience;
+  let isFlushed = false;
+  const flushes = new DiskBatch(() => (isFlushed = true));
+  for (const device of resource.devices) flushDisks(device, flushes.add());
+  flushes.started();
+  const look = (): void => {
+    dataActions.startNewEpoch(resource);
+    dataActions.flushPeerAck(resource);
+    if (isFlushed && resource.io.logHead === undefined) done(undefined);
+    else if (ports.scheduler.now() < deadline) ports.scheduler.after(LOOK, { onTimer: look });
+    else done(isFlushed ? 'a peer has not received all writes yet' : 'its disk does not answer');
+  };
+  look();
+}
+
+/** A Primary comes first: it refuses to let a node go that it needs for quorum, and then nothing has changed. */
+const inOrderOfLeaving = ({ connections }: Resource): Connection[] =>
+  connections
+    .filter(({ now }) => now.cstate !== ConnectionState.StandAlone)
+    .sort(
+      (one, two) => Number(two.now.peerRole === Role.Primary) - Number(one.now.peerRole === Role.Primary),
+    );
+
+/** The Secondary side of each connection becomes Outdated. Stops at the first refusal; `connectSteps` undoes it. */
+export function leavePeers(resource: Resource, done: (refusal: string | undefined) => void): void {
+  const rivals = resource.connections
+    .flatMap(({ peerDevices }) => peerDevices)
+    .filter(({ now }) => resource.now.role === Role.Primary && now.pdsk === DiskState.UpToDate);
+  const leave = ([connection, ...rest]: readonly Connection[]): void => {
+    if (connection === undefined) {
+      // A connection that breaks meanwhile counts as disconnected, too.
+      const missed = rivals.find(
+        (peer) => peer.now.pdsk > DiskState.Outdated && !peer.connection.leftInOrder,
+      );
+      return done(missed && `it has lost ${missed.connection.name} before that peer was Outdated`);
+    }
+    const isPrimary = connection.now.peerRole === Role.Primary;
+    disconnect(connection, { force: false, forReload: true, tag: 'reload' }, (code, infoTexts) => {
+      const refusal = refusalText({ code, infoTexts });
+      if (refusal === undefined) leave(rest);
+      else if (isPrimary) done(`the Primary ${connection.name} cannot do without this host (${refusal})`);
+      else done(`it cannot disconnect from ${connection.name}: ${refusal}`);
+    });
+  };
+  leave(inOrderOfLeaving(resource));
+}
+
+/** A Primary stays one when its last opener goes: the peers are to be left by a Primary. The record knows why it is one. */
+export function keepRole(resource: Resource): void {
+  resource.explicitPrimary = resource.now.role === Role.Primary;
+}
+
+/** Its users have closed the devices. `done` gets the record with the UUIDs that the disks are left with. */
+export function takeDown(
+  resource: Resource,
+  record: ResourceRecord,
+  done: (record: ResourceRecord, refusal: string | undefined) => void,
+): void {
+  const { host, name } = resource;
+  if (resource.devices.some(({ io }) => io.lastIsClosing))
+    return void host.ports.scheduler.after(1, { onTimer: () => takeDown(resource, record, done) });
+  runSteps(host, [requestStep(host, { command: 'secondary', resource: name, force: false })], ([refusal]) => {
+    if (refusal !== undefined) return done(record, refusal);
+    const last = recordOf(resource);
+    const devices = record.snapshot.devices.map((device, index) => {
+      const statistics = last.snapshot.devices[index]?.statistics;
+      return statistics === undefined ? device : { ...device, statistics };
+    });
+    const volumes = (record.volumes ?? []).map((volume, index) => ({
+      ...volume,
+      exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
+    }));
+    runSteps(host, [requestStep(host, { command: 'down', resource: name })], ([second]) =>
+      done({ ...record, volumes, snapshot: { ...record.snapshot, devices } }, second),
+    );
+  });
+}

@@ -1,0 +1,69 @@
+/** A resource as one daemon describes it to the next. A release that changes it still has to read the older ones. */
+import { type Hex64, type ResourceSnapshot, toHex64 } from '../../control/contract/snapshot';
+import { Role } from '../../control/contract/states';
+import { INDEX_INTERNAL } from '../../metadata/layout';
+import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
+import { type BackingDevice } from '../data/disk/backing-device';
+import { resourceSnapshot } from '../notify/snapshot';
+import { type Device, type Resource } from '../objects';
+
+export interface DiskRecord {
+  readonly path: string;
+  /** Bytes that are in use. The disk may have grown since. */
+  readonly size: number;
+}
+export interface VolumeRecord {
+  readonly minor: number;
+  readonly exposedUuid: Hex64;
+  readonly disks: readonly DiskRecord[];
+}
+export interface ResourceRecord {
+  readonly snapshot: ResourceSnapshot;
+  /** Primary by command, not by an open. */
+  readonly explicitPrimary: boolean;
+  /** Missing in the records of a daemon without a supervisor. */
+  readonly volumes?: readonly VolumeRecord[];
+}
+
+function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): DiskRecord[] {
+  if (metaIndex === INDEX_INTERNAL)
+    return [{ path: dataDisk.path, size: layout.superblockByte + SUPERBLOCK_BYTES }];
+  return [dataDisk, metaDisk].map(({ path, size }) => ({ path, size }));
+}
+const volumeRecord = ({ minor, exposedUuid, backing }: Device): VolumeRecord => ({
+  minor,
+  exposedUuid: toHex64(exposedUuid),
+  disks: backing === undefined ? [] : diskRecords(backing),
+});
+
+export const recordOf = (resource: Resource): ResourceRecord => ({
+  snapshot: resourceSnapshot(resource),
+  explicitPrimary: resource.explicitPrimary,
+  volumes: resource.devices.map(volumeRecord),
+});
+
+export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>
+  volumes?.find((volume) => volume.minor === minor);
+
+/** Somebody relies on its data being what they were. */
+export const isInUse = ({ info, devices }: ResourceSnapshot): boolean =>
+  info.role === Role.Primary || devices.some((device) => device.info.open === true);
+
+/** Why its users could not go on with another daemon; undefined if they could. */
+export function whyNotResumable(snapshot: ResourceSnapshot): string | undefined {
+  if (!isInUse(snapshot)) return undefined;
+  if (snapshot.info.failIo) return 'it was demoted by force and is still open';
+  const hasRival = snapshot.connections.some((peer) => peer.info.role === Role.Primary);
+  return hasRival ? 'a peer is Primary, too' : undefined;
+}
+
+/** It comes back as a Secondary that nobody has open. */
+export const withoutUsers = <Record extends ResourceRecord>(record: Record): Record => ({
+  ...record,
+  explicitPrimary: false,
+  snapshot: {
+    ...record.snapshot,
+    info: { ...record.snapshot.info, role: Role.Secondary },
+    devices: record.snapshot.devices.map((device) => ({ ...device, info: { ...device.info, open: false } })),
+  },
+});

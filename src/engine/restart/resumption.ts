@@ -1,0 +1,211 @@
+/** One resource on its way back after a restart of the daemon. Its users wait until it is as it was, or cannot be. */
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type FormerBitmap } from '../data/marks/shared-bitmap';
+import { type Host } from '../host';
+import { type Device, type Resource } from '../objects';
+import { QUORUM_OFF } from '../options';
+import { type TimerHandle } from '../ports';
+import { recallRole, recallTiebreaker, recallUpToDate } from './recall-state';
+import { isInUse, type ResourceRecord } from './resource-record';
+import { SameData } from './same-data';
+import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
+
+/** Milliseconds that I/O waits for peers which are not needed to go on: with them it is replicated, and needs no resync. */
+const PEER_WAIT = 3_000;
+/** Milliseconds between two looks when no event comes. */
+const LOOK = 100;
+
+type Stage =
+  | { readonly kind: 'setting-up' | 'over' }
+  | {
+      readonly kind: 'waiting' | 'promoting';
+      readonly peersUntil: number;
+      readonly deadline: number;
+      readonly done: (failure: string | undefined) => void;
+    };
+type Waiting = Extract<Stage, { readonly deadline: number }>;
+
+const canServe = ({ now, cachedDataAccessible }: Device): boolean => now.haveQuorum && cachedDataAccessible;
+
+/** Its methods are called in the order in which they stand here, each within an input. */
+export class Resumption {
+  readonly name: string;
+  private readonly data: SameData;
+  private readonly wasPrimary: boolean;
+  private readonly unsubscribe: () => void;
+  private stage: Stage = { kind: 'setting-up' };
+  /** Who has made it Primary again. */
+  private promoter: 'nobody' | 'us' = 'nobody';
+  private timer: TimerHandle | undefined;
+
+  /** From now on the resource is watched, whoever sets it up. */
+  constructor(
+    private readonly host: Host,
+    readonly record: ResourceRecord,
+    private readonly after: 'reload' | 'crash',
+  ) {
+    this.name = record.snapshot.name;
+    this.data = new SameData(record);
+    this.wasPrimary = record.snapshot.info.role === Role.Primary;
+    this.unsubscribe = host.subscribe(({ resource }) => {
+      if (resource !== this.name) return;
+      this.look();
+      this.decideIn(0);
+    });
+  }
+  private get resource(): Resource | undefined {
+    return this.host.resources.get(this.name);
+  }
+
+  createObjects(done: (refusals: readonly string[]) => void): void {
+    runSteps(this.host, objectSteps(this.host, this.record.snapshot), done);
+  }
+  /** `bitmaps`: by minor. */
+  attachAndConnect(
+    bitmaps: ReadonlyMap<number, FormerBitmap>,
+    done: (refusals: readonly string[]) => void,
+  ): void {
+    const { host, record } = this;
+    runSteps(host, diskSteps(host, record.snapshot, bitmaps), (refusals) =>
+      this.recall(() =>
+        runSteps(host, connectSteps(host, record.snapshot), (more) => done([...refusals, ...more])),
+      ),
+    );
+  }
+  private recall(done: () => void): void {
+    const { resource, data } = this;
+    this.look();
+    if (resource === undefined || !this.wasPrimary || data.doubt !== undefined) return done();
+    for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);
+    if (this.after === 'crash' || !data.areDisksAttached) return done();
+    this.promoter = 'us';
+    recallRole(resource, this.record, done);
+  }
+
+  /**
+   * `done` gets undefined when its users may go on, or the reason for which they get errors. After `patience` milliseconds it
+   * waits only for quorum, and only if I/O is to be suspended without that.
+   */
+  whenReady(patience: number, done: (failure: string | undefined) => void): void {
+    const now = this.host.ports.scheduler.now();
+    this.stage = {
+      kind: 'waiting',
+      peersUntil: now + Math.min(patience, PEER_WAIT),
+      deadline: now + patience,
+      done,
+    };
+    this.decide();
+  }
+  /** A cluster manager or an administrator wants it Secondary: it is not promoted behind their back. */
+  cancel(reason = 'it was demoted by command'): void {
+    this.data.doubt ??= reason;
+    this.decideIn(0);
+  }
+
+  /** Its users have opened it again, or have got errors. Promoted for its openers, it is demoted at their last close. */
+  settleRole(hasFailed: boolean, done: () => void): void {
+    const { resource, host, name } = this;
+    const staysPrimary = this.promoter !== 'us' || (!hasFailed && this.record.explicitPrimary);
+    if (resource === undefined || staysPrimary) return done();
+    if (hasFailed || !resource.devices.some(({ openCount, writable }) => openCount > 0 && writable))
+      return runSteps(
+        host,
+        [requestStep(host, { command: 'secondary', resource: name, force: false })],
+        done,
+      );
+    resource.explicitPrimary = false;
+    done();
+  }
+
+  private look(): void {
+    const { resource, data } = this;
+    data.look(resource);
+    // Else a peer that has stayed up would be the source of the resync, as after a power cut.
+    const claims = this.wasPrimary && this.stage.kind !== 'over' && data.doubt === undefined;
+    for (const device of resource?.devices ?? []) device.keptAllWrites = claims && data.isOnOwnDisk(device);
+  }
+  private decideIn(delay: number): void {
+    if (this.stage.kind !== 'waiting') return;
+    this.timer?.cancel();
+    this.timer = this.host.ports.scheduler.after(delay, { onTimer: () => this.decide() });
+  }
+  private decide(): void {
+    const { stage, resource, data } = this;
+    if (stage.kind !== 'waiting') return;
+    this.look();
+    const missing = data.missingPeers(resource, ConnectionState.Connected);
+    if (resource !== undefined && missing.length === 0) recallTiebreaker(resource, this.record);
+    const now = this.host.ports.scheduler.now();
+    this.decideIn(LOOK);
+    if (!isInUse(this.record.snapshot)) {
+      // Until its peers are back, an open here could promote it beside a Primary.
+      if (missing.length === 0 || now >= stage.peersUntil) this.end(stage, undefined);
+    } else if (data.doubt !== undefined) this.end(stage, data.doubt);
+    else if (resource !== undefined && data.isVerified(resource)) this.decideInUse(stage, resource, missing);
+    else if (now >= stage.deadline && !this.waitsForQuorum(resource))
+      this.end(stage, data.areDisksAttached ? lateness(missing) : 'its disks were not attached in time');
+  }
+  private decideInUse(stage: Waiting, resource: Resource, missing: readonly string[]): void {
+    const now = this.host.ports.scheduler.now();
+    const isPrimary = resource.now.role === Role.Primary;
+    const isSafe = missing.length === 0 || isPrimary || hasMajority(resource);
+    const isLate = now >= stage.deadline && !this.waitsForQuorum(resource);
+    if (isSafe && (isPrimary || !this.wasPrimary)) {
+      const isWhole = missing.length === 0 && !this.awaitsResync(resource);
+      const isReady = resource.devices.every(canServe) && (isWhole || now >= stage.peersUntil);
+      // Late, its requests fail as those of any node without quorum, and no longer.
+      if (isReady || isLate) this.end(stage, undefined);
+    } else if (isLate) this.end(stage, lateness(missing));
+    else if (isSafe && resource.devices.every(canServe)) {
+      // One that was away may have come up meanwhile, too: it gets a moment to say so.
+      const unheard = this.data.missingPeers(resource, ConnectionState.Unconnected);
+      if (unheard.length === 0 || now >= stage.peersUntil) this.promote(stage);
+    }
+  }
+  private waitsForQuorum(resource: Resource | undefined): boolean {
+    if (resource === undefined || !this.data.areDisksAttached) return false;
+    const { quorum, onNoQuorum } = resource.options;
+    const lacksIt = resource.devices.some(({ now }) => !now.haveQuorum);
+    return quorum !== QUORUM_OFF && onNoQuorum === 'suspend-io' && lacksIt;
+  }
+  /** A peer that was UpToDate is about to be so again. */
+  private awaitsResync(resource: Resource): boolean {
+    return this.record.snapshot.connections.some(({ peerNodeId, peerDevices }) =>
+      peerDevices.some(({ volume, info }) => {
+        const now = resource.connectionTo(peerNodeId)?.peerDevice(volume)?.now;
+        const isBack = now?.pdsk === DiskState.UpToDate && now.repl === ReplicationState.Established;
+        return info.disk === DiskState.UpToDate && !isBack;
+      }),
+    );
+  }
+  private promote(stage: Waiting): void {
+    const { host, name } = this;
+    this.stage = { ...stage, kind: 'promoting' };
+    runSteps(host, [requestStep(host, { command: 'primary', resource: name, force: false })], ([refusal]) => {
+      if (refusal === undefined) this.promoter = 'us';
+      this.stage = stage;
+      this.decideIn(refusal === undefined ? 0 : LOOK);
+    });
+  }
+  private end({ done }: Waiting, failure: string | undefined): void {
+    this.stage = { kind: 'over' };
+    this.timer?.cancel();
+    this.unsubscribe();
+    this.look();
+    done(failure);
+  }
+}
+
+/** No peer can have been promoted unknown to all of a majority. */
+function hasMajority({ options, connections, devices }: Resource): boolean {
+  if (options.quorum === QUORUM_OFF) return false;
+  const reached = connections.filter(({ peerDevices }) =>
+    peerDevices.every(({ now }) => now.pdsk !== DiskState.DUnknown),
+  );
+  return 2 * (reached.length + 1) > connections.length + 1 && devices.every(({ now }) => now.haveQuorum);
+}
+
+const lateness = (missing: readonly string[]): string =>
+  missing.length === 0
+    ? 'it could not be promoted in time'
+    : `${missing.join(' and ')} did not connect in time, and may have been promoted`;

@@ -1,0 +1,120 @@
+/**
+ * Whether a resource still has the very data that its users saw last under the previous daemon. It is shown every state
+ * from the attach on; the first doubt is final.
+ */
+import { type DeviceSnapshot, fromHex64 } from '../../control/contract/snapshot';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DeviceFlag } from '../../metadata/superblock-flags';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { type BackingDevice } from '../data/disk/backing-device';
+import { type Device, type PeerDevice, type Resource } from '../objects';
+import { isOrBecomesSyncTarget } from '../state/derived';
+import { lineageOf, remembers, sameUuid } from '../uuid/lineage';
+import { type ResourceRecord, volumeOf } from './resource-record';
+
+/** The record may be a little older than the crash: a Primary creates a new current UUID when it loses a peer. */
+function isDiskOf({ disk, statistics }: DeviceSnapshot, { dataDisk, superblock }: BackingDevice): boolean {
+  if (statistics === undefined || dataDisk.path !== disk?.backingDevice) return false;
+  const recorded = fromHex64(statistics.currentUuid);
+  if (sameUuid(recorded, superblock.currentUuid)) return true;
+  const wasPrimaryLast = (superblock.flags & DeviceFlag.CRASHED_PRIMARY) !== 0;
+  return wasPrimaryLast && remembers(lineageOf(superblock), recorded);
+}
+
+export class SameData {
+  /** Why the data may be others. */
+  doubt: string | undefined;
+  private seen: Resource | undefined;
+  /** Each minor whose users saw the data of its own disk, as that was right after the attach. */
+  private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
+  private readonly onOwnDisk: readonly DeviceSnapshot[];
+
+  constructor(private readonly before: ResourceRecord) {
+    this.onOwnDisk = before.snapshot.devices.filter(({ info }) => info.disk === DiskState.UpToDate);
+  }
+
+  get areDisksAttached(): boolean {
+    return this.seen !== undefined && this.attached.size === this.onOwnDisk.length;
+  }
+  isOnOwnDisk({ minor }: Device): boolean {
+    return this.onOwnDisk.some((device) => device.minor === minor);
+  }
+  /** All data have been compared with the record: own disks are attached, and peers serve the other volumes. */
+  isVerified({ devices, now }: Resource): boolean {
+    const isServed = (device: Device): boolean => this.isOnOwnDisk(device) || device.cachedDataAccessible;
+    return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
+  }
+
+  look(resource: Resource | undefined): void {
+    if (this.seen !== undefined && resource !== this.seen) this.doubt ??= 'it was taken down';
+    if (resource === undefined) return;
+    this.seen = resource;
+    for (const { now, name, refusal } of resource.connections) {
+      if (now.peerRole === Role.Primary) this.doubt ??= `${name || 'a peer'} was promoted meanwhile`;
+      if (refusal?.kind === 'split-brain' || refusal?.kind === 'unrelated-data')
+        this.doubt ??= 'a peer has different data';
+    }
+    for (const device of resource.devices) {
+      const before = this.onOwnDisk.find(({ minor }) => minor === device.minor);
+      this.doubt ??= before === undefined ? this.doubtOfPeers(device) : this.doubtOfDisk(before, device);
+    }
+  }
+  private doubtOfDisk(before: DeviceSnapshot, device: Device): string | undefined {
+    const { minor, now, backing, io, resource } = device;
+    const first = this.attached.get(minor);
+    if (backing === undefined || now.disk <= DiskState.Negotiating)
+      return first && `minor ${minor} has lost its disk`;
+    if (now.disk < DiskState.Consistent && !this.getsOwnWritesBack(device)) return 'a peer has newer data';
+    const uuid = backing.superblock.currentUuid;
+    const writtenByUsers = io.writtenSectors - io.resyncWrittenSectors;
+    if (first === undefined) {
+      this.attached.set(minor, { uuid, written: writtenByUsers });
+      return isDiskOf(before, backing) ? undefined : `the disk of minor ${minor} has different data`;
+    }
+    if (writtenByUsers !== first.written) return 'its disk was written to meanwhile';
+    // Only its own promotion may give it another current UUID.
+    return sameUuid(uuid, first.uuid) || resource.now.role === Role.Primary
+      ? undefined
+      : 'a peer has newer data';
+  }
+  /**
+   * A peer that was still writing at the crash has out-of-sync bits of its own, and may become the source. Under protocol C it has every
+   * completed write, and at the same current UUID no other.
+   */
+  private getsOwnWritesBack({ minor, vnr, peerDevices }: Device): boolean {
+    const sources = peerDevices.filter(({ now }) => isOrBecomesSyncTarget(now.repl));
+    const hasAll = ({ connection, peerNodeId, uuids }: PeerDevice): boolean => {
+      const before = this.before.snapshot.connections.find((one) => one.peerNodeId === peerNodeId);
+      return (
+        before?.peerDevices.find(({ volume }) => volume === vnr)?.info.disk === DiskState.UpToDate &&
+        connection.options.protocol === 'C' &&
+        uuids !== undefined &&
+        (uuids.flags & UUID_FLAG.MAY_LACK_WRITES) === 0n &&
+        sameUuid(uuids.currentUuid, this.attached.get(minor)?.uuid ?? 0n)
+      );
+    };
+    return sources.length > 0 && sources.every(hasAll);
+  }
+  /** A node that writes without a diskless Primary creates a new current UUID first, and a Secondary exposes what its peers have. */
+  private doubtOfPeers({ minor, exposedUuid, cachedDataAccessible, resource }: Device): string | undefined {
+    if (!cachedDataAccessible || resource.now.role === Role.Primary) return undefined;
+    const recorded = volumeOf(this.before, minor)?.exposedUuid;
+    return recorded !== undefined && sameUuid(fromHex64(recorded), exposedUuid)
+      ? undefined
+      : 'a peer has newer data';
+  }
+
+  /** Peers that have not compared their data with ours yet, of those whose connection was at least in that state. */
+  missingPeers(resource: Resource | undefined, least: ConnectionState): readonly string[] {
+    const isBack = (node: number): boolean => {
+      const connection = resource?.connectionTo(node);
+      return (
+        connection?.now.cstate === ConnectionState.Connected &&
+        connection.peerDevices.every(({ now }) => now.repl !== ReplicationState.Off)
+      );
+    };
+    return this.before.snapshot.connections
+      .filter(({ info, peerNodeId }) => info.connection >= least && !isBack(peerNodeId))
+      .map(({ name, peerNodeId }) => name || `node ${peerNodeId}`);
+  }
+}

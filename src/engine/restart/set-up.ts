@@ -1,0 +1,106 @@
+/** Sets a resource up again from its record, by the requests that `drbdadm up` would send. */
+import { errorCodeText, isSuccess, stateCodeText } from '../../control/contract/codes';
+import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import { type ConnectionSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
+import { ConnectionState } from '../../control/contract/states';
+import { type Answer } from '../admin/answer';
+import { attach } from '../admin/attach';
+import { handleRequest } from '../admin/handle-request';
+import { type FormerBitmap } from '../data/marks/shared-bitmap';
+import { type Host } from '../host';
+
+export interface Step {
+  readonly name: string;
+  run(answer: Answer): void;
+}
+
+export function refusalText({ code, infoTexts }: ControlReply): string | undefined {
+  if (isSuccess(code)) return undefined;
+  return [errorCodeText(code) ?? stateCodeText(code) ?? `error ${code}`, ...infoTexts]
+    .join('; ')
+    .replaceAll('\n', ' ');
+}
+
+/** One after the other, also past a refusal. No step is given up: it would go on unseen. */
+export function runSteps(host: Host, steps: readonly Step[], done: (refusals: string[]) => void): void {
+  const refusals: string[] = [];
+  const runFrom = (index: number): void => {
+    const step = steps[index];
+    if (step === undefined) return done(refusals);
+    step.run((reply) => {
+      const refusal = refusalText(reply);
+      if (refusal !== undefined) refusals.push(`${step.name}: ${refusal}`);
+      host.ports.scheduler.soon({ run: () => runFrom(index + 1) });
+    });
+  };
+  runFrom(0);
+}
+
+export const requestStep = (host: Host, request: ControlRequest): Step => ({
+  name: request.command,
+  run: (answer) => handleRequest(host, request, answer),
+});
+
+function peerRequests(resource: string, connection: ConnectionSnapshot): ControlRequest[] {
+  const { peerNodeId, name, options, paths, peerDevices } = connection;
+  const peer = { resource, peerNodeId };
+  return [
+    { command: 'new-peer', ...peer, options: { ...options, ...(name !== '' && { _name: name }) } },
+    ...paths.map(({ local, remote }) => ({ command: 'new-path', ...peer, local, remote }) as const),
+    ...peerDevices.flatMap(({ volume, options: given, info }): ControlRequest[] => [
+      { command: 'peer-device-options', ...peer, volume, options: given, setDefaults: false },
+      ...(info.resyncSuspUser ? [{ command: 'pause-sync', ...peer, volume } as const] : []),
+    ]),
+  ];
+}
+
+/** Those of all resources come before any disk: `resync-after` names a minor of another resource. */
+export function objectSteps(host: Host, snapshot: ResourceSnapshot): Step[] {
+  const { name: resource, nodeId, options, devices, connections } = snapshot;
+  const requests: ControlRequest[] = [
+    { command: 'new-resource', resource, nodeId, options },
+    ...devices.map(
+      ({ minor, volume, options: given }) =>
+        ({ command: 'new-minor', resource, minor, volume, options: given }) as const,
+    ),
+    ...connections.flatMap((connection) => peerRequests(resource, connection)),
+  ];
+  return requests.map((request) => requestStep(host, request));
+}
+
+export function diskSteps(
+  host: Host,
+  { devices, info }: ResourceSnapshot,
+  bitmaps: ReadonlyMap<number, FormerBitmap>,
+): Step[] {
+  return devices.flatMap(({ minor, disk }) => {
+    const steps: Step[] = [];
+    const device = host.minors.get(minor);
+    if (disk !== undefined && device !== undefined && device.backing === undefined) {
+      const request = {
+        command: 'attach',
+        minor,
+        ...disk,
+        recovery: { former: bitmaps.get(minor) },
+      } as const;
+      steps.push({ name: 'attach', run: (answer) => attach(device, request, answer) });
+    }
+    if (info.suspUser) steps.push(requestStep(host, { command: 'suspend-io', minor }));
+    return steps;
+  });
+}
+
+/** For the connections that were wanted then, and are not now. */
+export function connectSteps(host: Host, { name: resource, connections }: ResourceSnapshot): Step[] {
+  const isWanted = (state: ConnectionState | undefined): boolean =>
+    state !== undefined && state > ConnectionState.Disconnecting;
+  const now = host.resources.get(resource);
+  return connections
+    .filter(
+      ({ info, peerNodeId }) =>
+        isWanted(info.connection) && !isWanted(now?.connectionTo(peerNodeId)?.now.cstate),
+    )
+    .map(({ peerNodeId }) =>
+      requestStep(host, { command: 'connect', resource, peerNodeId, tentative: false, discardMyData: false }),
+    );
+}

@@ -1,0 +1,159 @@
+/** A reload fails no request anywhere; after a crash I/O goes on unless another node may have written. */
+import { DiskState } from '../../../src/control/contract/states';
+import { type TestHost } from '../hosts/two-hosts';
+import { type Restart, RestartingCluster } from './restarting-cluster';
+
+const failing = { 'on-no-quorum': 'io-error', 'on-no-data-accessible': 'io-error' };
+const copies = { 'quorum-minimum-redundancy': 'majority' };
+const layouts = {
+  'two disks without quorum': { disks: 2, resource: { quorum: 'off', ...failing } },
+  'two disks with fencing': {
+    disks: 2,
+    resource: { quorum: 'off' },
+    net: { fencing: 'resource-and-stonith' },
+  },
+  'three disks that suspend I/O': { disks: 3, resource: copies },
+  'three disks that fail I/O': { disks: 3, resource: { ...copies, ...failing } },
+  'two disks and a tiebreaker that suspend I/O': { disks: 2, clients: 1 },
+  'two disks and a tiebreaker that fail I/O': { disks: 2, clients: 1, resource: failing },
+  'three disks and a client that fail I/O': { disks: 3, clients: 1, resource: { ...copies, ...failing } },
+};
+type Layout = ConstructorParameters<typeof RestartingCluster>[0];
+
+function writing(layout: Layout, primary: 'first' | 'last' = 'first'): [RestartingCluster, TestHost] {
+  const cluster = new RestartingCluster(layout);
+  for (const { machine } of cluster.hosts)
+    machine.helperScript = ({ command }) =>
+      command === 'fence-peer' ? { exitCode: 4, takes: 10 } : undefined;
+  const host = primary === 'first' ? cluster.named[0] : (cluster.hosts.at(-1) as TestHost);
+  cluster.startWriting(host);
+  return [cluster, host];
+}
+/** KiB of each resync that the host has begun as the source. */
+const resyncs = (host: TestHost): number[] =>
+  [...host.kernelLog().matchAll(/Began resync as SyncSource \(will sync (\d+) KB/g)].map(([, kib]) =>
+    Number(kib),
+  );
+
+const cases = Object.entries(layouts).flatMap(([name, layout]) => [
+  [name, layout, 'first'] as const,
+  ...('clients' in layout ? [[`${name}, diskless Primary`, layout, 'last'] as const] : []),
+]);
+
+describe.each(cases)('%s', (_, layout, primary) => {
+  test('each host is reloaded in turn, within a second', () => {
+    const [cluster] = writing(layout, primary);
+    for (const host of cluster.hosts) {
+      const began = cluster.world.now();
+      cluster.expectResumed(cluster.reload(host));
+      expect(cluster.world.now() - began).toBeLessThan(1000);
+      cluster.world.run(1500);
+    }
+    cluster.expectAllWritten();
+    expect(cluster.logs()).not.toContain(' fence-peer');
+  });
+
+  test.each([0, 30, 400])('all hosts are reloaded %i ms apart: those that are refused try again', (apart) => {
+    const [cluster] = writing(layout, primary);
+    for (let left = [...cluster.hosts].reverse(), round = 0; left.length > 0; round++) {
+      expect(round).toBeLessThan(8);
+      const restarts = left.map((host): Restart => {
+        const restart = cluster.reload(host);
+        cluster.world.run(apart + round);
+        return restart;
+      });
+      const ends = restarts.map((restart) => cluster.endOf(restart));
+      if (ends.some((end) => end?.startsWith('failed'))) throw new Error(`${ends.join()}\n${cluster.logs()}`);
+      left = left.filter((_host, index) => ends[index] !== 'resumed');
+      cluster.world.run(1000);
+    }
+    cluster.expectAllWritten();
+  });
+
+  test("the Primary's daemon crashes three times, and only writes in flight are resynced", () => {
+    const [cluster, host] = writing(layout, primary);
+    cluster.writePause = 0;
+    for (const moment of [300, 7, 0]) {
+      cluster.world.run(moment);
+      const began = cluster.world.now();
+      cluster.expectResumed(cluster.crashDaemon(host)());
+      expect(cluster.world.now() - began).toBeLessThan(2000);
+    }
+    cluster.expectAllWritten();
+    expect(Math.max(0, ...resyncs(host))).toBeLessThan(4096);
+  });
+
+  test.each(['reload', 'crash'])('with a disk away, the Primary goes on after a %s', (what) => {
+    const [cluster, host] = writing(layout, primary);
+    const away = cluster.named[1];
+    cluster.kill(away);
+    cluster.settle();
+    cluster.expectResumed(what === 'reload' ? cluster.reload(host) : cluster.crashDaemon(host)());
+    cluster.expectWrites();
+    cluster.start(away);
+    cluster.expectAllWritten();
+  });
+
+  test('after a crash I/O fails if another node has written meanwhile', () => {
+    const [cluster, host] = writing(layout, primary);
+    const start = cluster.crashDaemon(host);
+    const other = cluster.named[1];
+    cluster.settle();
+    cluster.promote(other);
+    cluster.write(other, 0, 77);
+    cluster.demote(other);
+    expect(cluster.endOf(start())).toMatch(/^failed: a peer has (newer|different) data/);
+    expect(cluster.isPrimary(host)).toBe(false);
+    cluster.expectHealthy(77);
+  });
+});
+
+test('a host that the Primary needs for quorum is not reloaded, and stays UpToDate', () => {
+  const [cluster] = writing(layouts['three disks that fail I/O']);
+  const [, bravo, charlie] = cluster.named;
+  cluster.kill(charlie);
+  cluster.settle();
+  expect(cluster.endOf(cluster.reload(bravo))).toMatch(/^refused: the Primary alpha cannot do without/);
+  expect(bravo.disk).toBe(DiskState.UpToDate);
+  cluster.start(charlie);
+  cluster.expectAllWritten();
+});
+
+test('a Primary that loses quorum by its reload fences nobody', () => {
+  const [cluster, host] = writing({
+    disks: 3,
+    resource: { quorum: 'all' },
+    net: { fencing: 'resource-and-stonith' },
+  });
+  cluster.expectResumed(cluster.reload(host));
+  cluster.expectAllWritten();
+  expect(cluster.logs()).not.toContain(' fence-peer');
+});
+
+test('of two nodes either may be the source after a crash under load', () => {
+  const [cluster, host] = writing(layouts['two disks without quorum']);
+  cluster.writePause = 0;
+  for (let moment = 40; moment < 60; moment++) {
+    cluster.world.run(moment);
+    cluster.expectResumed(cluster.crashDaemon(host)());
+  }
+  cluster.expectAllWritten();
+  expect(resyncs(host)).not.toEqual([]);
+  expect(resyncs(cluster.named[1])).not.toEqual([]);
+});
+
+test('without shared memory the whole activity log is resynced', () => {
+  const [cluster, host] = writing(layouts['three disks that suspend I/O']);
+  const start = cluster.crashDaemon(host);
+  host.sharedMemory = undefined;
+  cluster.expectResumed(start());
+  cluster.expectAllWritten();
+  expect(resyncs(host)).toEqual([16384, 16384]);
+});
+
+test('a tiebreaker does not give quorum back to a Primary that lost its peer by the crash', () => {
+  const [cluster, host] = writing(layouts['two disks and a tiebreaker that fail I/O']);
+  const start = cluster.crashDaemon(host);
+  cluster.cut(host, cluster.named[1]);
+  expect(cluster.endOf(start())).toMatch(/^failed: bravo did not connect in time/);
+});
