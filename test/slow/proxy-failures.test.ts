@@ -58,6 +58,7 @@ class Writer {
 async function kill(lab: QuickLab, host: string, program: 'drbdd' | 'drbd-proxy'): Promise<void> {
   const pid = Number(fs.readFileSync(path.join(directoryOf(lab, host), `${program}.pid`), 'latin1'));
   expect(pid).toBeGreaterThan(1);
+  if (program === 'drbdd') fs.writeFileSync(path.join(directoryOf(lab, host), 'no-restart'), '');
   process.kill(pid, 'SIGKILL');
   await until(`${program} has ended`, () => !fs.existsSync(`/proc/${pid}/exe`));
 }

@@ -40,15 +40,22 @@ const bothDiscard: Allowed = {
   packet: /^K 1 (P_STATE v0 state=0x110aa|P_CONN_ST_CHG_RE)/,
 };
 
+const verifyFindings: Allowed = {
+  why: 'what a verify has found is not announced as out-of-sync bits, which would start a resync by themselves',
+  packet: /^[KU] 1 P_UUIDS v0 current=0x(625f76b17ca72fd7|663201192e0c3242) .* dirtyBits=[03] flags=0x0$/,
+};
+
 const listed: Readonly<Record<string, readonly Allowed[]>> = {
   '04 a': [lateUuid],
   '05 a': [
+    verifyFindings,
     {
       why: 'a verify goes on behind the last result of the one before, and results come in any order',
       packet: /^(U 1 P_OV_REQUEST v0 sector=(5[89]\d|[6-9]\d\d|10[0-2]\d) |K 1 P_STATE v0 state=0x110a9)/,
     },
   ],
   '05 b': [
+    verifyFindings,
     {
       why: 'a Secondary asks for a resync of what a verify has found',
       packet: /^[KU] 1 P_UUIDS .* dirtyBits=3 /,
