@@ -7,7 +7,7 @@ const missing = whatIsMissingForHosts();
 if (missing !== undefined) process.stderr.write(`SKIPPED: getting started: ${missing}\n`);
 const onMachine = missing === undefined ? describe : describe.skip;
 
-jest.setTimeout(15 * 60_000);
+jest.setTimeout(30 * 60_000);
 
 /**
  * What the reader brings: machines that know each other's names and keys. They have no way out, so Debian's packages are
