@@ -67,8 +67,8 @@ const mutations = [
   {
     name: 'bitmap-of-a-crash-ignored',
     file: 'data/disk/backing-device.ts',
-    find: 'if (error === 0) this.bitmap = bitmap;',
-    replace: 'if (error === 0) this.bitmap = bitmap; bitmap.clearAll(0);',
+    find: 'if (error === 0) this.useBitmap(bitmap);',
+    replace: 'if (error === 0) this.useBitmap(bitmap); bitmap.clearAll(0);',
   },
   {
     name: 'announce-what-is-not-known',
