@@ -11,9 +11,12 @@ export interface ConnectOptions {
   readonly env: Environment;
   /** Start the daemon if none serves the run directory. */
   readonly start: boolean;
-  /** How long a started daemon may take to listen. Default 15 s. */
+  /** How long a started daemon may take to listen. Default 2 minutes. */
   readonly startTimeoutMs?: number;
 }
+
+/** Milliseconds. A daemon with block devices starts Node twice, which takes long on an emulated processor. One that ends is noticed at once. */
+const START_PATIENCE = 120_000;
 
 /** Undefined if nobody listens. */
 async function tryOpen(directory: string): Promise<ControlClient | undefined> {
@@ -86,5 +89,5 @@ export async function connectToDaemon(options: ConnectOptions): Promise<ControlC
   if (present !== undefined) return present;
   if (!options.start) throw new ControlError('no-daemon', noDaemon(directory));
   const started = startDaemon(directory, options.env);
-  return awaitDaemon(directory, started, startTimeoutMs);
+  return awaitDaemon(directory, started, options.startTimeoutMs ?? START_PATIENCE);
 }
