@@ -2,8 +2,9 @@
 import { type ConnectAttemptFacts } from '../../contract/refusals';
 import { ConnectionState } from '../../contract/states';
 import { drbdadm, inTurn, onConnection } from '../commands';
+import { isOpen, openerNames } from '../demote';
 import { startAnew } from '../diverged-data';
-import { type HostState, nodeIdOf } from '../host-state';
+import { caseOf, type HostState, nodeIdOf } from '../host-state';
 import { sizeText } from '../quantities';
 import {
   areConnected,
@@ -148,9 +149,12 @@ function overwrite(
   );
   const unrelated = [...new Set([...view.volumesWhere(loser, keeper, 'unrelated'), ...refused])];
   const common = { where: loser.host, effect: `overwrites ${loser.host} with the data of ${keeper.host}` };
+  const own = caseOf(loser);
   if (unrelated.length > 0)
     return {
       ...common,
+      ...(own !== undefined &&
+        isOpen(own) && { first: `stop ${openerNames(own)} on ${loser.host}, or unmount` }),
       command: startAnew(view.name, unrelated),
       loses: `all data on ${loser.host} that ${keeper.host} lacks: the disks hold unrelated data`,
     };
