@@ -32,7 +32,7 @@ async function remove(given: string, options: RemoveOptions): Promise<void> {
   if (!(await confirmPlan(lines, warnings, options)) || lines.length === 0) return;
 
   const present = surveys.filter(([, { isInstalled }]) => isInstalled);
-  // The Primary is the last to let go, so that no other node takes over.
+  // The Primary is stopped last, so that no other node is promoted in its place.
   const nodes = present
     .toSorted(([, a], [, b]) => Number(a.isPrimary) - Number(b.isPrimary))
     .map(([node]) => node);
