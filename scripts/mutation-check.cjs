@@ -7,12 +7,17 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const esbuild = require('esbuild');
-const { readRules } = require('./engine-rules.cjs');
 
 const root = path.dirname(__dirname);
 const SEEDS = 2000;
 /** Of one mutation: a loaded machine must not wait for ever. */
 const MINUTES = 5;
+
+const history = (name) =>
+  fs
+    .readFileSync(path.join(root, `test/engine/histories/${name}.history`), 'utf8')
+    .replace(/#.*/g, '')
+    .trim();
 
 const mutations = [
   {
@@ -75,7 +80,7 @@ const mutations = [
     file: 'data/marks/peers-in-sync.ts',
     find: 'const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.tookOtherData || isAhead(peerDevice);',
     replace: 'const isElsewhere = (_: PeerDevice): boolean => false;',
-    history: readRules().find(({ name }) => name === 'marks/target-follows-all-ones').history,
+    history: history('out-of-sync/target-follows-all-ones'),
   },
   {
     name: 'detach-without-waiting',

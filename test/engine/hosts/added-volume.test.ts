@@ -1,4 +1,7 @@
 /** A volume is added to hosts that are connected (engine.md 5.6). */
+// Differences from the kernel module that are tested here:
+// - A peer with some Outdated volumes returns while it is being fenced. udrbd: the Outdated volumes do; otherwise they
+//   would become UpToDate without the next write. Kernel module: no volume gets a new UUID.
 import { type ControlRequest } from '../../../src/control/contract/requests';
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';

@@ -2,6 +2,9 @@
  * A kernel module that attaches asks its peers to commit that before it does so itself, and takes no notice of an answer that
  * arrives in between: it gets one when it has said itself that it negotiates.
  */
+// Differences from the kernel module that are tested here:
+// - Sending UUIDs and state to a peer that attaches. udrbd: when the peer reports Negotiating. Kernel module: when the
+//   attach commits; a kernel that has not yet committed misses them, and its `attach` waits forever (seen with 9.3.3).
 import { type PeerLink } from '../../../src/engine/connection/peer-link';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';

@@ -1,4 +1,29 @@
 /** Hosts have decided by news that crossed on the way, or that one of them never got. Nobody waits for ever, and no data go back. */
+// Differences from the kernel module that are tested here:
+// - A node connects with the UUID that a Primary is about to replace, having lost a peer with writes in flight. udrbd:
+//   the connection is retried until the next UUID exists. Kernel module: the node adopts the next UUID, and lacks these
+//   writes.
+// - A node connects to a suspended Primary that retains writes for another peer; a third node has resynced it to the
+//   same current UUID. udrbd: the node is resynced. Kernel module: treated as in sync, and never receives those writes.
+// - A Primary attaches the disk that it had detached by force, while a new UUID is pending and the peers are absent.
+//   udrbd: treated as a crashed Primary, if the disk has the exposed UUID. Kernel module: not treated as a crashed
+//   Primary.
+// - A disk is still Inconsistent after its last source is lost, or no source was stable, beside an UpToDate disk with
+//   the same current UUID. udrbd: is resynced a second later. Kernel module: waits until some node connects.
+// - A node loses a Primary that its peers still see, or see again. udrbd: the peers offer a resync, in case that
+//   Primary still had to resync the node. Kernel module: the peers do nothing.
+// - A resync between two other nodes would cost a Primary its quorum (`quorum-minimum-redundancy`). udrbd: the Primary
+//   refuses the two-phase commit. Kernel module: the Primary drops the connection when it learns of the resync.
+// - Both nodes decide to receive the bitmap, or both to send it. udrbd: they reconnect. Kernel module: they wait
+//   forever.
+// - `StartingSyncS` from a slow source arrives after another source has resynced the target. udrbd: ignored. Kernel
+//   module: treated as a new request: the former target becomes source.
+// - A node lost a Primary that its peer was never connected to. udrbd: the peer asks for a new UUID comparison. Kernel
+//   module: stays Consistent, waiting for the peer's stream position.
+// - A Primary attaches a disk whose meta-data has a higher dagtag than its own. udrbd: peers are told at once. Kernel
+//   module: peers learn the dagtag with the next write, and a resync that depends on it waits until then.
+// - After an attach, one side decides on a resync and the other does not. udrbd: they reconnect after 3 s. Kernel
+//   module: the first waits for a bitmap forever.
 import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
 import { onPeerDagtag } from '../../../src/engine/connection/reconcile';

@@ -1,4 +1,8 @@
 /** After a verify nobody knows which disk is right. A damaged one is never copied over a good one until somebody has chosen it. */
+// Differences from the kernel module that are tested here:
+// - A verify finds blocks that differ. udrbd: keeps them apart from the bitmap. Only `invalidate`, `invalidate-remote`,
+//   `--discard-my-data`, or the connect of a Primary that does not differ from two disks resyncs them. Kernel module:
+//   sets bits, which the next resync copies in its own direction.
 import { ReplicationState } from '../../../src/control/contract/states';
 import { peerDeviceStatistics } from '../../../src/engine/notify/snapshot';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';

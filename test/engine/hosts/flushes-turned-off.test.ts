@@ -1,4 +1,7 @@
 /** `disk-flushes no` and `md-flushes no` speak of a controller's cache. The page cache in front of it has no battery. */
+// Differences from the kernel module that are tested here:
+// - `disk-flushes no` or `md-flushes no` on a block device behind the page cache (`UDRBD_DISK_IO=cached`). udrbd:
+//   flushed anyway, because no battery protects the page cache. Kernel module: no flushes.
 import { twoInSync } from './two-hosts';
 
 const disks = [

@@ -1,4 +1,12 @@
 /** What was answered before a flush is on stable storage when that is answered, wherever it counts (app-flush.ts). */
+// Differences from the kernel module that are tested here:
+// - A peer acknowledged writes to a diskless Primary, and was lost before flushing them. udrbd: the Primary retains up
+//   to 32 MiB of them per resource, and resends them when the peer returns. Further writes complete only when durable.
+//   Kernel module: the writes count as durable.
+// - The application flushes. udrbd: completes when every UpToDate disk under protocol C has all earlier completed
+//   writes on stable storage. Under protocol A or B one peer is enough, and is waited for only if no other node has an
+//   UpToDate disk. Kernel module: completes when one disk has flushed; on a diskless Primary, as soon as a peer is
+//   UpToDate.
 import { DiskState } from '../../../src/control/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';

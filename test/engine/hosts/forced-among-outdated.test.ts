@@ -1,3 +1,6 @@
+// Differences from the kernel module that are tested here:
+// - `primary --force` among connected Outdated disks. udrbd: both sides compare. Kernel module: only the new Primary
+//   compares UUIDs.
 import { DiskState } from '../../../src/control/contract/states';
 import { sameUuid } from '../../../src/engine/uuid/lineage';
 import { decideAlone, peerOf } from './inside';

@@ -1,4 +1,10 @@
 /** Which disk may lack the last writes of a Primary (`Device.mayLackWrites`). */
+// Differences from the kernel module that are tested here:
+// - Two nodes with the same current UUID have bits set for each other. One may lack the last writes: it crashed under a
+//   Primary, or was resynced by a node that did. udrbd: the other node is the source. The doubt is stored in the meta-
+//   data (flag 0x10000000, with a number for the generation) and sent in P_UUIDS110 (flag 0x100000000). The kernel
+//   module uses neither; not tried with a kernel among three nodes. Kernel module: earlier history decides, or nothing
+//   does.
 import { DiskState } from '../../../src/control/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';

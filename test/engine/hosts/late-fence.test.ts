@@ -1,3 +1,8 @@
+// Differences from the kernel module that are tested here:
+// - A write comes after a Consistent peer with our UUID connects, and before it reports UpToDate. udrbd: sent, because
+//   no UUID would show that the peer lacks it. Kernel module: not sent to the peer.
+// - With fencing, a node starts beside a Primary with the same current UUID while a third node is absent. udrbd:
+//   UpToDate. Kernel module: Consistent, and receives no writes.
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { setLink } from './clients';
 import { peerOf } from './inside';

@@ -2,6 +2,9 @@
  * A crashed Primary comes back as the target of a resync. The state that says so may come when the resync was decided on
  * long ago: comparing once more would end it, and the connection with it (engine.md 5.6 step 8).
  */
+// Differences from the kernel module that are tested here:
+// - A source in WFBitMapS or SyncSource receives the state of a crashed Primary in WFBitMapT. udrbd: ignored, because
+//   that resync has started. Kernel module: UUIDs are compared again.
 import { ConnectionState, ReplicationState } from '../../../src/control/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
 import { type PeerDevice } from '../../../src/engine/objects';

@@ -1,4 +1,8 @@
 /** A host connects while a Primary's disk is on its way out: that one's data are as far away as without a disk (engine.md 5.12). */
+// Differences from the kernel module that are tested here:
+// - A node connects while the Primary detaches or attaches. udrbd: compared as with a diskless Primary; during an
+//   attach the node must retry. Kernel module: its UUID is not compared with the exposed UUID, so an older disk is
+//   wrongly UpToDate.
 import { DiskState } from '../../../src/control/contract/states';
 import { twoHosts } from './two-hosts';
 

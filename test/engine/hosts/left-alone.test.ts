@@ -1,4 +1,11 @@
 /** No disk rests below UpToDate beside a peer that could bring it there. */
+// Differences from the kernel module that are tested here:
+// - A disk is still Inconsistent, and is the paused sync source of another disk. udrbd: the paused source is resynced
+//   first. Kernel module: both wait until some node connects.
+// - A disk stays Outdated or Consistent beside a stable UpToDate peer with the same current UUID. udrbd: after ten
+//   seconds, requests the blocks that either side has out of sync. Kernel module: waits until some node connects.
+// - A disk stays Outdated or Consistent beside a stable UpToDate peer with newer data. udrbd: after ten seconds, both
+//   compare UUIDs again. Kernel module: waits until some node connects.
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { decideAlone, mark, marks, threeSecondaries } from './inside';
 import { threeInSync } from './two-hosts';

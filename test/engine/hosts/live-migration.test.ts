@@ -1,4 +1,10 @@
 /** Two Primaries for a while, as a hypervisor has them while it moves a guest. */
+// Differences from the kernel module that are tested here:
+// - A Secondary is connected to only one of two Primaries. udrbd: stays Outdated or Inconsistent until it reaches both,
+//   or one is demoted. Kernel module: becomes UpToDate by a resync from that one.
+// - Two Primaries lose only the link between them, and both keep quorum. udrbd: the one with the higher node id loses
+//   quorum until both have connected again or it is demoted; not with `fencing resource-and-stonith`. Kernel module:
+//   both go on, and each reads old data.
 import { DiskState } from '../../../src/control/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';

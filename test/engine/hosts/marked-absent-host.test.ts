@@ -1,4 +1,8 @@
 /** A Primary without a disk knows of absent hosts only what its peers say of them. */
+// Differences from the kernel module that are tested here:
+// - A diskless Primary writes while a node is absent that has the same UUID but out-of-sync bits. udrbd: the node is
+//   reported as not in sync, and a new UUID is still created. Kernel module: such a node is reported as in sync, and a
+//   new UUID is created.
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import { peerOf } from './inside';
 import { threeInSync } from './two-hosts';

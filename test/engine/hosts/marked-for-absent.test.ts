@@ -1,4 +1,9 @@
 /** What two hosts may clear on each other's word while a third one of their generation is away (engine.md 4.8). */
+// Differences from the kernel module that are tested here:
+// - Bitmap UUID announced for an absent node, after a resync replaced data under the same current UUID, or with bits
+//   set before the node left. udrbd: all ones: not in sync. Kernel module: 0: in sync.
+// - A peer reports a third node as in sync with it, while it has bits set for us. udrbd: the bits stay. Kernel module:
+//   our bits for the third node are cleared.
 import { DiskState } from '../../../src/control/contract/states';
 import { setBitmapUuid } from '../../../src/engine/uuid/generation';
 import { type World } from '../../../src/simulation/world/world';

@@ -1,3 +1,7 @@
+// Differences from the kernel module that are tested here:
+// - `resize` while a connected peer is detached. udrbd: the size that the peer last reported is a limit, unless
+//   `--assume-peer-has-space` is given. Kernel module: that disk is ignored; the device may outgrow it, and the nodes
+//   refuse each other when it returns.
 import { computeLayout, INDEX_INTERNAL, superblockByte } from '../../../src/metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../../src/metadata/superblock-flags';
 import { followLastKnownSize, readSuperblock } from '../../../src/simulation/metadata-tool';

@@ -1,4 +1,7 @@
 /** A Primary whose own data are not the newest, or not complete (engine.md 5.9, 5.10, 6.4). */
+// Differences from the kernel module that are tested here:
+// - A node holds a Primary's only good data, and is first to notice that the connection is lost. udrbd: stays UpToDate.
+//   Kernel module: becomes Outdated.
 import { DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 import { setLink } from './clients';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';

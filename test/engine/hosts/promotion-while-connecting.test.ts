@@ -1,4 +1,7 @@
 /** `drbdadm up; drbdadm primary` on a host without data of its own: its peer has answered, and the connection is half a second away. */
+// Differences from the kernel module that are tested here:
+// - `primary` without UpToDate data while a peer has replied but is not yet Connected, as just after `up`. udrbd: waits
+//   for that connection, at most `auto-promote-timeout` and `ping-timeout`. Kernel module: refused (-2).
 import { StateCode } from '../../../src/control/contract/codes';
 import { Role } from '../../../src/control/contract/states';
 import { expectClient, upClient } from './clients';

@@ -1,4 +1,8 @@
 /** Pull-ahead with three nodes: what the two Secondaries think of each other while one or both are Behind. */
+// Differences from the kernel module that are tested here:
+// - P_PEER_ACK arrives after a resync has written to this disk, as under pull-ahead with a slow third node. udrbd: the
+//   bits stay, because the blocks may hold newer data by now. Kernel module: the bits of that write are cleared for the
+//   nodes that have it.
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { decideAlone, peerOf } from './inside';
 import { type TestHost, threeInSync } from './two-hosts';

@@ -1,4 +1,7 @@
 /** A Primary drops a peer whose disk hangs, and loses its quorum with it: the ways out for the writes that wait (engine.md 3.4, 6.3). */
+// Differences from the kernel module that are tested here:
+// - Retained writes are resent to a peer for which their bits are set. udrbd: the writes clear the bits
+//   (MAY_SET_IN_SYNC), which avoids a resync. Kernel module: sent as plain writes.
 import { Errno } from '../../../src/engine/ports';
 import { World } from '../../../src/simulation/world/world';
 import { TestHost } from './two-hosts';

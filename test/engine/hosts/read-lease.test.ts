@@ -1,4 +1,7 @@
 /** Reads under quorum need a lease (docs/internals/read-lease.md). `ping-timeout` is 500 ms. */
+// Differences from the kernel module that are tested here:
+// - A diskless Primary is cut off together with one of three disks, which still reports quorum. udrbd: reads wait until
+//   the two-phase commit after the loss has updated the report. Kernel module: it reads old data from that disk.
 import { type Extent } from '../../../src/engine/application-io';
 import { Errno } from '../../../src/engine/ports';
 import { QuorumCluster } from './quorum-cluster';

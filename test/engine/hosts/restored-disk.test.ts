@@ -1,4 +1,7 @@
 /** A disk that was set back to a snapshot of an older UUID lacks blocks that no bitmap names. */
+// Differences from the kernel module that are tested here:
+// - A peer whose link to us is cut acknowledges writes under a later UUID, and is then set back to a snapshot. udrbd:
+//   the same: these writes move the basis. Kernel module: full sync.
 import { DiskState } from '../../../src/control/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { DISK, placeOf } from './grown-disks';

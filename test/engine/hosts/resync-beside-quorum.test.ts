@@ -1,4 +1,9 @@
 /** Resyncs that begin while a Primary with `on-no-quorum io-error` needs two of three disks. */
+// Differences from the kernel module that are tested here:
+// - A Primary has voted for a change that costs it its quorum by the time of the commit, because another disk has
+//   dropped out. udrbd: it commits, as the others do, and has no quorum until a disk is back.
+// - A Secondary has out-of-sync bits for the Primary and for a third node, all with the same current UUID. udrbd: the
+//   resync from the Primary comes first, so that only one disk drops out at a time. Kernel module: no resync.
 import { DiskState } from '../../../src/control/contract/states';
 import { layouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';

@@ -1,4 +1,10 @@
 /** Writes that a suspended Primary retains for a lost peer do not outlive their reason. */
+// Differences from the kernel module that are tested here:
+// - Writes are retained for a lost peer, and the resync that would restore `quorum-minimum-redundancy` waits for them.
+//   udrbd: they leave the transfer log, and are written again when I/O resumes; also after `del-peer`. After a demotion
+//   they are dropped.
+// - A peer reports that it has lost quorum, or a peer is forgotten. udrbd: quorum is counted at once. Kernel module:
+//   quorum is counted at the next state change.
 import { Errno } from '../../../src/engine/ports';
 import { QuorumCluster } from './quorum-cluster';
 

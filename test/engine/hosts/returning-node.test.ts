@@ -1,4 +1,13 @@
 /** Neither a node that returns nor a resync makes a Primary's I/O fail. */
+// Differences from the kernel module that are tested here:
+// - A Primary would lose quorum by connecting to a peer or attaching its disk, because that raises the number of copies
+//   needed. udrbd: accepts, and has no quorum until the resync ends.
+// - The device is opened for reading on a Primary that suspends I/O until a resync has brought back a copy. udrbd: the
+//   open succeeds, and reads wait. `/dev/drbdN` cannot tell a mount from a reader before the first write. Kernel
+//   module: ENODATA, as whenever quorum is missing.
+// - A node returns to a Primary that went on without it, under `quorum-minimum-redundancy majority` or `all`. udrbd: it
+//   rises when that disk is UpToDate, so I/O goes on during the resync. Kernel module: the number of copies needed
+//   rises at once.
 import { DiskState } from '../../../src/control/contract/states';
 import { Errno } from '../../../src/engine/ports';
 import { QuorumCluster } from './quorum-cluster';

@@ -1,4 +1,7 @@
 /** A host that two others want to sync, one of them with data that the other has left behind (engine.md 4.7, 12.6). */
+// Differences from the kernel module that are tested here:
+// - A node is asked to compare UUIDs (RESYNC) after becoming the sync target of a third node. udrbd: uses the UUIDs
+//   that it last announced. Kernel module: uses its source's UUIDs, which the peer may not know.
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { UUID_FLAG } from '../../../src/wire/uuids110';

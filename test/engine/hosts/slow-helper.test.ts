@@ -1,4 +1,9 @@
 /** A handler that takes longer on one side than the whole resync takes on the other (engine.md 12.1, 5.6 step 3). */
+// Differences from the kernel module that are tested here:
+// - After `invalidate`, another source finishes the resync while the chosen one still runs before-resync-source. udrbd:
+//   the chosen source ends its resync. Kernel module: the chosen source stays SyncSource.
+// - The target lacks nothing, and the source still runs before-resync-source. udrbd: the target waits for the source.
+//   Kernel module: the target is UpToDate at once, and misses writes until the source starts.
 import { ReplicationState } from '../../../src/control/contract/states';
 import { threeInSync, twoInSync } from './two-hosts';
 

@@ -1,3 +1,8 @@
+// Differences from the kernel module that are tested here:
+// - A Primary loses a disk and keeps quorum only by a tiebreaker or by a peer's report. udrbd: writes wait for a two-
+//   phase commit before the new current UUID, and for one after it. Kernel module: writes go on at once.
+// - A peer's failed disk costs the Primary its quorum or its last access to data. udrbd: the Primary accepts the report
+//   and stays connected.
 import { DiskState } from '../../../src/control/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 

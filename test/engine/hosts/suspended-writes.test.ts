@@ -2,6 +2,9 @@
  * suspend-io lets the writes under way end, and peers that are there make them durable: whoever has to wait for that waits
  * while I/O is suspended too (engine.md 8.2, 9.5, 10.6).
  */
+// Differences from the kernel module that are tested here:
+// - Graceful detach while I/O is suspended, and the demotion after the last close. udrbd: after the writes in flight
+//   are durable on the connected peers. Kernel module: at once.
 import { DiskState, Role } from '../../../src/control/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';

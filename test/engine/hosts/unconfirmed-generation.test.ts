@@ -1,4 +1,8 @@
 /** A Primary loses its disk right after it began a generation there that its only peer never got (engine.md 4.4, 4.9). */
+// Differences from the kernel module that are tested here:
+// - A Primary's disk fails or is detached by force, holding a UUID that the only peer never received. udrbd: peers
+//   learn that UUID before the next one. Kernel module: the Primary continues from the UUID before, and the disk causes
+//   a split brain when it returns.
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';

@@ -1,4 +1,11 @@
 /** A new current UUID under which no write has completed, and of which no peer has heard, is taken back. */
+// Differences from the kernel module that are tested here:
+// - A diskless Primary creates a new current UUID, and loses its last peer before that has it. udrbd: continues from
+//   the UUID that the returning peer has, if no write has completed since. Kernel module: relabels the peer if it can
+//   resend its writes.
+// - A Primary stores a new current UUID and fails before a peer has it; the others go on. udrbd: the meta-data say that
+//   no write has completed under it; the node goes back to the UUID before and is resynced. Kernel module: split brain,
+//   or `Unrelated data`.
 import { QuorumCluster } from './quorum-cluster';
 
 describe('a diskless Primary loses its last peer just as it creates one', () => {

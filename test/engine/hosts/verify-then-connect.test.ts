@@ -1,4 +1,8 @@
 /** The recipe of DRBD's guide after a verify that found differences: disconnect, connect, and what is marked is brought over. */
+// Differences from the kernel module that are tested here:
+// - Connect with equal UUIDs and bits set, for example after a resync whose end was reported too late. udrbd: the
+//   blocks are resynced, from the Primary if there is one; a kernel peer agrees. Kernel module: no resync; the bits are
+//   cleared (seen with 9.3.3).
 import { ReplicationState } from '../../../src/control/contract/states';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';

@@ -2,6 +2,9 @@
  * Reads of a Primary without a disk, under way when the last data or quorum are lost: the policies say whether they wait or fail
  * (engine.md 10.2, 10.10).
  */
+// Differences from the kernel module that are tested here:
+// - Quorum and all data are lost together, with `on-no-quorum suspend-io` and `on-no-data-accessible io-error` (both
+//   defaults). udrbd: I/O waits: `on-no-quorum` takes precedence. Kernel module: I/O fails.
 import { DiskState } from '../../../src/control/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { Errno } from '../../../src/engine/ports';

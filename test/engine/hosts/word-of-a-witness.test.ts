@@ -1,4 +1,18 @@
 /** bravo tells alpha that it holds the same as charlie: which of alpha's marks for charlie go? */
+// Differences from the kernel module that are tested here:
+// - Bitmap UUID announced for a connected third node that has the same current UUID and out-of-sync bits. udrbd: all
+//   ones: not in sync. Kernel module: 0: in sync.
+// - Two nodes connected while both were sync targets, and are UpToDate now. udrbd: the blocks are resynced. Kernel
+//   module: the earlier bits between them stay set.
+// - A third node reports two nodes as in sync (P_PEERS_IN_SYNC, P_PEER_ACK, or a bitmap UUID of 0). udrbd: bits that
+//   are also set for the third node stay, because it does not know those blocks. Kernel module: all bits between the
+//   two are cleared.
+// - P_PEERS_IN_SYNC names a node that has since received newer data than the sender, and is about to be our source.
+//   udrbd: the bits stay. Kernel module: the bits for that node are cleared, and its new blocks never arrive.
+// - A peer has no bitmap UUID for a third node that is connected here and has a newer current UUID. udrbd: the bits
+//   stay. Kernel module: the bits for the third node are cleared.
+// - P_PEERS_IN_SYNC reports a target as in sync with us, but the target took our block just before we received a newer
+//   one. udrbd: the bit stays. Kernel module: clears the bit.
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { peersInSync } from '../../../src/engine/data/marks/peers-in-sync';
 import { nodeBit } from '../../../src/engine/node-mask';

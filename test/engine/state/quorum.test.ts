@@ -1,3 +1,6 @@
+// Differences from the kernel module that are tested here:
+// - One of two disks is lost, with a tiebreaker and `quorum-minimum-redundancy 2`. udrbd: no quorum: a tiebreaker
+//   replaces a vote, not a copy. Kernel module: the tiebreaker keeps quorum, and writes complete with one copy.
 import { DiskState } from '../../../src/control/contract/states';
 import { QUORUM_ALL, QUORUM_MAJORITY, QUORUM_OFF } from '../../../src/engine/options';
 import { decideQuorum, type QuorumInput, type QuorumPeer } from '../../../src/engine/state/quorum';

@@ -1,3 +1,17 @@
+// Differences from the kernel module that are tested here:
+// - A newly attached disk is sync target of one peer and sync source for another (`Finish me` in the kernel log).
+//   udrbd: bitmaps are exchanged, then the second resync is paused. Kernel module: the second peer waits for a bitmap
+//   forever.
+// - A Primary connects to a node with older data, and the Primary's disk fails before the commit. udrbd: that node is
+//   Consistent; the Primary waits for its own data. Kernel module: that node counts as UpToDate, and the Primary
+//   continues on its data.
+// - An Outdated node is connected to a diskless Primary with a newer UUID. udrbd: stays Outdated. Kernel module:
+//   becomes UpToDate through an UpToDate peer with its own UUID.
+// - A Primary loses quorum before its first write. udrbd: the flag is not set. Kernel module: PRIMARY_LOST_QUORUM is
+//   set, so it becomes the source for nodes with newer data.
+// - One of several peers refuses an attached disk (split brain, or it would overwrite a Primary), and none resyncs it.
+//   udrbd: the disk is detached again, code 150. Kernel module: the disk is attached; the refusing peer waits for a
+//   bitmap forever.
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 import { type Resource } from '../../../src/engine/objects';
 import { changeState } from '../../../src/engine/state/transaction';

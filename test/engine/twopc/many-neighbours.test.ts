@@ -1,4 +1,9 @@
 /** Changes that more hosts have to hear of than two. */
+// Differences from the kernel module that are tested here:
+// - A node receives a two-phase commit from several neighbours. udrbd: only the first reply waits. Kernel module: each
+//   reply waits for all downstream replies; in a cycle this deadlocks until `twopc-timeout`.
+// - Many nodes connect at once, and their state changes collide. udrbd: they take turns, the lowest node id first.
+//   Kernel module: each retries after 50 ms.
 import { ConnectionState, ReplicationState } from '../../../src/control/contract/states';
 import { Cluster } from '../../../src/simulation/cluster/cluster';
 import { randomSettings } from '../../../src/simulation/cluster/cluster-settings';

@@ -1,4 +1,48 @@
 /** What a host makes of the generations of two others. It is a; they are b and c. */
+// Differences from the kernel module that are tested here:
+// - A Primary loses its disk, then the last peer that had adopted its UUID. udrbd: keeps its UUID. Kernel module: takes
+//   the UUID that the other peers last reported.
+// - A sync target is lost when all the blocks it needed were in flight. udrbd: the next write creates a new current
+//   UUID. Kernel module: the Primary keeps its UUID, and the target may become UpToDate with it.
+// - UUID rotation (4.3) when an absent node's bitmap UUID differs only in the lowest bit. udrbd: the UUIDs count as
+//   equal, and a new one is created. Kernel module: the node counts as older, and the Primary writes without a new
+//   UUID.
+// - A diskless Primary loses a peer that another node was resyncing. udrbd: creates a new current UUID. Kernel module:
+//   keeps a UUID that this peer may have reached since.
+// - A resync under one current UUID, whose source has bits set for a third node. udrbd: the slot and its bits stay
+//   unchanged. Kernel module: the target's bitmap UUID for that node becomes the current UUID, and the next peer clears
+//   it.
+// - Two Secondaries have the same current UUID. The first has an older bitmap UUID for the second, which third nodes
+//   resynced and which has bits set (unless only the first has stayed up). udrbd: the out-of-sync bits decide. Kernel
+//   module: treated as a missed end of resync: the first is the source.
+// - A Primary with an Outdated disk is demoted beside UpToDate peers with the same current UUID, and nothing is out of
+//   sync. udrbd: becomes UpToDate. Kernel module: stays Outdated.
+// - An invalidated disk loses its source and takes older data from another node. udrbd: its bitmap UUIDs do not name
+//   that generation. Kernel module: its bitmap UUIDs name the generation that it left, so the next resync may go the
+//   wrong way.
+// - A Primary creates a new UUID while a node has several sync sources, or is asking for one. udrbd: the UUID is
+//   remembered for each source that follows the Primary. Kernel module: the UUID is remembered for the first source.
+// - The superblock write is torn during a UUID change, and only the history names the former UUID. udrbd: the former
+//   UUID is stored first. Kernel module: the former UUID is forgotten, which causes a split brain with nodes that have
+//   it.
+// - Full sync as source (5.9 step 12): the bitmap UUID becomes the target's current UUID. udrbd: the former bitmap UUID
+//   goes into the history. Kernel module: the former bitmap UUID is forgotten; a third node that still has it finds a
+//   split brain.
+// - An Inconsistent disk from the other side of a split brain is attached beside a Primary. udrbd: the disk is
+//   resynced. Kernel module: `Ignoring split-brain during attach`: the disk counts as UpToDate.
+// - An Inconsistent disk has adopted a Primary's new UUID, then receives all data of the former generation from another
+//   node. udrbd: the newer UUID stays out of the history. Kernel module: the newer UUID goes into its history, so the
+//   older data may be treated as newer.
+// - An Outdated node loses its only Primary. udrbd: only if both have the same current UUID. Kernel module: becomes
+//   UpToDate when its connected peer is.
+// - Resync from a node that follows a Primary we cannot see, while another node without a Primary waits to be our
+//   source. udrbd: not stable if the other node has another current UUID. Kernel module: the source counts as stable.
+// - A diskless Primary creates a new UUID: which UUID it assumes for a weak peer with a disk. udrbd: the UUID that the
+//   peer keeps. Kernel module: the new UUID.
+// - A diskless node sees two UpToDate peers, one with newer data than the other. udrbd: only the newer one counts,
+//   because they may not see each other. Kernel module: both count for quorum.
+// - A disk becomes Inconsistent between its announcement to a peer and the comparison. udrbd: the handshake is
+//   repeated. Kernel module: compared in its new state; the peer may wait for a bitmap that never comes.
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 import { prepareBitmap } from '../../../src/engine/handshake/bitmap-effects';
 import { syncHandshake } from '../../../src/engine/handshake/sync-handshake';

@@ -1,4 +1,10 @@
 /** When a source whose bitmap UUID does not fit resyncs by bitmap all the same. */
+// Differences from the kernel module that are tested here:
+// - A sync target meets a second source that has the first one's current UUID, and no bitmap UUID for where the resync
+//   began. udrbd: resync by bitmap: the target has set the bits of the first resync for every node. Kernel module: full
+//   sync.
+// - Two connected disks compare UUIDs again, and no bitmap UUID fits. udrbd: resync by bitmap: it has covered all
+//   differences since their handshake. Kernel module: full sync.
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 import { avoidFullSync } from '../../../src/engine/handshake/avoid-full-sync';
 import { makeView } from '../../../src/engine/handshake/handshake-view';
