@@ -1,4 +1,6 @@
 'use strict';
+const fs = require('node:fs');
+
 // ESM-only packages are mapped to one pre-bundled CommonJS file each (scripts/build.cjs makes them).
 const vendored = ['chevrotain', 'chalk', 'execa'];
 const common = {
@@ -8,27 +10,31 @@ const common = {
   moduleNameMapper: Object.fromEntries(
     vendored.map((name) => [`^${name}$`, `<rootDir>/dist/vendor/${name}.cjs`]),
   ),
+  // Each use of a global otherwise passes through the sandbox's interceptor, which takes longer than most uses.
+  sandboxInjectedGlobals:
+    'Array ArrayBuffer BigInt DataView Int32Array Map Math Number Object Set Uint8Array Uint32Array'.split(
+      ' ',
+    ),
   testMatch: ['<rootDir>/test/**/*.test.ts'],
   modulePathIgnorePatterns: ['<rootDir>/dist/package'],
 };
+const { UDRBD_SUITE: suite, UDRBD_RELEASE: release } = process.env;
+/** They take minutes, and have a script of their own: npm run test:NAME. */
+const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/', 'install/', 'clients/']
+  .concat('simulation/(two-nodes|judge)')
+  .map((name) => `test/${name}`);
+const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
+const RELEASE_ONLY = ['test/slow/online-grow-cuts', 'test/stock-kernels/linux-6\\.1\\.'];
+
+function leftOut() {
+  if (!suite) return SUITES;
+  if (suite === 'short') return [...SUITES, ...LONG_FILES];
+  return release === undefined ? RELEASE_ONLY : [];
+}
+
 module.exports = {
   ...common,
-  // Suites that take minutes have a script of their own: npm run test:NAME.
-  testPathIgnorePatterns: [
-    '/node_modules/',
-    ...(process.env.UDRBD_SUITE
-      ? []
-      : [
-          '<rootDir>/test/slow/',
-          '<rootDir>/test/kernel-peer/',
-          '<rootDir>/test/stock-kernels/',
-          '<rootDir>/test/soak/',
-          '<rootDir>/test/shutdown/',
-          '<rootDir>/test/install/',
-          '<rootDir>/test/clients/',
-          '<rootDir>/test/simulation/(two-nodes|judge)',
-        ]),
-  ],
+  testPathIgnorePatterns: ['/node_modules/', ...leftOut().map((name) => `<rootDir>/${name}`)],
   globalSetup: '<rootDir>/scripts/test-run.cjs',
   setupFilesAfterEnv: ['<rootDir>/test/fixed-seed.ts', '<rootDir>/test/own-folders.ts'],
   testTimeout: 240000,

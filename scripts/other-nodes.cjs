@@ -8,7 +8,9 @@ const os = require('node:os');
 const path = require('node:path');
 
 const root = path.dirname(__dirname);
-const majors = process.argv.length > 2 ? process.argv.slice(2) : ['22', '24', '26'];
+const isRelease = process.env.UDRBD_RELEASE !== undefined;
+const usual = isRelease ? ['22', '24', '26'] : ['26'];
+const majors = process.argv.length > 2 ? process.argv.slice(2) : usual;
 /** What depends on Node's processes, sockets and OpenSSL, and on koffi's prebuilt library. */
 const TESTS = [
   'test/e2e/(clean-end|daemon-start|demo|package|resident)',
@@ -36,7 +38,7 @@ function fetchNode(major, folder) {
 function runTests(program, tests) {
   const env = { ...process.env, PATH: `${path.dirname(program)}:${process.env.PATH}` };
   const jest = path.join(root, 'node_modules/jest/bin/jest.js');
-  const { status } = spawnSync(program, [jest, ...tests], {
+  const { status } = spawnSync(program, [jest, '--runInBand', ...tests], {
     cwd: root,
     env,
     stdio: 'inherit',
@@ -57,7 +59,7 @@ function tryMajor(major) {
     }
     const { stdout } = spawnSync(program, ['--version'], { encoding: 'latin1' });
     process.stdout.write(`Node ${stdout.trim()}\n`);
-    return runTests(program, major === majors.at(-1) ? [...TESTS, ...MORE_WITH_NEWEST] : TESTS);
+    return runTests(program, isRelease && major === majors.at(-1) ? [...TESTS, ...MORE_WITH_NEWEST] : TESTS);
   } finally {
     fs.rmSync(folder, { recursive: true, force: true });
   }

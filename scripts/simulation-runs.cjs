@@ -1,5 +1,5 @@
 'use strict';
-// The simulation's runs in CI (npm run test:simulation). Every row runs, also after one has failed.
+// The simulation's runs (npm run test:simulation). Every row runs, also after one has failed.
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 
@@ -33,12 +33,16 @@ const RUNS = [
 const program = path.join(__dirname, '../dist/simulate.cjs');
 const optionsOf = (run) => Object.entries(run).flatMap(([name, value]) => [`--${name}`, String(value)]);
 
+/** CI takes the first eighth of each row's seeds, but at least eight. */
+const inCi = (run) => ({ ...run, seeds: Math.min(run.seeds, Math.max(8, Math.ceil(run.seeds / 8))) });
+const runs = process.env.UDRBD_RELEASE === undefined ? RUNS.map(inCi) : RUNS;
+
 function passes(options) {
   console.log(`== simulate ${options.join(' ')}`);
   return spawnSync(process.execPath, [program, ...options], { stdio: 'inherit' }).status === 0;
 }
 
-const failed = RUNS.map(optionsOf).filter((options) => !passes(options));
+const failed = runs.map(optionsOf).filter((options) => !passes(options));
 for (const options of failed) console.error(`FAILED: npm run simulate -- ${options.join(' ')}`);
 console.log(`${RUNS.length - failed.length} of ${RUNS.length} rows passed`);
 process.exitCode = failed.length === 0 ? 0 : 1;

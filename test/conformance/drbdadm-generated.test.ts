@@ -5,9 +5,13 @@ import { drbdadm, isCutOff, withoutAnnouncement } from '../drbdadm/run-drbdadm';
 import { generateCommand, generateConfig, type GeneratedConfig, Random } from './drbdadm-generator';
 import { generateRareConfig } from './drbdadm-rare-generator';
 import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
+import { isRelease } from '../depth';
 import { withPrograms } from '../programs';
 
-const configurations = Number(process.env.UDRBD_CONFIGURATIONS ?? 40);
+const inOwnSuite = isRelease ? 700 : 200;
+const configurations = Number(
+  process.env.UDRBD_CONFIGURATIONS ?? (process.env.UDRBD_SUITE === 'generated' ? inOwnSuite : 40),
+);
 const commandsEach = 8;
 const seed = Number(process.env.UDRBD_SEED ?? 1);
 

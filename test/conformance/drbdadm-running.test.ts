@@ -4,6 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { withoutAnnouncement } from '../drbdadm/run-drbdadm';
 import { realDrbdadm } from './drbdadm-real';
+import { isRelease } from '../depth';
 import { withPrograms } from '../programs';
 
 const own = path.join(__dirname, '../../bin/drbdadm');
@@ -105,7 +106,7 @@ const failures: ReadonlyArray<readonly [string, string]> = [
 ];
 
 // All codes that mean something to drbdadm in the slow suite, two of them otherwise.
-const codes = process.env.UDRBD_SUITE ? ['1', '5', '11', '17', '20', 'KILL'] : ['11', 'KILL'];
+const codes = isRelease ? ['1', '5', '11', '17', '20', 'KILL'] : ['11', 'KILL'];
 
 withRealTool(
   'failing back ends: the same calls, messages and exit code as the real tool',

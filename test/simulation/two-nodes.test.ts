@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { isRelease } from '../depth';
 import { runBundled } from './run-bundled';
 
 const simulateAsItIs = (...args: string[]): string =>
@@ -9,10 +10,12 @@ const failuresIn = (printed: string): string[] =>
   printed.split('\n').filter((line) => line.includes('FAILED'));
 const lastLine = (printed: string): string | undefined => printed.trimEnd().split('\n').at(-1);
 
-test('two nodes survive 200 random histories', () => {
-  const printed = simulate('--from', '1', '--seeds', '200', '--mix', 'basic');
+const SEEDS = isRelease ? 200 : 20;
+
+test(`two nodes survive ${SEEDS} random histories`, () => {
+  const printed = simulate('--from', '1', '--seeds', `${SEEDS}`, '--mix', 'basic');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe('200 passed, 0 failed');
+  expect(lastLine(printed)).toBe(`${SEEDS} passed, 0 failed`);
 });
 
 test('the same seed is the same history to the bit', () => {

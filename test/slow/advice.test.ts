@@ -1,7 +1,8 @@
-/** The advice of `why --cluster`, typed as printed, in several hundred different bad states. UDRBD_RUNS sets the number of seeds. */
+/** The advice of `why --cluster`, typed as printed, in hundreds of different bad states. UDRBD_RUNS sets the number of seeds. */
 import { followAdvice } from '../advice/follow-advice';
+import { isRelease } from '../depth';
 
-const SEEDS = Number(process.env.UDRBD_RUNS ?? 500);
+const SEEDS = Number(process.env.UDRBD_RUNS ?? (isRelease ? 500 : 100));
 
 test('clusters of two to four hosts end healthy, with every flushed write that the advice did not give up', () => {
   const outcomes = Array.from({ length: SEEDS }, (_, index) => followAdvice(index + 25));

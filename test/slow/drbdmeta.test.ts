@@ -1,6 +1,5 @@
-/*
- * 400 images of the conformance test (npm test compares fewer): UDRBD_SUITE=1 npx jest test/slow/drbdmeta
- */
+/** More images for the conformance test: 400 for a release. */
+import { isRelease, sample } from '../depth';
 import { compareGenerated, referenceMissing, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
 import { reportMissing } from '../programs';
@@ -9,10 +8,10 @@ const missing = referenceMissing();
 if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
-const BATCH = 100;
+const BATCH = isRelease ? 100 : 20;
 const batches = Array.from({ length: 4 }, (_, i) => 10_000 + i * BATCH);
 
-compare.each(batches)(
+compare.each(sample(batches, 4))(
   'images from seed %i on: the same bytes, output and status as the reference after every command',
   async (first) => {
     const scratch = new ScratchHost();

@@ -1,10 +1,11 @@
 /** The verdicts that follow from DRBD's rules for votes. */
+import { sample } from '../depth';
 import { FENCING, QUORUM, reportFor, resourceText } from '../rehearse/configurations';
 
 const twoCopies = 'options { quorum majority; quorum-minimum-redundancy 2; }';
 
 // Columns: disks, diskless nodes, options; nodes that may be lost, split brain, lost writes, exit status.
-test.each([
+const LAYOUTS: readonly (readonly [number, number, string, number, boolean, boolean, number])[] = [
   [1, 0, '', 0, false, false, 1],
   [2, 0, '', 1, true, true, 1],
   [2, 0, QUORUM, 0, false, false, 1],
@@ -21,7 +22,8 @@ test.each([
   [2, 0, FENCING, 1, false, false, 0],
   [2, 0, FENCING.replace('resource-and-stonith', 'resource-only'), 1, false, false, 0],
   [2, 0, 'net { fencing resource-and-stonith; }', 0, false, false, 1],
-])(
+];
+test.each(sample(LAYOUTS, 3))(
   '%i disks and %i diskless with "%s"',
   async (disks, diskless, sections, tolerates, splitBrain, lostWrites, exitCode) => {
     expect(await reportFor(resourceText(disks, diskless, sections), '--failures', '1')).toMatchObject({

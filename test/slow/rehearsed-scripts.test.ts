@@ -5,6 +5,7 @@ import { labScript } from '../../src/rehearse/report/lab-script';
 import { reportOf } from '../../src/rehearse/report/report';
 import { Configuration } from '../../src/rehearse/subject';
 import { parseHistory } from '../../src/simulation/history/parse-history';
+import { sample } from '../depth';
 import { areInstalled } from '../programs';
 import { fileWith, rehearse, resourceText, udrbd } from '../rehearse/configurations';
 
@@ -85,7 +86,7 @@ const chosen: readonly (readonly [Name, string])[] = [
 ];
 
 (areInstalled('qemu-io') ? describe : describe.skip)('ends as rehearsed', () => {
-  test.each(printed)('%s, case %i', async (name, number) => {
+  test.each(sample(printed, 5))('%s, case %i', async (name, number) => {
     const { stdout, exitCode } = await rehearse(
       configurations[name],
       '--failures',
@@ -96,7 +97,9 @@ const chosen: readonly (readonly [Name, string])[] = [
     expect(exitCode).toBe(0);
     await mustEndAsRehearsed(name, stdout);
   });
-  test.each(chosen)('%s: %s', (name, history) => mustEndAsRehearsed(name, scriptFor(name, history)));
+  test.each(sample(chosen, 4))('%s: %s', (name, history) =>
+    mustEndAsRehearsed(name, scriptFor(name, history)),
+  );
 
   test('and not if the daemons do something else', async () => {
     const script = scriptFor('pair', 'kill b; up b').replace(/^lab kill .*/m, 'patience=1');
