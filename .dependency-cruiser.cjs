@@ -56,30 +56,36 @@ const pureRules = pure.map((folder) => ({
   from: { path: `^src/${folder}/`, pathNot: '^src/language/read-files\\.ts$' },
   to: { path: nodeModules, reachable: true },
 }));
-// Inside the engine. What a lower folder needs of a higher one it asks for through actions.ts.
-const engineMay = {
-  state: ['uuid', 'size'],
-  uuid: ['state'],
-  notify: ['state', 'size'],
-  size: ['state', 'uuid'],
-  twopc: ['state', 'uuid', 'size', 'roles'],
-  roles: ['state', 'uuid', 'twopc'],
-  data: ['state', 'uuid', 'size', 'twopc', 'roles'],
-  handshake: ['state', 'uuid', 'twopc', 'roles', 'connection'],
-  connection: ['state', 'uuid', 'size', 'twopc', 'handshake'],
-  restart: ['state', 'uuid', 'notify', 'roles', 'data', 'admin'],
-  drbd84: ['state', 'uuid', 'size', 'twopc', 'handshake', 'connection'],
-};
-const engineLayers = Object.entries(engineMay).map(([folder, allowed]) => ({
-  name: `engine-${folder}`,
-  comment: `src/engine/${folder} may import from: ${allowed.join(', ')}`,
+// The layers of the engine, lowest first: each imports only those before it, types included. Calls upwards are in model/actions.ts.
+const engineOrder = [
+  'bitmap',
+  'disk',
+  'model',
+  'facts',
+  'state',
+  'send',
+  'out-of-sync',
+  'size',
+  'twopc',
+  'uuid',
+  'handshake',
+  'roles',
+  'data',
+  'connection',
+  'reactions',
+  'drbd84',
+  'notify',
+  'host',
+  'admin',
+  'restart',
+  'create-host',
+];
+const engineLayers = engineOrder.slice(0, -1).map((layer, index) => ({
+  name: `engine-${layer}`,
+  comment: `src/engine/${layer} may import only the layers below it`,
   severity: 'error',
-  from: { path: `^src/engine/${folder}/` },
-  to: {
-    path: '^src/engine/[^/]+/',
-    pathNot: [folder, ...allowed].map((name) => `^src/engine/${name}/`),
-    dependencyTypesNot: ['type-only'],
-  },
+  from: { path: `^src/engine/${layer}[/.]` },
+  to: { path: `^src/engine/(${engineOrder.slice(index + 1).join('|')})[/.]` },
 }));
 module.exports = {
   forbidden: [
@@ -88,6 +94,13 @@ module.exports = {
       severity: 'error',
       from: {},
       to: { circular: true, viaOnly: { dependencyTypesNot: ['type-only'] } },
+    },
+    {
+      name: 'engine-no-circular-types',
+      comment: 'only the objects of src/engine/model refer to each other',
+      severity: 'error',
+      from: { path: '^src/engine/', pathNot: '^src/engine/model/' },
+      to: { circular: true },
     },
     {
       name: 'not-to-test',

@@ -4,9 +4,9 @@ import tseslint from 'typescript-eslint';
 /** Decisions of the engine that only the named files may make. */
 const engineOwners = [
   {
-    files: ['src/engine/data/marks/*.ts'],
+    files: ['src/engine/bitmap/*.ts', 'src/engine/out-of-sync/clear-bits.ts'],
     selector: 'CallExpression[callee.property.name=/^clear(Range|RangeWhereClear|Bits|All)$/]',
-    message: 'Out-of-sync bits are cleared in data/marks/clear-marks.ts.',
+    message: 'Out-of-sync bits are cleared in out-of-sync/clear-bits.ts.',
   },
   {
     files: ['src/engine/state/raise-disk.ts'],
@@ -20,7 +20,7 @@ const engineOwners = [
     message: "What is known of a node's data is written in uuid/note-node-data.ts.",
   },
   {
-    files: ['src/engine/uuid/peer-uuids.ts', 'src/engine/connection/announce.ts'],
+    files: ['src/engine/model/peer-uuids.ts', 'src/engine/send/announce.ts'],
     selector: "ImportSpecifier[imported.name='UUID_NOT_IN_SYNC']",
     message: 'A bitmap UUID of a peer is decoded by readBitmapUuid.',
   },

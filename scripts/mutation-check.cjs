@@ -22,7 +22,7 @@ const history = (name) =>
 const mutations = [
   {
     name: 'skip-one-al-write',
-    file: 'data/disk/activity-log.ts',
+    file: 'disk/activity-log.ts',
     find: 'if (updates.length === 0 || this.updatesDisabled) this.finish(granted, updates, 0);',
     replace: 'if (updates.length <= 1 || this.updatesDisabled) this.finish(granted, updates, 0);',
   },
@@ -34,7 +34,7 @@ const mutations = [
   },
   {
     name: 'forget-a-bit-of-a-lost-peer',
-    file: 'data/marks/resynced-blocks.ts',
+    file: 'out-of-sync/resynced-blocks.ts',
     find: 'bitmap.setRange(slot, sector, sectors);',
     replace: 'bitmap.setRange(slot, sector, Math.max(1, sectors - 8));',
   },
@@ -52,13 +52,13 @@ const mutations = [
   },
   {
     name: 'no-new-generation-for-a-lost-peer',
-    file: 'uuid/node-data.ts',
+    file: 'facts/node-data.ts',
     find: "return isOlder(bitmapUuid, superblock.currentUuid) ? 'older' : 'maybe-current';",
     replace: "return 'older';",
   },
   {
     name: 'mark-cleared-before-the-bitmap',
-    file: 'data/disk/superblock-writer.ts',
+    file: 'disk/superblock-writer.ts',
     find: 'const isBitmapFirst = clearsMark || this.waitsForBitmap;',
     replace: 'const isBitmapFirst = this.waitsForBitmap;',
   },
@@ -71,26 +71,26 @@ const mutations = [
   },
   {
     name: 'bitmap-of-a-crash-ignored',
-    file: 'data/disk/backing-device.ts',
+    file: 'disk/backing-device.ts',
     find: 'if (error === 0) this.useBitmap(bitmap);',
     replace: 'if (error === 0) this.useBitmap(bitmap); bitmap.clearAll(0);',
   },
   {
     name: 'announce-what-is-not-known',
-    file: 'data/marks/peers-in-sync.ts',
+    file: 'out-of-sync/peers-in-sync.ts',
     find: 'const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.tookOtherData || isAhead(peerDevice);',
     replace: 'const isElsewhere = (_: PeerDevice): boolean => false;',
     history: history('out-of-sync/target-follows-all-ones'),
   },
   {
     name: 'detach-without-waiting',
-    file: 'data/disk/backing-device.ts',
+    file: 'disk/backing-device.ts',
     find: 'if (waiter === undefined || !this.isQuiet) return;',
     replace: 'if (waiter === undefined) return;',
   },
   {
     name: 'quorum-off-by-one',
-    file: 'state/quorum.ts',
+    file: 'facts/quorum.ts',
     find: 'return Math.floor(voters / 2) + 1;',
     replace: 'return Math.floor(voters / 2);',
     mix: 'quorum',

@@ -1,5 +1,5 @@
 /** What an agreed protocol version allows. Accepted are 86 to 101 (DRBD 8) and 118 to 124 (DRBD 9). */
-import { PROTOCOL_84_MAX, PROTOCOL_9_MIN } from '../wire/features';
+import { FEATURE, PROTOCOL_84_MAX, PROTOCOL_9_MIN } from '../wire/features';
 
 const SINCE = {
   /** Online verify, and its algorithm among the sync parameters. */
@@ -59,3 +59,16 @@ export function capabilitiesOf(agreed: number): Capabilities {
     ...Object.entries(UNTIL).map(([name, until]) => [name, protocol <= until]),
   ]) as Capabilities);
 }
+
+/** What this engine speaks: every flag named here works. */
+export const OFFER = {
+  protocolMin: 86,
+  protocolMax: 124,
+  features:
+    FEATURE.TRIM |
+    FEATURE.THIN_RESYNC |
+    FEATURE.WSAME |
+    FEATURE.WZEROES |
+    FEATURE.RESYNC_DAGTAG |
+    FEATURE.TWOPC_V2,
+} as const;

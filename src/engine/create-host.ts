@@ -1,18 +1,55 @@
-/** Puts the parts of an engine together. */
-import { EnginePeerActions } from './connection/engine-peer-actions';
+/** Puts the layers of an engine together. */
+import { ConnectionState } from '../control/contract/states';
+import { handshakeCommitted } from './connection/connect-transaction';
 import { handlerTable } from './connection/handlers';
+import { Receiver } from './connection/receiver';
 import { dataConnectionHandlers, dataVolumeHandlers } from './data/packet-handlers';
-import { dataActions } from './data/data-actions';
-import { Host, type HostSettings } from './host';
-import { type EnginePorts } from './ports';
+import { beginUnconfirmedGeneration } from './data/writes/confirm-generation';
+import { restartAllWrites } from './data/writes/retained-writes';
+import { generationStored, goOnSoon, newCurrentUuidSettled } from './data/writes/write-actions';
 import { drbd84Actions } from './drbd84/drbd84-actions';
 import { handlerTable84 } from './drbd84/handlers';
+import { Host } from './host';
+import { type HostSettings, type Resource } from './model/objects';
+import { type EnginePorts } from './ports';
+import { afterCommit } from './reactions/after-commit';
+import { finishChange } from './reactions/finish-actions';
+import { changeState } from './state/transaction';
 
 /** A DRBD host without resources. Requests enter by `handleRequest` (admin/handle-request.ts). */
 export function createHost(ports: EnginePorts, settings: HostSettings): Host {
-  const peerActions = new EnginePeerActions(drbd84Actions);
-  const host = new Host(ports, { onViolation: 'throw', ...settings }, peerActions, dataActions);
+  const host = new Host(
+    ports,
+    { onViolation: 'throw', ...settings },
+    {
+      drbd84: drbd84Actions,
+      finishChange,
+      afterCommit,
+      isolate,
+      startReceiver: (connection) => receiver.start(connection),
+      endAttempt: (connection) => receiver.endAttempt(connection),
+      failConnection: (connection, reason) => receiver.fail(connection, reason),
+      giveUpConnection: (connection) => receiver.giveUp(connection),
+      resumeReading: (connection) => {
+        if (connection.link.resumeData()) receiver.readData(connection);
+      },
+      handshakeCommitted,
+      requestsMayGoOn: goOnSoon,
+      newCurrentUuidSettled,
+      generationBegan: beginUnconfirmedGeneration,
+      generationStored,
+      restartAllWrites,
+    },
+  );
   const drbd9 = handlerTable({ connection: dataConnectionHandlers, volume: dataVolumeHandlers });
-  peerActions.bind(host, { drbd9, drbd84: handlerTable84(drbd9) });
+  const receiver: Receiver = new Receiver(host, { drbd9, drbd84: handlerTable84(drbd9) });
   return host;
+}
+
+function isolate(resource: Resource): void {
+  changeState(resource, { tag: 'invariant', hard: true }, () => {
+    resource.next.suspUser = true;
+    for (const { next } of resource.connections)
+      if (next.cstate !== ConnectionState.StandAlone) next.cstate = ConnectionState.Disconnecting;
+  });
 }

@@ -16,3 +16,9 @@ export function nodesIn(mask: NodeMask): number[] {
   for (let node = 0; node < MAX_NODES; node++) if (hasNode(mask, node)) nodes.push(node);
   return nodes;
 }
+
+/** `byNode` is indexed by node id. */
+export const nodesWhere = <T>(byNode: readonly T[], holds: (item: T) => boolean): NodeMask =>
+  byNode.reduce((nodes, item, node) => (holds(item) ? nodes | nodeBit(node) : nodes), NO_NODES);
+
+export const bitOf = (nodeId: number): number => 1 << nodeId;

@@ -302,3 +302,9 @@ export interface EnginePorts {
   readonly helpers: Helpers;
   readonly log: Log;
 }
+
+export interface Path {
+  readonly local: Endpoint;
+  readonly remote: Endpoint;
+  established: boolean;
+}

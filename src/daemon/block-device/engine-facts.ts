@@ -1,7 +1,7 @@
 /** What block devices read from the engine's state. */
 import { DiskState, Role } from '../../control/contract/states';
 import { type Host } from '../../engine/host';
-import { type Device, type Resource } from '../../engine/objects';
+import { type Device, type Resource } from '../../engine/model/objects';
 import { type DeviceFacts } from './served-device';
 
 const hasData = ({ now, peerDevices }: Device): boolean =>

@@ -25,7 +25,7 @@ import {
   uniqueOf,
   writeReply,
 } from './fuse-codec';
-import { giveBack, pooledMemory } from '../../engine/data/disk/buffer-pool';
+import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { detachMount } from '../../system/mounts';
 
 const ENOSYS = 38;

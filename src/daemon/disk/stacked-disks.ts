@@ -18,7 +18,7 @@ import {
   type ErrnoCode,
   type SeekWaiter,
 } from '../../engine/ports';
-import { giveBack, pooledCopy, pooledMemory } from '../../engine/data/disk/buffer-pool';
+import { giveBack, pooledCopy, pooledMemory } from '../../engine/disk/buffer-pool';
 import { majorOf } from '../block-device/device-node';
 import { type InputQueue } from '../network/input-queue';
 

@@ -4,7 +4,7 @@
  */
 import { type ControlRequest } from '../../control/contract/requests';
 import { type Host } from '../../engine/host';
-import { type Device } from '../../engine/objects';
+import { type Device } from '../../engine/model/objects';
 
 /** Milliseconds: a peer that does not answer is given up before. */
 const PATIENCE = 15_000;

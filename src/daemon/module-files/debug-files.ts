@@ -7,7 +7,7 @@ import path from 'node:path';
 import { type Host } from '../../engine/host';
 import { type Log } from '../../engine/ports';
 import { errorMessage } from '../../control/program/system-error';
-import { type Connection, type Resource } from '../../engine/objects';
+import { type Connection, type Resource } from '../../engine/model/objects';
 
 /** Milliseconds. */
 const PERIOD = 50;

@@ -5,9 +5,9 @@ import { plainHost } from '../../control/contract/host-address';
 import { type ChangePath, type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { refuse } from '../../engine/admin/answer';
 import { type Host } from '../../engine/host';
-import { type Connection, type Resource } from '../../engine/objects';
+import { type Connection, type Resource } from '../../engine/model/objects';
 import { type Endpoint } from '../../engine/ports';
-import { logLine } from '../../engine/state/object-log';
+import { logLine } from '../../engine/model/object-log';
 import { type NamedNamespace, namedNamespaces, namespaceOfClient, stillExists } from './named-namespace';
 
 /** Milliseconds between two looks whether the namespaces that are used still exist. */

@@ -4,7 +4,7 @@
  * bounded; a client that does not read its answers is not read from.
  */
 import { type IoWaiter, type Opener } from '../../engine/application-io';
-import { giveBack, pooledMemory } from '../../engine/data/disk/buffer-pool';
+import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { type Slab, type SlabPool } from '../network/receive-memory';
 import { type ByteReader } from './byte-reader';
 import { type Agreement } from './negotiation';

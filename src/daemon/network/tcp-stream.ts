@@ -1,6 +1,6 @@
 /** One TCP connection. What is written in a round of inputs is collected and leaves in one call. */
 import net from 'node:net';
-import { giveBack as giveBackCopy, pooledCopy } from '../../engine/data/disk/buffer-pool';
+import { giveBack as giveBackCopy, pooledCopy } from '../../engine/disk/buffer-pool';
 import { type ByteStream, type Endpoint, type SocketOptions, type StreamReceiver } from '../../engine/ports';
 import { type InputQueue, type RoundEnd } from './input-queue';
 import { errnoOf } from '../os-error';

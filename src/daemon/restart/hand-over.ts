@@ -1,7 +1,7 @@
 /** The old worker's steps of a reload: stop taking requests, leave the peers so that none can take over, take all down. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { type Resource } from '../../engine/objects';
+import { type Resource } from '../../engine/model/objects';
 import {
   drain,
   hasPrimaryPeer,
@@ -123,7 +123,7 @@ export class HandOver {
       const refusal = above ?? (await this.forEach([resource], leavePeers));
       if (refusal !== undefined || record === undefined) return refusal;
       return this.forEach([resource], (_, done) =>
-        takeDown(resource, record, (last, refused) => {
+        takeDown(parts.host, resource, record, (last, refused) => {
           records[index] = { ...record, ...last };
           done(refused);
         }),

@@ -1,7 +1,7 @@
 /** Keeps the supervisor's record of each resource up to date, and reads those that a worker which died has left. */
 import fs from 'node:fs';
-import { type FormerBitmap } from '../../engine/data/marks/shared-bitmap';
-import { type Resource } from '../../engine/objects';
+import { type FormerBitmap } from '../../engine/bitmap/shared-bitmap';
+import { type Resource } from '../../engine/model/objects';
 import {
   recordOf,
   type ResourceRecord,

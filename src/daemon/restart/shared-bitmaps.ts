@@ -1,7 +1,7 @@
 /** The memory of the bitmaps (engine/data/marks/shared-bitmap.ts): files without a name, which the supervisor holds too. */
 import fs from 'node:fs';
 import { errorMessage } from '../../control/program/system-error';
-import { FormerBitmap } from '../../engine/data/marks/shared-bitmap';
+import { FormerBitmap } from '../../engine/bitmap/shared-bitmap';
 import { type Log, type SharedMemory } from '../../engine/ports';
 import { memoryFile } from '../../system/descriptors';
 import { mapFile, unmap, viewAt } from '../../system/shared-memory';

@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../control/contract/codes';
 import { type ControlReply } from '../../control/contract/requests';
 import { type Host } from '../host';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 
 export type Answer = (reply: ControlReply) => void;
 

@@ -11,28 +11,33 @@ import { mayLackWrites } from '../../metadata/generation-mark';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskOptions } from '../apply-options';
-import { type AttachOrder } from '../data/disk/attach-disk';
-import { type BackingDevice } from '../data/disk/backing-device';
-import { WhenDone } from '../data/disk/meta-data-target';
-import { type AttachFailure } from '../data/disk/open-backing';
+import { type AttachOrder, openBackingFor, trySuspendActivityLog } from '../data/disk/attach-disk';
+import { drainWrites } from '../data/writes/drain-writes';
+import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
+import { announceDagtag } from '../data/writes/receive-writes';
+import { type BackingDevice } from '../disk/backing-device';
+import { WhenDone } from '../disk/disk-batch';
+import { type AttachFailure } from '../disk/open-backing';
+import { holdsOlderData } from '../facts/data-trust';
+import { determineSize, sizeOfPeers, sizeText } from '../facts/device-size';
+import { holdsAllCompleted } from '../facts/node-data';
+import { changeWord } from '../model/change-words';
+import { sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { outOfSyncBits, setAllSlots, setSlot } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type Device, type Resource } from '../model/objects';
+import { committedDevice } from '../model/state-change';
+import { whenStateChanges } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
-import { type Device, type Resource } from '../objects';
 import { QUORUM_OFF } from '../options';
-import { holdsOlderData } from '../state/data-trust';
-import { logLine } from '../state/object-log';
-import { committedDevice } from '../state/state-change';
+import { oweNewCurrentUuid } from '../state/arm-new-uuid';
 import { afterDeferred, changeState } from '../state/transaction';
-import { whenStateChanges } from '../state/waiters';
-import { changeWord } from '../twopc/change-words';
 import { changeClusterWide } from '../twopc/coordinator';
-import { oweNewCurrentUuid, pushHistory, setCurrentUuid } from '../uuid/generation';
-import { sameUuid, withoutPrimaryBit } from '../uuid/lineage';
-import { holdsAllCompleted } from '../uuid/node-data';
+import { pushHistory, setCurrentUuid } from '../uuid/generation';
 import { noteAttached } from '../uuid/note-node-data';
 import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
 import { type Answer, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
-import { determineSize, sizeOfPeers, sizeText } from '../size/device-size';
 import { tellUnusedDisk } from './unused-disk';
 
 export function attach(device: Device, request: AttachOrder, tell: Answer): void {
@@ -52,11 +57,11 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
     device.diskOptions = undefined;
     answer(refuse(failure.code, ...(failure.info === undefined ? [] : [failure.info])));
   };
-  device.resource.host.dataActions.openBacking(device, request, {
+  openBackingFor(device, request, {
     onAttachFailed: fail,
     onBackingOpened: (backing) => {
       // What is under way without this disk is to be known to the peers when they compare.
-      const goOn = device.resource.host.dataActions.drainWrites(device, () =>
+      const goOn = drainWrites(device, () =>
         takeOver(device, backing, (reply) => {
           goOn();
           answer(reply);
@@ -114,7 +119,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   const refusal = adoptMetadata(device, backing);
   if (refusal !== undefined) return abandon(device, backing, refusal.code, refusal.info, answer);
   logLine(device, 'info', `Maximum number of peer devices = ${backing.superblock.bmMaxPeers}`);
-  resource.host.dataActions.writeOrderingChanged(resource);
+  recomputeWriteOrdering(resource);
   const size = determineSize(device, false, sizeOfPeers(device));
   const stored = backing.superblock.effectiveSize;
   if (stored > 0 && size < stored && backing.superblock.flags & DeviceFlag.CONSISTENT) {
@@ -130,10 +135,9 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
     logLine(device, 'error', `Can only attach to data with current UUID=${uuid}`);
     return abandon(device, backing, ErrorCode.DataNotCurrent, undefined, answer);
   }
-  const { dataActions } = resource.host;
   // Meta-data that were made for a device of this size, with a generation of it, have no bits for what is the same.
   const known = stored > 0 ? stored : device.size;
-  dataActions.loadBitmap(device, known > 0 ? Math.min(known, size) : size, (error) => {
+  const loaded = new WhenDone((error) => {
     if (error !== 0 || device.goingDiskless)
       return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
     growBitmap(device, backing, known, size);
@@ -145,6 +149,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
       negotiate(device, tellUnusedDisk(device, backing, answer));
     });
   });
+  backing.loadBitmap(known > 0 ? Math.min(known, size) : size, loaded);
 }
 
 /**
@@ -169,7 +174,6 @@ function takeBackWhole(device: Device, { superblock }: BackingDevice): void {
 
 /** Blocks that are new since the size was last agreed count as different, unless they are known to be zeros (9.1). */
 function growBitmap(device: Device, backing: BackingDevice, known: number, size: number): void {
-  const { dataActions } = device.resource.host;
   if (size <= known) return;
   const { superblock } = backing;
   const thin =
@@ -181,8 +185,8 @@ function growBitmap(device: Device, backing: BackingDevice, known: number, size:
     superblock.currentUuid !== UUID_JUST_CREATED &&
     ((superblock.flags & DeviceFlag.WAS_UP_TO_DATE) !== 0 || thin);
   if (zeroed) logLine(device, 'info', 'was UpToDate, new region assumed zeroed');
-  if (known > 0) dataActions.resizeBitmap(device, size, !zeroed);
-  else if (!zeroed) dataActions.setAllSlots(device);
+  if (known > 0) device.backing?.resizeBitmap(size, !zeroed);
+  else if (!zeroed) setAllSlots(device);
   if (known === 0) return;
   for (const peerDevice of device.peerDevices) peerDevice.resyncAfterNegotiation = !zeroed;
 }
@@ -210,7 +214,7 @@ function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
   // What we ask for depends on it, and no other write may come and tell.
   for (const connection of resource.connections)
     if (connection.peerDevices.some(({ now }) => now.repl >= ReplicationState.Established))
-      resource.host.dataActions.announceDagtag(connection);
+      announceDagtag(connection);
 }
 
 /** Flags, member set, dagtag and bitmap slots from the superblock. */
@@ -309,7 +313,7 @@ function doubtUnsyncedBlocks(device: Device, { superblock }: BackingDevice): voi
       peer.now.pdsk === DiskState.UpToDate &&
       peer.uuids !== undefined &&
       sameUuid(peer.uuids.currentUuid, superblock.currentUuid) &&
-      device.resource.host.dataActions.outOfSyncBits(peer) > 0,
+      outOfSyncBits(peer) > 0,
   );
   // Who crashed as Primary may be the only one that has them.
   device.blocksInDoubt = isHeld && !device.crashedPrimary;
@@ -321,26 +325,25 @@ function doubtUnsyncedBlocks(device: Device, { superblock }: BackingDevice): voi
  */
 function afterRecovery(device: Device, backing: BackingDevice, next: (failed: boolean) => void): void {
   const { superblock } = backing;
-  const { dataActions } = device.resource.host;
   if (
     device.crashedPrimary &&
     (superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
     (superblock.flags & DeviceFlag.AL_DISABLED) !== 0
   ) {
     logLine(device, 'info', 'AL disabled at crash: all blocks out of sync (aka FullSync)');
-    dataActions.setAllSlots(device);
+    setAllSlots(device);
   }
   // Moving the meta-data was interrupted (move-meta-data.ts): no bit of the bitmap means anything.
-  if (superblock.peers.every(demandsFullSync)) dataActions.setAllSlots(device);
+  if (superblock.peers.every(demandsFullSync)) setAllSlots(device);
   const demanded = device.peerDevices.filter(({ peerNodeId }) => {
     const slot = superblock.peers[peerNodeId];
     return slot !== undefined && demandsFullSync(slot);
   });
   for (const peerDevice of demanded) {
     logLine(peerDevice, 'info', 'Assuming that all blocks are out of sync (aka FullSync)');
-    if (peerDevice.bitmapSlot >= 0) dataActions.setSlot(device, peerDevice.bitmapSlot);
+    if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
   }
-  dataActions.trySuspendActivityLog(device);
+  trySuspendActivityLog(device);
   if (demanded.length === 0) return next(false);
   backing.bitmapWriter.writeDirty(
     new WhenDone((error) => {

@@ -3,7 +3,8 @@
  * nothing to a disk that was attached among peers.
  */
 import { ErrorCode } from '../../control/contract/codes';
-import { type Device } from '../objects';
+import { setAllSlots, writeBitmap } from '../model/meta-data';
+import { type Device } from '../model/objects';
 import { type Answer, OK, refuse } from './answer';
 
 export const goesWithoutBitmap = ({ diskOptions, resource }: Device): boolean =>
@@ -11,7 +12,6 @@ export const goesWithoutBitmap = ({ diskOptions, resource }: Device): boolean =>
 
 /** Everything is marked: a kernel that had this disk with the same option has kept no record of its writes. */
 export function beginBitmap(device: Device, answer: Answer): void {
-  const { dataActions } = device.resource.host;
-  dataActions.setAllSlots(device);
-  dataActions.writeBitmap(device, (error) => answer(error === 0 ? OK : refuse(ErrorCode.MetaIo)));
+  setAllSlots(device);
+  writeBitmap(device, (error) => answer(error === 0 ? OK : refuse(ErrorCode.MetaIo)));
 }

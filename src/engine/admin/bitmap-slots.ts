@@ -1,10 +1,11 @@
 /** Slots of the bitmap for the configured peers (engine.md 9.1, 9.7). */
 import { ErrorCode } from '../../control/contract/codes';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { type AttachFailure } from '../data/disk/open-backing';
-import { type Device, type PeerDevice, wantsBitmap } from '../objects';
-import { countFromDayZero, unusedBitmapIndex } from '../uuid/day-zero';
-import { noteRefusal } from '../refusals';
+import { type AttachFailure } from '../disk/open-backing';
+import { unusedBitmapIndex } from '../model/meta-data';
+import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { noteRefusal } from '../model/refusals';
+import { countFromDayZero } from '../uuid/day-zero';
 
 /** Every configured peer that wants a bitmap gets a slot, kept or new; or only `one` of them. */
 export function allocateBitmapSlots(device: Device, one?: PeerDevice): AttachFailure | undefined {

@@ -2,7 +2,7 @@
 import { type Connect } from '../../control/contract/requests';
 import { ConnectionState } from '../../control/contract/states';
 import { type Host } from '../host';
-import { whenStateChanges } from '../state/waiters';
+import { whenStateChanges } from '../model/waiters';
 import { type Answer, findConnection, OK } from './answer';
 import { forgetWish, rememberWish } from './connect-wishes';
 import { connect } from './peer-requests';

@@ -1,6 +1,6 @@
 /** Connections that are to be made as soon as they are StandAlone. */
-import { type Connection } from '../objects';
-import { type WaiterHandle } from '../state/waiters';
+import { type Connection } from '../model/objects';
+import { type WaiterHandle } from '../model/waiters';
 
 const wishes = new WeakMap<Connection, WaiterHandle>();
 

@@ -1,13 +1,15 @@
 /** Graceful and forced detach (engine.md 9.2). */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
-import { type Device } from '../objects';
+import { drainWrites } from '../data/writes/drain-writes';
+import { openersOf } from '../facts/opener-texts';
+import { changeWord } from '../model/change-words';
+import { type Device } from '../model/objects';
+import { type ChangeDone } from '../model/twopc-state';
+import { whenStateChanges } from '../model/waiters';
 import { makeOwedGeneration } from '../roles/owed-generation';
-import { openersOf } from '../roles/opener-texts';
 import { changeState } from '../state/transaction';
-import { whenStateChanges } from '../state/waiters';
-import { changeClusterWide, type ChangeDone } from '../twopc/coordinator';
-import { changeWord } from '../twopc/change-words';
+import { changeClusterWide } from '../twopc/coordinator';
 
 export interface DetachOptions {
   readonly force: boolean;
@@ -28,7 +30,7 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
     return done(StateCode.Success, []);
   }
   // What was acknowledged may be on this disk only, above all without protocol C: the peers go on without it.
-  const goOn = resource.host.dataActions.drainWrites(device, () => {
+  const goOn = drainWrites(device, () => {
     makeOwedGeneration(resource, () => detachGracefully(device, options.tag, ended));
   });
   const ended: ChangeDone = (code, infoTexts) => {

@@ -2,13 +2,14 @@
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { type Connection } from '../objects';
+import { changeWord } from '../model/change-words';
+import { type Connection } from '../model/objects';
+import { type ChangeDone } from '../model/twopc-state';
+import { whenStateChanges } from '../model/waiters';
 import { QUORUM_OFF } from '../options';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
-import { whenStateChanges } from '../state/waiters';
-import { changeWord } from '../twopc/change-words';
-import { changeClusterWide, type ChangeDone } from '../twopc/coordinator';
+import { changeClusterWide } from '../twopc/coordinator';
 import { forgetWish } from './connect-wishes';
 
 export interface DisconnectOptions {

@@ -1,5 +1,6 @@
 /** Requests on a minor (engine.md 9.1-9.7). */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
+import { deviceOptionRefusal } from '../../control/contract/option-refusals';
 import {
   type Attach,
   type ChangeDiskOptions,
@@ -12,8 +13,13 @@ import {
 } from '../../control/contract/requests';
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { deviceOptions, diskOptions } from '../apply-options';
+import { reconsiderActivityLog } from '../data/disk/attach-disk';
+import { reconsiderResyncAfter } from '../data/resync/resync-after';
+import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
+import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { type Host } from '../host';
-import { type Device, type PeerDevice } from '../objects';
+import { setAllSlots } from '../model/meta-data';
+import { type Device, type PeerDevice } from '../model/objects';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
@@ -22,8 +28,6 @@ import { attach } from './attach';
 import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
-import { deviceOptionRefusal } from '../../control/contract/option-refusals';
-import { resyncDifferingBlocks } from '../state/verify-choice';
 
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
@@ -60,7 +64,6 @@ export function deleteMinor(host: Host, request: DeleteMinor, answer: Answer): v
     for (const peerDevice of device.peerDevices) peerDevice.next.repl = ReplicationState.Off;
   });
   afterDeferred(device.resource, () => {
-    host.settings.exportListener?.onDeviceGone(host.exported(device));
     destroyDevice(device);
     answer(OK);
   });
@@ -95,9 +98,9 @@ export function changeDiskOptions(host: Host, request: ChangeDiskOptions, answer
   const getsBitmap = options.bitmap && goesWithoutBitmap(device);
   device.diskOptions = options;
   device.backing.activityLog.resize(options.alExtents);
-  host.dataActions.writeOrderingChanged(device.resource);
-  host.dataActions.reconsiderActivityLog(device);
-  host.dataActions.reconsiderResyncAfter(device);
+  recomputeWriteOrdering(device.resource);
+  reconsiderActivityLog(device);
+  reconsiderResyncAfter(device);
   if (getsBitmap) beginBitmap(device, answer);
   else answer(OK);
 }
@@ -168,6 +171,6 @@ function invalidateAlone(device: Device, answer: Answer): void {
   const code = changeState(resource, { tag: 'invalidate', verbose: true }, () => {
     device.next.disk = DiskState.Inconsistent;
   });
-  if (isSuccess(code)) resource.host.dataActions.setAllSlots(device);
+  if (isSuccess(code)) setAllSlots(device);
   afterDeferred(resource, () => answer(refuse(code)));
 }

@@ -5,15 +5,18 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type Host } from '../host';
-import { type Device, type PeerDevice } from '../objects';
-import { logLine } from '../state/object-log';
+import { syncMetadata, writeBitmap } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type Device, type PeerDevice } from '../model/objects';
+import { forgetBasis } from '../out-of-sync/bitmap-basis';
+import { clearAllSlots } from '../out-of-sync/clear-bits';
+import { sendState, sendUuids } from '../send/announce';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/generation';
 import { newCurrentUuidByAdmin } from '../uuid/new-current-uuid';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { type Answer, findMinor, OK, refuse } from './answer';
-import { forgetBasis } from '../uuid/bitmap-basis';
 
 export function newCurrentUuidRequest(host: Host, request: NewCurrentUuid, answer: Answer): void {
   const lookup = findMinor(host, request.minor);
@@ -51,7 +54,6 @@ function afterRotation(
   answer: Answer,
 ): void {
   const { resource } = device;
-  const { dataActions, peerActions } = resource.host;
   if (request.forceResync) {
     changeState(resource, { tag: 'new-c-uuid', verbose: true, hard: true }, () => {
       raiseDisk(device, 'operator');
@@ -62,17 +64,17 @@ function afterRotation(
         logLine(peer, 'info', 'Forcing resync');
         peer.considerResync = true;
       }
-      peerActions.sendUuids(peer, resync ? UUID_FLAG.RESYNC : 0n);
-      if (resync) peerActions.sendState(peer);
+      sendUuids(peer, resync ? UUID_FLAG.RESYNC : 0n);
+      if (resync) sendState(peer);
     }
   }
   if (request.clearBitmap) {
-    dataActions.clearAllSlots(device);
-    dataActions.writeBitmap(device);
+    clearAllSlots(device);
+    writeBitmap(device);
     for (const peer of fresh) {
       setBitmapUuid(device, peer.peerNodeId, 0n);
       logOwnUuids(peer, 'cleared bitmap UUID');
-      peerActions.sendUuids(peer, UUID_FLAG.SKIP_INITIAL_SYNC);
+      sendUuids(peer, UUID_FLAG.SKIP_INITIAL_SYNC);
       if (peer.uuids) peer.uuids.currentUuid = device.backing?.superblock.currentUuid ?? 0n;
     }
     if (fresh.length > 0) {
@@ -82,5 +84,5 @@ function afterRotation(
       });
     }
   }
-  dataActions.syncMetadata(device, () => afterDeferred(resource, () => answer(OK)));
+  syncMetadata(device, () => afterDeferred(resource, () => answer(OK)));
 }

@@ -1,15 +1,17 @@
 /** Creating and deleting the objects of a resource, with their notifications (engine.md 1.1, 1.6). */
-import { Connection, Device, type Path, PeerDevice, Resource } from '../objects';
-import { announceVolume } from '../connection/added-volume';
-import { PeerLink } from '../connection/peer-link';
-import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../data/io-state';
-import { type Host } from '../host';
-import { type DeviceOptions, type NetOptions, QUORUM_OFF, type ResourceOptions } from '../options';
-import { peerDeviceOptions } from '../apply-options';
-import { TransactionState } from '../state/transaction-state';
-import { ResourceTwopc } from '../twopc/twopc-state';
 import { DiskState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
+import { peerDeviceOptions } from '../apply-options';
+import { announceVolume } from '../connection/added-volume';
+import { releaseRetainedWrites } from '../data/writes/retained-writes';
+import { type Host } from '../host';
+import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../model/io-state';
+import { Connection, Device, PeerDevice, Resource } from '../model/objects';
+import { PeerLink } from '../model/peer-link';
+import { TransactionState } from '../model/transaction-state';
+import { ResourceTwopc } from '../model/twopc-state';
+import { type DeviceOptions, type NetOptions, QUORUM_OFF, type ResourceOptions } from '../options';
+import { type Path } from '../ports';
 
 export function createResource(host: Host, name: string, nodeId: number, options: ResourceOptions): Resource {
   const resource = new Resource(
@@ -44,6 +46,7 @@ export function createDevice(resource: Resource, minor: number, vnr: number, opt
 }
 export function destroyDevice(device: Device): void {
   const { resource } = device;
+  resource.host.deviceGone(device);
   resource.host.notices.deviceDestroyed(device);
   device.unregistered = true;
   remove(resource.devices, device);
@@ -68,10 +71,10 @@ export function createConnection(
 }
 export function destroyConnection(connection: Connection): void {
   const { resource } = connection;
-  resource.host.dataActions.releaseRetainedWrites(connection);
+  releaseRetainedWrites(connection);
   for (const path of [...connection.paths]) destroyPath(connection, path);
   resource.host.notices.connectionDestroyed(connection);
-  connection.unregistered = true;
+
   remove(resource.connections, connection);
   for (const device of resource.devices) {
     const peerDevice = device.peerDeviceOf(connection.peerNodeId);

@@ -10,18 +10,22 @@ import {
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
+import { trySuspendActivityLog } from '../data/disk/attach-disk';
+import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { type Host } from '../host';
-import { type PeerDevice } from '../objects';
+import { changeWord } from '../model/change-words';
+import { setSlot } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { hasNode, NO_NODES } from '../node-mask';
 import { type PeerDeviceOptions } from '../options';
-import { logLine } from '../state/object-log';
+import { sendSyncParameters } from '../send/announce';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
-import { changeWord } from '../twopc/change-words';
 import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
 import { type Answer, findPeerDevice, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
-import { resyncDifferingBlocks } from '../state/verify-choice';
 
 export function changePeerDeviceOptions(host: Host, request: ChangePeerDeviceOptions, answer: Answer): void {
   const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
@@ -32,14 +36,14 @@ export function changePeerDeviceOptions(host: Host, request: ChangePeerDeviceOpt
   const refusal = changeBitmap(peerDevice, options);
   if (refusal !== undefined) return answer(refuse(refusal.code, refusal.info));
   peerDevice.options = options;
-  host.dataActions.resyncOptionsChanged(peerDevice);
+
   // DRBD 8.4 takes the rates over.
   if (
     peerDevice.connection.capabilities.speaks84 &&
     peerDevice.now.repl > ReplicationState.Off &&
     peerDevice.device.backing
   )
-    host.peerActions.sendSyncParameters(peerDevice);
+    sendSyncParameters(peerDevice);
   answer(OK);
 }
 
@@ -91,8 +95,8 @@ export function invalidateRemote(host: Host, request: InvalidateRemote, answer: 
       peerDevice.next.pdsk = DiskState.Inconsistent;
     });
     if (isSuccess(alone)) {
-      if (peerDevice.bitmapSlot >= 0) host.dataActions.setSlot(device, peerDevice.bitmapSlot);
-      host.dataActions.trySuspendActivityLog(device);
+      if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
+      trySuspendActivityLog(device);
     }
     afterDeferred(resource, () => answer(refuse(alone)));
   });
@@ -130,7 +134,8 @@ export function verify(host: Host, request: Verify, answer: Answer): void {
       `"${connection.link.peerVerifyAlg}"`;
     return answer(refuse(ErrorCode.VerifyAlgorithm, text));
   }
-  host.dataActions.prepareVerify(peerDevice, request.start, request.stop);
+  if (request.start !== undefined) peerDevice.io.verifyPosition = request.start;
+  peerDevice.io.verifyStop = request.stop ?? Infinity;
   changeClusterWide(
     resource,
     {
@@ -151,12 +156,16 @@ const TIMEOUT_DEFAULT = 0;
 const TIMEOUT_DEGRADED = 1;
 const TIMEOUT_OUTDATED = 2;
 
+/** The disk was last used beside a Primary, and without this peer. */
+const wasDegraded = ({ device, resource, peerNodeId }: PeerDevice): boolean =>
+  resource.now.role !== Role.Primary && hasNode(device.backing?.absentBeforeAttach ?? NO_NODES, peerNodeId);
+
 export function getTimeoutType(host: Host, request: GetTimeoutType, answer: Answer): void {
   const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
   if ('reply' in lookup) return answer(lookup.reply);
   const peerDevice = lookup.found;
   let timeoutType = TIMEOUT_DEFAULT;
   if (peerDevice.now.pdsk === DiskState.Outdated) timeoutType = TIMEOUT_OUTDATED;
-  else if (peerDevice.useDegradedWfcTimeout) timeoutType = TIMEOUT_DEGRADED;
+  else if (wasDegraded(peerDevice)) timeoutType = TIMEOUT_DEGRADED;
   answer({ ...OK, timeoutType });
 }

@@ -1,6 +1,7 @@
 /** Requests on connections and paths (engine.md 9.7). */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
+import { plainHost } from '../../control/contract/host-address';
+import { connectionNameRefusal, netOptionRefusals } from '../../control/contract/option-refusals';
 import {
   type ChangeNetOptions,
   type ChangePath,
@@ -9,25 +10,26 @@ import {
   type NewPeer,
   type RemovePeer,
 } from '../../control/contract/requests';
-import { plainHost } from '../../control/contract/host-address';
 import { type SocketAddress } from '../../control/contract/snapshot';
+import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
 import { type NetOptions as GivenNetOptions } from '../../options/option-values';
 import { givenNetOptions, netOptions } from '../apply-options';
-import { tuneStreams } from '../connection/tune-streams';
 import { sendProtocol } from '../connection/agree';
+import { tuneStreams } from '../connection/tune-streams';
+import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
 import { type Host } from '../host';
-import { type Connection, type Resource } from '../objects';
+import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
+import { type Connection, type Resource } from '../model/objects';
+import { forgetRefusalOnConnect } from '../model/refusals';
 import { type NetOptions } from '../options';
+import { sendSyncParameters } from '../send/announce';
 import { afterDeferred, changeState } from '../state/transaction';
-import { type Answer, findConnection, findResource, OK, refuse } from './answer';
 import { freeSlot } from '../uuid/day-zero';
+import { type Answer, findConnection, findResource, OK, refuse } from './answer';
 import { goesWithoutBitmap } from './bitmap-option';
 import { allocateBitmapSlots } from './bitmap-slots';
-import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
 import { disconnect } from './disconnect';
-import { forgetRefusalOnConnect } from '../refusals';
-import { connectionNameRefusal, netOptionRefusals } from '../../control/contract/option-refusals';
-import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
+import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
 
 interface Refusal {
   readonly code: number;
@@ -119,7 +121,7 @@ export function changeNetOptions(host: Host, request: ChangeNetOptions, answer: 
   tuneStreams(connection);
   if (connection.now.cstate >= ConnectionState.Connected) {
     if (connection.capabilities.asksForAcks) sendProtocol(connection, true);
-    for (const peerDevice of connection.peerDevices) host.peerActions.sendSyncParameters(peerDevice);
+    for (const peerDevice of connection.peerDevices) sendSyncParameters(peerDevice);
   }
   answer(OK);
 }
@@ -228,7 +230,7 @@ export function connect(host: Host, request: Connect, answer: Answer): void {
   }
   forgetRefusalOnConnect(connection);
   connection.discardMyData = request.discardMyData;
-  for (const peerDevice of connection.peerDevices) peerDevice.discardMyData = request.discardMyData;
+
   connection.dryRun = request.tentative;
   const code = changeState(resource, { tag: 'connect', verbose: true }, () => {
     connection.next.cstate = ConnectionState.Unconnected;
@@ -248,9 +250,9 @@ export function forgetPeer(host: Host, request: ForgetPeer, answer: Answer): voi
     // A diskless node has no bitmap slot, and a vote all the same.
     if (slot.bitmapIndex >= 0) freeSlot(device, slot);
     slot.flags = 0;
-    host.dataActions.writeBitmap(device);
-    host.dataActions.markMetadataDirty(device);
-    host.dataActions.syncMetadata(device);
+    writeBitmap(device);
+    markDirty(device);
+    syncMetadata(device);
   }
   answer(OK);
 }

@@ -1,21 +1,22 @@
 /** resize (engine.md 9.9): agreed by everybody who is there. Sizes in sectors. */
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
-import { ReplicationState } from '../../control/contract/states';
 import { type ControlReply, type Resize } from '../../control/contract/requests';
+import { ReplicationState } from '../../control/contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { DDS } from '../../wire/packets';
-import { NO_NODES, nodeBit } from '../node-mask';
-import { type BackingDevice } from '../data/disk/backing-device';
-import { type DisksFollowed } from '../data/disk/follow-disks';
+import { type BackingDevice } from '../disk/backing-device';
+import { type DisksFollowed } from '../disk/follow-disks';
+import { determineSize, misses, sizeText } from '../facts/device-size';
 import { type Host } from '../host';
-import { type Device, directlyConnected } from '../objects';
-import { logLine } from '../state/object-log';
+import { EMPTY_CHANGE } from '../model/change-words';
+import { logLine } from '../model/object-log';
+import { type Device, directlyConnected } from '../model/objects';
+import { NO_NODES, nodeBit } from '../node-mask';
+import { applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import { followDeviceDisks } from '../size/look-at-disks';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
-import { EMPTY_CHANGE } from '../twopc/change-words';
 import { type Answer, findMinor, OK, refuse } from './answer';
-import { applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
-import { determineSize, misses, sizeText } from '../size/device-size';
 
 /** Of the area of an activity log, in KiB. */
 const LARGEST_LOG = 16 * 1024 * 1024;
@@ -25,13 +26,13 @@ export function resize(host: Host, request: Resize, answer: Answer): void {
   const lookup = findMinor(host, request.minor);
   if ('reply' in lookup) return answer(lookup.reply);
   const device = lookup.found;
-  const { backing, resource } = device;
+  const { backing } = device;
   if (backing === undefined) return answer(refuse(ErrorCode.NoDisk));
   if (isResyncing(device)) return answer(refuse(ErrorCode.ResizeResync));
   const geometry = wantedGeometry(backing, request);
   if (typeof geometry === 'number') return answer(refuse(geometry));
   const look = { sectors: device.size, ...(geometry !== undefined && { geometry }) };
-  resource.host.dataActions.followDisks(device, look, (followed) => {
+  followDeviceDisks(device, look, (followed) => {
     const defect = backing === device.backing ? refusal(followed) : refuse(ErrorCode.NoDisk);
     if (defect !== undefined) return answer(defect);
     if (geometry !== undefined && followed.kind === 'moved') logGeometry(device, geometry);

@@ -1,6 +1,6 @@
 /** new-resource, del-resource, resource-options, rename-resource, down (engine.md 9.7). */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { resourceNameRefusal } from '../../control/contract/option-refusals';
 import {
   type ChangeResourceOptions,
   type DeleteResource,
@@ -8,18 +8,18 @@ import {
   type NewResource,
   type RenameResource,
 } from '../../control/contract/requests';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { resourceOptions } from '../apply-options';
-import { type Host } from '../host';
-import { type Resource } from '../objects';
-import { afterDeferred, changeState } from '../state/transaction';
-import { openerTexts } from '../roles/opener-texts';
-import { setRole } from '../roles/set-role';
-import { type Answer, findResource, OK, refuse } from './answer';
-import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
-import { disconnect } from './disconnect';
-import { detach } from './detach';
-import { resourceNameRefusal } from '../../control/contract/option-refusals';
 import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
+import { openerTexts } from '../facts/opener-texts';
+import { type Host } from '../host';
+import { type Resource } from '../model/objects';
+import { setRole } from '../roles/set-role';
+import { afterDeferred, changeState } from '../state/transaction';
+import { type Answer, findResource, OK, refuse } from './answer';
+import { detach } from './detach';
+import { disconnect } from './disconnect';
+import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
 
 export function newResource(host: Host, request: NewResource, answer: Answer): void {
   const { resource: name, nodeId } = request;
@@ -114,7 +114,6 @@ function detachAll(resource: Resource, index: number, answer: Answer): void {
 function finishDown(resource: Resource, answer: Answer): void {
   afterDeferred(resource, () => {
     for (const device of [...resource.devices]) {
-      device.resource.host.settings.exportListener?.onDeviceGone(device.resource.host.exported(device));
       destroyDevice(device);
     }
     destroyResource(resource);

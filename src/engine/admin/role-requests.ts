@@ -2,8 +2,8 @@
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import { type SetRole } from '../../control/contract/requests';
 import { Role } from '../../control/contract/states';
+import { openerTexts } from '../facts/opener-texts';
 import { type Host } from '../host';
-import { openerTexts } from '../roles/opener-texts';
 import { setRole } from '../roles/set-role';
 import { type Answer, findResource, refuse } from './answer';
 

@@ -2,9 +2,10 @@
 import { type SuspendIo } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
 import { handleFlushError } from '../data/disk/disk-errors';
-import { DiskBatch, WhenDone } from '../data/disk/meta-data-target';
+import { hasUnansweredWrites } from '../data/writes/lost-peer-writes';
+import { DiskBatch, WhenDone } from '../disk/disk-batch';
 import { type Host } from '../host';
-import { type Device, type Resource } from '../objects';
+import { type Device, type Resource } from '../model/objects';
 import { type DiskWaiter } from '../ports';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, findMinor, refuse } from './answer';
@@ -29,8 +30,7 @@ export function suspendIo(host: Host, request: SuspendIo, answer: Answer): void 
 
 /** Every write that was let in is answered, but for what lost peers owe, or the suspension is over. */
 function whenDrained(resource: Resource, done: () => void): void {
-  const drained = (): boolean =>
-    !resource.now.suspUser || !resource.host.dataActions.hasUnansweredWrites(resource);
+  const drained = (): boolean => !resource.now.suspUser || !hasUnansweredWrites(resource);
   if (drained()) return done();
   resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, done) });
 }

@@ -1,10 +1,10 @@
 /** A meta-disk without room for the bitmap of its whole disk: the device is smaller than both suggest. */
 import { isSuccess } from '../../control/contract/codes';
-import { type BackingDevice } from '../data/disk/backing-device';
-import { type Device } from '../objects';
-import { logLine } from '../state/object-log';
+import { type BackingDevice } from '../disk/backing-device';
+import { sizeText } from '../facts/device-size';
+import { logLine } from '../model/object-log';
+import { type Device } from '../model/objects';
 import { type Answer } from './answer';
-import { sizeText } from '../size/device-size';
 
 const SECTOR = 512;
 const MIB = 1024 * 1024;

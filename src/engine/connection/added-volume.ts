@@ -1,7 +1,7 @@
 /** A volume that is added while hosts are connected: no connect transaction introduces them, so they do it themselves (engine.md 5.6). */
 import { ConnectionState, ReplicationState } from '../../control/contract/states';
-import { type Device, type PeerDevice } from '../objects';
-import { sendInitialParameters } from './announce';
+import { type Device, type PeerDevice } from '../model/objects';
+import { sendInitialParameters } from '../send/announce';
 
 function introduce(peerDevice: PeerDevice): void {
   if (peerDevice.connection.now.cstate === ConnectionState.Connected) sendInitialParameters(peerDevice);

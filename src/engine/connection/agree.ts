@@ -1,16 +1,16 @@
 /** The steps before the first transaction: features, authentication, network settings (wire-protocol.md 7.1-7.3). */
 import { authMessage, CHALLENGE_BYTES } from '../../wire/auth';
-import { agreeOnProtocol, NO_VOLUME } from '../../wire/features';
-import { CF, type Packet, type PacketOf } from '../../wire/packets';
 import { type WireFault } from '../../wire/fault';
-import { type Connection } from '../objects';
+import { agreeOnProtocol, NO_VOLUME } from '../../wire/features';
+import { packetSpec } from '../../wire/packet-table';
+import { CF, type Packet, type PacketOf } from '../../wire/packets';
+import { capabilitiesOf } from '../capabilities';
+import { logLine } from '../model/object-log';
+import { type Connection } from '../model/objects';
+import { noteRefusal } from '../model/refusals';
 import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
-import { logLine } from '../state/object-log';
-import { packetSpec } from '../../wire/packet-table';
 import { offerTo } from './offer';
-import { noteRefusal } from '../refusals';
-import { capabilitiesOf } from '../capabilities';
 
 /** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
 export type AgreeStep = 'go-on' | 'give-up' | 'retry';
@@ -50,7 +50,7 @@ export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTIO
   if (!speaks84 && !hasExpectedNodeIds(connection, packet)) return 'retry';
   connection.agreedProtocol = agreement.protocol;
   connection.agreedFeatures = agreement.features;
-  if (speaks84 && !connection.resource.host.peerActions.drbd84.accepts(connection)) return 'give-up';
+  if (speaks84 && !connection.resource.host.actions.drbd84.accepts(connection)) return 'give-up';
   connection.link.setContext(agreement);
   logLine(
     connection,
@@ -223,8 +223,6 @@ export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'
     return 'give-up';
   }
   connection.refusal = undefined;
-  connection.link.peerIntegrityAlg = packet.integrityAlg;
-  connection.link.peerDiscardsItsData = (packet.connFlags & CF.DISCARD_MY_DATA) !== 0;
   return 'go-on';
 }
 
@@ -233,5 +231,4 @@ export function onProtocolUpdate(connection: Connection, packet: PacketOf<'P_PRO
   const letters: readonly NetOptions['protocol'][] = ['A', 'B', 'C'];
   const protocol = letters[packet.protocol - 1] ?? connection.options.protocol;
   connection.options = { ...connection.options, protocol, allowTwoPrimaries: packet.twoPrimaries !== 0 };
-  connection.link.peerIntegrityAlg = packet.integrityAlg;
 }

@@ -2,10 +2,9 @@
  * What comes from the peer's address, until its first packet is here. The first packets of all streams are waited for at
  * once: one that says nothing holds up nobody, and goes when there are too many or after a while.
  */
-import { type ByteStream, type Scheduler, type TimerHandle } from '../ports';
 import { CHUNK_HEADER_BYTES, writeChunkHeader } from '../../wire/chunks';
-import { type Path } from '../objects';
-import { HeldStream } from './held-stream';
+import { HeldStream } from '../model/held-stream';
+import { type ByteStream, type Path, type Scheduler, type TimerHandle } from '../ports';
 
 /** Two turns' worth of what a listener accepts at once: the peer's packet is read before its stream is the oldest. */
 const MOST = 128;

@@ -1,6 +1,7 @@
 /** `load-balance-paths yes`: the first path that comes up starts the connection, and the others join it (wire-protocol.md 4.6). */
-import { type Connection, type Path } from '../objects';
-import { type TimerHandle } from '../ports';
+import { HeldStream } from '../model/held-stream';
+import { type Connection } from '../model/objects';
+import { type Path, type TimerHandle } from '../ports';
 import { BalancedStream } from './balanced-stream';
 import { encryptStreams } from './encrypt-streams';
 import {
@@ -9,7 +10,6 @@ import {
   type EstablishWaiter,
   type TransportLog,
 } from './establish-streams';
-import { HeldStream } from './held-stream';
 import { type IncomingStreams } from './incoming-streams';
 
 export interface BalancedWaiter extends EstablishWaiter {

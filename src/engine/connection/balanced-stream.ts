@@ -1,17 +1,17 @@
 /** One of a connection's two streams, spread over a socket on each path (wire-protocol.md 4.6). */
 import { CHUNK_HEADER_BYTES, type ChunkPiece, ChunkReader, writeChunkHeader } from '../../wire/chunks';
-import { type Path } from '../objects';
+import { type HeldStream } from '../model/held-stream';
 import {
   type ByteStream,
   type Endpoint,
   Errno,
   type ErrnoCode,
+  type Path,
   type Scheduler,
   type SocketOptions,
   type StreamReceiver,
   type TimerHandle,
 } from '../ports';
-import { type HeldStream } from './held-stream';
 
 /** Bytes that go over one path before the next is chosen. */
 const QUANTUM = 64 * 1024;

@@ -1,37 +1,38 @@
 /** The transaction that makes two nodes neighbours, and what becomes of a failed one (engine.md 5.4). */
-import { stateCodeText, isSuccess, StateCode } from '../../control/contract/codes';
+import { isSuccess, StateCode, stateCodeText } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { type Connection } from '../objects';
+import { primaryCameBack } from '../handshake/lost-primary';
+import { changeWord } from '../model/change-words';
+import { logLine } from '../model/object-log';
+import { type Connection } from '../model/objects';
+import { noteRefusal } from '../model/refusals';
+import { arePrimariesIncapable } from '../model/twopc-state';
+import { wakeStateWaiters } from '../model/waiters';
 import { noteFarPrimaries } from '../state/note-far-primaries';
-import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
-import { changeWord } from '../twopc/change-words';
 import { ownTurn } from '../twopc/connect-turns';
 import { changeClusterWide } from '../twopc/coordinator';
 import { editConnect } from '../twopc/remote-edit';
-import { arePrimariesIncapable } from '../twopc/twopc-state';
-import { type Receiver } from './receiver';
-import { noteRefusal } from '../refusals';
 
 /** Milliseconds. */
 const MIN_PAUSE = 50;
 const RETRY_PAUSE = 1000;
 
 /** The node with the lower id begins; the other one waits for its PREPARE. */
-export function beginConnecting(receiver: Receiver, connection: Connection): void {
-  if (connection.resource.nodeId < connection.peerNodeId) attemptConnect(receiver, connection);
+export function beginConnecting(connection: Connection): void {
+  if (connection.resource.nodeId < connection.peerNodeId) attemptConnect(connection);
 }
 
-function attemptAfter(receiver: Receiver, connection: Connection, delay: number): void {
+function attemptAfter(connection: Connection, delay: number): void {
   const { link, resource } = connection;
   link.connectTimer?.cancel();
   link.connectTimer = resource.host.ports.scheduler.after(delay, {
-    onTimer: () => attemptConnect(receiver, connection),
+    onTimer: () => attemptConnect(connection),
   });
 }
 
-function attemptConnect(receiver: Receiver, connection: Connection): void {
+function attemptConnect(connection: Connection): void {
   const { resource, link } = connection;
   const { attempt } = link;
   const stillConnecting = (): boolean =>
@@ -57,16 +58,16 @@ function attemptConnect(receiver: Receiver, connection: Connection): void {
     },
     (code) => {
       if (connection.now.cstate === ConnectionState.Connected) {
-        resource.host.peerActions.handshakeCommitted(connection);
+        resource.host.actions.handshakeCommitted(connection);
         return;
       }
       if (!stillConnecting()) return;
-      afterFailure(receiver, connection, code);
+      afterFailure(connection, code);
     },
   );
 }
 
-function afterFailure(receiver: Receiver, connection: Connection, code: number): void {
+function afterFailure(connection: Connection, code: number): void {
   const { resource, options } = connection;
   if (isSuccess(code)) return;
   const forceSecondary =
@@ -76,18 +77,18 @@ function afterFailure(receiver: Receiver, connection: Connection, code: number):
   const retry = options.rrConflict === 'retry-connect' || forceSecondary;
   const refused = code === StateCode.RefusedByPeer || code === StateCode.TwoPrimaries;
   if (code === StateCode.Timeout || code === StateCode.ConcurrentStateChange)
-    return attemptAfter(receiver, connection, MIN_PAUSE + ownTurn(resource));
+    return attemptAfter(connection, MIN_PAUSE + ownTurn(resource));
   if (code === StateCode.PrimaryReader) {
     noteRefusal(connection, { kind: 'held-open' });
-    return attemptAfter(receiver, connection, RETRY_PAUSE);
+    return attemptAfter(connection, RETRY_PAUSE);
   }
   if (code === StateCode.TwoPrimaries) noteRefusal(connection, { kind: 'two-primaries' });
   else if (refused || code === StateCode.HandshakeDisconnect)
     noteRefusal(connection, { kind: 'refused-by-peer' });
   if (code === StateCode.HandshakeRetry || (refused && retry)) {
-    // A handshake is repeated for many reasons. One that found newer data has demoted us already (handshake/force-secondary.ts).
+    // A handshake is repeated for many reasons. One that found newer data has demoted us already (state/force-secondary.ts).
     connectFailed(connection, forceSecondary && refused);
-    return attemptAfter(receiver, connection, RETRY_PAUSE);
+    return attemptAfter(connection, RETRY_PAUSE);
   }
   if (code === StateCode.HandshakeDisconnect || refused) {
     connection.link.sendData({ type: 'P_DISCONNECT', volume: NO_VOLUME });
@@ -97,7 +98,7 @@ function afterFailure(receiver: Receiver, connection: Connection, code: number):
   noteRefusal(connection, { kind: 'state-refused', code });
   const text = `Failure to connect: ${stateCodeText(code) ?? '?'} (${code}); retrying`;
   logLine(connection, 'info', text);
-  receiver.fail(connection, ConnectionState.NetworkFailure);
+  resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
 }
 
 /** We know that a peer has better data than ours: say so in our own state. */
@@ -121,4 +122,21 @@ function connectFailed(connection: Connection, forceSecondary: boolean, disconne
     resource.next.role = Role.Secondary;
     if (resource.devices.some((device) => device.openCount > 0)) resource.next.failIo = true;
   });
+}
+
+export function handshakeCommitted(connection: Connection): void {
+  const { link } = connection;
+  link.dataReceiveTimer?.cancel();
+  link.dataReceiveTimer = undefined;
+  link.endTurn();
+  for (const peerDevice of connection.peerDevices) {
+    peerDevice.inHandshake = false;
+    peerDevice.staged = undefined;
+    peerDevice.device.outdateOnTwopcCommit = false;
+  }
+  connection.discardMyData = false;
+  connection.disconnectExpected = false;
+  connection.refusal = undefined;
+  primaryCameBack(connection);
+  wakeStateWaiters(connection.resource);
 }

@@ -1,7 +1,7 @@
 /** TLS for both streams of a connection before anything but the initial packets is said (wire-protocol.md 4.5). */
-import { type Connection } from '../objects';
+import { HeldStream } from '../model/held-stream';
+import { type Connection } from '../model/objects';
 import { type EstablishedStreams } from './establish-streams';
-import { HeldStream } from './held-stream';
 
 export interface EncryptedWaiter {
   /** Whether the connection still waits for its streams. */

@@ -2,18 +2,19 @@
  * Brings up the two TCP streams of a connection: both nodes connect and both accept, until each holds one data and
  * one control stream on the same path (wire-protocol.md 4.2, engine.md 5.2).
  */
+import { HeldStream } from '../model/held-stream';
+import { type Connection } from '../model/objects';
+import { noteRefusal } from '../model/refusals';
 import {
-  Errno,
   type ByteStream,
   type ConnectAttempt,
   type ConnectWaiter,
+  Errno,
   type ErrnoCode,
+  type Path,
   type TimerHandle,
 } from '../ports';
-import { type Connection, type Path } from '../objects';
-import { noteRefusal } from '../refusals';
 import { type ArrivalWaiter, ArrivingStreams, initialPacket, type StreamKind } from './arriving-streams';
-import { HeldStream } from './held-stream';
 import { type IncomingInterest, type IncomingStreams } from './incoming-streams';
 
 export interface EstablishedStreams {

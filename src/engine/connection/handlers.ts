@@ -1,30 +1,30 @@
 /** What this side of the engine does with each packet: handshake, transactions, pings. The data path has its own. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
+import { describeFault, type WireFault } from '../../wire/fault';
 import { type PacketName, type Stream } from '../../wire/packet-table';
 import { type Packet, type PacketOf } from '../../wire/packets';
-import { describeFault, type WireFault } from '../../wire/fault';
-import { type Connection, type PeerDevice } from '../objects';
-import { peerFault, type PeerFault } from '../peer-fault';
-import { logLine } from '../state/object-log';
-import { changeState } from '../state/transaction';
-import { whenStateChanges } from '../state/waiters';
-import { onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
-import { onProtocol, onProtocolUpdate } from './agree';
-import { onPing, onPingAck } from './keep-alive';
-import { plainName } from './plain-name';
+import { onPeerDagtag } from '../handshake/lost-primary';
+import { logLine } from '../model/object-log';
+import { type Connection, type PeerDevice } from '../model/objects';
 import {
   type ConnectionHandler,
   type HandlerResult,
   type HandlerTable,
   type VolumeHandler,
-} from './packet-handler';
-import { onPeerDagtag } from './reconcile';
-import { receiveRole, receiveState } from './receive-state';
-import { receiveSizes } from './receive-sizes';
-import { onCurrentUuid, onUuids } from './receive-uuids';
+} from '../model/packet-handler';
+import { type PeerFault, peerFault } from '../model/peer-fault';
+import { noteRefusal } from '../model/refusals';
+import { whenStateChanges } from '../model/waiters';
+import { onPing, onPingAck } from '../send/keep-alive';
+import { changeState } from '../state/transaction';
+import { onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
 import { onPrepareInTurn } from '../twopc/waiting-prepares';
-import { noteRefusal } from '../refusals';
+import { onProtocol, onProtocolUpdate } from './agree';
+import { plainName } from './plain-name';
+import { receiveSizes } from './receive-sizes';
+import { receiveRole, receiveState } from './receive-state';
+import { onCurrentUuid, onUuids } from './receive-uuids';
 
 const isType = <N extends PacketName>(packet: Packet | WireFault, name: N): packet is PacketOf<N> & Packet =>
   packet.type === name;
@@ -73,7 +73,7 @@ const always =
 
 function receiveProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): HandlerResult {
   if (onProtocol(connection, packet) === 'go-on') return 'ok';
-  connection.resource.host.peerActions.giveUpConnection(connection);
+  connection.resource.host.actions.giveUpConnection(connection);
   return 'handled-drop';
 }
 
@@ -85,7 +85,7 @@ function receiveDisconnect(connection: Connection): HandlerResult {
   });
   if (code < StateCode.Success)
     return peerFault(connection, 'unexpected-packet', 'Unexpected data packet Disconnect');
-  connection.resource.host.peerActions.giveUpConnection(connection);
+  connection.resource.host.actions.giveUpConnection(connection);
   return 'handled-drop';
 }
 
@@ -104,7 +104,7 @@ export function receiveSyncParameters(
       noteRefusal(connection, { kind: 'setting', option: 'csums-alg' });
       const text = `Different csums-alg settings. me="${options.csumsAlg}" peer="${csumsAlg}"`;
       logLine(connection, 'error', text);
-      connection.resource.host.peerActions.giveUpConnection(connection);
+      connection.resource.host.actions.giveUpConnection(connection);
       return 'handled-drop';
     }
     connection.options = { ...connection.options, csumsAlg };
@@ -184,7 +184,7 @@ function afterNegotiation(handle: VolumeHandler): VolumeHandler {
     whenStateChanges(resource, () => {
       if (generation !== link.generation) return true;
       if (device.now.disk === DiskState.Negotiating) return false;
-      resource.host.peerActions.resumeReading(connection);
+      resource.host.actions.resumeReading(connection);
       return true;
     });
     return 'again';

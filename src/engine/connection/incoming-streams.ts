@@ -2,17 +2,17 @@
  * One listener per local endpoint, shared by all paths that have it; an accepted stream goes to the path whose remote
  * host it comes from (wire-protocol.md 4.1).
  */
+import { isSameHost } from '../../control/contract/host-address';
+import { type HostState } from '../model/objects';
 import {
   type ByteStream,
   type Endpoint,
   type ErrnoCode,
   type IncomingWaiter,
   type Listener,
+  type Path,
   type SocketOptions,
 } from '../ports';
-import { isSameHost } from '../../control/contract/host-address';
-import { type Path } from '../objects';
-import { type Host } from '../host';
 
 export interface IncomingInterest {
   readonly path: Path;
@@ -50,7 +50,7 @@ const keyOf = (endpoint: Endpoint): string => `${endpoint.family} ${endpoint.hos
 export class IncomingStreams {
   private readonly shared = new Map<string, SharedListener>();
 
-  constructor(readonly host: Host) {}
+  constructor(readonly host: HostState) {}
 
   add(interest: IncomingInterest): void {
     const key = keyOf(interest.path.local);

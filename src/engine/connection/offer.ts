@@ -1,18 +1,6 @@
 import { FEATURE, PROTOCOL_84_MAX, type ProtocolOffer } from '../../wire/features';
-import { type Connection } from '../objects';
-
-/** What this engine speaks: every flag named here works. */
-export const OFFER = {
-  protocolMin: 86,
-  protocolMax: 124,
-  features:
-    FEATURE.TRIM |
-    FEATURE.THIN_RESYNC |
-    FEATURE.WSAME |
-    FEATURE.WZEROES |
-    FEATURE.RESYNC_DAGTAG |
-    FEATURE.TWOPC_V2,
-} as const;
+import { OFFER } from '../capabilities';
+import { type Connection } from '../model/objects';
 
 const FEATURES_84 = FEATURE.TRIM | FEATURE.THIN_RESYNC | FEATURE.WSAME | FEATURE.WZEROES;
 

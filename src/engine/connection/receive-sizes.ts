@@ -1,17 +1,19 @@
 /** P_SIZES (engine.md 5.5). Sizes in sectors. */
+import { BLOCK_SIZES } from '../../control/contract/option-refusals';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
-import { determineSize, sizeText, tellsItsSize } from '../size/device-size';
-import { BLOCK_SIZES } from '../../control/contract/option-refusals';
-import { type Device, type PeerDevice } from '../objects';
-import { peerFault } from '../peer-fault';
-import { hasThirdNode } from '../state/marks-within-generation';
-import { logLine } from '../state/object-log';
-import { sameUuid } from '../uuid/lineage';
-import { sendSizes } from './announce';
-import { type HandlerResult } from './packet-handler';
-import { noteRefusal } from '../refusals';
+import { syncNewStorage } from '../data/resync/new-storage';
+import { determineSize, sizeText, tellsItsSize } from '../facts/device-size';
+import { hasThirdNode } from '../facts/marks-within-generation';
+import { sameUuid } from '../model/lineage';
+import { logLine } from '../model/object-log';
+import { type Device, type PeerDevice } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { peerFault } from '../model/peer-fault';
+import { noteRefusal } from '../model/refusals';
+import { sendSizes } from '../send/announce';
+import { persistSize } from '../size/persist-size';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
   const { sizes, device } = peerDevice;
@@ -153,18 +155,16 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   if (peerDevice.inHandshake) {
     if (sizes.dSize > 0) expectNewStorage(peerDevice, Math.min(known, sizes.cSize));
   } else if (known > 0 && size > known) {
-    device.resource.host.dataActions.persistSize(device);
+    persistSize(device);
     // It may attach a disk and know the size from before: what follows, a bitmap above all, is of the new one.
-    if (sizes.cSize !== size) device.resource.host.peerActions.sendSizes(peerDevice, 0);
+    if (sizes.cSize !== size) sendSizes(peerDevice, 0);
     syncGrown(peerDevice);
   } else if (told > 0 && told < size && sizes.cSize === size) syncGrown(peerDevice);
   // Its disk comes back with the size from before the others grew.
-  else if (sizes.cSize < size && sizes.dSize >= size)
-    device.resource.host.peerActions.sendSizes(peerDevice, 0);
+  else if (sizes.cSize < size && sizes.dSize >= size) sendSizes(peerDevice, 0);
   if (known === 0 || size <= known) return 'ok';
   // It may not know all the others as we do, and has been told the size from before: bitmaps must be of one length.
-  if (peerDevice.inHandshake && hasThirdNode(peerDevice))
-    device.resource.host.peerActions.sendSizes(peerDevice, 0);
+  if (peerDevice.inHandshake && hasThirdNode(peerDevice)) sendSizes(peerDevice, 0);
   tellOthers(peerDevice, known);
   return exchangesBitmaps(peerDevice) ? connectAgain(peerDevice) : 'ok';
 }
@@ -179,13 +179,12 @@ function syncGrown(peerDevice: PeerDevice): void {
   const { device, now } = peerDevice;
   const { Negotiating } = DiskState;
   if (device.now.disk === Negotiating || now.pdsk === Negotiating) peerDevice.resyncAfterNegotiation = true;
-  else if (mayLead(peerDevice)) device.resource.host.dataActions.syncNewStorage(peerDevice);
+  else if (mayLead(peerDevice)) syncNewStorage(peerDevice);
 }
 
 /** Peers that were here before learn of the new storage before anything is written there, and get what it holds. */
 function tellOthers(peerDevice: PeerDevice, known: number): void {
   const { device } = peerDevice;
-  const { peerActions, dataActions } = device.resource.host;
   for (const other of device.peerDevices) {
     if (other === peerDevice || (other.now.repl < ReplicationState.Established && !other.inHandshake))
       continue;
@@ -193,10 +192,9 @@ function tellOthers(peerDevice: PeerDevice, known: number): void {
       connectAgain(other);
       continue;
     }
-    peerActions.sendSizes(other, 0);
+    sendSizes(other, 0);
     if (other.inHandshake) expectNewStorage(other, known);
-    else if (other.now.repl === ReplicationState.Established && mayLead(other))
-      dataActions.syncNewStorage(other);
+    else if (other.now.repl === ReplicationState.Established && mayLead(other)) syncNewStorage(other);
   }
 }
 
@@ -205,7 +203,7 @@ const exchangesBitmaps = ({ now }: PeerDevice): boolean =>
   now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.WFBitMapT;
 function connectAgain({ connection }: PeerDevice): HandlerResult {
   logLine(connection, 'info', 'The size changed during a bitmap exchange, connecting again.');
-  connection.resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+  connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   return 'handled-drop';
 }
 
@@ -244,7 +242,7 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
 export function resize(device: Device, size: number): void {
   const grown = size > device.size && device.size > 0;
   const { host } = device.resource;
-  if (device.backing !== undefined) host.dataActions.resizeBitmap(device, size, grown || device.size === 0);
+  if (device.backing !== undefined) device.backing?.resizeBitmap(size, grown || device.size === 0);
   device.size = size;
   logLine(device, 'info', `size = ${sizeText(size)}`);
   host.deviceResized(device);

@@ -12,21 +12,24 @@ import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { finishResyncAsSource } from '../data/resync/resync-end';
+import { peerFinishedVerify } from '../data/verify/verify-run';
+import { hasGoneOnFrom, hasLetGo, isOtherThanExposed } from '../facts/data-trust';
+import { isStartingSync, isSync, isSyncTarget } from '../facts/derived';
 import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
-import { yieldToNewerData } from '../handshake/force-secondary';
 import { afterAbortedHandshake, type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
-import { type Connection, type PeerDevice, type StagedPeerState } from '../objects';
-import { noteRefusal, noteVolumeRefusal } from '../refusals';
-import { hasGoneOnFrom, hasLetGo, isOtherThanExposed } from '../state/data-trust';
-import { isStartingSync, isSync, isSyncTarget } from '../state/derived';
-import { logLine } from '../state/object-log';
+import { logLine } from '../model/object-log';
+import { type Connection, type PeerDevice, type StagedPeerState } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { noteRefusal, noteVolumeRefusal } from '../model/refusals';
+import { wakeStateWaiters } from '../model/waiters';
+import { sendState, sendUuids } from '../send/announce';
+import { yieldToNewerData } from '../state/force-secondary';
 import { changeState, refreshDerivedState } from '../state/transaction';
-import { wakeStateWaiters } from '../state/waiters';
 import { answerIfReady } from '../twopc/participant';
 import { asDiskState, asRole } from '../twopc/state-values';
-import { followFromBehind } from './follow-from-behind';
 import { answerNewVolume } from './added-volume';
-import { type HandlerResult } from './packet-handler';
+import { followFromBehind } from './follow-from-behind';
 
 /** The peer's announcement, in our names. */
 export interface PeerState {
@@ -73,13 +76,13 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     const name = diskStateName(announced.disk);
     logLine(peerDevice, 'warning', `The peer is configured to be diskless but presents ${name}`);
     noteVolumeRefusal(peerDevice, 'client-has-disk');
-    resource.host.peerActions.giveUpConnection(connection);
+    resource.host.actions.giveUpConnection(connection);
     return 'handled-drop';
   }
   if (contradictsUs(peerDevice, announced)) {
     // The identifiers that each side compared had crossed on the way: a new handshake looks at the same ones.
     logLine(peerDevice, 'warning', 'Both sides are at the same end of a resync, connecting again.');
-    resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
   answerNewVolume(peerDevice, announced.conn);
@@ -90,12 +93,12 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (!connecting && announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer attaches other data than we work on, connecting again.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
-    resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
   if (!connecting && attachesEquivalentData(peerDevice, state.disk)) {
     logLine(peerDevice, 'info', 'Peer attaches our data under an earlier UUID, connecting again.');
-    resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
   }
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
@@ -110,7 +113,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   peerDevice.comparesOurDisk = false;
   if (connecting) return stage(peerDevice, staged);
   if (staged === 'retry' || staged === 'disconnect' || staged === 'dry-run') {
-    resource.host.peerActions.giveUpConnection(connection);
+    resource.host.actions.giveUpConnection(connection);
     return 'handled-drop';
   }
   return apply(peerDevice, staged, announced);
@@ -141,10 +144,10 @@ const crossedSkippedSync = (
  */
 function answerAttach(peerDevice: PeerDevice, announced: PeerState): void {
   const { Negotiating } = DiskState;
-  const { now, peerAttaching, resource } = peerDevice;
+  const { now, peerAttaching } = peerDevice;
   if (announced.disk !== Negotiating || now.pdsk !== Negotiating || peerAttaching) return;
-  resource.host.peerActions.sendUuids(peerDevice, 0n);
-  resource.host.peerActions.sendState(peerDevice);
+  sendUuids(peerDevice, 0n);
+  sendState(peerDevice);
 }
 
 /** A disk that is being attached over there counts as what it will be (5.6 step 2). */
@@ -158,7 +161,7 @@ export function settleNegotiating(peerDevice: PeerDevice, announced: PeerState):
 
 /** The peer tells that its resync or verify is over (5.6 steps 3 and 4). */
 function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
-  const { now, lastReplState, device, resource } = peerDevice;
+  const { now, lastReplState, device } = peerDevice;
   const wasTarget =
     lastReplState === ReplicationState.SyncTarget || lastReplState === ReplicationState.PausedSyncT;
   const incomplete = now.pdsk === DiskState.Inconsistent || now.pdsk === DiskState.Consistent;
@@ -175,12 +178,12 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
       peerDevice.resyncFinishedPdsk = state.disk;
       return true;
     }
-    resource.host.dataActions.peerFinishedResync(peerDevice, state.disk);
+    finishResyncAsSource(peerDevice, state.disk);
     return true;
   }
   if (now.repl !== ReplicationState.VerifyT || state.conn !== ReplicationState.Established) return false;
   peerDevice.lastReplState = state.conn;
-  resource.host.dataActions.peerFinishedVerify(peerDevice);
+  peerFinishedVerify(peerDevice);
   // Who was not UpToDate or is not any more says more than that. The kernel module, Outdated itself, verifies on for ever.
   return [device.now.disk, now.pdsk, state.disk].every((disk) => disk === DiskState.UpToDate);
 }
@@ -315,7 +318,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
     return 'ok';
   }
   noteRefusal(connection, { kind: 'state-refused', code });
-  resource.host.peerActions.giveUpConnection(connection);
+  resource.host.actions.giveUpConnection(connection);
   return 'handled-drop';
 }
 
@@ -324,7 +327,6 @@ function tellPeerOfResync(peerDevice: PeerDevice, announced: PeerState): void {
   const undecided =
     announced.conn <= ReplicationState.Established && announced.disk !== DiskState.Negotiating;
   if (peerDevice.now.repl <= ReplicationState.Established || !undecided) return;
-  const { peerActions } = peerDevice.resource.host;
-  peerActions.sendUuids(peerDevice, 0n);
-  peerActions.sendState(peerDevice);
+  sendUuids(peerDevice, 0n);
+  sendState(peerDevice);
 }

@@ -1,14 +1,14 @@
 /** P_UUIDS110 and P_CURRENT_UUID from the wire to uuid/ (wire-protocol.md 7.6). */
 import { type PacketOf } from '../../wire/packets';
 import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
+import { type PeerDevice } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { peerFault } from '../model/peer-fault';
+import { uuidsOfPacket } from '../model/peer-uuids';
 import { MAX_NODES } from '../node-mask';
-import { type PeerDevice } from '../objects';
-import { peerFault } from '../peer-fault';
 import { refreshDerivedState } from '../state/transaction';
-import { uuidsOfPacket } from '../uuid/peer-uuids';
 import { receiveCurrentUuid } from '../uuid/receive-new-current';
 import { receiveUuids } from '../uuid/receive-uuids';
-import { type HandlerResult } from './packet-handler';
 import { adoptPostponedSizes } from './receive-sizes';
 
 function bitsIn(mask: bigint): number {

@@ -3,15 +3,30 @@
  */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState } from '../../control/contract/states';
-import { PACKET_NAMES, type PacketName, packetSpec } from '../../wire/packet-table';
 import { describeFault } from '../../wire/fault';
+import { PACKET_NAMES, type PacketName, packetSpec } from '../../wire/packet-table';
 import { type PacketReader } from '../../wire/reader';
-import { type Connection, type Path } from '../objects';
-import { peerFault, type PeerFault } from '../peer-fault';
-import { type ErrnoCode } from '../ports';
-import { type Host } from '../host';
+import { drainConnection } from '../data/writes/receive-writes';
+import { afterLoss } from '../handshake/lost-primary';
+import { HandshakeTurns } from '../model/handshake-turns';
+import { logLine } from '../model/object-log';
+import { type Connection, type HostState } from '../model/objects';
+import {
+  type ConnectionHandler,
+  type HandlerResult,
+  type HandlerTable,
+  type HandlerTables,
+  type VolumeHandler,
+} from '../model/packet-handler';
+import { peerFault, type PeerFault } from '../model/peer-fault';
+import { noteRefusal } from '../model/refusals';
+import { type ErrnoCode, type Path } from '../ports';
+import { evaluateFencing } from '../roles/fencing';
+import { controlActivity, releasePingWaiters, startKeepAlive } from '../send/keep-alive';
+import { runHelper } from '../send/run-helper';
+import { lookAtAllDisks } from '../size/look-at-disks';
 import { afterDeferred, changeState } from '../state/transaction';
-import { logLine } from '../state/object-log';
+import { forgetSession } from '../twopc/exchange';
 import { twopcConnectionLost } from '../twopc/participant';
 import { writeOwedForLostPeer } from '../uuid/new-current-uuid';
 import {
@@ -25,22 +40,12 @@ import {
   sendProtocol,
 } from './agree';
 import { BalancedPaths, type BalancedWaiter } from './balanced-paths';
-import { tuneStreams } from './tune-streams';
+import { beginConnecting } from './connect-transaction';
 import { encryptStreams } from './encrypt-streams';
-import { EstablishStreams, type EstablishedStreams, type TransportLog } from './establish-streams';
-import { HandshakeTurns } from './handshake-turns';
+import { type EstablishedStreams, EstablishStreams, type TransportLog } from './establish-streams';
 import { IncomingStreams } from './incoming-streams';
-import { controlActivity, releasePingWaiters, startKeepAlive } from './keep-alive';
-import { lookAtDisks } from './look-at-disks';
-import {
-  type ConnectionHandler,
-  type HandlerResult,
-  type HandlerTable,
-  type HandlerTables,
-  type VolumeHandler,
-} from './packet-handler';
 import { watchSending } from './send-stall';
-import { noteRefusal } from '../refusals';
+import { tuneStreams } from './tune-streams';
 
 /** After a handshake that may be tried again, milliseconds. */
 const RETRY_PAUSE = 1000;
@@ -57,16 +62,6 @@ const IGNORED_FOR_UNKNOWN_VOLUME: ReadonlySet<PacketName> = new Set<PacketName>(
   'P_STATE',
   'P_ENABLE_REPLICATION_NEXT',
 ]);
-
-/** What the receiver needs of the parts above it. */
-export interface ReceiverEvents {
-  /** P_PROTOCOL is out: the connect transaction may begin. */
-  onAgreed(connection: Connection): void;
-  onPathChanged(connection: Connection, path: EstablishedStreams['path']): void;
-  /** Steps 6 and 10-13 of engine.md 6.1 that reach beyond the connection; `done` when the next state may be set. */
-  onCleanup(connection: Connection, done: () => void): void;
-  onCleanedUp(connection: Connection): void;
-}
 
 interface CommandRow {
   readonly name: PacketName;
@@ -90,9 +85,8 @@ export class Receiver {
   private readonly rows84: ReadonlyMap<number, CommandRow>;
 
   constructor(
-    private readonly host: Host,
+    private readonly host: HostState,
     handlers: HandlerTables,
-    private readonly events: ReceiverEvents,
   ) {
     this.incoming = new IncomingStreams(host);
     this.turns = new HandshakeTurns(host.ports.scheduler);
@@ -135,8 +129,9 @@ export class Receiver {
       link.balanced = new BalancedPaths(connection, this.incoming, waiter, log);
       link.balanced.followPaths();
     } else {
-      link.establishing = new EstablishStreams(connection, this.incoming, waiter, log);
-      link.establishing.start();
+      const establishing = new EstablishStreams(connection, this.incoming, waiter, log);
+      link.establishing = establishing;
+      establishing.start();
     }
   }
   private logTransport(connection: Connection, level: 'error' | 'warning' | 'info', text: string): void {
@@ -156,7 +151,7 @@ export class Receiver {
     const phaseBefore = link.phase;
     link.phase = 'cleanup';
     connection.dryRun = false;
-    connection.congested = false;
+
     link.establishing?.stop();
     link.establishing = undefined;
     link.balanced?.stop();
@@ -174,9 +169,11 @@ export class Receiver {
     twopcConnectionLost(connection);
     const wasUp = phaseBefore !== 'establishing';
     writeOwedForLostPeer(connection, () => {
-      this.host.dataActions.drainConnection(connection, () => {
+      drainConnection(connection, () => {
         if (wasUp) logLine(connection, 'info', 'Connection closed');
-        this.events.onCleanup(connection, () => this.afterCleanup(connection));
+        forgetSession(connection);
+        evaluateFencing(connection);
+        runHelper('disconnected', connection, () => this.afterCleanup(connection));
       });
     });
   }
@@ -190,13 +187,13 @@ export class Receiver {
 
   private pathUp(connection: Connection, path: Path): void {
     path.established = true;
-    this.events.onPathChanged(connection, path);
+    this.host.notices.pathChanged(connection, path);
   }
   private pathsDown(connection: Connection): void {
     for (const path of connection.paths) {
       if (!path.established) continue;
       path.established = false;
-      this.events.onPathChanged(connection, path);
+      this.host.notices.pathChanged(connection, path);
     }
   }
   private afterCleanup(connection: Connection): void {
@@ -212,7 +209,7 @@ export class Receiver {
         connection.next.cstate = ConnectionState.Unconnected;
       });
     }
-    this.events.onCleanedUp(connection);
+    afterLoss(connection);
     if (connection.now.cstate !== ConnectionState.Unconnected) return;
     afterDeferred(connection.resource, () => this.start(connection));
   }
@@ -273,7 +270,7 @@ export class Receiver {
     const { link } = connection;
     const { attempt } = link;
     link.establishing = undefined;
-    lookAtDisks(connection, () => {
+    lookAtAllDisks(connection.resource, () => {
       if (link.attempt === attempt && link.phase === 'establishing') {
         if (connection.options.tls && link.balanced === undefined) this.encryptFirst(connection, streams);
         else this.onEstablished(connection, streams);
@@ -316,7 +313,6 @@ export class Receiver {
       onControlReadable: () => this.readControl(connection),
       onDataClosed: (error) => this.onDataClosed(connection, error),
       onControlClosed: () => this.onControlClosed(connection),
-      onDataDrained: () => this.host.dataActions.dataStreamDrained(connection),
     });
   }
   private limitDataWait(connection: Connection, wait: number, onTimer: () => void): void {
@@ -438,7 +434,9 @@ export class Receiver {
     startKeepAlive(connection);
     watchSending(connection);
     this.readControl(connection);
-    if (link.phase === 'running') this.events.onAgreed(connection);
+    if (link.phase !== 'running') return;
+    if (connection.capabilities.speaks84) this.host.actions.drbd84.beginConnecting(connection);
+    else beginConnecting(connection);
   }
 
   // --- packets

@@ -1,10 +1,10 @@
 /** Streams that take nothing any more (engine.md 6.3, "Data send"). */
 import { ConnectionState } from '../../control/contract/states';
-import { type Connection } from '../objects';
-import { logLine } from '../state/object-log';
+import { logLine } from '../model/object-log';
+import { type Connection } from '../model/objects';
+import { type StreamLevel } from '../model/peer-link';
+import { requestPing } from '../send/keep-alive';
 import { changeState } from '../state/transaction';
-import { requestPing } from './keep-alive';
-import { type StreamLevel } from './peer-link';
 
 /** Looks every `timeout` whether the network took something of what was waiting for it at the look before. */
 export function watchSending(connection: Connection): void {
@@ -18,7 +18,7 @@ export function watchSending(connection: Connection): void {
     data = link.dataLevel;
     control = link.controlLevel;
     if (stuck.control) {
-      resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+      resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
       return;
     }
     if (!stuck.data) link.koCount = connection.options.koCount;

@@ -1,7 +1,8 @@
 /** Work that waits for overlapping work of the same device (engine.md 10.13). */
-import { type Device, type PeerDevice } from '../objects';
-import { type Interval, IntervalKind } from './interval-set';
-import { type ResyncRequest, type SectorRange } from './resync/resync-run';
+import { type Interval, IntervalKind } from '../model/interval-set';
+import { type Device, type PeerDevice } from '../model/objects';
+import { type ResyncRequest } from '../model/resync-run';
+import { type SectorRange } from '../model/sector-range';
 
 /** An interval is gone: whoever waited looks again, in a task of its own. */
 export function wakeConflicts(device: Device): void {

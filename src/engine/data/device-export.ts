@@ -8,16 +8,17 @@ import {
   type OpenerIdentity,
   type OpenWaiter,
 } from '../application-io';
-import { configuredGranularity, logicalBlockSize } from '../size/device-limits';
-import { type Device, type Resource } from '../objects';
+import { configuredGranularity, logicalBlockSize } from '../facts/device-limits';
+import { logLine } from '../model/object-log';
+import { type Device, type Resource } from '../model/objects';
+import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
 import { Errno, type ErrnoCode } from '../ports';
 import { setRole } from '../roles/set-role';
-import { logLine } from '../state/object-log';
+import { checkPeers } from '../send/keep-alive';
+import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { changeState } from '../state/transaction';
-import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
-import { awaitsLossOfDisk, writesGoOn } from './writes/drain-writes';
 import { OpenFile, type OpenFileOwner } from './open-file';
-import { flushPeerAck, startNewEpoch } from './writes/transfer-log';
+import { awaitsLossOfDisk, writesGoOn } from './writes/drain-writes';
 
 const RETRY_MILLISECONDS = 100;
 const MAX_OPENERS_REMEMBERED = 100;
@@ -178,7 +179,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
           done(last === Errno.EAGAIN ? Errno.EMEDIUMTYPE : last);
         },
       );
-    if (condition === Errno.EMEDIUMTYPE) resource.host.peerActions.checkPeers(resource, wait);
+    if (condition === Errno.EMEDIUMTYPE) checkPeers(resource, wait);
     else wait();
   }
 

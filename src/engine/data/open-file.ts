@@ -1,13 +1,14 @@
 /** An open device: the upper edge of the engine (engine.md 8.2, application-io.ts). */
-import { largestDiscard, largestRequest } from '../size/device-limits';
-import { findExtents } from './reads/find-extents';
 import { type Extent, type IoWaiter, type Opener, type OpenerIdentity } from '../application-io';
-import { type Device } from '../objects';
+import { largestDiscard, largestRequest } from '../facts/device-limits';
+import { type Device } from '../model/objects';
+import { ReadRequest } from '../model/read-request';
+import { type WriteOperation, WriteRequest } from '../model/write-request';
 import { Errno, type ErrnoCode, type Task } from '../ports';
-import { AppFlush } from './writes/app-flush';
-import { ReadRequest, startRead } from './reads/read-request';
+import { findExtents } from './reads/find-extents';
+import { localReadDone, startRead } from './reads/read-request';
 import { startWrite, writeFlow } from './writes/admit-write';
-import { type WriteOperation, WriteRequest } from './writes/write-request';
+import { AppFlush } from './writes/app-flush';
 
 /** What an opener asks of the device as a whole; device-export.ts. */
 export interface OpenFileOwner {
@@ -35,7 +36,10 @@ export class OpenFile implements Opener {
     const most = largestRequest(device);
     for (let at = 0; at < into.length; at += most) {
       const part = into.length <= most ? into : into.subarray(at, at + most);
-      inTurn(new ReadRequest(device, (offset + at) / 512, part.length / 512, part, io.add()), startRead);
+      inTurn(
+        new ReadRequest(localReadDone, device, (offset + at) / 512, part.length / 512, part, io.add()),
+        startRead,
+      );
     }
     io.started();
   }
@@ -125,7 +129,7 @@ function inTurn<Request extends { readonly device: Device }>(
   start: (request: Request) => void,
 ): void {
   const { device } = request;
-  if (device.io.depth.tryEnter(device)) start(request);
+  if (device.io.depth.tryEnter(device.resource.options.maxIoDepth)) start(request);
   else device.io.depth.wait({ run: () => start(request) });
 }
 
@@ -157,7 +161,8 @@ class AppIo implements IoWaiter, Task {
     this.partDone(this.error);
   }
   onIoDone(error: ErrnoCode): void {
-    this.device.io.depth.leave(this.device);
+    const { io, resource } = this.device;
+    io.depth.leave(resource.options.maxIoDepth, resource.host.ports.scheduler);
     this.partDone(error);
   }
   private partDone(error: ErrnoCode): void {

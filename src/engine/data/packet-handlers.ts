@@ -1,8 +1,5 @@
-/** Handlers of the packets of the data path, for the receiver's table (connection/packet-handler.ts). */
+/** Handlers of the packets of the data path, for the receiver's table (model/packet-handler.ts). */
 import { ReplicationState } from '../../control/contract/states';
-import { describeFault, type WireFault } from '../../wire/fault';
-import { type PacketName, type Stream } from '../../wire/packet-table';
-import { DP, ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID, type Packet } from '../../wire/packets';
 import {
   BlockHead,
   DATA_HEAD_BYTES,
@@ -14,19 +11,20 @@ import {
   readDataHead,
   readSetSize,
 } from '../../wire/decode-hot';
-import { type ConnectionHandler, type HandlerResult, type VolumeHandler } from '../connection/packet-handler';
-import { type Connection, type PeerDevice } from '../objects';
-import { peerFault, type PeerFault } from '../peer-fault';
-import { receiveBitmapPiece } from './resync/bitmap-exchange';
-import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
-import { ackFlagsOf, integrityDigest, sendBlockAck } from './packet-sender';
-import { positionWentBack } from './resync/dagtag-dependency';
+import { describeFault, type WireFault } from '../../wire/fault';
+import { LIMIT } from '../../wire/features';
+import { type PacketName, type Stream } from '../../wire/packet-table';
+import { DP, ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID, type Packet } from '../../wire/packets';
+import { type Connection, type PeerDevice } from '../model/objects';
+import { type ConnectionHandler, type HandlerResult, type VolumeHandler } from '../model/packet-handler';
+import { type PeerFault, peerFault } from '../model/peer-fault';
+import { positionWentBack } from '../out-of-sync/dagtag-dependency';
+import { peersInSync } from '../out-of-sync/peers-in-sync';
+import { markedByPeer } from '../out-of-sync/set-bits';
+import { ackFlagsOf, integrityDigest, sendBlockAck } from '../send/packet-sender';
 import { dagtagReached, type ReadPurpose, type RequestedBlock, serveRead } from './reads/peer-read';
-import { markedByPeer } from './marks/peer-marks';
-import { peersInSync } from './marks/peers-in-sync';
 import { readAnswered, readRefused } from './reads/read-request';
-import { peerAckArrived, receiveBarrier, receiveWrite } from './writes/receive-writes';
-import { resyncAcked } from './resync/resync-source';
+import { receiveBitmapPiece } from './resync/bitmap-exchange';
 import {
   findRequest,
   resyncBlockCancelled,
@@ -35,11 +33,13 @@ import {
   resyncDataArrived,
   resyncZerosArrived,
 } from './resync/resync-answers';
-import { knowsHoles, MOST_HOLE_BLOCKS } from './resync/source-holes';
+import { resyncAcked } from './resync/resync-source';
 import { scheduleTick } from './resync/resync-target';
-import { type Verdict } from './verify/verify-run';
+import { knowsHoles, MOST_HOLE_BLOCKS } from './resync/source-holes';
+import { type VerifyResult, verifyOf } from './verify/verify-run';
+import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
-import { LIMIT } from '../../wire/features';
+import { peerAckArrived, receiveBarrier, receiveWrite } from './writes/receive-writes';
 
 type Of<N extends PacketName> = Extract<Packet, { readonly type: N }>;
 const isOf = <N extends PacketName>(packet: { readonly type: string }, name: N): packet is Of<N> =>
@@ -256,7 +256,7 @@ function resyncAnswer(
       act(peerDevice, request);
       return 'ok';
     }
-    const { verify } = peerDevice.io;
+    const verify = verifyOf(peerDevice);
     const block = verify?.find(sector, size, idHigh, idLow);
     if (verify === undefined || block === undefined) return unexpected(peerDevice, sector, size);
     if (block !== 'abandoned') verify.refused(block);
@@ -267,20 +267,26 @@ function resyncAnswer(
 function verifyDigest(name: 'P_OV_REPLY' | 'P_OV_DAGTAG_REPLY'): VolumeRow {
   return onVolume(name, (peerDevice, packet) => {
     const { sector, size, idHigh, idLow, digest } = packet;
-    const { verify } = peerDevice.io;
+    const verify = verifyOf(peerDevice);
     const block = verify?.find(sector, size, idHigh, idLow);
     if (verify === undefined || block === undefined) return unexpected(peerDevice, sector, size);
     if (block !== 'abandoned') verify.digestArrived(block, digest.slice());
     return 'ok';
   });
 }
-function verifyResult(peerDevice: PeerDevice, sector: number, size: number, verdict: Verdict): HandlerResult {
+function verifyResult(
+  peerDevice: PeerDevice,
+  sector: number,
+  size: number,
+  verdict: VerifyResult,
+): HandlerResult {
   const { io } = peerDevice;
   if (verdict !== 'closer') io.verifyPosition = sector + size / 512;
-  if (peerDevice.now.repl === ReplicationState.VerifyT) io.verify?.peerFound(sector, size / 512, verdict);
+  if (peerDevice.now.repl === ReplicationState.VerifyT)
+    verifyOf(peerDevice)?.peerFound(sector, size / 512, verdict);
   return 'ok';
 }
-const verdictOf = (result: number, different: number, same: number): Verdict =>
+const verdictOf = (result: number, different: number, same: number): VerifyResult =>
   result === different ? 'different' : result === same ? 'same' : 'skip';
 
 // --- acknowledgements

@@ -1,8 +1,9 @@
 /** Requests that had to wait at the door are tried again (engine.md 10.1, 10.2). */
-import { type Device } from '../objects';
-import { ReadRequest, startRead } from './reads/read-request';
-import { Fifo } from './writes/write-request';
-import { isBlocked } from './writes/may-write';
+import { isBlocked } from '../facts/may-write';
+import { type Device } from '../model/objects';
+import { ReadRequest } from '../model/read-request';
+import { Fifo } from '../model/request-lists';
+import { startRead } from './reads/read-request';
 import { startWrite } from './writes/admit-write';
 
 export function retryWaiting(device: Device): void {

@@ -3,10 +3,11 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { FEATURE } from '../../wire/features';
 import { packState, STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { announcedFlags, sendSizes, sendSyncParameters, stateWord } from '../connection/announce';
-import { type PeerDevice } from '../objects';
-import { setBitmapUuidWithHistory, slotOf, superblockOf } from '../uuid/generation';
-import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../uuid/lineage';
+import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
+import { type PeerDevice } from '../model/objects';
+import { announcedFlags, sendSizes, sendSyncParameters, stateWord } from '../send/announce';
+import { setBitmapUuidWithHistory } from '../uuid/generation';
 import { SYNC_UUID_STEP, type UuidSet } from './compare-uuids';
 import { volumeOf } from './session';
 
@@ -53,7 +54,7 @@ function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): Uui
     bitmap: bitmapUuid === 0n && leads ? superblock.currentUuid : bitmapUuid,
     history0,
     history1,
-    dirtyBits: resource.host.dataActions.outOfSyncBits(peerDevice),
+    dirtyBits: outOfSyncBits(peerDevice),
     flags:
       (flags & known) | (hasMore && !isPrimary && !connection.discardMyData ? UUID_FLAG.CRASHED_PRIMARY : 0n),
   };

@@ -7,7 +7,7 @@ import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
 import { NO_SYNC, type Strategy } from '../handshake/strategy';
-import { sameUuid, withoutPrimaryBit } from '../uuid/lineage';
+import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 
 /** The contents of a P_UUIDS. */
 export interface UuidSet {

@@ -4,19 +4,22 @@
  */
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type HandlerResult } from '../connection/packet-handler';
-import { type Connection, type PeerDevice, type StagedPeerState } from '../objects';
-import { noteRefusal } from '../refusals';
-import { isOrBecomesSyncTarget } from '../state/derived';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { isOrBecomesSyncTarget } from '../facts/derived';
+import { hasOwnData } from '../facts/node-data';
+import { superblockOf } from '../model/meta-data';
+import { type Connection, type PeerDevice, type StagedPeerState } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { uuidsOfCurrent } from '../model/peer-uuids';
+import { noteRefusal } from '../model/refusals';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
+import { beginHandshake } from '../twopc/exchange';
 import { isBetweenGenerations } from '../twopc/resource-view';
-import { uuidsOfCurrent } from '../uuid/peer-uuids';
+import { setCurrentUuid } from '../uuid/generation';
 import { createUuidForDisklessPrimary } from './diskless-primary';
-import { beginSession, connectAgain, giveUp, pauseReading, peerRoleOf } from './session';
-import { UUID_JUST_CREATED, setCurrentUuid, superblockOf } from '../uuid/generation';
-import { hasOwnData } from '../uuid/node-data';
 import { resyncLeftoverBits } from './offer-resync';
+import { beginSession, connectAgain, giveUp, pauseReading, peerRoleOf } from './session';
 
 /** Milliseconds between two looks at whether a new current UUID has been stored. */
 const LOOK_AGAIN = 5;
@@ -31,7 +34,7 @@ export function beginConnecting(connection: Connection): void {
     if (generation !== link.generation) return;
     if (isBetweenGenerations(resource))
       return void resource.host.ports.scheduler.after(LOOK_AGAIN, { onTimer: announce });
-    resource.host.peerActions.beginHandshake(connection);
+    beginHandshake(connection);
     if (connection.peerDevices.length === 0) commitConnect(connection);
     readOn();
   };
@@ -58,7 +61,7 @@ export function commitConnect(connection: Connection): HandlerResult {
     );
     return giveUp(connection);
   }
-  resource.host.peerActions.handshakeCommitted(connection);
+  resource.host.actions.handshakeCommitted(connection);
   peerDevices.forEach(createUuidForDisklessPrimary);
   peerDevices.forEach(notePrimaryInUuid);
   for (const peerDevice of peerDevices) resyncLeftoverBits(peerDevice, outdated.includes(peerDevice));

@@ -3,11 +3,11 @@
  * Primary has no disk, and the Primary exposes what it is told.
  */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type PeerDevice } from '../objects';
-import { whenStateChanges } from '../state/waiters';
-import { slotOf, superblockOf } from '../uuid/generation';
+import { hasOwnData, servesData } from '../facts/node-data';
+import { slotOf, superblockOf } from '../model/meta-data';
+import { type PeerDevice } from '../model/objects';
+import { whenStateChanges } from '../model/waiters';
 import { newCurrentUuid } from '../uuid/new-current-uuid';
-import { hasOwnData, servesData } from '../uuid/node-data';
 import { connectAgain, pauseReading, volumeOf } from './session';
 
 /** We are that Secondary. The Primary's next write is not read before the UUID is stored. */

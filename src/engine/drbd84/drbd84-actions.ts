@@ -1,8 +1,8 @@
 /** What the rest of the engine asks of this folder when the peer is DRBD 8.4 (protocols 86 to 101). */
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type Drbd84Actions } from '../actions';
-import { noteRefusal } from '../refusals';
-import { logLine } from '../state/object-log';
+import { type Drbd84Actions } from '../model/actions';
+import { logLine } from '../model/object-log';
+import { noteRefusal } from '../model/refusals';
 import { sendInitialParameters, sendStateIfNews, sendUuidsIfNews } from './announce';
 import { beginConnecting } from './connect';
 import { awaitUuidOfPeer } from './diskless-primary';

@@ -4,12 +4,12 @@ import { PROTOCOL_84_MAX } from '../../wire/features';
 import { type PacketName, packetSpec } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
 import { onConnection, onVolume, receiveSyncParameters } from '../connection/handlers';
-import { type HandlerResult, type HandlerTable } from '../connection/packet-handler';
 import { plainName } from '../connection/plain-name';
-import { type PeerDevice } from '../objects';
-import { peerFault } from '../peer-fault';
-import { noteRefusal } from '../refusals';
-import { logLine } from '../state/object-log';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { type HandlerResult, type HandlerTable } from '../model/packet-handler';
+import { peerFault } from '../model/peer-fault';
+import { noteRefusal } from '../model/refusals';
 import { answerRequest } from './answer-request';
 import { receiveState } from './receive-state';
 import { receiveUuids } from './receive-uuids';
@@ -52,7 +52,6 @@ function adoptRates(peerDevice: PeerDevice, { resyncRate, controller }: PacketOf
       cMaxRate: controller.maxRate,
     }),
   };
-  peerDevice.resource.host.dataActions.resyncOptionsChanged(peerDevice);
 }
 
 function receiveEarlyParameters(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARAM'>): HandlerResult {

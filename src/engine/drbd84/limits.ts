@@ -1,5 +1,5 @@
 /** What DRBD 8.4 cannot do. */
-import { type Connection, type Resource } from '../objects';
+import { type Connection, type Resource } from '../model/objects';
 import { QUORUM_OFF, type ResourceOptions } from '../options';
 
 export interface Limit {

@@ -1,17 +1,18 @@
 /** Comparisons that we start while connected. DRBD 8.4 compares again when a state says Negotiating or WFBitMapS/T. */
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { expectBitmap } from '../connection/expect-bitmap';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
+import { expectBitmap } from '../handshake/expect-bitmap';
 import { isSplitBrain } from '../handshake/strategy';
-import { type PeerDevice } from '../objects';
-import { logLine } from '../state/object-log';
+import { outOfSyncBits } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
 import { changeState } from '../state/transaction';
 import { sendState, sendUuids } from './announce';
 import { byDiskStates, compareUuids84 } from './compare-uuids';
 import { volumeOf } from './session';
 import { comparisonWith } from './sync-handshake';
-import { peerBitsAwaitChoice, peerDiscards } from '../state/verify-choice';
-import { UUID_FLAG } from '../../wire/uuids110';
 
 /** A resync of the out-of-sync bits that no handshake has asked for. */
 export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): number {
@@ -33,7 +34,7 @@ export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): num
  */
 export function resyncLeftoverBits(peerDevice: PeerDevice, wasOutdated: boolean): void {
   const { device, resource, connection, now, uuids, reportedDisk, announced } = peerDevice;
-  const own = resource.host.dataActions.outOfSyncBits(peerDevice);
+  const own = outOfSyncBits(peerDevice);
   const isDiscarded = (announced.uuidFlags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
   const isUndecided = !isDiscarded && peerBitsAwaitChoice(peerDevice, connection.now.peerRole);
   const theirs = isUndecided ? 0 : (uuids?.dirtyBits ?? 0);

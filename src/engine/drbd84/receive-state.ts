@@ -8,16 +8,18 @@ import {
   Role,
 } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
-import { type HandlerResult } from '../connection/packet-handler';
 import { parseState, type PeerState, settleNegotiating } from '../connection/receive-state';
+import { peerFinishedVerify } from '../data/verify/verify-run';
+import { isOtherThanExposed } from '../facts/data-trust';
+import { isSyncSource } from '../facts/derived';
 import { disklessHandshake } from '../handshake/diskless';
 import { type HandshakeResult } from '../handshake/sync-handshake';
-import { type PeerDevice, type StagedPeerState } from '../objects';
-import { noteRefusal, noteVolumeRefusal } from '../refusals';
-import { isOtherThanExposed } from '../state/data-trust';
-import { isSyncSource } from '../state/derived';
+import { syncMetadata } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice, type StagedPeerState } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { noteRefusal, noteVolumeRefusal } from '../model/refusals';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { logLine } from '../state/object-log';
 import { changeState, refreshDerivedState } from '../state/transaction';
 import { sendFirstState, sendInitialParameters, sendState, sendUuids } from './announce';
 import { applyVolume, commitConnect, noteAcceptedByDisklessPrimary } from './connect';
@@ -31,7 +33,7 @@ const { Off, Established, WFBitMapS, WFBitMapT } = ReplicationState;
 type Outcome = StagedPeerState | Exclude<HandshakeResult['kind'], 'go-on'>;
 
 export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
-  const { connection, device, resource } = peerDevice;
+  const { connection, device } = peerDevice;
   const state = parseState(connection, packet.state);
   if (state.disk > DiskState.Diskless && !peerDevice.options.bitmap) {
     logLine(
@@ -49,7 +51,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     return result === 'ok' ? 'again' : result;
   }
   if (device.storingCurrentUuid && device.now.disk >= DiskState.Negotiating) {
-    resource.host.dataActions.syncMetadata(device, pauseReading(connection));
+    syncMetadata(device, pauseReading(connection));
     return 'again';
   }
   return laterState(peerDevice, state);
@@ -78,7 +80,7 @@ function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
 }
 
 function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
-  const { connection, device, now, resource } = peerDevice;
+  const { connection, device, now } = peerDevice;
   const volume = volumeOf(peerDevice);
   volume.peerRole = state.role;
   peerDevice.lastReplState = state.conn;
@@ -86,8 +88,7 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
     return connectAgain(connection, 'Both sides are at the same end of a resync');
   const isEnd = state.conn === Established && state.disk >= DiskState.Inconsistent;
   if (isEnd && isSyncSource(now.repl)) targetReportedEnd(peerDevice, state.disk);
-  if (isEnd && now.repl === ReplicationState.VerifyT)
-    resource.host.dataActions.peerFinishedVerify(peerDevice);
+  if (isEnd && now.repl === ReplicationState.VerifyT) peerFinishedVerify(peerDevice);
   if (now.repl === Off && state.conn === Off) sendInitialParameters(peerDevice);
   const isAttaching = device.now.disk === DiskState.Negotiating;
   const peerAttaches = state.disk === DiskState.Negotiating;

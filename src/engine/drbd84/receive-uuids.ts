@@ -2,21 +2,21 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type HandlerResult } from '../connection/packet-handler';
 import { adoptPostponedSizes } from '../connection/receive-sizes';
+import { hasLetGo } from '../facts/data-trust';
+import { servesData } from '../facts/node-data';
+import { sameUuid } from '../model/lineage';
+import { type PeerDevice } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { uuidsOfCurrent } from '../model/peer-uuids';
+import { wakeStateWaiters } from '../model/waiters';
 import { NO_NODES } from '../node-mask';
-import { type PeerDevice } from '../objects';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { changeState, refreshDerivedState } from '../state/transaction';
-import { wakeStateWaiters } from '../state/waiters';
-import { servesData } from '../uuid/node-data';
-import { uuidsOfCurrent } from '../uuid/peer-uuids';
 import { acceptInitialUuid, skipsInitialSync } from '../uuid/receive-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
-import { volumeOf } from './session';
 import { noteSkippedSync } from './announce';
-import { hasLetGo } from '../state/data-trust';
-import { sameUuid } from '../uuid/lineage';
+import { volumeOf } from './session';
 
 export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>): HandlerResult {
   const { device, resource } = peerDevice;

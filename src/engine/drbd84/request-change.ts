@@ -4,20 +4,19 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { NO_VOLUME } from '../../wire/features';
 import { DDS } from '../../wire/packets';
 import { stateToWire } from '../../wire/state-word';
-import { type HandlerResult } from '../connection/packet-handler';
-import { type Connection, type PeerDevice } from '../objects';
-import { peerFault } from '../peer-fault';
-import { logLine } from '../state/object-log';
-import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
-import { changedField, type ChangeWord, changeWord } from '../twopc/change-words';
-import { type ClusterChange } from '../twopc/cluster-change';
-import { type ChangeDone } from '../twopc/coordinator';
+import { changedField, type ChangeWord, changeWord } from '../model/change-words';
+import { logLine } from '../model/object-log';
+import { type Connection, type PeerDevice } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { peerFault } from '../model/peer-fault';
+import { type ChangeDone, type ClusterChange } from '../model/twopc-state';
+import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
 import { sendState } from './announce';
+import { notePrimaryInUuid } from './connect';
 import { awaitAttachAnswer, offerResync } from './offer-resync';
 import { requestResize } from './resize';
 import { connectAgain, sessionOf } from './session';
 import { whyUnsafe } from './unsafe-changes';
-import { notePrimaryInUuid } from './connect';
 
 interface Request {
   /** Undefined: it concerns the connection. */

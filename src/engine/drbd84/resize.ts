@@ -5,17 +5,17 @@
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
-import { sendSizes, sizesPacket } from '../connection/announce';
-import { type HandlerResult } from '../connection/packet-handler';
 import { receiveSizes as receiveFirstSizes } from '../connection/receive-sizes';
-import { type PeerDevice } from '../objects';
-import { noteRefusal } from '../refusals';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { noteRefusal } from '../model/refusals';
+import { type ChangeDone, type ResizePlan } from '../model/twopc-state';
+import { whenStateChanges } from '../model/waiters';
+import { sendSizes, sizesPacket } from '../send/announce';
 import { adoptAgreedSize } from '../size/cluster-resize';
-import { logLine } from '../state/object-log';
+import { followDeviceDisks } from '../size/look-at-disks';
 import { changeState } from '../state/transaction';
-import { whenStateChanges } from '../state/waiters';
-import { type ResizePlan } from '../twopc/cluster-change';
-import { type ChangeDone } from '../twopc/coordinator';
 import { sendUuids } from './announce';
 import { connectAgain, giveUp, pauseReading, volumeOf } from './session';
 import { awaitSyncUuid, storeSyncUuid } from './sync-uuid';
@@ -47,7 +47,7 @@ export function requestResize(
 }
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
-  const { connection, device, now, resource } = peerDevice;
+  const { connection, device, now } = peerDevice;
   const { onSizes } = volumeOf(peerDevice);
   const isResize =
     now.repl >= ReplicationState.Established && (now.pdsk >= DiskState.Inconsistent || onSizes !== undefined);
@@ -64,7 +64,7 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
     readOn();
   };
   if (now.repl > ReplicationState.Established) goOn();
-  else resource.host.dataActions.followDisks(device, { sectors: device.size }, goOn);
+  else followDeviceDisks(device, { sectors: device.size }, goOn);
   return 'ok';
 }
 

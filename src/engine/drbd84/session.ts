@@ -1,9 +1,9 @@
 /** What is kept about a DRBD 8.4 peer while its streams are up. */
 import { ConnectionState, Role } from '../../control/contract/states';
-import { type HandlerResult } from '../connection/packet-handler';
-import { type Connection, type PeerDevice } from '../objects';
-import { logLine } from '../state/object-log';
-import { whenStateChanges } from '../state/waiters';
+import { logLine } from '../model/object-log';
+import { type Connection, type PeerDevice } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { whenStateChanges } from '../model/waiters';
 import { type UuidSet } from './compare-uuids';
 
 class VolumeSession {
@@ -54,12 +54,12 @@ export const peerRoleOf = ({ peerDevices }: Connection): Role =>
 export function connectAgain(connection: Connection, reason: string): HandlerResult {
   logLine(connection, 'warning', `${reason}, connecting again.`);
   connection.link.pauseBeforeRetry = true;
-  connection.resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+  connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   return 'handled-drop';
 }
 
 export function giveUp(connection: Connection): HandlerResult {
-  connection.resource.host.peerActions.giveUpConnection(connection);
+  connection.resource.host.actions.giveUpConnection(connection);
   return 'handled-drop';
 }
 
@@ -71,7 +71,7 @@ export function pauseReading(connection: Connection): () => void {
   return () =>
     resource.host.ports.scheduler.soon({
       run: () => {
-        if (generation === link.generation) resource.host.peerActions.resumeReading(connection);
+        if (generation === link.generation) resource.host.actions.resumeReading(connection);
       },
     });
 }

@@ -5,9 +5,9 @@ import { announcementOutdated, makeView, type View } from '../handshake/handshak
 import { isSplitBrain, type Strategy } from '../handshake/strategy';
 import { conclude, type HandshakeResult } from '../handshake/sync-handshake';
 import { refuseTargetAsPrimary, solveSplitBrain } from '../handshake/sync-policies';
-import { type PeerDevice } from '../objects';
-import { noteDivergence, noteRefusal } from '../refusals';
-import { logLine } from '../state/object-log';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { noteDivergence, noteRefusal } from '../model/refusals';
 import { setBitmapUuid } from '../uuid/generation';
 import { logOwnUuids, uuidFields } from '../uuid/uuid-log';
 import {

@@ -6,10 +6,14 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type HandlerResult } from '../connection/packet-handler';
-import { type PeerDevice } from '../objects';
-import { isSyncSource } from '../state/derived';
-import { logLine } from '../state/object-log';
+import { catchUpFromBehind } from '../data/congestion/behind';
+import { finishResyncAsSource } from '../data/resync/resync-end';
+import { isSyncSource } from '../facts/derived';
+import { sameUuid } from '../model/lineage';
+import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
 import { changeState } from '../state/transaction';
 import {
   pushHistory,
@@ -17,10 +21,7 @@ import {
   setBitmapUuid,
   setBitmapUuidWithHistory,
   setCurrentUuid,
-  slotOf,
-  superblockOf,
 } from '../uuid/generation';
-import { sameUuid } from '../uuid/lineage';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { sendUuids } from './announce';
 import { SYNC_UUID_STEP } from './compare-uuids';
@@ -39,7 +40,7 @@ export function storeSyncUuid(peerDevice: PeerDevice, stored: () => void): void 
   const uuid = derives ? BigInt.asUintN(64, bitmapUuid + SYNC_UUID_STEP) : resource.host.ports.random.u64();
   setBitmapUuidWithHistory(device, peerNodeId, uuid);
   logOwnUuids(peerDevice, 'updated sync UUID');
-  resource.host.dataActions.syncMetadata(device, (error) => {
+  syncMetadata(device, (error) => {
     if (error === 0) stored();
   });
 }
@@ -64,15 +65,14 @@ const IDLE_LOOKS = 100;
  */
 export function targetReportedEnd(peerDevice: PeerDevice, disk: DiskState): void {
   const { io, resource, connection } = peerDevice;
-  const { dataActions, ports } = resource.host;
+  const { ports } = resource.host;
   const run = io.resync;
   const look = (before: number, idle: number): void => {
     if (io.resync !== run || !isSyncSource(peerDevice.now.repl)) return;
-    const bits = dataActions.outOfSyncBits(peerDevice);
+    const bits = outOfSyncBits(peerDevice);
     const failed = run?.failed ?? 0;
     if (bits === 0 && disk === DiskState.UpToDate) return finishAsSource(peerDevice);
-    if (failed > 0 && bits <= failed)
-      return dataActions.peerFinishedResync(peerDevice, DiskState.Inconsistent);
+    if (failed > 0 && bits <= failed) return finishResyncAsSource(peerDevice, DiskState.Inconsistent);
     if (disk !== DiskState.UpToDate || peerDevice.lastReplState !== Established) return;
     if (idle >= IDLE_LOOKS) return void connectAgain(connection, 'The peer has ended the resync too early');
     ports.scheduler.after(LOOK_AGAIN, { onTimer: () => look(bits, bits === before ? idle + 1 : 0) });
@@ -91,7 +91,7 @@ function finishAsSource(peerDevice: PeerDevice): void {
     uuids.dirtyBits = 0;
     uuids.flags = UUID_FLAG.STABLE;
   }
-  resource.host.dataActions.peerFinishedResync(peerDevice, DiskState.UpToDate);
+  finishResyncAsSource(peerDevice, DiskState.UpToDate);
 }
 
 // --- the target
@@ -110,7 +110,7 @@ const isOnItsWay = ({ now: { repl }, connection }: PeerDevice): boolean =>
   (repl === Established && sessionOf(connection).onReply !== undefined);
 
 export function receiveSyncUuid(peerDevice: PeerDevice, { uuid }: PacketOf<'P_SYNC_UUID'>): HandlerResult {
-  const { connection, device, now, resource } = peerDevice;
+  const { connection, device, now } = peerDevice;
   if (isOnItsWay(peerDevice)) return handleWhen(connection, () => !isOnItsWay(peerDevice));
   if (device.now.disk < DiskState.Inconsistent) {
     logLine(peerDevice, 'error', 'Ignoring SyncUUID packet!');
@@ -119,9 +119,7 @@ export function receiveSyncUuid(peerDevice: PeerDevice, { uuid }: PacketOf<'P_SY
   if (now.repl !== WFSyncUUID && now.repl !== Behind)
     return connectAgain(connection, 'The peer has begun a resync that was not agreed on');
   peerDevice.lastReplState = ReplicationState.SyncSource;
-  resource.host.dataActions.catchUpFromBehind(peerDevice, pauseReading(connection), () =>
-    adoptSyncUuid(peerDevice, uuid),
-  );
+  catchUpFromBehind(peerDevice, pauseReading(connection), () => adoptSyncUuid(peerDevice, uuid));
   return 'ok';
 }
 

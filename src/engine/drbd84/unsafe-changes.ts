@@ -4,7 +4,7 @@
  */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type PeerDevice } from '../objects';
+import { type PeerDevice } from '../model/objects';
 
 interface Refusal {
   readonly code: StateCode;

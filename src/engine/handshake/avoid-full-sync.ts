@@ -1,7 +1,7 @@
 /** A resync by bitmap where the bitmap UUIDs do not fit, and yet the two bitmaps are known to cover all that differs. */
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
-import { hasBeenThroughBasis } from '../uuid/bitmap-basis';
-import { sameUuid } from '../uuid/lineage';
+import { sameUuid } from '../model/lineage';
+import { hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
 import { isAsItWasLost } from '../uuid/unstored-uuid';
 import { setsAllBits } from './bitmap-effects';
 import { type View } from './handshake-view';

@@ -1,10 +1,19 @@
 /** What a decided resync does to the bitmap before it starts (engine.md 5.9 step 12). */
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { type PeerDevice } from '../objects';
-import { isSync } from '../state/derived';
-import { logLine } from '../state/object-log';
-import { unusedBitmapIndex } from '../uuid/day-zero';
-import { setBitmapUuid, setBitmapUuidWithHistory, slotOf, superblockOf } from '../uuid/generation';
+import { isSync } from '../facts/derived';
+import {
+  isPartialSlot,
+  mergeSlot,
+  setAllSlots,
+  setSlot,
+  slotOf,
+  superblockOf,
+  unusedBitmapIndex,
+  writeBitmap,
+} from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/generation';
 import { slotsOfGeneration } from '../uuid/slots-of-generation';
 import { type Strategy } from './strategy';
 
@@ -15,7 +24,6 @@ export function prepareBitmap(
 ): void {
   if (strategy.kind !== 'source' && strategy.kind !== 'target') return;
   const { device, bitmapSlot } = peerDevice;
-  const { dataActions } = peerDevice.resource.host;
   if (bitmapSlot < 0) return;
   switch (strategy.how) {
     case 'if-both-failed':
@@ -29,23 +37,23 @@ export function prepareBitmap(
       // Nodes without a slot of their own count from day 0, as all slots that nobody has.
       const slot = own < 0 && device.backing ? unusedBitmapIndex(device.backing.superblock) : own;
       const alike = slotsOfGeneration(device, strategy.node, peerDevice.peerNodeId);
-      if (own >= 0 && alike.some((other) => dataActions.isPartialSlot(device, other))) {
+      if (own >= 0 && alike.some((other) => isPartialSlot(device, other))) {
         const text = `Setting all bitmap bits, some were cleared for node_id=${strategy.node}`;
         logLine(peerDevice, 'info', text);
-        dataActions.setSlot(device, bitmapSlot);
+        setSlot(device, bitmapSlot);
       } else if (slot >= 0) {
         const text = `Copying bitmap of peer node_id=${strategy.node} (bitmap_index=${slot})`;
         logLine(peerDevice, 'info', text);
         // What is marked for the peer itself stays: last writes on their way to it, or to the node that it got its data from.
-        dataActions.mergeSlot(device, slot, bitmapSlot);
-        for (const other of alike) dataActions.mergeSlot(device, other, bitmapSlot);
+        mergeSlot(device, slot, bitmapSlot);
+        for (const other of alike) mergeSlot(device, other, bitmapSlot);
       } else {
         logLine(
           peerDevice,
           'info',
           `Setting all bitmap bits, day0 bm not available node_id=${strategy.node}`,
         );
-        dataActions.setSlot(device, bitmapSlot);
+        setSlot(device, bitmapSlot);
       }
       // Without a bitmap UUID we would tell third nodes that the peer has our current UUID.
       if (slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid === 0n)
@@ -58,7 +66,7 @@ export function prepareBitmap(
       logLine(peerDevice, 'info', `Resync source provides bitmap (node_id=${strategy.node})`);
       break;
   }
-  dataActions.writeBitmap(device);
+  writeBitmap(device);
 }
 
 /** For a source: would `prepareBitmap` do that? */
@@ -66,10 +74,7 @@ export function setsAllBits({ device, peerNodeId }: PeerDevice, strategy: Strate
   if (strategy.kind !== 'source' || device.backing === undefined) return false;
   if (strategy.how !== 'copy-other-bitmap') return strategy.how === 'set-bitmap';
   if (device.backing.slotOf(strategy.node) < 0) return unusedBitmapIndex(device.backing.superblock) < 0;
-  const { dataActions } = device.resource.host;
-  return slotsOfGeneration(device, strategy.node, peerNodeId).some((slot) =>
-    dataActions.isPartialSlot(device, slot),
-  );
+  return slotsOfGeneration(device, strategy.node, peerNodeId).some((slot) => isPartialSlot(device, slot));
 }
 
 function setBitmap(
@@ -78,15 +83,14 @@ function setBitmap(
   current: { readonly self: bigint; readonly peer: bigint },
 ): void {
   const { device, bitmapSlot } = peerDevice;
-  const { dataActions } = peerDevice.resource.host;
   if (current.self === UUID_JUST_CREATED) {
     if (device.peerDevices.some((other) => other !== peerDevice && isSync(other.now.repl))) return;
     logLine(peerDevice, 'info', 'Setting and writing the whole bitmap, fresh node');
-    dataActions.setAllSlots(device);
+    setAllSlots(device);
     return;
   }
   logLine(peerDevice, 'info', 'Setting and writing one bitmap slot, after drbd_sync_handshake');
-  dataActions.setSlot(device, bitmapSlot);
+  setSlot(device, bitmapSlot);
   if (side === 'source' && current.peer !== UUID_JUST_CREATED) {
     // No other slot may remember the former one, and somebody may still be at it.
     setBitmapUuidWithHistory(device, peerDevice.peerNodeId, current.peer);

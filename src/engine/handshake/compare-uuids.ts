@@ -2,7 +2,7 @@
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
-import { readBitmapUuid } from '../uuid/peer-uuids';
+import { readBitmapUuid } from '../model/peer-uuids';
 import { type Decision, NO_SYNC, type Rule, type Strategy } from './strategy';
 
 /** One side as the comparison sees it. */

@@ -1,15 +1,18 @@
 /** The handshake of a node without a disk: is the peer's data the generation we have shown? (engine.md 5.12) */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { hasLetGo } from '../facts/data-trust';
+import { mayLackAcknowledged } from '../facts/unflushed-writes';
+import { equivalentUuids, skippedUuids } from '../facts/unused-uuid';
+import { remembers, sameUuid } from '../model/lineage';
+import { hex16, logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { noteVolumeRefusal } from '../model/refusals';
 import { nodeBit } from '../node-mask';
-import { type PeerDevice } from '../objects';
-import { hasLetGo } from '../state/data-trust';
+import { sendCurrentUuid } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { hex16, logLine } from '../state/object-log';
-import { remembers, sameUuid } from '../uuid/lineage';
-import { equivalentUuids, exposeEquivalent, skippedUuids } from '../uuid/unused-uuids';
-import { yieldToNewerData } from './force-secondary';
-import { noteVolumeRefusal } from '../refusals';
+import { yieldToNewerData } from '../state/force-secondary';
+import { exposeEquivalent } from '../uuid/unused-uuids';
 
 /** What the peer's disk may count as, or how the connect attempt ends. */
 export function disklessHandshake(
@@ -103,12 +106,12 @@ export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): bool
 }
 
 /** Who is still at `former` need not see the peer that has gone on from there: it hears of that from us, and turns Outdated. */
-function tellLeftBehind({ device, resource, peerNodeId }: PeerDevice, former: bigint, uuid: bigint): void {
+function tellLeftBehind({ device, peerNodeId }: PeerDevice, former: bigint, uuid: bigint): void {
   for (const other of device.peerDevices) {
     const { now, uuids } = other;
     if (other.peerNodeId === peerNodeId || now.repl < ReplicationState.Established) continue;
     if (now.pdsk > DiskState.Diskless && sameUuid(uuids?.currentUuid ?? 0n, former))
-      resource.host.peerActions.sendCurrentUuid(other, uuid, nodeBit(other.peerNodeId));
+      sendCurrentUuid(other, uuid, nodeBit(other.peerNodeId));
   }
 }
 
@@ -120,7 +123,7 @@ function lacksOurs(peerDevice: PeerDevice, peer: bigint): boolean {
     lostDisk &&
     device.exposedUuid !== 0n &&
     sameUuid(device.exposedUuid, peer) &&
-    resource.host.dataActions.mayLackAcknowledged(peerDevice)
+    mayLackAcknowledged(peerDevice)
   );
 }
 

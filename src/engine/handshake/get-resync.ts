@@ -1,11 +1,12 @@
 /** A disk that is behind a diskless Primary looks for a peer with the Primary's generation (engine.md 5.12). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type Device, type PeerDevice } from '../objects';
-import { mayReturnToUpToDate } from '../state/data-trust';
-import { isOrBecomesSyncTarget } from '../state/derived';
+import { mayReturnToUpToDate } from '../facts/data-trust';
+import { isOrBecomesSyncTarget } from '../facts/derived';
+import { type Device, type PeerDevice } from '../model/objects';
+import { committedDevice } from '../model/state-change';
+import { sendUuids } from '../send/announce';
 import { raiseDisk } from '../state/raise-disk';
-import { committedDevice } from '../state/state-change';
 import { changeState } from '../state/transaction';
 import { resyncAfterUnstable } from './resync-after-unstable';
 import { type Strategy } from './strategy';
@@ -47,7 +48,7 @@ export function tryToGetResync(device: Device): void {
       raiseDisk(device, 'equal-peer');
     });
   } else if (!isOrBecomesSyncTarget(peer.now.repl) || peer.unstableResync) {
-    resource.host.peerActions.sendUuids(peer, UUID_FLAG.RESYNC | UUID_FLAG.DISKLESS_PRIMARY);
+    sendUuids(peer, UUID_FLAG.RESYNC | UUID_FLAG.DISKLESS_PRIMARY);
     resyncAfterUnstable(peer, true);
   }
 }

@@ -2,15 +2,16 @@
  * What two hosts compare: what each last told the other (engine.md 5.7). That is the current, bitmap and former UUIDs with their
  * flags, the states of the disks, the roles, and how many blocks each has marked for the other.
  */
-import { type PeerDevice } from '../objects';
-import { type ComparedNode } from './compare-uuids';
 import { ConnectionState, DiskState, type Role } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
-import { committedDevice } from '../state/state-change';
-import { diskStateFromMetadata } from '../state/data-trust';
-import { resolvedCurrentUuid } from '../uuid/own-uuids';
-import { hex16, logLine } from '../state/object-log';
-import { sameUuid } from '../uuid/lineage';
+import { diskStateFromMetadata } from '../facts/data-trust';
+import { resolvedCurrentUuid } from '../facts/own-uuids';
+import { sameUuid } from '../model/lineage';
+import { outOfSyncBits } from '../model/meta-data';
+import { hex16, logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { committedDevice } from '../model/state-change';
+import { type ComparedNode } from './compare-uuids';
 
 /** The two sides of the comparison, and what else the policies look at. */
 export interface View {
@@ -72,7 +73,7 @@ export function makeView(
     peerDisk,
     peerRole,
     attach,
-    selfBits: device.resource.host.dataActions.outOfSyncBits(peerDevice),
+    selfBits: outOfSyncBits(peerDevice),
     peerBits: uuids.dirtyBits,
   };
 }

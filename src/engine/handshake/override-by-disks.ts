@@ -2,7 +2,7 @@
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
-import { sameUuid } from '../uuid/lineage';
+import { sameUuid } from '../model/lineage';
 import { type ComparedNode } from './compare-uuids';
 import { type Decision, type Strategy } from './strategy';
 

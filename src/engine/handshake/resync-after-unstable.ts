@@ -6,15 +6,16 @@ import {
   ReplicationState,
   replicationStateName,
 } from '../../control/contract/states';
-import { expectBitmap } from '../connection/expect-bitmap';
-import { settledByUpToDatePeer } from '../connection/reconcile';
-import { type PeerDevice } from '../objects';
-import { mayReturnToUpToDate } from '../state/data-trust';
-import { isAheadOrBehind } from '../state/derived';
-import { logLine } from '../state/object-log';
+import { mayReturnToUpToDate } from '../facts/data-trust';
+import { isAheadOrBehind } from '../facts/derived';
+import { outOfSyncBits } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { committedDevice } from '../model/state-change';
 import { adoptDiskState } from '../state/raise-disk';
-import { committedDevice } from '../state/state-change';
 import { changeState } from '../state/transaction';
+import { expectBitmap } from './expect-bitmap';
+import { settledByUpToDatePeer } from './lost-primary';
 import { compareWhileConnected } from './sync-handshake';
 
 export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boolean): void {
@@ -62,7 +63,7 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
     settledByUpToDatePeer(device);
   if (device.now.disk !== DiskState.Outdated || now.pdsk < DiskState.Consistent) return;
   // It comes with what is marked.
-  if (peerDevice.marksCount === 'theirs' && resource.host.dataActions.outOfSyncBits(peerDevice) > 0) return;
+  if (peerDevice.marksCount === 'theirs' && outOfSyncBits(peerDevice) > 0) return;
   const name = diskStateName(now.pdsk);
   logLine(peerDevice, 'info', `Upgrading local disk to ${name} after unstable/weak (and no resync).`);
   changeState(resource, { tag: 'after-unstable', verbose: true }, () => {

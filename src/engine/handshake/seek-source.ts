@@ -5,19 +5,20 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type Device, type PeerDevice } from '../objects';
-import { currentUuidOf, hasGoneOnFrom, hasReconcileHold, mayReturnToUpToDate } from '../state/data-trust';
-import { missesOnePrimary } from '../state/far-primaries';
-import { hasStableSource } from '../state/stable-source';
-import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../state/state-change';
+import { currentUuidOf, hasGoneOnFrom, hasReconcileHold, mayReturnToUpToDate } from '../facts/data-trust';
+import { missesOnePrimary } from '../facts/far-primaries';
+import { hasStableSource } from '../facts/stable-source';
+import { sameUuid } from '../model/lineage';
+import { type Device, type PeerDevice } from '../model/objects';
+import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../model/state-change';
+import { sendUuids } from '../send/announce';
 import { agreeOnResync } from '../twopc/agree-on-resync';
-import { sameUuid } from '../uuid/lineage';
 import { tryToGetResync } from './get-resync';
 import { resyncAfterUnstable } from './resync-after-unstable';
 
 /** For the others to offer one first. */
 const PATIENCE_MILLISECONDS = 1000;
-/** A disk that is whole may be raised without a resync, or be waiting for its turn (data/resync/pass-on.ts): so many looks pass first. */
+/** A disk that is whole may be raised without a resync, or be waiting for its turn (uuid/pass-on.ts): so many looks pass first. */
 const LOOKS_OF_A_WHOLE_DISK = 10;
 
 export function seekSource(device: Device, looks = 1): void {
@@ -44,7 +45,7 @@ function catchUp(device: Device, sources: readonly PeerDevice[]): void {
   const current = currentUuidOf(device);
   const ahead = sources.find((source) => hasGoneOnFrom(source, current));
   if (ahead !== undefined) {
-    device.resource.host.peerActions.sendUuids(ahead, UUID_FLAG.RESYNC);
+    sendUuids(ahead, UUID_FLAG.RESYNC);
     resyncAfterUnstable(ahead, false);
     return;
   }

@@ -4,12 +4,16 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type PeerDevice } from '../objects';
-import { noteRefusal } from '../refusals';
-import { logLine } from '../state/object-log';
+import { predecessorOfUnused } from '../facts/unused-uuid';
+import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
+import { superblockOf } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { noteRefusal } from '../model/refusals';
 import { afterDeferred, changeState } from '../state/transaction';
-import { setBitmapUuidWithHistory, superblockOf } from '../uuid/generation';
-import { predecessorOfUnused, takeBackOnDisk } from '../uuid/unused-uuids';
+import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { takeBackOnDisk } from '../uuid/unused-uuids';
+import { avoidFullSync } from './avoid-full-sync';
 import { prepareBitmap } from './bitmap-effects';
 import { type ComparedNode, compareUuids } from './compare-uuids';
 import { announcementOutdated, logComparison, makeView, type View } from './handshake-view';
@@ -17,8 +21,6 @@ import { overrideByDisks } from './override-by-disks';
 import { type Decision, isSource, isSplitBrain, type Strategy, strategyName } from './strategy';
 import { applyPolicies } from './sync-policies';
 import { afterUnheardEnd } from './unheard-end';
-import { avoidFullSync } from './avoid-full-sync';
-import { peerBitsAwaitChoice, peerDiscards } from '../state/verify-choice';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
 export type HandshakeResult =

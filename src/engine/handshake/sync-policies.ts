@@ -1,5 +1,20 @@
 /** What disks, options and roles make of a comparison (engine.md 5.9). */
+import { StateCode } from '../../control/contract/codes';
+import { DiskState, diskStateName, Role } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
+import { noteDivergence, noteRefusal, noteVolumeRefusal } from '../model/refusals';
+import { QUORUM_OFF } from '../options';
+import { runHelper } from '../send/run-helper';
+import { yieldToNewerData } from '../state/force-secondary';
+import { changeState } from '../state/transaction';
+import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { avoidFullSync } from './avoid-full-sync';
+import { type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
+import { overrideByDisks } from './override-by-disks';
+import { resolveSplitBrain } from './split-brain';
 import {
   type Decision,
   fullSync,
@@ -11,20 +26,6 @@ import {
   type Strategy,
   strategyName,
 } from './strategy';
-import { logLine } from '../state/object-log';
-import { UUID_FLAG } from '../../wire/uuids110';
-import { type ComparedNode } from './compare-uuids';
-import { yieldToNewerData } from './force-secondary';
-import { overrideByDisks } from './override-by-disks';
-import { DiskState, diskStateName, Role } from '../../control/contract/states';
-import { QUORUM_OFF } from '../options';
-import { resolveSplitBrain } from './split-brain';
-import { avoidFullSync } from './avoid-full-sync';
-import { type PeerDevice } from '../objects';
-import { changeState } from '../state/transaction';
-import { StateCode } from '../../control/contract/codes';
-import { setBitmapUuidWithHistory } from '../uuid/generation';
-import { noteDivergence, noteRefusal, noteVolumeRefusal } from '../refusals';
 
 export function applyPolicies(view: View, decision: Decision): Strategy {
   const { peerDevice } = view;
@@ -91,9 +92,9 @@ function missedEndWithoutBits(view: View, { rule }: Decision): Strategy | undefi
 
 export function solveSplitBrain(view: View, found: Strategy): Strategy {
   const { peerDevice } = view;
-  const { connection, resource } = peerDevice;
+  const { connection } = peerDevice;
   const { options } = connection;
-  resource.host.peerActions.runHelper('initial-split-brain', peerDevice);
+  runHelper('initial-split-brain', peerDevice);
   const ambiguous = found.kind === 'split-brain-disconnect';
   let strategy: Strategy = found;
   if (!ambiguous || options.alwaysAsbp) strategy = automatically(view, ambiguous) ?? found;
@@ -111,7 +112,7 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
       : 'Split-Brain detected but unresolved, dropping connection!';
     logLine(peerDevice, 'alert', text);
     noteDivergence(peerDevice, 'split-brain');
-    resource.host.peerActions.runHelper('split-brain', peerDevice);
+    runHelper('split-brain', peerDevice);
   }
   return strategy;
 }
@@ -165,7 +166,7 @@ function giveUpPrimary(peerDevice: PeerDevice, primaries: number): boolean {
     logLine(peerDevice, 'warning', 'Successfully gave up primary role.');
     return true;
   }
-  resource.host.peerActions.runHelper('pri-lost-after-sb', peerDevice);
+  runHelper('pri-lost-after-sb', peerDevice);
   return false;
 }
 
@@ -209,7 +210,7 @@ export function refuseTargetAsPrimary(view: View, decision: Decision, strategy: 
       noteVolumeRefusal(peerDevice, 'primary-is-older');
       return { kind: 'sync-target-primary-disconnect' };
     case 'call-pri-lost':
-      resource.host.peerActions.runHelper('pri-lost', peerDevice);
+      runHelper('pri-lost', peerDevice);
       return refused(view, 'sync-target-primary-disconnect');
     case 'retry-connect':
       return refused(view, 'sync-target-primary-reconnect');

@@ -3,9 +3,9 @@
  * marks for it still count from the generation before, and tell all that it lacks: no full sync is needed, although neither side finds the
  * target's generation among the source's bitmap identifiers.
  */
-import { type PeerDevice } from '../objects';
-import { sameUuid } from '../uuid/lineage';
-import { readBitmapUuid } from '../uuid/peer-uuids';
+import { sameUuid } from '../model/lineage';
+import { type PeerDevice } from '../model/objects';
+import { readBitmapUuid } from '../model/peer-uuids';
 import { type ComparedNode } from './compare-uuids';
 import { type Decision, type Strategy } from './strategy';
 

@@ -10,9 +10,10 @@ import {
 import { fromHex64, toHex64 } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { type Connection, type Device, type Resource } from '../objects';
-import { differingBlocks } from '../state/verify-choice';
-import { logicalBlockSize } from '../size/device-limits';
+import { owedSince } from '../data/writes/request-timer';
+import { logicalBlockSize } from '../facts/device-limits';
+import { differingBlocks } from '../facts/verify-choice';
+import { type Connection, type Device, type Resource } from '../model/objects';
 
 const VOTER = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -82,9 +83,7 @@ function attemptOf({ peerNodeId, now, dryRun, discardMyData }: Connection): read
 function peerWaitOf(connection: Connection): NonNullable<ResourceFacts['peerWaits']> {
   const { peerNodeId, now, resource } = connection;
   if (now.cstate !== ConnectionState.Connected) return [];
-  const milliseconds = Math.floor(
-    resource.host.ports.scheduler.now() - resource.host.dataActions.owedSince(connection),
-  );
+  const milliseconds = Math.floor(resource.host.ports.scheduler.now() - owedSince(connection));
   return milliseconds > 0 ? [{ peerNodeId, milliseconds }] : [];
 }
 

@@ -3,17 +3,18 @@
  * together by `continues`, is part of the interface (engine.md 1.6, drbdsetup.md 8.4).
  */
 import { type ControlEvent } from '../../control/contract/events';
-import { type Notices } from '../actions';
-import { Connection, type Device, type Path, PeerDevice, type Resource } from '../objects';
-import { combinedDependency } from '../state/derived';
-import { resourceOf } from '../state/object-log';
+import { combinedDependency } from '../facts/derived';
+import { type Notices } from '../model/actions';
+import { resourceOf } from '../model/object-log';
+import { Connection, type Device, PeerDevice, type Resource } from '../model/objects';
 import {
   type DeviceChange,
   type LinkChange,
   type PeerDeviceChange,
   type Side,
   type StateChange,
-} from '../state/state-change';
+} from '../model/state-change';
+import { type Path } from '../ports';
 import {
   connectionInfo,
   connectionStatistics,

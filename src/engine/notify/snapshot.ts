@@ -22,6 +22,10 @@ import {
   givenPeerDeviceOptions,
   givenResourceOptions,
 } from '../apply-options';
+import { resyncProgress } from '../data/resync/resync-progress';
+import { combinedDependency } from '../facts/derived';
+import { differingBlocks } from '../facts/verify-choice';
+import { outOfSyncBits } from '../model/meta-data';
 import {
   type Connection,
   type Device,
@@ -31,9 +35,7 @@ import {
   type PeerDeviceState,
   type Resource,
   type ResourceState,
-} from '../objects';
-import { combinedDependency } from '../state/derived';
-import { differingBlocks } from '../state/verify-choice';
+} from '../model/objects';
 
 // Each info takes the state to describe: the committed one, or the one a past change led to.
 
@@ -67,7 +69,7 @@ export const connectionInfo = (
   role: state.peerRole,
 });
 export const connectionStatistics = (connection: Connection): ConnectionStatistics => ({
-  congested: connection.congested,
+  congested: false,
   apInFlight:
     connection.options.protocol === 'A' ? connection.io.unconfirmedSectors : connection.io.appInFlight,
   rsInFlight: connection.io.resyncInFlight,
@@ -82,14 +84,17 @@ export const deviceInfo = (device: Device, state: Readonly<DeviceState> = device
 });
 export function deviceStatistics(device: Device): DeviceStatistics {
   const { resource, backing } = device;
-  const { dataActions } = resource.host;
   const blocked =
-    !device.cachedErrIo &&
-    (resource.cachedSuspended || device.cachedUnstable || dataActions.isSuspendedInternally(device));
+    !device.cachedErrIo && (resource.cachedSuspended || device.cachedUnstable || device.io.suspendCount > 0);
   const history = backing?.superblock.historyUuids ?? [];
   return {
     size: device.size,
-    ...dataActions.deviceCounters(device),
+    read: device.io.readSectors,
+    written: device.io.writtenSectors,
+    alWrites: device.backing?.activityLog.writes ?? 0,
+    bmWrites: device.backing?.bitmapWriter.bmWrites ?? 0,
+    upperPending: device.io.upperPending,
+    lowerPending: device.backing?.references ?? 0,
     upperBlocked: blocked,
     lowerBlocked: false,
     alSuspended: device.alSuspended,
@@ -134,9 +139,8 @@ const NO_PROGRESS = {
 } as const;
 export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatistics {
   const { device, io, uuids } = peerDevice;
-  const { dataActions } = peerDevice.resource.host;
   const slot = device.backing?.superblock.peers[peerDevice.peerNodeId];
-  const blocks = dataActions.outOfSyncBits(peerDevice) + differingBlocks(peerDevice);
+  const blocks = outOfSyncBits(peerDevice) + differingBlocks(peerDevice);
   const outOfSync = Math.min(blocks, device.backing?.bitmap.bits ?? 0);
   const isNew = device.backing?.superblock.currentUuid === UUID_JUST_CREATED;
   return {
@@ -150,7 +154,7 @@ export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatisti
     uuidFlags: Number((peerDevice.uuids?.flags ?? 0n) & 0xffffffffn),
     ...(isNew && uuids && { peerUuids: [uuids.currentUuid, uuids.historyUuids[0] ?? 0n].map(toHex64) }),
     ...NO_PROGRESS,
-    ...dataActions.resyncProgress(peerDevice),
+    ...resyncProgress(peerDevice),
   };
 }
 

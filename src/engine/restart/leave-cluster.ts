@@ -3,8 +3,10 @@ import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { disconnect } from '../admin/disconnect';
 import { flushDisks } from '../admin/suspend-io';
-import { DiskBatch } from '../data/disk/meta-data-target';
-import { type Connection, type Resource } from '../objects';
+import { DiskBatch } from '../disk/disk-batch';
+import { type Host } from '../host';
+import { type Connection, type Resource } from '../model/objects';
+import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { isInUse, recordOf, type ResourceRecord } from './resource-record';
 import { refusalText, requestStep, runSteps } from './set-up';
 
@@ -46,15 +48,15 @@ export function drain(
   patience: number,
   done: (obstacle: string | undefined) => void,
 ): void {
-  const { dataActions, ports } = resource.host;
+  const { ports } = resource.host;
   const deadline = ports.scheduler.now() + patience;
   let isFlushed = false;
   const flushes = new DiskBatch(() => (isFlushed = true));
   for (const device of resource.devices) flushDisks(device, flushes.add());
   flushes.started();
   const look = (): void => {
-    dataActions.startNewEpoch(resource);
-    dataActions.flushPeerAck(resource);
+    startNewEpoch(resource);
+    flushPeerAck(resource);
     if (isFlushed && resource.io.logHead === undefined) done(undefined);
     else if (ports.scheduler.now() < deadline) ports.scheduler.after(LOOK, { onTimer: look });
     else done(isFlushed ? 'a peer has not received all writes yet' : 'its disk does not answer');
@@ -101,13 +103,14 @@ export function keepRole(resource: Resource): void {
 
 /** Its users have closed the devices. `done` gets the record with the UUIDs that the disks are left with. */
 export function takeDown(
+  host: Host,
   resource: Resource,
   record: ResourceRecord,
   done: (record: ResourceRecord, refusal: string | undefined) => void,
 ): void {
-  const { host, name } = resource;
+  const { name } = resource;
   if (resource.devices.some(({ io }) => io.lastIsClosing))
-    return void host.ports.scheduler.after(1, { onTimer: () => takeDown(resource, record, done) });
+    return void host.ports.scheduler.after(1, { onTimer: () => takeDown(host, resource, record, done) });
   runSteps(host, [requestStep(host, { command: 'secondary', resource: name, force: false })], ([refusal]) => {
     if (refusal !== undefined) return done(record, refusal);
     const last = recordOf(resource);

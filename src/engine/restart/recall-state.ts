@@ -1,9 +1,9 @@
 /** What a resource knew before a restart of its daemon, and its meta-data do not say. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
-import { type Device, type Resource } from '../objects';
+import { isUnknownTo } from '../facts/data-trust';
+import { type Device, type Resource } from '../model/objects';
 import { afterPromotion } from '../roles/after-role-change';
-import { isUnknownTo } from '../state/data-trust';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';

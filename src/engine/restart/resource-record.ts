@@ -3,9 +3,9 @@ import { type Hex64, type ResourceSnapshot, toHex64 } from '../../control/contra
 import { Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
-import { type BackingDevice } from '../data/disk/backing-device';
+import { type BackingDevice } from '../disk/backing-device';
+import { type Device, type Resource } from '../model/objects';
 import { resourceSnapshot } from '../notify/snapshot';
-import { type Device, type Resource } from '../objects';
 
 export interface DiskRecord {
   readonly path: string;

@@ -1,8 +1,8 @@
 /** One resource on its way back after a restart of the daemon. Its users wait until it is as it was, or cannot be. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type FormerBitmap } from '../data/marks/shared-bitmap';
+import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { type Host } from '../host';
-import { type Device, type Resource } from '../objects';
+import { type Device, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
 import { type TimerHandle } from '../ports';
 import { recallRole, recallTiebreaker, recallUpToDate } from './recall-state';

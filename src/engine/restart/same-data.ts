@@ -6,10 +6,10 @@ import { type DeviceSnapshot, fromHex64 } from '../../control/contract/snapshot'
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type BackingDevice } from '../data/disk/backing-device';
-import { type Device, type PeerDevice, type Resource } from '../objects';
-import { isOrBecomesSyncTarget } from '../state/derived';
-import { lineageOf, remembers, sameUuid } from '../uuid/lineage';
+import { type BackingDevice } from '../disk/backing-device';
+import { isOrBecomesSyncTarget } from '../facts/derived';
+import { lineageOf, remembers, sameUuid } from '../model/lineage';
+import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { type ResourceRecord, volumeOf } from './resource-record';
 
 /** The record may be a little older than the crash: a Primary creates a new current UUID when it loses a peer. */

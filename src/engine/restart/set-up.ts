@@ -6,7 +6,7 @@ import { ConnectionState } from '../../control/contract/states';
 import { type Answer } from '../admin/answer';
 import { attach } from '../admin/attach';
 import { handleRequest } from '../admin/handle-request';
-import { type FormerBitmap } from '../data/marks/shared-bitmap';
+import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { type Host } from '../host';
 
 export interface Step {

@@ -2,17 +2,19 @@
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
+import { changeWord } from '../model/change-words';
+import { logLine } from '../model/object-log';
+import { type Device, type Resource, wantsBitmap } from '../model/objects';
+import { type ChangeDone, type ChangePhase, type ClusterOutcome } from '../model/twopc-state';
+import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
 import { hasNode } from '../node-mask';
-import { type Device, type Resource, wantsBitmap } from '../objects';
-import { logLine } from '../state/object-log';
+import { checkPeers } from '../send/keep-alive';
+import { afterDemotion } from '../state/force-secondary';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred } from '../state/transaction';
-import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
-import { changeWord } from '../twopc/change-words';
-import { type ChangePhase } from '../twopc/cluster-change';
-import { changeClusterWide, type ChangeDone } from '../twopc/coordinator';
-import { type ClusterOutcome } from '../twopc/twopc-state';
-import { afterDemotion, afterPromotion, tellPeers } from './after-role-change';
+import { changeClusterWide } from '../twopc/coordinator';
+import { afterPromotion, tellPeers } from './after-role-change';
+import { fenceAll } from './fencing';
 import { makeOwedGeneration } from './owed-generation';
 
 export interface RoleOptions {
@@ -38,7 +40,7 @@ export function setRole(
 ): void {
   if (role === Role.Primary) {
     const promotion = new RoleChange(resource, role, options, done);
-    resource.host.peerActions.checkPeers(resource, () => promotion.whenSettled());
+    checkPeers(resource, () => promotion.whenSettled());
     return;
   }
   resource.demotions++;
@@ -161,7 +163,7 @@ class RoleChange {
   private fence(): void {
     const { resource, options, forced } = this;
     this.fenced = true;
-    resource.host.peerActions.fencePeers(resource, options.tag, (all) => {
+    fenceAll(resource, options.tag, (all) => {
       if (!all && options.force) {
         logLine(resource, 'warning', 'Forced into split brain situation!');
         forced.localUpToDate = true;

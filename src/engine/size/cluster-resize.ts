@@ -1,11 +1,13 @@
 /** What a size agreed by two-phase commit means for one node (engine.md 7.5, 9.9). Sizes in sectors. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DDS } from '../../wire/packets';
+import { sizeText } from '../facts/device-size';
+import { outOfSyncBits } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type Connection, type Device, type PeerDevice } from '../model/objects';
 import { hasNode, type NodeMask } from '../node-mask';
-import { type Connection, type Device, type PeerDevice } from '../objects';
-import { logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
-import { sizeText } from './device-size';
+import { persistSize } from './persist-size';
 
 /** What a node without a disk says: 1 PiB. */
 const NO_LIMIT = 2 ** 41;
@@ -44,12 +46,10 @@ export function agreesToResize(device: Device, ddsFlags: number, askedBy: readon
   return older === undefined;
 }
 function hasOlderData(peerDevice: PeerDevice): boolean {
-  const { device, now, peerNodeId, resource } = peerDevice;
+  const { device, now, peerNodeId } = peerDevice;
   if (now.pdsk < DiskState.Inconsistent || device.now.disk <= DiskState.Inconsistent) return false;
   const isLeftBehind = device.backing?.superblock.peers[peerNodeId]?.bitmapUuid !== 0n;
-  return (
-    now.pdsk < device.now.disk || (isLeftBehind && resource.host.dataActions.outOfSyncBits(peerDevice) > 0)
-  );
+  return now.pdsk < device.now.disk || (isLeftBehind && outOfSyncBits(peerDevice) > 0);
 }
 
 export function applyAgreedSize(device: Device, agreed: AgreedSize): void {
@@ -68,12 +68,12 @@ export function adoptAgreedSize(
   const resync = (agreed.ddsFlags & DDS.NO_RESYNC) === 0;
   if (device.diskOptions !== undefined) device.diskOptions = { ...device.diskOptions, size: agreed.userSize };
   if (agreed.size === device.size) return false;
-  if (backing !== undefined) host.dataActions.resizeBitmap(device, agreed.size, grown && resync);
+  if (backing !== undefined) device.backing?.resizeBitmap(agreed.size, grown && resync);
   device.size = agreed.size;
   logLine(device, 'info', `size = ${sizeText(agreed.size)}`);
   if (backing !== undefined) {
     logLine(device, 'info', 'Writing the whole bitmap, size changed');
-    host.dataActions.persistSize(device);
+    persistSize(device);
   }
   for (const { sizes } of device.peerDevices)
     if (sizes.maxSize > 0) sizes.maxSize = Math.max(sizes.maxSize, agreed.size);

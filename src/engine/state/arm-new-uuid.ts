@@ -1,14 +1,13 @@
 /**
  * When a new current UUID becomes owed before the next write (engine.md 2.6 steps 6 and 7, 4.4): at a promotion, and whenever a disk
  * that bears our present one will not get a Primary's next write, because it is lost, detached or outdated, ours or a peer's.
- * Whether one is needed then is decided in uuid/node-data.ts.
+ * Whether one is needed then is decided in facts/node-data.ts.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type Device, type Resource } from '../objects';
-import { oweNewCurrentUuid } from '../uuid/generation';
-import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../uuid/node-data';
-import { hasAccessibleData } from './derived';
-import { type DeviceChange, type PeerDeviceChange, type StateChange } from './state-change';
+import { hasAccessibleData } from '../facts/derived';
+import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../facts/node-data';
+import { type Device, type Resource } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 
 const PEER_HAS_DATA: ReadonlySet<DiskState> = new Set([
   DiskState.Inconsistent,
@@ -71,4 +70,10 @@ export function oweUuidToAbsentDisks({ now, devices }: Resource): void {
 export function clearOwedUuid(device: Device): void {
   device.newCurrentUuidOwed = false;
   oweUuidToAbsentDisks(device.resource);
+}
+
+/** The next write waits until node-data.ts has been asked, and the new current UUID created if one is needed. */
+export function oweNewCurrentUuid(device: Device): void {
+  device.newCurrentUuidOwed = true;
+  device.newCurrentUuidReasons++;
 }

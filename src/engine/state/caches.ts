@@ -1,14 +1,14 @@
 /** Derived values that are kept with the objects, because the data path reads them for every request (engine.md 1.5). */
-import { type Resource } from '../objects';
+import { failsRequests, hasAccessibleData, isSuspended, isUnstableForIo } from '../facts/derived';
+import { computeQuorum } from '../facts/quorum-view';
+import { type Resource } from '../model/objects';
+import { committedState, type StateChange } from '../model/state-change';
 import { QUORUM_OFF } from '../options';
-import { failsRequests, hasAccessibleData, isSuspended, isUnstableForIo } from './derived';
-import { computeQuorum } from './quorum-view';
-import { committedState, type StateChange } from './state-change';
 
 export function updateCaches(change: StateChange): void {
   const { resource } = change;
   resource.cachedSuspended = isSuspended(change, 'new');
-  resource.cachedAllDevicesHaveQuorum = change.devices.every((node) => node.new.haveQuorum);
+
   for (const node of change.devices) {
     node.device.cachedErrIo = failsRequests(change, node, 'new');
     node.device.cachedUnstable = isUnstableForIo(node, 'new');

@@ -1,9 +1,9 @@
 /** The generation this device shows to the world after a commit (engine.md 4.9). */
 import { DiskState, Role } from '../../control/contract/states';
-import { type Device } from '../objects';
-import { hex16, logLine } from './object-log';
-import { type DeviceChange, type StateChange } from './state-change';
-import { sameUuid, withoutPrimaryBit } from '../uuid/lineage';
+import { sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { hex16, logLine } from '../model/object-log';
+import { type Device } from '../model/objects';
+import { type DeviceChange, type StateChange } from '../model/state-change';
 
 const JUST_CREATED = 4n;
 

@@ -1,7 +1,7 @@
 /** Transitions that no caller may impose (engine.md 2.4). */
-import { ConnectionState, DiskState } from '../../control/contract/states';
 import { StateCode } from '../../control/contract/codes';
-import { type StateChange } from './state-change';
+import { ConnectionState, DiskState } from '../../control/contract/states';
+import { type StateChange } from '../model/state-change';
 
 function linkRule(from: ConnectionState, to: ConnectionState): StateCode {
   if (from === to) return StateCode.Success;

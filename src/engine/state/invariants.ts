@@ -1,10 +1,10 @@
 /** What holds after every committed change (engine.md 16). What holds before a write completes is in data/writes/complete-write.ts. */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
-import { type Device } from '../objects';
-import { reportViolation } from '../violation';
-import { isSync, isSyncTarget, shouldReplicate } from './derived';
-import { type DeviceChange, type PeerDeviceChange, type StateChange } from './state-change';
+import { isSync, isSyncTarget, shouldReplicate } from '../facts/derived';
+import { type Device } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
+import { reportViolation } from '../model/violation';
 
 type Invariant<T> = readonly [text: string, holds: (subject: T) => boolean];
 
@@ -14,7 +14,7 @@ const ofDevices: readonly Invariant<DeviceChange>[] = [
     ({ device, old, new: now }) =>
       now.disk !== DiskState.UpToDate ||
       old.disk === DiskState.UpToDate ||
-      device.resource.transaction.raised.has(device),
+      device.resource.transaction.raised.has(device.vnr),
   ],
   [
     'the target of a resync is at best Outdated',

@@ -1,10 +1,10 @@
 /** The partition this node was last part of (engine.md 7.6). */
 import { ConnectionState } from '../../control/contract/states';
+import { type ChangeOptions } from '../model/change-options';
+import { markDirty, persistForQuorum } from '../model/meta-data';
+import { ownNode, type Resource } from '../model/objects';
+import { type StateChange } from '../model/state-change';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { ownNode, type Resource } from '../objects';
-import { type ChangeOptions } from './change-options';
-import { persistForQuorum } from './metadata-flags';
-import { type StateChange } from './state-change';
 
 function connectedNodes({ connections }: Resource): NodeMask {
   let mask = NO_NODES;
@@ -24,7 +24,7 @@ export function setMembers(resource: Resource, members: NodeMask): void {
     device.mayHaveMetOthers |= reached;
     if (device.backing === undefined) continue;
     device.backing.superblock.members = members;
-    resource.host.dataActions.markMetadataDirty(device);
+    markDirty(device);
     if (before === ownNode(resource)) persistForQuorum(device);
   }
 }

@@ -1,10 +1,10 @@
 /** What a two-phase commit says of far Primaries (far-primaries.ts): who outdates its disk, and which Primary yields. */
 import { DiskState, Role } from '../../control/contract/states';
+import { lostSincePrepare, neighbours } from '../facts/far-primaries';
+import { isOnlyCurrentDisk } from '../facts/node-data';
+import { type Device, type Resource, wantsBitmap } from '../model/objects';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
-import { type Device, type Resource, wantsBitmap } from '../objects';
 import { QUORUM_OFF } from '../options';
-import { isOnlyCurrentDisk } from '../uuid/node-data';
-import { lostSincePrepare, neighbours } from './far-primaries';
 
 /** Part of the edit that commits a two-phase commit. `areIncapable`: no Primary has data to write to. */
 export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areIncapable: boolean): void {

@@ -1,10 +1,10 @@
 /** The soft rules of a peer device (engine.md 2.5, V17-V29). */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isAheadOrBehind, isSyncSource, isSyncTarget, isVerify } from '../facts/derived';
+import { wantsBitmap } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
-import { wantsBitmap } from '../objects';
-import { isAheadOrBehind, isSyncSource, isSyncTarget, isVerify } from './derived';
-import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from './state-change';
 
 const OK = StateCode.Success;
 const { Established, Off, WFBitMapT } = ReplicationState;

@@ -1,9 +1,9 @@
 /** The one place where our disk becomes UpToDate: on evidence that it holds every completed write. Lint and an invariant keep it so. */
 import { DiskState } from '../../control/contract/states';
-import { type Device } from '../objects';
-import { mayBeUpToDate, mayReturnToUpToDate } from './data-trust';
-import { missesOnePrimary } from './far-primaries';
-import { type DeviceChange, openChange } from './state-change';
+import { mayBeUpToDate, mayReturnToUpToDate } from '../facts/data-trust';
+import { missesOnePrimary } from '../facts/far-primaries';
+import { type Device } from '../model/objects';
+import { type DeviceChange, openChange } from '../model/state-change';
 
 export type Evidence =
   /** `primary --force`, or `new-current-uuid` here or on the peer. */
@@ -46,7 +46,7 @@ export function raiseDisk(device: Device, evidence: Evidence): boolean {
   const node = openChange(resource, '').devices.find((one) => one.device === device);
   if (node === undefined || !suffices(evidence, node)) return false;
   device.next.disk = DiskState.UpToDate;
-  resource.transaction.raised.add(device);
+  resource.transaction.raised.add(device.vnr);
   return true;
 }
 

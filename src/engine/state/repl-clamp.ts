@@ -1,6 +1,6 @@
 /** Sanitize, rule S16: which disk states go with a replication state (engine.md 2.3). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
+import { type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 
 /** Disk from..to, peer disk from..to. */
 type Clamp = readonly [DiskState, DiskState, DiskState, DiskState];

@@ -1,8 +1,8 @@
 /** Sanitize, rule S4: the outcome of the attach negotiation with the connected peers (engine.md 2.3). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { diskStateFromMetadata, holdsOlderData } from './data-trust';
+import { diskStateFromMetadata, holdsOlderData } from '../facts/data-trust';
+import { type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 import { raiseDisk } from './raise-disk';
-import { type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
 import { type TransactionNotes } from './transaction-notes';
 
 type Result = ReplicationState | 'no-result' | undefined;

@@ -2,18 +2,19 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { sameUuid } from '../uuid/lineage';
 import {
   currentUuidOf,
   hasLetGo,
   hasReconcileHold,
   hasSeenNewerData,
   mayReturnToUpToDate,
-} from './data-trust';
-import { isOrBecomesSyncTarget } from './derived';
-import { waitsForMarks } from './marks-within-generation';
+} from '../facts/data-trust';
+import { isOrBecomesSyncTarget } from '../facts/derived';
+import { waitsForMarks } from '../facts/marks-within-generation';
+import { sameUuid } from '../model/lineage';
+import { outOfSyncBits } from '../model/meta-data';
+import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 import { adoptDiskState, raiseDisk } from './raise-disk';
-import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange } from './state-change';
 import { type TransactionNotes } from './transaction-notes';
 
 const flagsOf = (peer: OpenPeerDeviceChange): bigint => peer.peerDevice.uuids?.flags ?? 0n;
@@ -53,7 +54,7 @@ export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDevice
 function hasAttachedEqual({ peerDevice, old, new: now }: OpenPeerDeviceChange): boolean {
   const attached = old.pdsk === DiskState.Negotiating || old.pdsk === DiskState.Consistent;
   if (!attached || now.pdsk !== DiskState.UpToDate || peerDevice.uuids?.dirtyBits !== 0) return false;
-  return peerDevice.resource.host.dataActions.outOfSyncBits(peerDevice) === 0;
+  return outOfSyncBits(peerDevice) === 0;
 }
 
 /** A peer that is good, or a resync that did not begin, leaves our disk UpToDate: S19 to S21. */
@@ -142,7 +143,7 @@ export function distrustPeerDisk(
 ): void {
   const { peerDevice } = peer;
   if (!hasLetGo(node.new.disk) || peer.new.pdsk !== DiskState.UpToDate) return;
-  if (peerDevice.reconcileInjectCurrentUuid) return;
+
   const peerCurrent = peerDevice.uuids?.currentUuid ?? 0n;
   const { exposedUuid } = node.device;
   const skipsUuids = (peerDevice.connection.agreedFeatures & FEATURE.RS_SKIP_UUID) !== 0;

@@ -1,7 +1,13 @@
 /** Sanitize: which peer may run its resync now, and its consequences (engine.md 2.3, S11-S14, S24). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { isSyncSource, isSyncTarget, resyncSuspended } from './derived';
-import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange, type Side } from './state-change';
+import { isSyncSource, isSyncTarget, resyncSuspended } from '../facts/derived';
+import { outOfSyncBits } from '../model/meta-data';
+import {
+  type OpenChange,
+  type OpenDeviceChange,
+  type OpenPeerDeviceChange,
+  type Side,
+} from '../model/state-change';
 
 /** A running target keeps its place unless another needs this many bits (1 MiB) less. */
 const BITS_WORTH_A_SWITCH = 256;
@@ -15,8 +21,7 @@ const isCandidate = (peer: OpenPeerDeviceChange): boolean =>
   peer.new.pdsk >= DiskState.Outdated;
 
 function desiredTarget(node: OpenDeviceChange): OpenPeerDeviceChange | undefined {
-  const { dataActions } = node.device.resource.host;
-  const bits = (peer: OpenPeerDeviceChange): number => dataActions.outOfSyncBits(peer.peerDevice);
+  const bits = (peer: OpenPeerDeviceChange): number => outOfSyncBits(peer.peerDevice);
   let desired: OpenPeerDeviceChange | undefined;
   let current: OpenPeerDeviceChange | undefined;
   let fewest = Infinity;

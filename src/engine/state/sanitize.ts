@@ -1,13 +1,20 @@
 /** Sanitize: the implications of an edit, in the order of engine.md 2.3. Later rules see the effect of earlier ones. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { hasAccessibleData, isDisconnectReason, isSuspended } from '../facts/derived';
+import { settleFarPrimaries } from '../facts/far-primaries';
+import { mayHaveBecomeUpToDate } from '../facts/lost-target';
+import { computeQuorum } from '../facts/quorum-view';
+import { type ChangeOptions } from '../model/change-options';
+import { sameUuid } from '../model/lineage';
+import {
+  type OpenChange,
+  type OpenDeviceChange,
+  type OpenLinkChange,
+  type OpenPeerDeviceChange,
+  type StateChange,
+} from '../model/state-change';
 import { complement, nodeBit } from '../node-mask';
 import { QUORUM_ALL, QUORUM_OFF } from '../options';
-import { sameUuid } from '../uuid/lineage';
-import { type ChangeOptions } from './change-options';
-import { hasAccessibleData, isDisconnectReason, isSuspended } from './derived';
-import { settleFarPrimaries } from './far-primaries';
-import { mayHaveBecomeUpToDate } from './lost-target';
-import { computeQuorum } from './quorum-view';
 import { clampByReplication } from './repl-clamp';
 import { settleAttachNegotiation } from './sanitize-attach';
 import {
@@ -20,13 +27,6 @@ import {
   upgradeOwnDisk,
 } from './sanitize-disk';
 import { pauseOtherPeers, pauseSyncSource, selectSyncTarget, settleReplication } from './sanitize-resync';
-import {
-  type OpenChange,
-  type OpenDeviceChange,
-  type OpenLinkChange,
-  type OpenPeerDeviceChange,
-  type StateChange,
-} from './state-change';
 import { TransactionNotes } from './transaction-notes';
 
 export function sanitize(change: OpenChange, options: ChangeOptions): TransactionNotes {

@@ -1,12 +1,12 @@
 /** What a requester may not ask for (engine.md 2.5): the first rule that objects decides. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { hasAccessibleData, isSyncTarget } from '../facts/derived';
+import { computeQuorum } from '../facts/quorum-view';
+import { type ChangeOptions } from '../model/change-options';
+import { type DeviceChange, type LinkChange, type StateChange } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
-import { type ChangeOptions } from './change-options';
-import { hasAccessibleData, isSyncTarget } from './derived';
 import { checkPeerDeviceRules } from './peer-device-rules';
-import { computeQuorum } from './quorum-view';
-import { type DeviceChange, type LinkChange, type StateChange } from './state-change';
 
 const OK = StateCode.Success;
 

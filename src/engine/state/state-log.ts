@@ -1,21 +1,21 @@
 /** The lines that tell a state change (engine.md 15.2). */
+import { stateCodeText } from '../../control/contract/codes';
 import {
   connectionStateName,
+  DiskState,
   diskStateName,
   replicationStateName,
   roleName,
 } from '../../control/contract/states';
-import { DiskState } from '../../control/contract/states';
-import { stateCodeText } from '../../control/contract/codes';
-import { isSyncSource, resyncSuspended } from './derived';
-import { logLine, type LoggedObject } from './object-log';
+import { isSyncSource, resyncSuspended } from '../facts/derived';
+import { type LoggedObject, logLine } from '../model/object-log';
 import {
   type DeviceChange,
   type LinkChange,
   type PeerDeviceChange,
   type Side,
   type StateChange,
-} from './state-change';
+} from '../model/state-change';
 
 const LINE_LIMIT = 150;
 const yesNo = (value: boolean): string => (value ? 'yes' : 'no');

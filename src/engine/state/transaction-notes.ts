@@ -2,8 +2,8 @@
  * What sanitize finds out besides the states themselves. It is kept apart from the objects until the commit, so that
  * a prepared or refused transaction leaves nothing behind.
  */
+import { type LoggedObject, logLine } from '../model/object-log';
 import { type LogLevel } from '../ports';
-import { logLine, type LoggedObject } from './object-log';
 
 export class TransactionNotes {
   /** A Primary newly without accessible data. */

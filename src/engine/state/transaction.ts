@@ -1,26 +1,19 @@
 /** Everything that changes state goes through here, one transaction per resource at a time (engine.md 2). */
 import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type PeerDevice, type Resource } from '../objects';
-import { oweNewCurrentUuid } from '../uuid/generation';
+import { type ChangeOptions } from '../model/change-options';
+import { queueDeferred } from '../model/deferred-queue';
+import { type PeerDevice, type Resource } from '../model/objects';
+import { copyChange, openChange, type OpenChange } from '../model/state-change';
 import { oweUuidToAbsentDisks } from './arm-new-uuid';
 import { staleDerivedValue, updateCaches } from './caches';
-import { type ChangeOptions } from './change-options';
-import { runDeferred } from './deferred';
-import { queueDeferred } from './deferred-queue';
-import { updateExposedUuids } from './exposed-uuid';
-import { finishChange } from './finish-actions';
 import { checkHardRules } from './hard-rules';
 import { checkInvariants } from './invariants';
 import { adoptMembers, updateMembers } from './members';
 import { sanitize } from './sanitize';
 import { checkSoftRules } from './soft-rules';
-import { copyChange, openChange, type OpenChange, type StateChange } from './state-change';
 import { logChange, logRefusal } from './state-log';
-import { wakeStateWaiters } from './waiters';
-
-export type { ChangeOptions } from './change-options';
 
 /**
  * Runs `edit`, which writes the `next` records of the resource's objects, and commits the result if the rules allow.
@@ -72,10 +65,11 @@ function endChange(change: OpenChange, options: ChangeOptions): StateCode {
   updateMembers(change, options);
   logChange(change);
   notes.apply();
-  finishChange(change);
+  change.resource.host.actions.finishChange(change);
   const committed = copyChange(change);
   commit(change);
-  afterCommit(committed);
+  updateCaches(committed);
+  change.resource.host.actions.afterCommit(committed);
   checkInvariants(committed);
   return code;
 }
@@ -114,32 +108,6 @@ function commit(change: OpenChange): void {
   for (const node of change.devices) {
     Object.assign(node.device.now, node.new);
     for (const peer of node.peers) Object.assign(peer.peerDevice.now, peer.new);
-  }
-}
-
-/** Steps 9 to 12 of engine.md 2.2. */
-function afterCommit(change: StateChange): void {
-  const { resource } = change;
-  updateCaches(change);
-  for (const { device } of change.devices) {
-    if (!device.newCurrentUuidArmed) continue;
-    device.newCurrentUuidArmed = false;
-    oweNewCurrentUuid(device);
-  }
-  oweUuidToAbsentDisks(resource);
-  updateExposedUuids(change);
-  const connects = change.links.some(
-    (link) => link.old.cstate === ConnectionState.Connecting && link.new.cstate === ConnectionState.Connected,
-  );
-  if (connects) releaseUuidLocks(resource);
-  resource.host.dataActions.stateCommitted(change);
-  queueDeferred(resource, () => runDeferred(change, changeState));
-  wakeStateWaiters(resource);
-}
-
-function releaseUuidLocks(resource: Resource): void {
-  for (const connection of resource.connections) {
-    for (const peerDevice of connection.peerDevices) peerDevice.inHandshake = false;
   }
 }
 

@@ -1,9 +1,9 @@
 /** A resync that no handshake has decided on: `invalidate`, new storage, out-of-sync bits between two UpToDate disks. */
 import { isSuccess } from '../../control/contract/codes';
 import { ReplicationState } from '../../control/contract/states';
-import { type PeerDevice } from '../objects';
-import { whenStateChanges } from '../state/waiters';
-import { changeWord } from './change-words';
+import { changeWord } from '../model/change-words';
+import { type PeerDevice } from '../model/objects';
+import { whenStateChanges } from '../model/waiters';
 import { changeClusterWide } from './coordinator';
 
 /**

@@ -1,10 +1,9 @@
 /** May the cluster have the Primaries that it would have after a promotion or a connect (engine.md 7.2)? */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
+import { type Resource } from '../model/objects';
+import { type ClusterChange, type ClusterOutcome } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, nodesIn } from '../node-mask';
-import { type Resource } from '../objects';
-import { type ClusterChange } from './cluster-change';
-import { type ClusterOutcome } from './twopc-state';
 
 export function checkPrimaries(resource: Resource, change: ClusterChange, outcome: ClusterOutcome): number {
   const readOnly = resource.devices.some((device) => device.openCount > 0 && !device.writable);

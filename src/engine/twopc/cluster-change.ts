@@ -1,45 +1,8 @@
 /** What a voluntary change is to the coordinator: how to edit the state, and what to tell the peers. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type NodeMask } from '../node-mask';
-import { type Connection, type Device, type Resource } from '../objects';
-import { type ChangeOptions } from '../state/change-options';
-import { type ChangeWord, changedField } from './change-words';
-import { type ClusterOutcome } from './twopc-state';
-
-/**
- * `prepare`: validated only. `local`: nobody else is concerned. `commit`: agreed; the outcome is known.
- */
-export type ChangePhase = 'prepare' | 'local' | 'commit';
-
-/** A size change (engine.md 7.5). Sizes in sectors. */
-export interface ResizePlan {
-  readonly device: Device;
-  /** 0: as large as possible. */
-  readonly userSize: number;
-  readonly ddsFlags: number;
-  /** Nobody is there to be asked. */
-  alone(): void;
-  agreed(size: number, diskfulPrimaries: NodeMask): void;
-}
-
-export interface ClusterChange {
-  readonly kind: 'change' | 'connect' | 'disconnect' | 'empty' | 'primary-resume' | 'resize';
-  /** With kind `resize`: a size is agreed on, no state is changed. */
-  readonly resize?: ResizePlan;
-  readonly options: Omit<ChangeOptions, 'prepare' | 'prepared' | 'twopc'>;
-  /** Of the header; NO_VOLUME for what concerns the resource or a connection. */
-  readonly volume: number;
-  readonly target: Connection | undefined;
-  edit(phase: ChangePhase, outcome: ClusterOutcome | undefined): void;
-  /** Looked at after the edit, while `next` is valid. */
-  word(): ChangeWord;
-  /** Never ask the peers (7.1: HARD, LOCAL_ONLY, or nothing of 7.1 applies). */
-  readonly localOnly?: boolean;
-  /** A change to WFBitMapS or WFBitMapT is to be agreed (7.1). */
-  readonly bitmapClusterWide?: boolean;
-  /** Timeouts and collisions are the caller's to retry. */
-  readonly dontRetry?: boolean;
-}
+import { changedField, type ChangeWord } from '../model/change-words';
+import { type Resource } from '../model/objects';
+import { type ClusterChange } from '../model/twopc-state';
 
 /** Is this change, just edited into `next`, one that the cluster must agree to (engine.md 7.1)? */
 export function isClusterWide(resource: Resource, change: ClusterChange): boolean {

@@ -1,6 +1,6 @@
 /** Connects take turns, since each is a two-phase commit of the whole cluster. */
 import { StateCode } from '../../control/contract/codes';
-import { type Resource } from '../objects';
+import { type Resource } from '../model/objects';
 
 /** Milliseconds in which all others have heard how a change ended. */
 const TO_BE_HEARD = 5;

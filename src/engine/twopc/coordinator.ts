@@ -1,41 +1,43 @@
 /** The side of a two-phase commit that wants the change (engine.md 7.2). */
 import { ErrorCode, StateCode } from '../../control/contract/codes';
 import { ConnectionState, Role } from '../../control/contract/states';
-import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type Connection, directlyConnected, ownNode, type Resource } from '../objects';
-import { lostSincePrepare } from '../state/far-primaries';
-import { logLine } from '../state/object-log';
-import { type TimerHandle } from '../ports';
-import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
-import { changeState } from '../state/transaction';
-import { type ChangeWord, changedField, describeChange, EMPTY_CHANGE } from './change-words';
-import { isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
-import { checkPrimaries } from './check-primaries';
-import { ownTurn, restAfterConnect } from './connect-turns';
-import { largestSize } from './largest-size';
-import { type ClusterChange, isClusterWide, localLast, type ResizePlan } from './cluster-change';
+import { TWOPC_FLAG } from '../../wire/twopc';
+import { lostSincePrepare } from '../facts/far-primaries';
+import { changedField, type ChangeWord, describeChange, EMPTY_CHANGE } from '../model/change-words';
+import { logLine } from '../model/object-log';
+import { type Connection, directlyConnected, ownNode, type Resource } from '../model/objects';
 import {
   anyVote,
   arePrimariesIncapable,
+  type ChangeDone,
+  type ClusterChange,
   type ClusterOutcome,
   emptyOutcome,
+  type LocalTransaction,
+  type Reply,
+  type ResizePlan,
   type Vote,
   type Votes,
-} from './twopc-state';
-import { type PacketOf } from '../../wire/packets';
-import { TWOPC_FLAG } from '../../wire/twopc';
-import { whenStateChanges } from '../state/waiters';
-
-export type ChangeDone = (code: number, infoTexts: readonly string[]) => void;
-
-type Reply = PacketOf<'P_TWOPC_YES'> | PacketOf<'P_TWOPC_NO'> | PacketOf<'P_TWOPC_RETRY'>;
+} from '../model/twopc-state';
+import { whenStateChanges } from '../model/waiters';
+import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { type TimerHandle } from '../ports';
+import { requestPing } from '../send/keep-alive';
+import { isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import { changeState } from '../state/transaction';
+import { checkPrimaries } from './check-primaries';
+import { isClusterWide, localLast } from './cluster-change';
+import { ownTurn, restAfterConnect } from './connect-turns';
+import { beginHandshake, endHandshake } from './exchange';
+import { largestSize } from './largest-size';
+import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
 
 const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
 /** Queues a voluntary change; `done` comes when it was made, refused or found impossible. */
 export function changeClusterWide(resource: Resource, change: ClusterChange, done: ChangeDone): void {
   const { twopc } = resource;
-  twopc.queue.push(new LocalTransaction(resource, change, done));
+  twopc.queue.push(new Coordinator(resource, change, done));
   if (twopc.local === undefined) startNext(resource);
 }
 
@@ -54,7 +56,7 @@ function startNext(resource: Resource): void {
 const isComparing84 = ({ capabilities, peerDevices }: Connection): boolean =>
   capabilities.speaks84 && peerDevices.some(({ inHandshake }) => inHandshake);
 
-export class LocalTransaction {
+class Coordinator implements LocalTransaction {
   tid = 0;
   /** The PREPAREs are out and no verdict has been given. */
   preparing = false;
@@ -66,7 +68,6 @@ export class LocalTransaction {
   private retries = 0;
   private finished = false;
   private infoTexts: string[] = [];
-  private waitingForStates = false;
 
   constructor(
     readonly resource: Resource,
@@ -134,7 +135,7 @@ export class LocalTransaction {
   }
 
   private askDrbd84(peer: Connection, reachable: NodeMask): void {
-    const { drbd84 } = this.resource.host.peerActions;
+    const { drbd84 } = this.resource.host.actions;
     const commit = (): number => this.changeLocally(reachable);
     drbd84.requestChange(peer, this.change, this.word, commit, (code, infoTexts) => {
       this.infoTexts = [...infoTexts];
@@ -179,12 +180,12 @@ export class LocalTransaction {
     for (const peer of peers) {
       this.votes.set(peer, 'pending');
       this.sendPrepare(peer, complement(reach));
-      resource.host.peerActions.pingPeer(peer, () => undefined);
+      requestPing(peer, () => undefined);
     }
     this.timer = ports.scheduler.after(resource.options.twopcTimeout * 100, {
       onTimer: () => this.conclude(StateCode.Timeout),
     });
-    if (change.kind === 'connect' && target !== undefined) resource.host.peerActions.beginHandshake(target);
+    if (change.kind === 'connect' && target !== undefined) beginHandshake(target);
     this.evaluate();
   }
 
@@ -291,7 +292,7 @@ export class LocalTransaction {
   // --- the verdict
 
   private conclude(proposed: number): void {
-    if (!this.preparing || this.waitingForStates) return;
+    if (!this.preparing) return;
     this.preparing = false;
     this.timer?.cancel();
     let code = proposed;
@@ -393,7 +394,7 @@ export class LocalTransaction {
     this.finish(code < StateCode.Success ? code : StateCode.ClusterWideSuccess);
   }
   private sendVerdict(type: 'P_TWOPC_COMMIT' | 'P_TWOPC_ABORT'): void {
-    const { outcome, resource } = this;
+    const { outcome } = this;
     const capable = !arePrimariesIncapable(outcome);
     const request = this.request(complement(this.reachImmediately()));
     const { resize } = this.change;
@@ -410,7 +411,7 @@ export class LocalTransaction {
           type === 'P_TWOPC_ABORT' ? NO_NODES : toTarget ? outcome.targetReachable : outcome.reachable,
       });
     }
-    if (type === 'P_TWOPC_ABORT') resource.host.peerActions.endHandshake(this.change.target);
+    if (type === 'P_TWOPC_ABORT') endHandshake(this.change.target);
   }
 
   /** `reachable`: nobody else is; this node is alone from now on (engine.md 7.6). */

@@ -1,9 +1,8 @@
 /** How large a device may become, by the answers to a resize (engine.md 7.5). */
 import { DDS } from '../../wire/packets';
-import { misses, roomOnDetachedDisks } from '../size/device-size';
-import { logLine } from '../state/object-log';
-import { type ResizePlan } from './cluster-change';
-import { type ClusterOutcome } from './twopc-state';
+import { misses, roomOnDetachedDisks } from '../facts/device-size';
+import { logLine } from '../model/object-log';
+import { type ClusterOutcome, type ResizePlan } from '../model/twopc-state';
 
 /**
  * Where a disk is known that nobody reached, it may be too small for more, unless the operator knows better (9.9). Who

@@ -3,24 +3,29 @@ import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { commitReachableNodes, TWOPC_FLAG } from '../../wire/twopc';
-import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type Connection, directlyConnected, ownNode, type Resource } from '../objects';
-import { logLine } from '../state/object-log';
-import { changeState } from '../state/transaction';
-import { changedField, describeChange } from './change-words';
-import { editRemoteChange } from './remote-edit';
-import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
+import { changedField, describeChange } from '../model/change-words';
+import { logLine } from '../model/object-log';
+import { type Connection, directlyConnected, ownNode, type Resource } from '../model/objects';
 import {
+  type ClusterOutcome,
+  emptyOutcome,
+  MAX_SEEN_ABORTS,
   type Prepare,
   type PrepareResize,
   RemoteTransaction,
   type Reply,
   type ReplyType,
   type Verdict,
-} from './remote-transaction';
+  type Vote,
+} from '../model/twopc-state';
+import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { requestPing } from '../send/keep-alive';
+import { changeState } from '../state/transaction';
+import { beginHandshake, endHandshake } from './exchange';
+import { editRemoteChange } from './remote-edit';
+import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
 import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
-import { type ClusterOutcome, emptyOutcome, MAX_SEEN_ABORTS, type Vote } from './twopc-state';
 
 const keyOf = (packet: { initiatorNodeId: number; tid: number }): string =>
   `${packet.initiatorNodeId}/${packet.tid}`;
@@ -205,7 +210,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
     affected.link.handshakeRetry = false;
     affected.link.handshakeDisconnect = false;
     affected.link.sizesError = false;
-    resource.host.peerActions.beginHandshake(affected);
+    beginHandshake(affected);
   }
   judge(remote, from);
 }
@@ -221,7 +226,7 @@ function noticeLossOfInitiator(
   if (mask !== 0 || initiatorNodeId === peerNodeId || direct?.now.cstate !== ConnectionState.Connected)
     return;
   logLine(direct, 'warning', 'The peer reaches us only by way of another node.');
-  resource.host.peerActions.failConnection(direct, ConnectionState.NetworkFailure);
+  resource.host.actions.failConnection(direct, ConnectionState.NetworkFailure);
 }
 
 function judge(remote: RemoteTransaction, from: Connection): void {
@@ -238,7 +243,7 @@ function forwardPrepare(remote: RemoteTransaction, from: Connection): void {
   for (const connection of next) {
     remote.votes.set(connection, 'pending');
     connection.link.sendData({ ...(remote.resize ?? packet), nodesToReach: rest });
-    resource.host.peerActions.pingPeer(connection, () => undefined);
+    requestPing(connection, () => undefined);
   }
 }
 const neighboursToReach = (resource: Resource, nodesToReach: NodeMask): Connection[] =>
@@ -308,10 +313,10 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   forward(resource, packet, from);
   endRemote(remote);
   if (!remote.isConnect || remote.affected === undefined) return;
-  const { peerActions } = resource.host;
+  const { actions } = resource.host;
   // The peer is Connected now. The kernel module leaves it at that; only a new handshake brings both together.
-  if (failed) peerActions.failConnection(remote.affected, ConnectionState.NetworkFailure);
-  else peerActions.handshakeCommitted(remote.affected);
+  if (failed) actions.failConnection(remote.affected, ConnectionState.NetworkFailure);
+  else actions.handshakeCommitted(remote.affected);
 }
 
 function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
@@ -320,7 +325,7 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
   forward(resource, packet, from);
   endRemote(remote);
   if (remote.affected) remote.affected.disconnectExpected = false;
-  if (remote.isConnect) resource.host.peerActions.endHandshake(remote.affected);
+  if (remote.isConnect) endHandshake(remote.affected);
 }
 function endRemote(remote: RemoteTransaction): void {
   remote.timer?.cancel();
@@ -328,7 +333,7 @@ function endRemote(remote: RemoteTransaction): void {
 }
 /** The verdict can no longer come: forget the transaction and tell those that were asked (engine.md 6.1 step 4). */
 function dropRemote(remote: RemoteTransaction): void {
-  const { packet, resource } = remote;
+  const { packet } = remote;
   for (const connection of remote.votes.keys()) {
     if (connection.now.cstate !== ConnectionState.Connected) continue;
     connection.link.sendData({
@@ -344,7 +349,7 @@ function dropRemote(remote: RemoteTransaction): void {
     });
   }
   endRemote(remote);
-  if (remote.isConnect) resource.host.peerActions.endHandshake(remote.affected);
+  if (remote.isConnect) endHandshake(remote.affected);
 }
 
 /** A connection is being cleaned up: which transactions can no longer be carried out? (engine.md 6.1 step 4, 7.4) */

@@ -1,28 +1,16 @@
 /** What the changes of a two-phase commit do to the state of a node (engine.md 5.4, 6.4, 7.3). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { type PacketOf } from '../../wire/packets';
+import { hasLetGo } from '../facts/data-trust';
+import { votesNeeded } from '../facts/quorum';
+import { changedField } from '../model/change-words';
+import { sameUuid } from '../model/lineage';
+import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { type ChangePhase, type ClusterOutcome, type RemoteEdit } from '../model/twopc-state';
 import { hasNode, NO_NODES } from '../node-mask';
-import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../objects';
-import { hasLetGo } from '../state/data-trust';
 import { noteFarPrimaries } from '../state/note-far-primaries';
-import { votesNeeded } from '../state/quorum';
 import { raiseDisk } from '../state/raise-disk';
-import { sameUuid } from '../uuid/lineage';
-import { changedField, type ChangeWord } from './change-words';
-import { type ChangePhase } from './cluster-change';
 import { asDiskState, asReplicationState, asRole } from './state-values';
-import { type ClusterOutcome } from './twopc-state';
-
-export interface RemoteEdit {
-  readonly resource: Resource;
-  readonly packet: PacketOf<'P_TWOPC_PREPARE'>;
-  /** In our view. */
-  readonly word: ChangeWord;
-  readonly affected: Connection | undefined;
-  readonly isConnect: boolean;
-  primariesIncapable?: boolean;
-}
 
 export function editRemoteChange(
   edit: RemoteEdit,

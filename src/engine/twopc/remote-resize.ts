@@ -1,18 +1,18 @@
 /** A participant's part in a cluster-wide size change (engine.md 7.5). */
 import { commitResize } from '../../wire/twopc';
+import { logLine } from '../model/object-log';
+import { type Connection, ownNode } from '../model/objects';
+import { type PrepareResize, type RemoteTransaction, type Verdict, type Vote } from '../model/twopc-state';
 import { NO_NODES } from '../node-mask';
-import { type Connection, ownNode } from '../objects';
 import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
-import { logLine } from '../state/object-log';
-import { type PrepareResize, type RemoteTransaction, type Verdict } from './remote-transaction';
-import { type Vote } from './twopc-state';
+import { followDeviceDisks } from '../size/look-at-disks';
 
 /** How large the device may become depends on what its disks are now. */
 export function lookAtDisks(remote: RemoteTransaction, next: () => void): void {
   const { resource, packet } = remote;
   const device = resource.volume(packet.volume);
   if (device?.backing === undefined) return next();
-  resource.host.dataActions.followDisks(device, { sectors: device.size }, () => {
+  followDeviceDisks(device, { sectors: device.size }, () => {
     if (resource.twopc.remote === remote) next();
   });
 }

@@ -1,15 +1,15 @@
 /** A participant's own vote. */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
 import { DiskState, Role } from '../../control/contract/states';
-import { noteRefusal } from '../refusals';
-import { openersInShort } from '../roles/opener-texts';
-import { logLine } from '../state/object-log';
+import { openersInShort } from '../facts/opener-texts';
+import { changedField } from '../model/change-words';
+import { logLine } from '../model/object-log';
+import { noteRefusal } from '../model/refusals';
+import { type RemoteTransaction, type Vote } from '../model/twopc-state';
+import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
-import { changedField } from './change-words';
 import { editRemoteChange, isOfferOfOtherData, takesCopiesFromPrimary } from './remote-edit';
 import { voteOnResize } from './remote-resize';
-import { type RemoteTransaction } from './remote-transaction';
-import { type Vote } from './twopc-state';
 
 /** Would the change be possible here? (engine.md 7.3 step 5) */
 export function validate(remote: RemoteTransaction): Vote {
@@ -40,9 +40,11 @@ export function validate(remote: RemoteTransaction): Vote {
     code === StateCode.TwoPrimaries &&
     remote.isConnect &&
     affected !== undefined &&
-    resource.now.suspQuorum
+    resource.now.suspQuorum &&
+    resource.now.role === Role.Primary &&
+    affected.peerDevices[0] !== undefined
   )
-    resource.host.peerActions.yieldToPrimary(affected);
+    yieldToNewerData(affected.peerDevices[0]);
   return vote(remote, code);
 }
 const isFarPromotion = (remote: RemoteTransaction): boolean =>

@@ -1,9 +1,10 @@
 /** Questions about the committed state of a whole resource that two-phase commits ask. */
 import { DiskState } from '../../control/contract/states';
+import { hasAccessibleData } from '../facts/derived';
+import { hasWritesInLog } from '../facts/unflushed-writes';
+import { type Device, type Resource } from '../model/objects';
+import { committedState } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
-import { type Device, type Resource } from '../objects';
-import { hasAccessibleData } from '../state/derived';
-import { committedState } from '../state/state-change';
 
 /** Some volume can be read and written from here. */
 export const resourceHasAccessibleData = (resource: Resource): boolean =>
@@ -24,4 +25,4 @@ const isAboutToBeginOne = ({ newCurrentUuidOwed, cachedDataAccessible, now, reso
   cachedDataAccessible &&
   now.haveQuorum &&
   !resource.cachedSuspended &&
-  resource.host.dataActions.hasWritesInTransferLog(resource);
+  hasWritesInLog(resource);

@@ -1,10 +1,10 @@
 /** Changes of a peer that are looked at a moment later. Nothing that it sends overtakes them. */
 import { ConnectionState, Role } from '../../control/contract/states';
-import { type Connection, type Resource } from '../objects';
-import { whenStateChanges } from '../state/waiters';
-import { changedField } from './change-words';
+import { changedField } from '../model/change-words';
+import { type Connection, type Resource } from '../model/objects';
+import { type Prepare } from '../model/twopc-state';
+import { whenStateChanges } from '../model/waiters';
 import { askToRetry, onPrepare } from './participant';
-import { type Prepare } from './remote-transaction';
 
 export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   const { resource } = from;
@@ -32,7 +32,7 @@ function putOff(from: Connection, action: () => void): () => void {
   return () => {
     if (generation !== link.generation) return;
     action();
-    resource.host.peerActions.resumeReading(from);
+    resource.host.actions.resumeReading(from);
   };
 }
 

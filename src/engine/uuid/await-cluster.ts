@@ -2,12 +2,13 @@
  * A majority of disks that stores a new current UUID keeps any other majority from going on without it. A Primary whose quorum rests on a
  * tiebreaker or on a peer's report has no such majority, and the lost peer may still be running: it asks the cluster before writes go on.
  */
-import { type Device } from '../objects';
+import { awaitsPrecedence } from '../facts/far-primaries';
+import { computeQuorum } from '../facts/quorum-view';
+import { type Device } from '../model/objects';
+import { committedDevice } from '../model/state-change';
+import { whenStateChanges } from '../model/waiters';
 import { QUORUM_OFF } from '../options';
-import { awaitsPrecedence } from '../state/far-primaries';
-import { computeQuorum } from '../state/quorum-view';
-import { committedDevice } from '../state/state-change';
-import { whenStateChanges } from '../state/waiters';
+import { askCluster } from '../twopc/ask-cluster';
 
 const lacksMajority = (device: Device): boolean =>
   device.resource.options.quorum !== QUORUM_OFF &&
@@ -33,6 +34,6 @@ export function whenClusterHasAnswered(device: Device, done: () => void): void {
 /** After it was sent. Nobody acknowledges a commit or tells that it has no disk to store a UUID on; a vote in the next one proves both arrived. */
 export function whenClusterKnows(device: Device, done: () => void): void {
   const { resource } = device;
-  if (lacksMajority(device)) resource.host.peerActions.scheduleEmptyTransaction(resource, 'lost-peer');
+  if (lacksMajority(device)) askCluster(resource, 'lost-peer');
   whenClusterHasAnswered(device, done);
 }

@@ -4,13 +4,14 @@
  * nobody. The exception is a peer that lags under protocol A, which may lose the last writes anyway.
  */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { type Connection, type Device, type PeerDevice } from '../objects';
+import { currentUuidOf } from '../facts/data-trust';
+import { follows } from '../facts/node-data';
+import { sameUuid } from '../model/lineage';
+import { logLine } from '../model/object-log';
+import { type Connection, type Device, type PeerDevice } from '../model/objects';
+import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
 import { type TimerHandle, type TimerWaiter } from '../ports';
-import { currentUuidOf } from '../state/data-trust';
-import { logLine } from '../state/object-log';
-import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
-import { sameUuid } from './lineage';
-import { follows } from './node-data';
+import { requestPing } from '../send/keep-alive';
 import { noteUnconfirmed } from './note-node-data';
 
 /** A follower that has been silent for so long is pinged: it may be dead. */
@@ -99,9 +100,9 @@ class Followers implements TimerWaiter {
     this.pingLater();
     this.waited += PING_AFTER_MILLISECONDS;
     for (const peer of this.awaited) {
-      const { connection, resource } = peer;
+      const { connection } = peer;
       if (isOverdue(connection, this.waited)) giveUp(connection);
-      else resource.host.peerActions.pingPeer(connection, () => this.noteAnswer(peer));
+      else requestPing(connection, () => this.noteAnswer(peer));
     }
   }
   private noteAnswer(peer: PeerDevice): void {
@@ -113,5 +114,5 @@ class Followers implements TimerWaiter {
 
 function giveUp(connection: Connection): void {
   logLine(connection, 'error', 'The peer has not confirmed the new current UUID, connecting again.');
-  connection.resource.host.peerActions.failConnection(connection, ConnectionState.Timeout);
+  connection.resource.host.actions.failConnection(connection, ConnectionState.Timeout);
 }

@@ -3,10 +3,11 @@
  * stands in the entries of all node ids that nobody has used (engine.md 4.1, metadata.md 3). A node that gets a slot
  * later begins with that.
  */
-import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
-import { type Device } from '../objects';
-import { forgetBasis } from './bitmap-basis';
-import { superblockOf } from './generation';
+import { type PeerSlot09 } from '../../metadata/superblock-09';
+import { setSlot, superblockOf, unusedBitmapIndex } from '../model/meta-data';
+import { type Device } from '../model/objects';
+import { forgetBasis } from '../out-of-sync/bitmap-basis';
+import { copySlot } from '../out-of-sync/clear-bits';
 
 /** The entry of the highest node id that is nobody's, or undefined if all have been somebody's. */
 function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undefined {
@@ -15,13 +16,6 @@ function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undef
     ({ bitmapIndex, flags }, node) =>
       bitmapIndex < 0 && flags === 0 && node !== resource.nodeId && !configured.has(node),
   );
-}
-
-/** The lowest slot of the bitmap that no node has; -1 = there is none. */
-export function unusedBitmapIndex({ peers, bmMaxPeers }: Superblock09): number {
-  const used = new Set(peers.map(({ bitmapIndex }) => bitmapIndex));
-  for (let index = 0; index < bmMaxPeers; index++) if (!used.has(index)) return index;
-  return -1;
 }
 
 /** The entry counts from day 0: it gets a slot of the bitmap that nobody had, or gives up the one it had. */
@@ -33,10 +27,9 @@ export function countFromDayZero(device: Device, slot: PeerSlot09): void {
 
 /** Nobody has this slot of the bitmap any more. */
 export function freeSlot(device: Device, slot: PeerSlot09): void {
-  const { dataActions } = device.resource.host;
   const other = unusedBitmapIndex(superblockOf(device));
-  if (other >= 0) dataActions.copySlot(device, other, slot.bitmapIndex);
-  else dataActions.setSlot(device, slot.bitmapIndex);
+  if (other >= 0) copySlot(device, other, slot.bitmapIndex);
+  else setSlot(device, slot.bitmapIndex);
   forgetBasis(device, superblockOf(device).peers.indexOf(slot));
   slot.bitmapIndex = -1;
   countFromDayZero(device, slot);

@@ -2,22 +2,26 @@
 import { ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { hasNode, MAX_NODES } from '../node-mask';
-import { type Device, type PeerDevice } from '../objects';
-import { hasThirdNode } from '../state/marks-within-generation';
-import { logLine } from '../state/object-log';
-import { hasBasis, noteCalledInSync, noteCaughtUp } from './bitmap-basis';
+import { hasThirdNode } from '../facts/marks-within-generation';
+import { resolvedCurrent } from '../facts/own-uuids';
+import { sameUuid } from '../model/lineage';
 import {
+  isPartialSlot,
   markDirty,
-  pushHistory,
-  setBitmapUuid,
-  setBitmapUuidWithHistory,
+  mergeSlot,
+  outOfSyncBits,
+  setSlot,
+  slotBits,
   slotOf,
   superblockOf,
-} from './generation';
-import { sameUuid } from './lineage';
-import { resolvedCurrent } from './own-uuids';
-import { type PeerUuids, readBitmapUuid } from './peer-uuids';
+} from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type Device, type PeerDevice } from '../model/objects';
+import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
+import { hasNode, MAX_NODES } from '../node-mask';
+import { hasBasis, noteCalledInSync, noteCaughtUp } from '../out-of-sync/bitmap-basis';
+import { clearByIdentifiers, copySlot } from '../out-of-sync/clear-bits';
+import { pushHistory, setBitmapUuid, setBitmapUuidWithHistory } from './generation';
 import { slotsOfGeneration } from './slots-of-generation';
 import { logOwnUuids } from './uuid-log';
 
@@ -39,14 +43,13 @@ const isAnnouncedTarget = ({ flags }: PeerUuids): boolean => (flags & UUID_FLAG.
 /** In the handshake: one side still thinks of a resync that the other saw end. */
 function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   const { device, connection } = peerDevice;
-  const { dataActions } = device.resource.host;
   const current = superblockOf(device).currentUuid;
   const theirs = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
   const mine = slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid;
   const open = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, current);
   // The peer decides by what we told it: that may have changed since.
   const told = peerDevice.initialStateSent ? peerDevice.announced.dirtyBits : undefined;
-  const nothingToSync = (told ?? dataActions.outOfSyncBits(peerDevice)) === 0 && uuids.dirtyBits === 0;
+  const nothingToSync = (told ?? outOfSyncBits(peerDevice)) === 0 && uuids.dirtyBits === 0;
   const oldProtocol = !connection.capabilities.repairsMissedEnd;
   if (wasSyncedByOthers(peerDevice, uuids, open(theirs) ? (told ?? 0) : uuids.dirtyBits, open(theirs)))
     return false;
@@ -125,19 +128,18 @@ function clearGeneration(peerDevice: PeerDevice, node: number): void {
     return;
   }
   noteCalledInSync(device, node);
-  const { dataActions } = device.resource.host;
   if (slot.bitmapIndex < 0) {
     logLine(device, 'info', `Clearing bitmap UUID for node ${node}`);
     return;
   }
   // Recorded kernels say nothing when the node is configured here.
   if (device.peerDeviceOf(node) === undefined) {
-    const bits = dataActions.slotBits(device, slot.bitmapIndex);
+    const bits = slotBits(device, slot.bitmapIndex);
     const what = `clearing bitmap UUID and content (${bits} bits)`;
     logLine(device, 'info', `${what} for node ${node} ()(slot ${slot.bitmapIndex})`);
   }
-  dataActions.clearByIdentifiers(peerDevice, node);
-  dataActions.noteMarksOnly(device, slot.bitmapIndex);
+  clearByIdentifiers(peerDevice, node);
+  device.backing?.bitmap.noteMarksOnly(slot.bitmapIndex);
 }
 
 function pushHistoryAfterClear(device: Device, node: number): void {
@@ -164,11 +166,11 @@ function copyFromNewerSlot(peerDevice: PeerDevice, uuids: PeerUuids, node: numbe
       other.bitmapDagtag > slot.bitmapDagtag,
   );
   if (from < 0 || sameUuid(slot.bitmapUuid, uuids.currentUuid)) return false;
-  copySlot(device, from, node);
+  followNode(device, from, node);
   return true;
 }
 
-function copySlot(device: Device, from: number, to: number): void {
+function followNode(device: Device, from: number, to: number): void {
   const superblock = superblockOf(device);
   const source = slotOf(superblock, from);
   const target = slotOf(superblock, to);
@@ -184,18 +186,16 @@ function copySlot(device: Device, from: number, to: number): void {
   const nodes = `Node ${to} (${nameOf(device, to)}) synced up to node ${from} (${nameOf(device, from)}).`;
   const copying = `copying bitmap slot ${source.bitmapIndex} to ${target.bitmapIndex}.`;
   logLine(device, 'info', `${nodes} ${copying}`);
-  const { dataActions } = device.resource.host;
-  const partial = slots.find((slot) => dataActions.isPartialSlot(device, slot));
+  const partial = slots.find((slot) => isPartialSlot(device, slot));
   if (partial !== undefined) {
     // Its own slot and the node's bitmap for us still cover all, unless a kernel module has cleared the latter.
-    if (hasBasis(device, to)) dataActions.mergeSlot(device, partial, target.bitmapIndex);
-    else dataActions.setSlot(device, target.bitmapIndex);
+    if (hasBasis(device, to)) mergeSlot(device, partial, target.bitmapIndex);
+    else setSlot(device, target.bitmapIndex);
     return;
   }
   // Else what was marked stays: the node may have been synced while that other one still got our writes, of which it has none since then.
-  if (!hasNode(device.mayHaveMetOthers, to))
-    dataActions.copySlot(device, source.bitmapIndex, target.bitmapIndex);
-  for (const slot of slots) dataActions.mergeSlot(device, slot, target.bitmapIndex);
+  if (!hasNode(device.mayHaveMetOthers, to)) copySlot(device, source.bitmapIndex, target.bitmapIndex);
+  for (const slot of slots) mergeSlot(device, slot, target.bitmapIndex);
 }
 
 /** The peer holds one UUID for two absent nodes: it made such a copy; so do we if we own a bitmap with that UUID. */
@@ -223,7 +223,7 @@ function mirrorSlotCopies(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
       if (!sameUuid(reported, uuid) || sameUuid(target.bitmapUuid, uuid) || target.bitmapUuid === 0n)
         continue;
       if (source.bitmapDagtag <= target.bitmapDagtag) continue;
-      copySlot(device, from, to);
+      followNode(device, from, to);
       changed = true;
     }
   }

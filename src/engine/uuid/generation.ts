@@ -3,44 +3,17 @@
  * superblock in memory and marks it dirty; when it is written is the caller's business.
  */
 import { Role } from '../../control/contract/states';
-import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
+import { type Superblock09 } from '../../metadata/superblock-09';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { type Device } from '../objects';
+import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { markDirty, slotOf, superblockOf } from '../model/meta-data';
+import { type Device } from '../model/objects';
+import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from './lineage';
-import { type PeerUuids, readBitmapUuid } from './peer-uuids';
 
 const PRIMARY_BIT = 1n;
 
-export { UUID_JUST_CREATED };
-
-export function superblockOf(device: Device): Superblock09 {
-  const superblock = device.backing?.superblock;
-  if (superblock === undefined) throw new Error(`drbd${device.minor} has no meta-data`);
-  return superblock;
-}
-
-export function slotOf(superblock: Superblock09, nodeId: number): PeerSlot09 {
-  const slot = superblock.peers[nodeId];
-  if (slot === undefined) throw new Error(`no node ${nodeId} in the meta-data`);
-  return slot;
-}
-
-export function markDirty(device: Device): void {
-  device.resource.host.dataActions.markMetadataDirty(device);
-}
-
 const isCurrent = ({ currentUuid }: Superblock09, uuid: bigint): boolean => sameUuid(uuid, currentUuid);
-
-/** Only real generation, nothing else ever: no history, no bitmap UUID. */
-export function isDay0(superblock: Superblock09): boolean {
-  return (
-    superblock.currentUuid !== UUID_JUST_CREATED &&
-    superblock.currentUuid !== 0n &&
-    superblock.historyUuids.every((uuid) => uuid === 0n || isCurrent(superblock, uuid)) &&
-    superblock.peers.every((slot) => slot.bitmapUuid === 0n)
-  );
-}
 
 /** The primary bit follows the committed role; the exposed UUID follows silently. */
 export function setCurrentUuid(device: Device, uuid: bigint): void {
@@ -104,10 +77,4 @@ export function rememberCurrent(device: Device): void {
   }
   historyUuids[0] = withoutPrimaryBit(currentUuid);
   markDirty(device);
-}
-
-/** The next write waits until node-data.ts has been asked, and the new current UUID created if one is needed. */
-export function oweNewCurrentUuid(device: Device): void {
-  device.newCurrentUuidOwed = true;
-  device.newCurrentUuidReasons++;
 }

@@ -2,18 +2,7 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { copySuperblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../objects';
-import { clearOwedUuid } from '../state/arm-new-uuid';
-import { weakNodes } from '../state/derived';
-import { setExposedUuid } from '../state/exposed-uuid';
-import { hex16, logLine } from '../state/object-log';
-import { committedDevice } from '../state/state-change';
-import { wakeStateWaiters, whenStateChanges } from '../state/waiters';
-import { whenClusterHasAnswered, whenClusterKnows } from './await-cluster';
-import { whenFollowed } from './await-followers';
-import { markDirty, rememberCurrent, setCurrentUuid, superblockOf } from './generation';
-import { sameUuid } from './lineage';
+import { weakNodes } from '../facts/derived';
 import {
   hasOwnData,
   isCurrentUnnamed,
@@ -21,10 +10,27 @@ import {
   needsNewCurrentUuid,
   peerKeepingItsUuid,
   servesData,
-} from './node-data';
+} from '../facts/node-data';
+import { hasWritesInLog } from '../facts/unflushed-writes';
+import { skippedUuids } from '../facts/unused-uuid';
+import { sameUuid } from '../model/lineage';
+import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
+import { hex16, logLine } from '../model/object-log';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
+import { committedDevice } from '../model/state-change';
+import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
+import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
+import { sendCurrentUuid, sendUuids } from '../send/announce';
+import { checkPeers } from '../send/keep-alive';
+import { startNewEpoch } from '../send/transfer-log';
+import { clearOwedUuid } from '../state/arm-new-uuid';
+import { setExposedUuid } from '../state/exposed-uuid';
+import { whenClusterHasAnswered, whenClusterKnows } from './await-cluster';
+import { whenFollowed } from './await-followers';
+import { rememberCurrent, setCurrentUuid } from './generation';
 import { noteNewCurrentUuid } from './note-node-data';
 import { rotateIntoBitmapSlots } from './rotate';
-import { beginToUse, noteUnusedOnDisk, noteUnusedWithoutDisk, skippedUuids } from './unused-uuids';
+import { beginToUse, noteUnusedOnDisk, noteUnusedWithoutDisk } from './unused-uuids';
 
 type Done = () => void;
 const nothing: Done = () => undefined;
@@ -52,8 +58,7 @@ export function newCurrentUuid(device: Device, forced: boolean, done: Settled = 
   }
   const peer = peerKeepingItsUuid(device);
   if (hasOwnData(device)) newCurrentOnDisk(device, forced, done);
-  else if (peer !== undefined && servesData(peer))
-    resource.host.peerActions.drbd84.awaitUuidOfPeer(peer, done);
+  else if (peer !== undefined && servesData(peer)) resource.host.actions.drbd84.awaitUuidOfPeer(peer, done);
   else done(newCurrentWithoutDisk(device));
 }
 
@@ -84,7 +89,7 @@ function rotateOnDisk(device: Device, done: (outcome: Rotation) => void): void {
   if (!isCurrentUnnamed(device)) return beginOnDisk(device, done);
   rememberCurrent(device);
   device.storingCurrentUuid = true;
-  device.resource.host.dataActions.syncMetadata(device, (error) => {
+  syncMetadata(device, (error) => {
     device.storingCurrentUuid = false;
     if (error !== 0 || device.backing === undefined || device.now.disk < DiskState.Negotiating)
       done('failed');
@@ -93,7 +98,7 @@ function rotateOnDisk(device: Device, done: (outcome: Rotation) => void): void {
 }
 
 function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
-  const { dataActions, ports } = device.resource.host;
+  const { ports } = device.resource.host;
   const superblock = superblockOf(device);
   const before = copySuperblock09(superblock);
   rotateIntoBitmapSlots(device, NO_NODES);
@@ -102,7 +107,7 @@ function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
   setCurrentUuid(device, ports.random.u64());
   noteUnusedOnDisk(device, before.currentUuid);
   device.storingCurrentUuid = true;
-  dataActions.syncMetadata(device, (error) => {
+  syncMetadata(device, (error) => {
     device.storingCurrentUuid = false;
     // A disk that is being let go may have it, and no peer is told of what such a disk holds.
     const leaves = error === 0 && device.now.disk < DiskState.Negotiating;
@@ -133,29 +138,28 @@ function logNewCurrent(device: Device): NodeMask {
 
 function announceNewCurrent(device: Device, forced: boolean): void {
   const { resource } = device;
-  const { dataActions, peerActions } = resource.host;
-  dataActions.startNewEpoch(resource);
+  startNewEpoch(resource);
   const weak = logNewCurrent(device);
   for (const peerDevice of device.peerDevices) {
     if (peerDevice.now.repl < ReplicationState.Established) continue;
-    peerActions.sendUuids(peerDevice, forced ? 0n : UUID_FLAG.NEW_DATAGEN, weak);
+    sendUuids(peerDevice, forced ? 0n : UUID_FLAG.NEW_DATAGEN, weak);
   }
 }
 
 /** False: there is nobody to tell. The disk may have failed since the generation was asked for. */
 function newCurrentWithoutDisk(device: Device): boolean {
   const { resource } = device;
-  const { dataActions, ports } = resource.host;
+  const { actions, ports } = resource.host;
   if (!device.peerDevices.some(servesData)) return false;
   if (!needsNewCurrentUuid(device)) return true;
-  dataActions.startNewEpoch(resource);
+  startNewEpoch(resource);
   nameUnwritten(device);
   for (const uuid of skippedUuids(device)) tellOfCurrent(device, uuid);
   device.exposedUuidPredecessor = device.exposedUuid;
   setExposedUuid(device, ports.random.u64());
   noteUnusedWithoutDisk(device, device.exposedUuidPredecessor);
   logLine(device, 'info', `sending new current UUID: ${hex16(device.exposedUuid)}`);
-  dataActions.generationBegan(device);
+  actions.generationBegan(device);
   tellOfCurrent(device, device.exposedUuid);
   return true;
 }
@@ -181,7 +185,7 @@ function tellOfCurrent(device: Device, uuid: bigint): void {
   for (const peerDevice of device.peerDevices) {
     if (peerDevice.now.repl < ReplicationState.Established) continue;
     if (peerDevice.uuids && !keepsItsGeneration(peerDevice, weak)) peerDevice.uuids.currentUuid = uuid;
-    device.resource.host.peerActions.sendCurrentUuid(peerDevice, uuid, weak);
+    sendCurrentUuid(peerDevice, uuid, weak);
   }
 }
 
@@ -206,7 +210,7 @@ export function writeOwedCurrentUuid(device: Device, done: Done = nothing): void
   if (joinsOwed(device, done)) return;
   device.writingNewCurrentUuid = true;
   const { resource } = device;
-  resource.host.peerActions.checkPeers(resource, () => makeOwed(device, done));
+  checkPeers(resource, () => makeOwed(device, done));
 }
 
 /** What it refused is marked, and nothing else tells that this generation is not the same on both sides. */
@@ -225,10 +229,9 @@ export function writeOwedForLostPeer(connection: Connection, done: Done): void {
     ({ newCurrentUuidOwed, cachedDataAccessible, now }) =>
       newCurrentUuidOwed && cachedDataAccessible && now.haveQuorum,
   );
-  const { dataActions } = resource.host;
   // Under protocol A nothing is kept for a resend: what is in the log may have been answered, suspended or not.
   const isKept = resource.cachedSuspended && connection.options.protocol !== 'A';
-  const lacks = dataActions.hasWritesInTransferLog(resource) || connection.peerDevices.some(hasRefusedWrites);
+  const lacks = hasWritesInLog(resource) || connection.peerDevices.some(hasRefusedWrites);
   if (owing.length === 0 || isKept || !lacks) {
     done();
     return;
@@ -260,7 +263,7 @@ function makeOwedNow(device: Device, done: Done): void {
     if (device.now.haveQuorum && beginToUse(device, () => ended(settled))) return;
     if (settled) clearOwedUuid(device);
     device.writingNewCurrentUuid = false;
-    device.resource.host.dataActions.newCurrentUuidSettled(device);
+    device.resource.host.actions.newCurrentUuidSettled(device);
     const waiting = waitingForOwed.get(device) ?? [];
     waitingForOwed.delete(device);
     done();

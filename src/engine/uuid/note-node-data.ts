@@ -5,13 +5,13 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
+import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
+import { mayHaveBecomeUpToDate } from '../facts/lost-target';
+import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { NO_NODES, nodeBit } from '../node-mask';
-import { type Device, type PeerDevice, wantsBitmap } from '../objects';
 import { QUORUM_OFF } from '../options';
-import { currentUuidOf, isUnknownTo } from '../state/data-trust';
-import { mayHaveBecomeUpToDate } from '../state/lost-target';
-import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../state/state-change';
-import { noteBasesLoaded, noteCompared } from './bitmap-basis';
+import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './generation';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';

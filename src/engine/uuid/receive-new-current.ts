@@ -1,24 +1,19 @@
 /** A Primary has made a new generation (engine.md 4.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
+import { currentUuidOf } from '../facts/data-trust';
+import { isSyncSource, isSyncTarget } from '../facts/derived';
+import { lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
+import { hex16, logLine } from '../model/object-log';
+import { type BegunGeneration, type Device, type PeerDevice } from '../model/objects';
+import { type PeerUuids, uuidsOfCurrent } from '../model/peer-uuids';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type BegunGeneration, type Device, type PeerDevice } from '../objects';
-import { currentUuidOf } from '../state/data-trust';
-import { isSyncSource, isSyncTarget } from '../state/derived';
+import { noteSentNewUuid } from '../out-of-sync/bitmap-basis';
+import { sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { hex16, logLine } from '../state/object-log';
 import { changeState } from '../state/transaction';
-import { noteSentNewUuid } from './bitmap-basis';
-import {
-  pushHistory,
-  pushHistoryOf,
-  setBitmapUuidWithHistory,
-  setCurrentUuid,
-  slotOf,
-  superblockOf,
-} from './generation';
-import { lineageOf, relationTo, sameUuid } from './lineage';
-import { type PeerUuids, uuidsOfCurrent } from './peer-uuids';
+import { pushHistory, pushHistoryOf, setBitmapUuidWithHistory, setCurrentUuid } from './generation';
 import { rotateIntoBitmapSlots } from './rotate';
 
 /** What it has we are to get: we bear the name when that resync ends. */
@@ -66,8 +61,7 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
 }
 
 const hasMarks = (peerDevice: PeerDevice): boolean =>
-  peerDevice.resource.host.dataActions.outOfSyncBits(peerDevice) > 0 ||
-  (peerDevice.uuids?.dirtyBits ?? 0) > 0;
+  outOfSyncBits(peerDevice) > 0 || (peerDevice.uuids?.dirtyBits ?? 0) > 0;
 
 /**
  * It had not heard yet that we are UpToDate when it went on, and has only marked for us what it wrote since: on its disk, or on the one
@@ -82,8 +76,7 @@ export const isLeftBehind = ({ device, now }: PeerDevice, weak: NodeMask): boole
 
 function announce(from: PeerDevice, got: NodeMask): void {
   const { device } = from;
-  const { peerActions, dataActions } = device.resource.host;
-  dataActions.syncMetadata(device, (error) => {
+  syncMetadata(device, (error) => {
     // Peers take this for a confirmation. They hear of the failed disk instead.
     if (error !== 0) return;
     for (const peerDevice of device.peerDevices) {
@@ -94,7 +87,7 @@ function announce(from: PeerDevice, got: NodeMask): void {
         isSyncSource(repl) ||
         (repl > ReplicationState.Off && pdsk === DiskState.Diskless);
       const gotSlot = repl > ReplicationState.Off && hasNode(got, peerDevice.peerNodeId);
-      if (follows || gotSlot) peerActions.sendUuids(peerDevice, 0n);
+      if (follows || gotSlot) sendUuids(peerDevice, 0n);
     }
   });
 }
@@ -104,7 +97,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   const { device, connection } = peerDevice;
   const before = peerDevice.uuids;
   const movedOn = before !== undefined && hasMovedOn(peerDevice, before, uuid);
-  peerDevice.currentUuidReceived = true;
+
   noteNode(peerDevice);
   peerDevice.primaryWorksOn = uuid;
   const primary = connection.now.peerRole === Role.Primary;
@@ -178,11 +171,11 @@ function noteNode({ device, peerNodeId }: PeerDevice): void {
  */
 function waitForSuperblock({ device, connection }: PeerDevice): void {
   const { link } = connection;
-  const { peerActions, dataActions } = device.resource.host;
+  const { actions } = device.resource.host;
   const { generation } = link;
   link.pauseData();
-  dataActions.syncMetadata(device, () => {
-    if (generation === link.generation) peerActions.resumeReading(connection);
+  syncMetadata(device, () => {
+    if (generation === link.generation) actions.resumeReading(connection);
   });
 }
 function outdate(device: Device): void {

@@ -1,25 +1,30 @@
 /** A peer's set of identifiers arrives (engine.md 4.6, 4.8, 5.11, 9.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { PeerFlag } from '../../metadata/superblock-flags';
+import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { hasNode, nodesIn, type NodeMask } from '../node-mask';
-import { type Device, type PeerDevice } from '../objects';
-import { isStable, isSyncTarget } from '../state/derived';
+import { isStable, isSyncTarget } from '../facts/derived';
+import { peerMayLackWrites, whoLacksWrites } from '../facts/marks-within-generation';
+import { skippedUuids } from '../facts/unused-uuid';
+import { sameUuid } from '../model/lineage';
+import { markDirty, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type Device, type PeerDevice } from '../model/objects';
+import { type PeerUuids } from '../model/peer-uuids';
+import { committedDevice, committedState } from '../model/state-change';
+import { wakeStateWaiters } from '../model/waiters';
+import { hasNode, type NodeMask, nodesIn } from '../node-mask';
+import { noteReportedBasis } from '../out-of-sync/bitmap-basis';
+import { clearAllSlots } from '../out-of-sync/clear-bits';
+import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { peerMayLackWrites, whoLacksWrites } from '../state/marks-within-generation';
-import { logLine } from '../state/object-log';
 import { raiseDisk } from '../state/raise-disk';
-import { committedDevice, committedState } from '../state/state-change';
 import { changeState } from '../state/transaction';
-import { wakeStateWaiters } from '../state/waiters';
-import { noteReportedBasis } from './bitmap-basis';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
-import { markDirty, setBitmapUuid, setCurrentUuid, superblockOf, UUID_JUST_CREATED } from './generation';
-import { sameUuid } from './lineage';
-import { type PeerUuids } from './peer-uuids';
+import { setBitmapUuid, setCurrentUuid } from './generation';
+import { announceNeighbourAndPassOn, passOnLater } from './pass-on';
 import { isLeftBehind, receiveNewCurrent } from './receive-new-current';
 import { noteReportedUuid } from './unstored-uuid';
-import { noteUsed, skippedUuids } from './unused-uuids';
+import { noteUsed } from './unused-uuids';
 import { logOwnUuids } from './uuid-log';
 
 /** What the caller does next: compare generations again (engine.md 5.11), or nothing. */
@@ -30,7 +35,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   const { host } = device.resource;
   if (sameUuid(received.currentUuid, device.exposedUuid)) {
     if (skippedUuids(device).length === 0) noteUsed(device);
-    host.dataActions.generationStored(peerDevice);
+    host.actions.generationStored(peerDevice);
   }
   noteReportedUuid(peerDevice, received);
   noteReportedBasis(peerDevice, received);
@@ -57,10 +62,10 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     }
     if (has(UUID_FLAG.NEW_DATAGEN)) receiveNewCurrent(peerDevice, received.currentUuid, received.nodeMask);
     if (detectFinishedResyncs(peerDevice)) {
-      host.dataActions.writeBitmap(device);
+      writeBitmap(device);
       announceToOthers(peerDevice);
     }
-    host.dataActions.syncMetadata(device);
+    syncMetadata(device);
   } else if (followsPeer(peerDevice)) {
     updated = setExposedUuid(device, received.currentUuid);
     if (updated && has(UUID_FLAG.NEW_DATAGEN)) tellLeftBehind(peerDevice, received);
@@ -75,7 +80,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   host.notices.peerDeviceChanged(peerDevice);
   if (has(UUID_FLAG.NEW_DATAGEN)) abortResyncFromWeakNodes(device, received.nodeMask);
   if (!leftBehind || peerDevice.now.repl !== ReplicationState.Established) return followUp(peerDevice, flags);
-  host.peerActions.sendUuids(peerDevice, UUID_FLAG.RESYNC);
+  sendUuids(peerDevice, UUID_FLAG.RESYNC);
   return 'resync-after-unstable';
 }
 
@@ -148,17 +153,17 @@ function isStableAndEqual({ device, now, uuids, resource }: PeerDevice): boolean
  * others are told. Without that four nodes would sync each other in a ring for ever.
  */
 function noteUnmarked(peerDevice: PeerDevice): void {
-  const { now, uuids, resource } = peerDevice;
+  const { now, uuids } = peerDevice;
   if (!peerDevice.tookOtherData || uuids?.dirtyBits !== 0) return;
   if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.UpToDate) return;
   peerDevice.tookOtherData = false;
-  resource.host.dataActions.announceInSync(peerDevice);
+  announceNeighbourAndPassOn(peerDevice);
 }
 
 /** A target may report the end of its resync before its new current UUID. Bits that are left count only once both have the same. */
 function passOnMarksAfterResync(peerDevice: PeerDevice): void {
   if (peerDevice.now.repl === ReplicationState.Established && peerDevice.passOnTimers === 0)
-    peerDevice.resource.host.dataActions.passOnMarks(peerDevice);
+    passOnLater(peerDevice);
 }
 
 /** A Secondary without a disk goes with its UpToDate peers. */
@@ -178,7 +183,7 @@ function tellLeftBehind({ device, peerNodeId }: PeerDevice, { currentUuid, nodeM
   for (const other of device.peerDevices) {
     if (other.peerNodeId === peerNodeId || !hasNode(nodeMask, other.peerNodeId)) continue;
     if (other.now.repl < ReplicationState.Established || other.now.pdsk <= DiskState.Diskless) continue;
-    device.resource.host.peerActions.sendCurrentUuid(other, currentUuid, nodeMask);
+    sendCurrentUuid(other, currentUuid, nodeMask);
   }
 }
 
@@ -193,10 +198,9 @@ export function skipsInitialSync(peerDevice: PeerDevice, received: PeerUuids): b
 
 export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): void {
   const { device, resource } = peerDevice;
-  const { dataActions, peerActions } = resource.host;
   logLine(device, 'info', 'Accepted new current UUID, preparing to skip initial sync');
-  dataActions.clearAllSlots(device);
-  dataActions.writeBitmap(device);
+  clearAllSlots(device);
+  writeBitmap(device);
   setCurrentUuid(device, received.currentUuid);
   setBitmapUuid(device, peerDevice.peerNodeId, 0n);
   changeState(resource, { tag: 'skip-initial-sync', hard: true }, () => {
@@ -205,16 +209,16 @@ export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): 
   });
   for (const other of device.peerDevices) {
     if (other.now.repl === ReplicationState.Off) continue;
-    if (other.now.pdsk === DiskState.Diskless) peerActions.sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
+    if (other.now.pdsk === DiskState.Diskless) sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
     // It knows our disk as just created, and would take that for its generation after a resync from here.
-    else if (other !== peerDevice) peerActions.sendUuids(other, 0n);
+    else if (other !== peerDevice) sendUuids(other, 0n);
   }
 }
 
 function announceToOthers(peerDevice: PeerDevice): void {
   for (const other of peerDevice.device.peerDevices) {
     if (other === peerDevice || other.now.repl <= ReplicationState.Off) continue;
-    peerDevice.resource.host.peerActions.sendUuids(other, 0n);
+    sendUuids(other, 0n);
   }
 }
 
@@ -246,6 +250,6 @@ function followUp(peerDevice: PeerDevice, flags: bigint): AfterUuids {
   // A Primary that has just been synced itself is who makes us unstable, and has what we need.
   const isPrimary = peerDevice.connection.now.peerRole === Role.Primary;
   if (!isPrimary && !isStable(committedState(resource), committedDevice(device), 'new')) return 'nothing';
-  resource.host.peerActions.sendUuids(peerDevice, UUID_FLAG.RESYNC);
+  sendUuids(peerDevice, UUID_FLAG.RESYNC);
   return 'resync-after-unstable';
 }

@@ -1,25 +1,22 @@
 /** Identifiers at the start and the end of a resync (engine.md 4.7). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { PeerFlag } from '../../metadata/superblock-flags';
+import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { hasGoneOnFrom } from '../facts/data-trust';
+import { peerMayLackWrites } from '../facts/marks-within-generation';
+import { lineageOf, relationTo, remembers, sameUuid } from '../model/lineage';
+import { markDirty, slotOf, superblockOf } from '../model/meta-data';
+import { type PeerDevice } from '../model/objects';
+import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type PeerDevice } from '../objects';
-import { hasGoneOnFrom } from '../state/data-trust';
-import { peerMayLackWrites } from '../state/marks-within-generation';
-import { noteCalledInSync } from './bitmap-basis';
+import { noteCalledInSync } from '../out-of-sync/bitmap-basis';
 import {
-  markDirty,
   pushHistoryOf,
   rememberCurrent,
   setBitmapUuid,
   setBitmapUuidWithHistory,
   setCurrentUuid,
-  slotOf,
-  superblockOf,
-  UUID_JUST_CREATED,
 } from './generation';
-import { lineageOf, relationTo, remembers, sameUuid } from './lineage';
-import { type PeerUuids, readBitmapUuid } from './peer-uuids';
 import { rotateIntoBitmapSlots } from './rotate';
 import { logOwnUuids } from './uuid-log';
 

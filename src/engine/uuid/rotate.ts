@@ -1,12 +1,13 @@
 /** Rotating the current UUID into the bitmap slots of nodes that do not follow (engine.md 4.3). */
 import { DiskState } from '../../control/contract/states';
-import { PeerFlag } from '../../metadata/superblock-flags';
+import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { follows } from '../facts/node-data';
+import { isOlder } from '../model/lineage';
+import { slotOf, superblockOf } from '../model/meta-data';
+import { hex16, logLine } from '../model/object-log';
+import { type Device } from '../model/objects';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { type Device } from '../objects';
-import { hex16, logLine } from '../state/object-log';
-import { setBitmapUuid, slotOf, superblockOf, UUID_JUST_CREATED } from './generation';
-import { isOlder } from './lineage';
-import { follows } from './node-data';
+import { setBitmapUuid } from './generation';
 
 function previousGeneration(device: Device): bigint {
   const { currentUuid } = superblockOf(device);
@@ -47,8 +48,7 @@ export function rotateIntoBitmapSlots(
 function leaveBehind(device: Device, node: number, previous: bigint, dagtag: number | bigint): void {
   const { bitmapUuid, bitmapIndex } = slotOf(superblockOf(device), node);
   if (bitmapUuid === 0n && !hasNode(device.resource.members, node)) device.mayHaveMetOthers &= ~nodeBit(node);
-  if (bitmapUuid === 0n && bitmapIndex >= 0)
-    device.resource.host.dataActions.beginSlotGeneration(device, bitmapIndex);
+  if (bitmapUuid === 0n && bitmapIndex >= 0) device.backing?.bitmap.beginGeneration(bitmapIndex);
   setBitmapUuid(device, node, previous, dagtag);
 }
 

@@ -1,7 +1,7 @@
 /** Which slots of the bitmap can stand in for that of a node which is at another one's generation (engine.md 4.8, 5.7). */
-import { type Device } from '../objects';
-import { superblockOf } from './generation';
-import { sameUuid } from './lineage';
+import { sameUuid } from '../model/lineage';
+import { superblockOf } from '../model/meta-data';
+import { type Device } from '../model/objects';
 
 /**
  * Indexes of the slots that count from where that of node `from` does, its own first, but not the one of node `to`. Nodes of one

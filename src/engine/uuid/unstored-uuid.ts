@@ -4,10 +4,10 @@
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type PeerDevice } from '../objects';
-import { type PeerDeviceChange } from '../state/state-change';
-import { sameUuid } from './lineage';
-import { type PeerUuids } from './peer-uuids';
+import { sameUuid } from '../model/lineage';
+import { type PeerDevice } from '../model/objects';
+import { type PeerUuids } from '../model/peer-uuids';
+import { type PeerDeviceChange } from '../model/state-change';
 
 export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerUuids): void {
   // A sync target names its source's UUID, and a diskless peer the exposed one.

@@ -3,20 +3,17 @@
  * cut off before its peers have heard of it takes it back. Else nobody would know it, and that looks like a split brain.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { type PeerSlot09 } from '../../metadata/superblock-09';
-import { type Device } from '../objects';
-import { currentUuidOf } from '../state/data-trust';
+import { currentUuidOf } from '../facts/data-trust';
+import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused } from '../facts/unused-uuid';
+import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { superblockOf, syncMetadata } from '../model/meta-data';
+import { hex16, logLine } from '../model/object-log';
+import { type Device } from '../model/objects';
+import { oweNewCurrentUuid } from '../state/arm-new-uuid';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { hex16, logLine } from '../state/object-log';
-import { oweNewCurrentUuid, pushHistory, setBitmapUuid, setCurrentUuid, superblockOf } from './generation';
-import { lineageOf, relationTo, remembers, sameUuid, withoutPrimaryBit } from './lineage';
+import { pushHistory, setBitmapUuid, setCurrentUuid } from './generation';
 
 // --- without a disk
-
-/** `Device.unusedUuids`, if the exposed UUID is still one of them. */
-function chainOf({ unusedUuids, exposedUuid }: Device): readonly bigint[] {
-  return unusedUuids.some((uuid) => sameUuid(uuid, exposedUuid)) ? unusedUuids : [];
-}
 
 /** The exposed UUID has just been created. */
 export function noteUnusedWithoutDisk(device: Device, predecessor: bigint): void {
@@ -29,18 +26,6 @@ export function noteUsed(device: Device): void {
   if (device.unusedUuids.length > 0) device.unusedUuids = [];
 }
 
-/** Those that were taken back. An absent peer may have one of them: it must become an ancestor before anything is written. */
-export function skippedUuids(device: Device): readonly bigint[] {
-  const chain = chainOf(device);
-  return chain.slice(chain.findIndex((uuid) => sameUuid(uuid, device.exposedUuid)) + 1);
-}
-
-/** The UUIDs that stand for the data which this node exposes. */
-export const equivalentUuids = (device: Device): readonly bigint[] => [
-  device.exposedUuid,
-  ...chainOf(device),
-];
-
 /** We expose the UUID that a returning peer has, one of `equivalentUuids`. */
 export function exposeEquivalent(device: Device, uuid: bigint): void {
   logLine(
@@ -51,7 +36,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   setExposedUuid(device, uuid);
   device.exposedUuidPredecessor = 0n;
   oweNewCurrentUuid(device);
-  device.resource.host.dataActions.restartAllWrites(device.resource);
+  device.resource.host.actions.restartAllWrites(device.resource);
 }
 
 /** A demoted node goes back to the UUID that its last write completed under: every successor of that is known as one. */
@@ -62,13 +47,6 @@ export function takeBackOnDemotion(device: Device): void {
 }
 
 // --- with a disk
-
-/**
- * The predecessor of an unused current UUID is stored as the bitmap UUID of our own node id, which DRBD does not use. It is XORed with the
- * current UUID, so that it names nothing once a kernel module has used the disk and created another one.
- */
-const ownSlot = (device: Device): PeerSlot09 | undefined =>
-  device.backing?.superblock.peers[device.resource.nodeId];
 
 /** The current UUID has just been created, and is about to be stored. Only a peer or a tiebreaker that is to hear of it can miss it. */
 export function noteUnusedOnDisk(device: Device, predecessor: bigint): void {
@@ -100,14 +78,6 @@ export function takeBackOnAttach(device: Device): void {
     takeBackOnDisk(device);
 }
 
-/** Undefined: the current UUID of our disk has been used, or may have been. */
-export function predecessorOfUnused(device: Device): bigint | undefined {
-  const stored = ownSlot(device)?.bitmapUuid ?? 0n;
-  if (stored === 0n) return undefined;
-  const predecessor = stored ^ currentUuidOf(device);
-  return remembers(lineageOf(superblockOf(device)), predecessor) ? predecessor : undefined;
-}
-
 /** Writes are about to complete under it, or a peer is about to learn it. False: it counted as used already. */
 export function forgetUnusedOnDisk(device: Device): boolean {
   if (predecessorOfUnused(device) === undefined) return false;
@@ -118,7 +88,7 @@ export function forgetUnusedOnDisk(device: Device): boolean {
 /** True: that has to be stored first, and `stored` is called when it is. */
 export function beginToUse(device: Device, stored: () => void): boolean {
   if (device.now.disk < DiskState.Inconsistent || !forgetUnusedOnDisk(device)) return false;
-  device.resource.host.dataActions.syncMetadata(device, stored);
+  syncMetadata(device, stored);
   return true;
 }
 
@@ -138,5 +108,5 @@ export function takeBackOnDisk(device: Device): void {
   });
   setCurrentUuid(device, predecessor);
   pushHistory(device, currentUuid);
-  device.resource.host.dataActions.syncMetadata(device);
+  syncMetadata(device);
 }

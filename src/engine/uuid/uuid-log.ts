@@ -1,6 +1,6 @@
 /** Log lines that show generation identifiers (engine.md 15.3). */
-import { type PeerDevice } from '../objects';
-import { hex16, logLine } from '../state/object-log';
+import { hex16, logLine } from '../model/object-log';
+import { type PeerDevice } from '../model/objects';
 
 /** `TEXT current:bitmap:history0:history1` of our own set towards this peer; without a disk the exposed UUID. */
 export function logOwnUuids(peerDevice: PeerDevice, text: string): void {

@@ -1,9 +1,9 @@
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type ExportedDevice } from '../../engine/application-io';
-import { type PeerFault } from '../../engine/peer-fault';
+import { type PeerFault } from '../../engine/model/peer-fault';
 import { type EnginePorts, type Log } from '../../engine/ports';
-import { logPrefix } from '../../engine/state/object-log';
+import { logPrefix } from '../../engine/model/object-log';
 import { bitmapBytePosition } from '../../metadata/bitmap-geometry';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';

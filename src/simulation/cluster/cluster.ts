@@ -15,7 +15,7 @@ import { holdsAll, holdsWrite, judgeFlushed, judgeMedium, judgeMetadata, marksWr
 import { diskPath } from './requests';
 import { RivalPrimaries } from './rival-primaries';
 import { Violation } from './violation';
-import { sameUuid } from '../../engine/uuid/lineage';
+import { sameUuid } from '../../engine/model/lineage';
 
 /** Milliseconds without a log line or a write to any disk. */
 const QUIET = 200;

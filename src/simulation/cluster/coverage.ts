@@ -8,7 +8,7 @@ import { type Cluster } from './cluster';
 import { type ClusterNode } from './cluster-node';
 import { type DiskClaims } from './engine-door';
 import { Violation } from './violation';
-import { lineageOf, relationTo, sameUuid } from '../../engine/uuid/lineage';
+import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
 
 const blockBytes = 4096;
 

@@ -3,7 +3,7 @@ import { type ConnectionState, DiskState, ReplicationState, Role } from '../../c
 import { handleRequest } from '../../engine/admin/handle-request';
 import { createHost } from '../../engine/create-host';
 import { type Host } from '../../engine/host';
-import { type Device, type PeerDevice, type Resource } from '../../engine/objects';
+import { type Device, type PeerDevice, type Resource } from '../../engine/model/objects';
 import {
   type DiskClaims,
   type EngineDoor,
@@ -12,16 +12,15 @@ import {
   type PeerView,
 } from './engine-door';
 import { resourceName } from './requests';
+import { hasWritesInLog } from '../../engine/facts/unflushed-writes';
+import { outOfSyncBits } from '../../engine/model/meta-data';
 
 /** Asked after every event: one object a peer, no copies. */
 class DrbdPeerView implements PeerView {
-  constructor(
-    private readonly host: Host,
-    readonly peerDevice: PeerDevice,
-  ) {}
+  constructor(readonly peerDevice: PeerDevice) {}
   get exists(): boolean {
     const { connection, device } = this.peerDevice;
-    return !connection.unregistered && !device.unregistered;
+    return connection.resource.connections.includes(connection) && !device.unregistered;
   }
   get cstate(): ConnectionState {
     return this.peerDevice.connection.now.cstate;
@@ -39,7 +38,7 @@ class DrbdPeerView implements PeerView {
     return this.peerDevice.now.resyncSuspUser;
   }
   get outOfSyncBits(): number {
-    return this.host.dataActions.outOfSyncBits(this.peerDevice);
+    return outOfSyncBits(this.peerDevice);
   }
   get leastUnderWay(): number {
     const { io, connection } = this.peerDevice;
@@ -84,7 +83,7 @@ class DrbdEngine implements EngineDoor {
     const known = this.views[nodeId];
     if (known?.exists) return known;
     const peerDevice = this.resource?.connectionTo(nodeId)?.peerDevices[0];
-    const view = (this.views[nodeId] = peerDevice && new DrbdPeerView(this.host, peerDevice));
+    const view = (this.views[nodeId] = peerDevice && new DrbdPeerView(peerDevice));
     return view;
   }
   get claims(): DiskClaims | undefined {
@@ -116,7 +115,7 @@ class DrbdEngine implements EngineDoor {
   }
   get transferLogIsEmpty(): boolean {
     const { resource } = this;
-    return resource === undefined || !this.host.dataActions.hasWritesInTransferLog(resource);
+    return resource === undefined || !hasWritesInLog(resource);
   }
 }
 

@@ -10,7 +10,7 @@ import {
 import { handleRequest } from '../../engine/admin/handle-request';
 import { type ExportedDevice, type Opener } from '../../engine/application-io';
 import { createHost } from '../../engine/create-host';
-import { type PeerDevice, type Resource } from '../../engine/objects';
+import { type PeerDevice, type Resource } from '../../engine/model/objects';
 import { type Host } from '../../engine/host';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { type ClusterSettings } from '../cluster/cluster-settings';
@@ -20,6 +20,7 @@ import { Violation } from '../cluster/violation';
 import { applyActivityLog, createMetadata, diskSizeFor, type MetadataPlace } from '../metadata-tool';
 import { type SimulatedHost } from '../world/simulated-host';
 import { type World } from '../world/world';
+import { outOfSyncBits } from '../../engine/model/meta-data';
 
 export interface Surroundings {
   readonly world: World;
@@ -87,13 +88,13 @@ export class FencedHost implements NodeAddress {
   }
   get isInSync(): boolean {
     const isEqual = (peer: PeerDevice): boolean =>
-      peer.now.pdsk === DiskState.UpToDate && peer.resource.host.dataActions.outOfSyncBits(peer) === 0;
+      peer.now.pdsk === DiskState.UpToDate && outOfSyncBits(peer) === 0;
     return this.isEstablished && this.isUpToDate && this.peerDevices.every(isEqual);
   }
   describe(): string {
     const states = this.peerDevices.map((peer) => {
-      const { device, connection, now, resource } = peer;
-      const marks = resource.host.dataActions.outOfSyncBits(peer);
+      const { device, connection, now } = peer;
+      const marks = outOfSyncBits(peer);
       return `${device.vnr}:${diskStateName(device.now.disk)} ${connection.name} ${replicationStateName(now.repl)}/${diskStateName(now.pdsk)} (${marks} marks)`;
     });
     return `${this.name} ${roleName(this.resource?.now.role ?? Role.Unknown)} ${states.join(', ')}`;

@@ -6,7 +6,7 @@ import { handleRequest } from '../../engine/admin/handle-request';
 import { type ExportedDevice } from '../../engine/application-io';
 import { createHost } from '../../engine/create-host';
 import { type Host } from '../../engine/host';
-import { type Device, type PeerDevice } from '../../engine/objects';
+import { type Device, type PeerDevice } from '../../engine/model/objects';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { connectRequest, diskPath, isDone, minor, resourceName, volume } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
@@ -18,6 +18,7 @@ import { type NodeLayout } from './layout';
 import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
 import { DEVICE_BLOCKS } from './write-ledger';
+import { outOfSyncBits } from '../../engine/model/meta-data';
 
 const socketOf = ({ address }: ManagedNode): SocketAddress => ({ family: 'ipv4', host: address, port: 7788 });
 
@@ -90,7 +91,7 @@ export class ManagedNode {
   }
   outOfSyncBits(peer: ManagedNode): number {
     const view = this.viewOf(peer);
-    return view === undefined ? 0 : (this.engine?.dataActions.outOfSyncBits(view) ?? 0);
+    return view === undefined ? 0 : (outOfSyncBits(view) ?? 0);
   }
 
   /** Boots and does what `drbdadm up` does; a disk that fails is left detached. */

@@ -5,7 +5,7 @@ import {
   ReplicationState,
   replicationStateName,
 } from '../../control/contract/states';
-import { type PeerDevice } from '../../engine/objects';
+import { type PeerDevice } from '../../engine/model/objects';
 import { type ManagedNode } from './managed-node';
 
 interface PeerStatus {

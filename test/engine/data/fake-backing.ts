@@ -1,5 +1,5 @@
-import { type BackingDevice, type BackingOwner } from '../../../src/engine/data/disk/backing-device';
-import { type AttachFailure, openBacking } from '../../../src/engine/data/disk/open-backing';
+import { type BackingDevice, type BackingOwner } from '../../../src/engine/disk/backing-device';
+import { type AttachFailure, openBacking } from '../../../src/engine/disk/open-backing';
 import { type DiskOptions } from '../../../src/engine/options';
 import { type Disk, type Disks } from '../../../src/engine/ports';
 import { initializedActivityLog } from '../../../src/metadata/activity-log';

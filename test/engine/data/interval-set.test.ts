@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { type Interval, IntervalKind, IntervalSet } from '../../../src/engine/data/interval-set';
+import { type Interval, IntervalKind, IntervalSet } from '../../../src/engine/model/interval-set';
 
 const range = fc.record({
   sector: fc.oneof(fc.nat(3000), fc.nat(200_000)),

@@ -4,16 +4,21 @@
  */
 import { createHash } from 'node:crypto';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
-import { type PeerActions } from '../../../src/engine/actions';
+
 import { createConnection, createDevice, createResource } from '../../../src/engine/admin/object-tree';
 import { deviceOptions, diskOptions, netOptions, resourceOptions } from '../../../src/engine/apply-options';
 import { type Opener } from '../../../src/engine/application-io';
-import { HeldStream } from '../../../src/engine/connection/held-stream';
+import { HeldStream } from '../../../src/engine/model/held-stream';
 import { openBackingFor } from '../../../src/engine/data/disk/attach-disk';
-import { dataActions } from '../../../src/engine/data/data-actions';
+
 import { dataConnectionHandlers, dataVolumeHandlers } from '../../../src/engine/data/packet-handlers';
 import { Host } from '../../../src/engine/host';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../../../src/engine/objects';
+import {
+  type Connection,
+  type Device,
+  type PeerDevice,
+  type Resource,
+} from '../../../src/engine/model/objects';
 import { type NetOptions } from '../../../src/engine/options';
 import {
   type ByteStream,
@@ -29,7 +34,11 @@ import { packetNameOf } from '../../../src/wire/packet-table';
 import { type Packet } from '../../../src/wire/packets';
 import { createMetaData, OneDisk } from './fake-backing';
 import { type FakeClock, FakeDisk } from './fake-machine';
-import { drbd84Actions } from '../../../src/engine/drbd84/drbd84-actions';
+import { parseState } from '../../../src/engine/connection/receive-state';
+import { createHost } from '../../../src/engine/create-host';
+import { finishResyncAsSource } from '../../../src/engine/data/resync/resync-end';
+import { peerFinishedVerify } from '../../../src/engine/data/verify/verify-run';
+import { drainConnection } from '../../../src/engine/data/writes/receive-writes';
 
 const FEATURES = FEATURE.TRIM | FEATURE.WSAME | FEATURE.WZEROES | FEATURE.RESYNC_DAGTAG | FEATURE.TWOPC_V2;
 const NOWHERE: Endpoint = { family: 'ipv4', host: '127.0.0.1', port: 1 };
@@ -89,7 +98,17 @@ export class Node {
   ) {
     this.disk = new FakeDisk(clock, bytes, `/disk${id}`);
     createMetaData(this.disk, 3);
-    this.host = new Host(this.ports(), { nodeName: `node${id}` }, this.peerActions(), dataActions);
+    this.host = createHost(this.ports(), { nodeName: `node${id}` });
+    Object.assign(this.host.settings, { onViolation: undefined });
+const nothing = (): void => undefined;
+    // The test makes and ends the connections.
+    Object.assign(this.host.actions, {
+      startReceiver: nothing,
+      endAttempt: nothing,
+      failConnection: nothing,
+      giveUpConnection: nothing,
+      resumeReading: nothing,
+    });
     this.resource = createResource(this.host, 'r0', id, resourceOptions({}));
     this.device = createDevice(this.resource, 0, 0, deviceOptions({}));
   }
@@ -118,55 +137,14 @@ export class Node {
       log: { write: (_level, line) => void this.log.push(line) },
     };
   }
-  private peerActions(): PeerActions {
-    const soon = (call: () => void): void => this.clock.soon({ run: call });
-    const nothing = (): void => undefined;
-    return {
-      drbd84: drbd84Actions,
-      startReceiver: nothing,
-      stopReceiver: nothing,
-      restartReceiver: nothing,
-      connectionDown: nothing,
-      sendUuids: nothing,
-      sendCurrentUuid: nothing,
-      sendSizes: nothing,
-      sendState: (peerDevice) => this.tellState(peerDevice),
-      sendRole: nothing,
-      sendDagtag: nothing,
-      sendSyncParameters: nothing,
-      giveUpConnection: nothing,
-      isolate: nothing,
-      yieldToPrimary: nothing,
-      resumeReading: nothing,
-      checkPeers: (_resource, done) => soon(done),
-      fencePeers: (_resource, _tag, done) => soon(() => done(true)),
-      pingPeer: (_connection, done) => soon(done),
-      probePeer: () => undefined,
-      failConnection: nothing,
-      beginHandshake: nothing,
-      endHandshake: nothing,
-      handshakeCommitted: nothing,
-      scheduleEmptyTransaction: nothing,
-      tryToGetResync: () => undefined,
-      seekSource: () => undefined,
-      runHelper: (_command, _on, done) => done && soon(() => done(0)),
-    };
-  }
-  /** A stand-in for P_STATE: in order with the data stream. */
-  private tellState(peerDevice: PeerDevice): void {
-    const peer = this.others.get(peerDevice.peerNodeId);
-    if (peer === undefined) return;
-    const { disk } = this.device.now;
-    const { repl } = peerDevice.now;
-    this.clock.inputs.push(() => peer.hearState(this.id, disk, repl));
-  }
-  private hearState(from: number, disk: DiskState, repl: ReplicationState): void {
+  /** A stand-in for the handler of P_STATE. */
+  private hearState(from: number, disk: DiskState, repl: number): void {
     const mine = this.peer(from);
     if (mine.connection.now.cstate !== ConnectionState.Connected) return;
     const syncing = mine.now.repl >= ReplicationState.SyncSource;
     if (repl === ReplicationState.Established && syncing) {
-      if (mine.now.repl === ReplicationState.SyncSource) dataActions.peerFinishedResync(mine, disk);
-      else if (mine.now.repl === ReplicationState.VerifyT) dataActions.peerFinishedVerify(mine);
+      if (mine.now.repl === ReplicationState.SyncSource) finishResyncAsSource(mine, disk);
+      else if (mine.now.repl === ReplicationState.VerifyT) peerFinishedVerify(mine);
     } else if (repl >= ReplicationState.Established) this.impose(() => void (mine.next.pdsk = disk));
   }
 
@@ -225,7 +203,7 @@ export class Node {
   }
   open(): Opener {
     let opener: Opener | undefined;
-    dataActions.exportedDevice(this.device).open({ command: 'test', pid: 1 }, true, false, {
+    this.host.exported(this.device).open({ command: 'test', pid: 1 }, true, false, {
       onOpened: (opened) => void (opener = opened),
       onOpenFailed: (error) => {
         throw new Error(`open: ${error}`);
@@ -245,6 +223,11 @@ export class Node {
       const name = packetNameOf(reader.command);
       if (status === 'fault' || name === undefined) throw new Error(`fault on ${stream}`);
       const packet = reader.packet();
+      if (packet.type === 'P_STATE' && reader.volume >= 0) {
+        const { disk, conn } = parseState(connection, packet.state);
+        this.hearState(connection.peerNodeId, disk, conn);
+      }
+      if (!dataVolumeHandlers.has(name) && !dataConnectionHandlers.has(name)) continue;
       if (packet.type !== 'fault') this.received.push(packet);
       const peerDevice = connection.peerDevice(reader.volume);
       const result = peerDevice
@@ -305,7 +288,6 @@ export class Cluster {
       onControlReadable: () => node.dispatch(connection, 'control'),
       onDataClosed: () => undefined,
       onControlClosed: () => undefined,
-      onDataDrained: () => undefined,
     });
     connection.agreedProtocol = 122;
     connection.agreedFeatures = FEATURES;
@@ -335,7 +317,7 @@ export class Cluster {
       if (connection === undefined) continue;
       connection.link.close();
       node.impose(() => void (connection.next.cstate = ConnectionState.NetworkFailure));
-      dataActions.drainConnection(connection, () =>
+      drainConnection(connection, () =>
         node.impose(() => void (connection.next.cstate = ConnectionState.Unconnected)),
       );
     }

@@ -2,7 +2,7 @@
 import { ReplicationState } from '../../../src/control/contract/states';
 import { SYNC_UUID_STEP } from '../../../src/engine/drbd84/compare-uuids';
 import { type Host } from '../../../src/engine/host';
-import { withoutPrimaryBit } from '../../../src/engine/uuid/lineage';
+import { withoutPrimaryBit } from '../../../src/engine/model/lineage';
 import { settleOwedCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
 import { UUID_JUST_CREATED } from '../../../src/metadata/superblock-flags';
 import { type Stream } from '../../../src/wire/packet-table';

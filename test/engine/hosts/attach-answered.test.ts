@@ -5,7 +5,7 @@
 // Differences from the kernel module that are tested here:
 // - Sending UUIDs and state to a peer that attaches. udrbd: when the peer reports Negotiating. Kernel module: when the
 //   attach commits; a kernel that has not yet committed misses them, and its `attach` waits forever (seen with 9.3.3).
-import { type PeerLink } from '../../../src/engine/connection/peer-link';
+import { type PeerLink } from '../../../src/engine/model/peer-link';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { type Packet } from '../../../src/wire/packets';

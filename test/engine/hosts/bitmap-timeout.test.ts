@@ -1,6 +1,6 @@
-/** A resync that only one side has decided on gets no bitmap (connection/expect-bitmap.ts). */
+/** A resync that only one side has decided on gets no bitmap (handshake/expect-bitmap.ts). */
 import { ReplicationState } from '../../../src/control/contract/states';
-import { expectBitmap } from '../../../src/engine/connection/expect-bitmap';
+import { expectBitmap } from '../../../src/engine/handshake/expect-bitmap';
 import { decideAlone, peerOf, threeSecondaries } from './inside';
 
 test('each wait for a bitmap has its own ten seconds', () => {

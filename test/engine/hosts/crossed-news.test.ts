@@ -26,7 +26,7 @@
 //   module: the first waits for a bitmap forever.
 import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
-import { onPeerDagtag } from '../../../src/engine/connection/reconcile';
+import { onPeerDagtag } from '../../../src/engine/handshake/lost-primary';
 import { raiseDisk } from '../../../src/engine/state/raise-disk';
 import { setBitmapUuid } from '../../../src/engine/uuid/generation';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
@@ -34,11 +34,12 @@ import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { setLink } from './clients';
 import { decideAlone, peerOf, threeSecondaries } from './inside';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
+import { sendState } from '../../../src/engine/drbd84/announce';
 
 const { Established, WFBitMapS, WFBitMapT } = ReplicationState;
 const BLOCK = new Uint8Array(4096).fill(7);
 const tellState = (from: TestHost, to: TestHost): void =>
-  from.machine.input(() => from.engine.peerActions.sendState(peerOf(from, to)));
+  from.machine.input(() => sendState(peerOf(from, to)));
 const cutOff = (host: TestHost, peer: TestHost): void =>
   host.must({ command: 'disconnect', resource: 'r0', peerNodeId: peer.nodeId, force: true });
 

@@ -2,6 +2,7 @@
 import { DiskState } from '../../../src/control/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
+import { outOfSyncBits } from '../../../src/engine/model/meta-data';
 
 const DISK = '/dev/sda';
 const FENCING = { fencing: 'resource-and-stonith' };
@@ -38,7 +39,7 @@ test.each([
   expect(flush.error).toBe(0);
   for (const { engine } of cluster.hosts.slice(1, layout.disks)) {
     const peerDevice = engine.minors.get(0)?.peerDeviceOf(a.nodeId);
-    expect(peerDevice && engine.dataActions.outOfSyncBits(peerDevice)).toBe(1);
+    expect(peerDevice && outOfSyncBits(peerDevice)).toBe(1);
   }
   mend();
   cluster.expectHealthy(1, 2);

@@ -2,7 +2,7 @@
 // - `primary --force` among connected Outdated disks. udrbd: both sides compare. Kernel module: only the new Primary
 //   compares UUIDs.
 import { DiskState } from '../../../src/control/contract/states';
-import { sameUuid } from '../../../src/engine/uuid/lineage';
+import { sameUuid } from '../../../src/engine/model/lineage';
 import { decideAlone, peerOf } from './inside';
 import { twoInSync } from './two-hosts';
 

@@ -2,10 +2,12 @@
 import { DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 import { changeState } from '../../../src/engine/state/transaction';
 import { editConnect } from '../../../src/engine/twopc/remote-edit';
-import { setBitmapUuid, setCurrentUuid, superblockOf } from '../../../src/engine/uuid/generation';
+import { superblockOf } from '../../../src/engine/model/meta-data';
+import { setBitmapUuid, setCurrentUuid } from '../../../src/engine/uuid/generation';
 import { receiveCurrentUuid } from '../../../src/engine/uuid/receive-new-current';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';
+import { sendUuids } from '../../../src/engine/drbd84/announce';
 
 function inSync(seed: number): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoInSync(seed);
@@ -45,7 +47,7 @@ test('a peer with a newer generation becomes the source', () => {
     setBitmapUuid(device, 1, superblockOf(device).currentUuid);
     setCurrentUuid(device, 0x1234567890abcdf0n);
     device.backing?.bitmap.setRange(peer.bitmapSlot, 0, 64);
-    device.resource.host.peerActions.sendUuids(peer, 0n);
+    sendUuids(peer, 0n);
   });
   world.run(100);
   doubt(b);

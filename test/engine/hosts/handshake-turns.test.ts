@@ -1,5 +1,5 @@
 /** Hundreds of connections that begin at once, as after the start of a host. */
-import { HandshakeTurns, type HandshakeTurn } from '../../../src/engine/connection/handshake-turns';
+import { type HandshakeTurn, HandshakeTurns } from '../../../src/engine/model/handshake-turns';
 import { World } from '../../../src/simulation/world/world';
 
 interface Begun {

@@ -1,6 +1,6 @@
 /** Hosts put into a state that only a rare race leads to. */
-import { type DeviceBitmap } from '../../../src/engine/data/marks/device-bitmap';
-import { type PeerDevice } from '../../../src/engine/objects';
+import { type DeviceBitmap } from '../../../src/engine/bitmap/device-bitmap';
+import { type PeerDevice } from '../../../src/engine/model/objects';
 import { changeState } from '../../../src/engine/state/transaction';
 import { type TestHost, threeInSync } from './two-hosts';
 

@@ -1,5 +1,5 @@
 /** Meta-data that were being moved when the power or the disk failed (engine.md 9.9). */
-import { distrustful } from '../../../src/engine/data/disk/superblock-writer';
+import { distrustful } from '../../../src/engine/disk/superblock-writer';
 import { encodeSuperblock09, type Superblock09 } from '../../../src/metadata/superblock-09';
 import { superblockByte } from '../../../src/metadata/layout';
 import { PeerFlag } from '../../../src/metadata/superblock-flags';

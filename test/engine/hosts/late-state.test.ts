@@ -7,7 +7,7 @@
 //   that resync has started. Kernel module: UUIDs are compared again.
 import { ConnectionState, ReplicationState } from '../../../src/control/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
-import { type PeerDevice } from '../../../src/engine/objects';
+import { type PeerDevice } from '../../../src/engine/model/objects';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { type TestHost, twoInSync } from './two-hosts';
 

@@ -2,9 +2,11 @@
  * A kernel module that has blocks marked for us, and finds both of us in sync by their identifiers, forgets these marks in the handshake:
  * the end of a resync was lost on its way, and writes with it. We take what it says at its word, and are brought what is marked.
  */
-import { type Announced, type PeerDevice } from '../../../src/engine/objects';
+import { ReplicationState } from '../../../src/control/contract/states';
+import { type Announced, type PeerDevice } from '../../../src/engine/model/objects';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { type TestHost, twoInSync } from './two-hosts';
+import { clearSlot } from '../../../src/engine/out-of-sync/clear-bits';
 
 const BLOCK = 4096;
 const DISK = '/dev/sda';
@@ -20,9 +22,11 @@ const asKernel = (flags: bigint): bigint =>
   (flags & 0xffff_ffffn & ~UUID_FLAG.PRIMARY_LOST_QUORUM) | UUID_FLAG.RECONNECT;
 
 function forgetLikeKernel(host: TestHost, peer: TestHost): void {
-  const { dataActions } = host.engine;
-  dataActions.passOnMarks = ({ device, bitmapSlot }) => dataActions.clearSlot(device, bitmapSlot);
   const peerDevice = deviceOf(host, peer);
+  host.engine.subscribe(() => {
+    if (peerDevice.now.repl === ReplicationState.Established)
+      clearSlot(peerDevice.device, peerDevice.bitmapSlot);
+  });
   let { announced } = peerDevice;
   Object.defineProperty(peerDevice, 'announced', {
     get: () => announced,

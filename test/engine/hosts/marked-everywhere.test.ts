@@ -2,6 +2,9 @@
 import { World } from '../../../src/simulation/world/world';
 import { DISK } from './grown-disks';
 import { TestHost } from './two-hosts';
+import { passOnLater } from '../../../src/engine/uuid/pass-on';
+import { outOfSyncBits } from '../../../src/engine/model/meta-data';
+import { sendUuids } from '../../../src/engine/send/announce';
 
 const SECTOR = 512;
 const DIFFERS = 64;
@@ -38,13 +41,13 @@ function mark(one: TestHost, two: TestHost): void {
 function tellIdentifiers(all: readonly TestHost[]): void {
   for (const { machine, engine } of all)
     machine.input(() => {
-      for (const peer of engine.minors.get(0)?.peerDevices ?? []) engine.peerActions.sendUuids(peer, 0n);
+      for (const peer of engine.minors.get(0)?.peerDevices ?? []) sendUuids(peer, 0n);
     });
 }
 function passOn(all: readonly TestHost[]): void {
   for (const { machine, engine } of all)
     machine.input(() => {
-      for (const peer of engine.minors.get(0)?.peerDevices ?? []) engine.dataActions.passOnMarks(peer);
+      for (const peer of engine.minors.get(0)?.peerDevices ?? []) passOnLater(peer);
     });
 }
 /** What each host holds in one sector. */
@@ -55,7 +58,7 @@ function differ(all: readonly TestHost[], data: string): void {
 const marks = (all: readonly TestHost[]): number =>
   all
     .flatMap((host) => host.engine.minors.get(0)?.peerDevices ?? [])
-    .reduce((sum, peer) => sum + peer.resource.host.dataActions.outOfSyncBits(peer), 0);
+    .reduce((sum, peer) => sum + outOfSyncBits(peer), 0);
 
 function expectRest(world: World, all: readonly TestHost[]): void {
   expect(world.runUntil(() => marks(all) === 0, 60_000, 50)).toBe(true);

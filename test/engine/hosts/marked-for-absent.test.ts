@@ -10,6 +10,7 @@ import { type World } from '../../../src/simulation/world/world';
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import { type TestHost, threeInSync } from './two-hosts';
 import { peerOf } from './inside';
+import { sendUuids } from '../../../src/engine/drbd84/announce';
 
 /** `a` and `b` are connected, `c` left them without a write since. */
 function withoutThird(seed: number): { world: World; a: TestHost; b: TestHost; c: TestHost } {
@@ -46,7 +47,7 @@ test.each([
   b.machine.input(() => {
     const { device, bitmapSlot } = peerOf(b, a);
     device.backing?.bitmap.setRange(bitmapSlot, 0, marked * 8);
-    device.resource.host.peerActions.sendUuids(peerOf(b, a), 0n);
+    sendUuids(peerOf(b, a), 0n);
   });
   world.run(100);
   expect(toThird.device.backing?.bitmap.count(toThird.bitmapSlot)).toBe(left);

@@ -5,6 +5,7 @@ import { type World } from '../../../src/simulation/world/world';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { peerOf } from './inside';
 import { TestHost, twoHosts } from './two-hosts';
+import { sendState } from '../../../src/engine/drbd84/announce';
 
 interface Pair {
   readonly world: World;
@@ -20,7 +21,7 @@ const STARTS: Readonly<Record<string, (pair: Pair) => void>> = {
   'a skipped initial sync': ({ a }) => skipSync(a),
   'a skipped initial sync that crossed a state of the peer': ({ world, a, b }) => {
     world.network.link(b.address, a.address).latency = 50;
-    b.machine.input(() => b.engine.peerActions.sendState(peerOf(b, a)));
+    b.machine.input(() => sendState(peerOf(b, a)));
     skipSync(a);
   },
 };

@@ -74,7 +74,7 @@ function holdBack(host: TestHost, peer: TestHost): () => void {
   const connection = host.engine.resources.get('r0')?.connectionTo(peer.nodeId);
   if (connection === undefined) throw new Error('no connection');
   connection.link.pauseData();
-  return () => host.machine.input(() => connection.resource.host.peerActions.resumeReading(connection));
+  return () => host.machine.input(() => connection.resource.host.actions.resumeReading(connection));
 }
 
 test('a target follows a Primary without a disk into a generation that its source has not heard of', () => {

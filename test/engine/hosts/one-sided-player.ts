@@ -8,7 +8,7 @@ import { packetBytes } from '../../../src/wire/encode';
 import { type Stream } from '../../../src/wire/packet-table';
 import { handleRequest } from '../../../src/engine/admin/handle-request';
 import { type ExportedDevice, type IoWaiter, type Opener } from '../../../src/engine/application-io';
-import { OFFER } from '../../../src/engine/connection/offer';
+import { OFFER } from '../../../src/engine/capabilities';
 import { createHost } from '../../../src/engine/create-host';
 import { type Host } from '../../../src/engine/host';
 import {

@@ -1,6 +1,6 @@
 /** A packet that breaks the protocol is one typed event, and ends the connection (engine.md 5.1 ProtocolError). */
 import { type Packet } from '../../../src/wire/packets';
-import { type PeerLink } from '../../../src/engine/connection/peer-link';
+import { type PeerLink } from '../../../src/engine/model/peer-link';
 import { NO_VOLUME } from '../../../src/wire/features';
 import { type TestHost, twoInSync } from './two-hosts';
 

@@ -6,6 +6,7 @@ import { type Extent } from '../../../src/engine/application-io';
 import { Errno } from '../../../src/engine/ports';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
+import { checkPeers } from '../../../src/engine/send/keep-alive';
 
 const QUIET = { 'ping-int': 10 };
 const PING_BYTES = 16;
@@ -48,8 +49,7 @@ function pingsDuring(host: TestHost, peer: TestHost, action: () => void): number
 /** A node notices a cut at once if something makes it ping. */
 const ping = (host: TestHost): void =>
   host.machine.input(() => {
-    for (const resource of host.engine.resources.values())
-      host.engine.peerActions.checkPeers(resource, () => undefined);
+    for (const resource of host.engine.resources.values()) checkPeers(resource, () => undefined);
   });
 
 test('the first read after a pause waits for the faster peer, and later ones for nobody', () => {

@@ -12,7 +12,7 @@ import {
   ReplicationState,
   replicationStateName,
 } from '../../../src/control/contract/states';
-import { type Device, type PeerDevice } from '../../../src/engine/objects';
+import { type Device, type PeerDevice } from '../../../src/engine/model/objects';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';

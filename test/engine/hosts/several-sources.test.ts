@@ -8,6 +8,7 @@ import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { placeOf } from './grown-disks';
 import { marks, peerOf } from './inside';
 import { type TestHost, threeInSync } from './two-hosts';
+import { sendUuids } from '../../../src/engine/send/announce';
 
 const fill = (value: number): Uint8Array => new Uint8Array(4096).fill(value);
 const contents = (host: TestHost): Buffer => Buffer.from(host.contents());
@@ -54,7 +55,7 @@ test('who is asked to compare as it is synced comes to the same result as the ho
   // What it was told of `c` is from before.
   b.machine.input(() => {
     const peerDevice = b.engine.minors.get(0)?.peerDeviceOf(c.nodeId);
-    if (peerDevice) b.engine.peerActions.sendUuids(peerDevice, UUID_FLAG.RESYNC);
+    if (peerDevice) sendUuids(peerDevice, UUID_FLAG.RESYNC);
   });
   world.run(10);
   expect(c.replication(a)).toBe(ReplicationState.SyncTarget);
@@ -115,11 +116,12 @@ test('a paused source that hears of the end before the new UUID still resyncs wh
   peerOf(a, c).io.resync?.noteOutdatedReply({ sector: 0, sectors: 8 });
   world.network.link(c.address, a.address).lag.data = 200;
   // The UUIDs are the next packet after the state. A narrow link delivers them later.
-  const { peerActions, ports } = c.engine;
-  const sendUuids = peerActions.sendUuids.bind(peerActions);
-  const late = jest.spyOn(peerActions, 'sendUuids').mockImplementation((peer, ...rest) => {
-    if (peer !== peerOf(c, a)) sendUuids(peer, ...rest);
-    else ports.scheduler.after(50, { onTimer: () => sendUuids(peer, ...rest) });
+  const { ports } = c.engine;
+  const { link } = peerOf(c, a).connection;
+  const send = link.sendData.bind(link);
+  const late = jest.spyOn(link, 'sendData').mockImplementation((packet) => {
+    if (packet.type === 'P_UUIDS110') ports.scheduler.after(50, { onTimer: () => send(packet) });
+    else send(packet);
   });
   c.must({ command: 'resume-sync', ...on(b) });
   expect(world.runUntil(() => c.disk === DiskState.UpToDate, 60_000)).toBe(true);

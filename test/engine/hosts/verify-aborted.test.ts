@@ -3,6 +3,7 @@ import { DiskState, ReplicationState } from '../../../src/control/contract/state
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { type TestHost, twoHosts } from './two-hosts';
+import { outOfSyncBits } from '../../../src/engine/model/meta-data';
 
 const verify = { command: 'verify', resource: 'r0', peerNodeId: 1, volume: 0 } as const;
 const { VerifyS, VerifyT, Established } = ReplicationState;
@@ -65,6 +66,6 @@ test('a disk that cannot be read while it is verified is let go, as in any other
     [b, 0],
   ] as const) {
     const peerDevice = host.engine.minors.get(0)?.peerDeviceOf(peer);
-    expect(peerDevice && host.engine.dataActions.outOfSyncBits(peerDevice)).toBe(0);
+    expect(peerDevice && outOfSyncBits(peerDevice)).toBe(0);
   }
 });

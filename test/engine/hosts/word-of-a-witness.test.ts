@@ -14,12 +14,13 @@
 // - P_PEERS_IN_SYNC reports a target as in sync with us, but the target took our block just before we received a newer
 //   one. udrbd: the bit stays. Kernel module: clears the bit.
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
-import { peersInSync } from '../../../src/engine/data/marks/peers-in-sync';
+import { peersInSync } from '../../../src/engine/out-of-sync/peers-in-sync';
 import { nodeBit } from '../../../src/engine/node-mask';
 import { setBitmapUuid } from '../../../src/engine/uuid/generation';
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import { decideAlone, mark, marks, peerOf, threeSecondaries } from './inside';
 import { DATA_SECTORS, type TestHost } from './two-hosts';
+import { sendUuids } from '../../../src/engine/drbd84/announce';
 
 type Hosts = ReturnType<typeof threeSecondaries>;
 const [FORMER, LATER] = [0x1230n, 0x4560n];
@@ -32,7 +33,7 @@ function byPacket({ a, b, c }: Hosts): void {
 }
 function byIdentifiers({ world, a, b, c }: Hosts): void {
   a.machine.input(() => setBitmapUuid(peerOf(a, c).device, c.nodeId, FORMER));
-  b.machine.input(() => b.engine.peerActions.sendUuids(peerOf(b, a), 0n));
+  b.machine.input(() => sendUuids(peerOf(b, a), 0n));
   world.run(100);
 }
 function goesOn({ a, c }: Hosts): void {

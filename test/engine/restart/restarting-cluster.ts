@@ -1,7 +1,7 @@
 /** A simulated cluster whose daemons are reloaded and killed, under an application that never stops writing. */
 import { type Opener } from '../../../src/engine/application-io';
-import { FormerBitmap } from '../../../src/engine/data/marks/shared-bitmap';
-import { type Resource } from '../../../src/engine/objects';
+import { FormerBitmap } from '../../../src/engine/bitmap/shared-bitmap';
+import { type Resource } from '../../../src/engine/model/objects';
 import { drain, keepRole, leavePeers, takeDown, whyNotNow } from '../../../src/engine/restart/leave-cluster';
 import { recordOf, type ResourceRecord } from '../../../src/engine/restart/resource-record';
 import { Resumption } from '../../../src/engine/restart/resumption';
@@ -135,7 +135,7 @@ export class RestartingCluster extends QuorumCluster {
     const handOver = (): void => {
       keepRole(resource);
       users?.close();
-      takeDown(resource, record, (last, refusal) => {
+      takeDown(host.engine, resource, record, (last, refusal) => {
         if (refusal !== undefined) restart.ended = `failed: ${refusal}`;
         else this.world.later(1, () => (this.kill(host), this.restart(host, last, 'reload', restart)));
       });

@@ -3,7 +3,7 @@
 //   replaces a vote, not a copy. Kernel module: the tiebreaker keeps quorum, and writes complete with one copy.
 import { DiskState } from '../../../src/control/contract/states';
 import { QUORUM_ALL, QUORUM_MAJORITY, QUORUM_OFF } from '../../../src/engine/options';
-import { decideQuorum, type QuorumInput, type QuorumPeer } from '../../../src/engine/state/quorum';
+import { decideQuorum, type QuorumInput, type QuorumPeer } from '../../../src/engine/facts/quorum';
 
 const peer = (given: Partial<QuorumPeer>): QuorumPeer => ({
   connected: false,

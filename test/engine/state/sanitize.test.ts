@@ -13,10 +13,10 @@
 //   udrbd: the disk is detached again, code 150. Kernel module: the disk is attached; the refusing peer waits for a
 //   bitmap forever.
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
-import { type Resource } from '../../../src/engine/objects';
+import { type Resource } from '../../../src/engine/model/objects';
 import { changeState } from '../../../src/engine/state/transaction';
 import { PeerFlag } from '../../../src/metadata/superblock-flags';
-import { wakeStateWaiters } from '../../../src/engine/state/waiters';
+import { wakeStateWaiters } from '../../../src/engine/model/waiters';
 import {
   attachBacking,
   buildResource,
@@ -26,6 +26,7 @@ import {
   peerUuids,
   place,
   type Shape,
+  setBits,
   World,
 } from './world';
 
@@ -58,8 +59,8 @@ describe('sanitize', () => {
   test('runs one resync as target at a time: the one with fewer bits', () => {
     const world = new World();
     const resource = three(world, DiskState.Inconsistent);
-    world.bits.set('0/bob', 5000);
-    world.bits.set('0/carol', 100);
+    setBits(peerDeviceNamed(resource, 'bob'), 5000);
+    setBits(peerDeviceNamed(resource, 'carol'), 100);
     changeState(resource, {}, () => {
       for (const name of ['bob', 'carol']) peerDeviceNamed(resource, name).next.repl = SyncTarget;
     });
@@ -79,8 +80,8 @@ describe('sanitize', () => {
     const bob = peerDeviceNamed(resource, 'bob');
     place(bob, Connected, SyncTarget, DiskState.UpToDate);
     bob.now.resyncActive = bob.next.resyncActive = true;
-    world.bits.set('0/bob', 300);
-    world.bits.set('0/carol', 100);
+    setBits(peerDeviceNamed(resource, 'bob'), 300);
+    setBits(peerDeviceNamed(resource, 'carol'), 100);
     changeState(resource, {}, () => {
       peerDeviceNamed(resource, 'carol').next.repl = SyncTarget;
     });
@@ -103,7 +104,9 @@ describe('sanitize', () => {
     expect(bob.now.repl).toBe(SyncSource);
     expect(world.log).toEqual([
       'drbd r0/0 drbd0 bob: repl( SyncSource -> PausedSyncS ) resync-susp( no -> user ) [pause-sync]',
+      'drbd r0/0 drbd0 bob: Resync suspended',
       'drbd r0/0 drbd0 bob: repl( PausedSyncS -> SyncSource ) resync-susp( user -> no ) [resume-sync]',
+      'drbd r0/0 drbd0 bob: Syncer continues.',
     ]);
   });
 
@@ -178,7 +181,7 @@ describe('sanitize', () => {
     expect(device.primaryLostQuorum).toBe(true);
     world.settle();
     expect(world.log).toContain('drbd r0: susp-io( no -> quorum )');
-    expect(world.calls).toContain('runHelper(quorum-lost, r0/0 drbd0)');
+    expect(world.calls).toContain('helper(quorum-lost)');
   });
 
   test('a Primary that loses quorum before it has written has nothing of its own', () => {

@@ -1,6 +1,6 @@
 import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
-import { hasStableSource } from '../../../src/engine/state/stable-source';
-import { committedDevice } from '../../../src/engine/state/state-change';
+import { hasStableSource } from '../../../src/engine/facts/stable-source';
+import { committedDevice } from '../../../src/engine/model/state-change';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { attachBacking, buildResource, firstDevice, peerDeviceNamed, peerUuids, place, World } from './world';
 

@@ -1,7 +1,7 @@
 import { StateCode } from '../../../src/control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 import { changeState } from '../../../src/engine/state/transaction';
-import { whenStateChanges } from '../../../src/engine/state/waiters';
+import { whenStateChanges } from '../../../src/engine/model/waiters';
 import {
   attachBacking,
   buildResource,

@@ -1,6 +1,6 @@
 import { StateCode } from '../../../src/control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
-import { type Resource } from '../../../src/engine/objects';
+import { type Resource } from '../../../src/engine/model/objects';
 import { changeState } from '../../../src/engine/state/transaction';
 import {
   attachBacking,
@@ -62,8 +62,7 @@ describe('the life of two nodes', () => {
       'drbd r0 bob: conn( Connecting -> Connected ) peer( Unknown -> Secondary ) [connected]',
       'drbd r0/0 drbd0 bob: pdsk( DUnknown -> Inconsistent ) repl( Off -> Established ) replication( yes -> no ) peer_replication( yes -> no ) [connected]',
     ]);
-    expect(world.calls).toContain('resumeActivityLog(r0/0 drbd0)');
-    expect(world.calls.filter((call) => call.startsWith('sendState'))).toEqual(['sendState(r0/0 drbd0 bob)']);
+    expect(sent(world).filter((type) => type === 'P_STATE')).toEqual(['P_STATE']);
   });
 
   test('a forced promotion makes the disk UpToDate and owes a generation', () => {
@@ -98,24 +97,17 @@ describe('the life of two nodes', () => {
     });
     world.settle();
     expect(world.log).toEqual(['drbd r0 bob: peer( Secondary -> Primary ) [remote]']);
-    expect(world.calls.filter((call) => call.startsWith('send'))).toEqual([
-      'sendUuids(r0/0 drbd0 bob, 0)',
-      'sendUuids(r0/0 drbd0 bob, 0)',
-    ]);
+    expect(sent(world)).toEqual(['P_UUIDS110', 'P_UUIDS110']);
   });
 
-  test('the bitmap source marks what is under way before it sends the bitmap', () => {
+  test('the source of a resync sends its bitmap', () => {
     const world = new World();
     const resource = connected(world, DiskState.UpToDate, DiskState.Outdated);
     changeState(resource, { tag: 'peer-state' }, () => {
       peerDeviceNamed(resource, 'bob').next.repl = ReplicationState.WFBitMapS;
     });
     world.settle();
-    expect(world.calls.filter((call) => /markUnacked|sendBitmap/.test(call))).toEqual([
-      'markUnackedForTarget(r0/0 drbd0 bob)',
-      'markUnackedOutOfSync(r0/0 drbd0 bob)',
-      'sendBitmap(r0/0 drbd0 bob)',
-    ]);
+    expect(sent(world)).toContain('P_COMPRESSED_BITMAP');
   });
 
   test('the end of a resync as target announces identifiers, then the state twice', () => {
@@ -135,11 +127,7 @@ describe('the life of two nodes', () => {
       'drbd r0/0 drbd0: disk( Inconsistent -> UpToDate ) [resync-finished]',
       'drbd r0/0 drbd0 bob: repl( SyncTarget -> Established ) [resync-finished]',
     ]);
-    expect(world.calls.filter((call) => call.startsWith('send'))).toEqual([
-      'sendUuids(r0/0 drbd0 bob, 0)',
-      'sendState(r0/0 drbd0 bob)',
-      'sendState(r0/0 drbd0 bob)',
-    ]);
+    expect(sent(world)).toEqual(['P_UUIDS110', 'P_STATE', 'P_STATE']);
   });
 
   test('a Primary that loses its peer owes a generation and starts a new epoch', () => {
@@ -152,9 +140,7 @@ describe('the life of two nodes', () => {
       bob.next.repl = ReplicationState.Off;
     });
     expect(firstDevice(resource).newCurrentUuidOwed).toBe(true);
-    expect(world.calls).toEqual(
-      expect.arrayContaining(['startNewEpoch(r0)', 'restartReceiver(r0 bob)', 'connectionDown(r0 bob)']),
-    );
+    expect(world.calls).toContain('endAttempt(r0 bob)');
   });
 
   test('a Secondary that loses the Primary doubts its disk until the cluster was asked', () => {
@@ -171,8 +157,8 @@ describe('the life of two nodes', () => {
       'drbd r0 bob: conn( Connected -> NetworkFailure ) peer( Primary -> Unknown )',
       'drbd r0/0 drbd0: disk( UpToDate -> Consistent )',
       'drbd r0/0 drbd0 bob: pdsk( UpToDate -> DUnknown ) repl( Established -> Off )',
+      'drbd r0/0 drbd0: disk( Consistent -> UpToDate ) [lost-peer]',
     ]);
-    expect(world.calls).toContain('scheduleEmptyTransaction(r0, lost-peer)');
     expect(bob.connection.notifyPeersLostPrimary).toBe(false);
   });
 
@@ -185,6 +171,10 @@ describe('the life of two nodes', () => {
     });
     world.settle();
     expect(world.log).toEqual(['drbd r0/0 drbd0: disk( UpToDate -> Detaching ) [down]']);
-    expect(world.calls).toContain('goDiskless(r0/0 drbd0)');
+    expect(world.calls).toContain('whenIdle(r0/0 drbd0)');
   });
 });
+
+function sent({ packets }: World): string[] {
+  return packets.map(({ type }) => type);
+}

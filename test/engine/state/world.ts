@@ -1,5 +1,5 @@
-/** Hand-built objects for tests of the state side: what other parts are asked to do is recorded, nothing happens. */
-import { type DataActions, type PeerActions } from '../../../src/engine/actions';
+/** Hand-built objects for tests of the state side: what disks and peers would get is recorded. */
+
 import {
   deviceOptions,
   diskOptions,
@@ -7,16 +7,17 @@ import {
   peerDeviceOptions,
   resourceOptions,
 } from '../../../src/engine/apply-options';
-import { Host } from '../../../src/engine/host';
-import { Connection, Device, PeerDevice, Resource } from '../../../src/engine/objects';
-import { PeerLink } from '../../../src/engine/connection/peer-link';
-import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../../../src/engine/data/io-state';
-import { type BackingDevice } from '../../../src/engine/data/disk/backing-device';
+import { type Packet } from '../../../src/wire/packets';
+import { type Host } from '../../../src/engine/host';
+import { Connection, Device, PeerDevice, Resource } from '../../../src/engine/model/objects';
+import { PeerLink } from '../../../src/engine/model/peer-link';
+import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../../../src/engine/model/io-state';
+import { type BackingDevice } from '../../../src/engine/disk/backing-device';
 import { type EnginePorts, type Scheduler, type Task } from '../../../src/engine/ports';
-import { logPrefix } from '../../../src/engine/state/object-log';
-import { TransactionState } from '../../../src/engine/state/transaction-state';
-import { ResourceTwopc } from '../../../src/engine/twopc/twopc-state';
-import { type PeerUuids } from '../../../src/engine/uuid/peer-uuids';
+import { logPrefix } from '../../../src/engine/model/object-log';
+import { TransactionState } from '../../../src/engine/model/transaction-state';
+import { ResourceTwopc } from '../../../src/engine/model/twopc-state';
+import { type PeerUuids } from '../../../src/engine/model/peer-uuids';
 import { freshSuperblock09 } from '../../../src/metadata/superblock-09';
 import { PeerFlag } from '../../../src/metadata/superblock-flags';
 import {
@@ -24,33 +25,39 @@ import {
   type DiskState,
   type ReplicationState,
 } from '../../../src/control/contract/states';
-import { DifferingBlocks } from '../../../src/engine/data/marks/differing-blocks';
+import { DifferingBlocks } from '../../../src/engine/bitmap/differing-blocks';
+import { DeviceBitmap } from '../../../src/engine/bitmap/device-bitmap';
+import { createHost } from '../../../src/engine/create-host';
+import { type LoggedObject } from '../../../src/engine/model/object-log';
+import { type HostState } from '../../../src/engine/model/objects';
+import { type DiskWaiter } from '../../../src/engine/ports';
 
 const noop = (): void => undefined;
 
 export class World {
-  /** What was asked of peers and data, as `name(object, ...)`. */
+  /** What was sent to peers or asked of disks, as `name(object, ...)`. */
   readonly calls: string[] = [];
   readonly log: string[] = [];
-  /** Out-of-sync bits by `VOLUME/PEER`. */
-  readonly bits = new Map<string, number>();
+  readonly packets: Packet[] = [];
   private readonly tasks: Task[] = [];
   time = 0;
   nextRandom = 0x1000n;
   readonly host: Host;
 
   constructor() {
-    this.host = new Host(
-      this.ports(),
-      { nodeName: 'alpha' },
-      this.recorder<PeerActions>(),
-      this.recorder<DataActions>(),
-    );
+    this.host = createHost(this.ports(), { nodeName: 'alpha' });
+    Object.assign(this.host.settings, { onViolation: undefined });
+    for (const name of ['startReceiver', 'endAttempt', 'resumeReading', 'newCurrentUuidSettled'] as const)
+      this.host.actions[name] = (on: LoggedObject) => this.note(name, on);
+    worlds.set(this.host, this);
   }
 
   /** Runs everything that was put off. */
   settle(): void {
-    for (let task = this.tasks.shift(); task !== undefined; task = this.tasks.shift()) task.run();
+    for (let left = 10_000; this.tasks.length > 0; left--) {
+      if (left === 0) throw new Error(`no end of tasks: ${this.log.slice(-4).join('; ')}`);
+      this.tasks.shift()?.run();
+    }
   }
 
   private ports(): EnginePorts {
@@ -65,63 +72,25 @@ export class World {
     };
     return {
       scheduler,
-      random: { fill: refuse('fill'), u64: () => (this.nextRandom += 0x1000n), below: () => 0 },
+      random: { fill: refuse('fill'), u64: () => (this.nextRandom += 0x1000n), below: (limit) => limit - 1 },
       disks: { open: refuse('disks') },
       network: { listen: refuse('network'), connect: refuse('network') },
       digests: { hash: () => undefined, hmac: () => undefined },
-      helpers: { program: 'disabled', run: refuse('helpers') },
+      helpers: { program: 'drbdadm', run: (command) => void this.calls.push(`helper(${command})`) },
       log: { write: (level, line) => void this.log.push(level === 'info' ? line : `${level}: ${line}`) },
     };
   }
 
-  /** An object of recorders: every method notes its name and arguments and returns what `answer` says. */
-  private recorder<T extends object>(): T {
-    const answer = (name: string, args: readonly unknown[]): unknown => {
-      this.calls.push(
-        `${name}(${args
-          .map(describeArgument)
-          .filter((text) => text !== '')
-          .join(', ')})`,
-      );
-      for (const argument of args) {
-        if (typeof argument === 'function') this.tasks.push({ run: () => void argument(0) });
-      }
-      return undefined;
-    };
-    const quiet = new Set([
-      'outOfSyncBits',
-      'slotBits',
-      'stateCommitted',
-      'hasWritesInTransferLog',
-      'announceInSync',
-    ]);
-    return new Proxy({} as T, {
-      get: (_target, property) => {
-        const name = String(property);
-        return (...args: unknown[]): unknown => {
-          if (!quiet.has(name)) return answer(name, args);
-          const [first] = args;
-          if (name === 'outOfSyncBits' && first instanceof PeerDevice)
-            return this.bits.get(`${first.device.vnr}/${first.connection.name}`) ?? 0;
-          return name === 'slotBits' ? 0 : false;
-        };
-      },
-    });
+  note(name: string, on: LoggedObject, ...more: readonly string[]): void {
+    this.calls.push(`${name}(${[logPrefix(on).replace(/^drbd |: $/g, ''), ...more].join(', ')})`);
+  }
+  /** Completes in a task, without an error. */
+  complete(waiter: DiskWaiter | undefined): void {
+    this.tasks.push({ run: () => waiter?.onDiskDone(0) });
   }
 }
 
-function describeArgument(value: unknown): string {
-  if (
-    value instanceof Resource ||
-    value instanceof Device ||
-    value instanceof Connection ||
-    value instanceof PeerDevice
-  ) {
-    return logPrefix(value).replace(/^drbd |: $/g, '');
-  }
-  if (typeof value === 'function' || value === undefined) return '';
-  return typeof value === 'bigint' ? value.toString(16) : String(value);
-}
+const worlds = new WeakMap<HostState, World>();
 
 /** Like T, but its readonly fields may be given at once. */
 export interface Shape {
@@ -159,6 +128,11 @@ export function buildResource(world: World, shape: Shape = {}): Resource {
       new ConnectionIo(),
     );
     connection.agreedProtocol = 124;
+    Object.defineProperty(connection.link, 'up', { value: true });
+    connection.link.sendData = connection.link.sendControl = (packet) => {
+      world.packets.push(packet);
+      world.note(packet.type, connection);
+    };
     resource.connections.push(connection);
     for (const device of resource.devices) {
       const peerDevice = new PeerDevice(device, connection, peerDeviceOptions({}), new PeerDeviceIo());
@@ -197,10 +171,28 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
     slot.bitmapIndex = peerDevice.bitmapSlot;
     slot.flags = (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN) >>> 0;
   }
+  const world = worlds.get(device.resource.host);
+  const recorded =
+    (name: string) =>
+    (waiter?: DiskWaiter): void => {
+      world?.note(name, device);
+      world?.complete(waiter);
+    };
   const backing = {
     superblock,
     bases: [],
+    bitmap: new DeviceBitmap(65536, 3, 4096),
     differing: new DifferingBlocks(superblock, 0),
+    dataDisk: { blockSize: 512, path: '/disk', dropCache: noop },
+    activityLog: { abort: noop, inUse: () => false },
+    bitmapWriter: { writeDirty: recorded('writeBitmap') },
+    superblockWriter: { followBitmap: noop },
+    markDirty: noop,
+    storeDiffering: noop,
+    syncSuperblock: recorded('syncMetadata'),
+    writeAll: recorded('writeAll'),
+    whenIdle: () => world?.note('whenIdle', device),
+    slotOf: (node: number) => superblock.peers[node]?.bitmapIndex ?? -1,
   } as unknown as BackingDevice;
   device.backing = backing;
   device.exposedUuid = currentUuid === 4n ? 0n : currentUuid;
@@ -235,4 +227,10 @@ export function peerUuids(currentUuid: bigint, flags = 0n): PeerUuids {
     nodeMask: 0n,
     knownNodes: 0n,
   };
+}
+
+/** The first `bits` blocks are out of sync for that peer, and no others. */
+export function setBits({ device, bitmapSlot }: PeerDevice, bits: number): void {
+  device.backing?.bitmap.clearAll(bitmapSlot);
+  device.backing?.bitmap.setBits(bitmapSlot, 0, bits);
 }

@@ -47,16 +47,16 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src
 import { prepareBitmap } from '../../../src/engine/handshake/bitmap-effects';
 import { syncHandshake } from '../../../src/engine/handshake/sync-handshake';
 import { nodeBit, NO_NODES } from '../../../src/engine/node-mask';
-import { type PeerDevice } from '../../../src/engine/objects';
-import { computeQuorum } from '../../../src/engine/state/quorum-view';
-import { hasStableSource } from '../../../src/engine/state/stable-source';
-import { committedDevice } from '../../../src/engine/state/state-change';
+import { type PeerDevice } from '../../../src/engine/model/objects';
+import { computeQuorum } from '../../../src/engine/facts/quorum-view';
+import { hasStableSource } from '../../../src/engine/facts/stable-source';
+import { committedDevice } from '../../../src/engine/model/state-change';
 import { changeState } from '../../../src/engine/state/transaction';
 import { detectFinishedResyncs } from '../../../src/engine/uuid/detect-finished-resyncs';
 import { setBitmapUuid } from '../../../src/engine/uuid/generation';
-import { lineageOf, relationTo, sameUuid } from '../../../src/engine/uuid/lineage';
+import { lineageOf, relationTo, sameUuid } from '../../../src/engine/model/lineage';
 import { newCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
-import { type PeerUuids } from '../../../src/engine/uuid/peer-uuids';
+import { type PeerUuids } from '../../../src/engine/model/peer-uuids';
 import { receiveNewCurrent } from '../../../src/engine/uuid/receive-new-current';
 import { receiveUuids } from '../../../src/engine/uuid/receive-uuids';
 import { finishResyncAsTarget } from '../../../src/engine/uuid/resync-uuids';
@@ -69,6 +69,7 @@ import {
   peerUuids,
   place,
   type Shape,
+  setBits,
   World,
 } from '../state/world';
 
@@ -105,7 +106,7 @@ describe('a Primary with a disk', () => {
     const { world, device, b, c, relation } = host(UpToDate, SECOND, Role.Primary);
     sees(b, Established, UpToDate, SECOND).bitmapUuids[c.peerNodeId] = SECOND | 1n;
     setBitmapUuid(device, c.peerNodeId, SECOND | 1n);
-    world.bits.set(`0/${c.connection.name}`, 1);
+    setBits(c, 1);
     newCurrentUuid(device, false);
     world.settle();
     expect(relation(SECOND)).toBe('former');
@@ -115,7 +116,7 @@ describe('a Primary with a disk', () => {
     const { world, resource, device, b, c, relation } = host(UpToDate, SECOND, Role.Primary);
     for (const peer of [b, c]) {
       setBitmapUuid(device, peer.peerNodeId, FIRST);
-      world.bits.set(`0/${peer.connection.name}`, 1);
+      setBits(peer, 1);
     }
     sees(c, SyncSource, Inconsistent, FIRST);
     c.connection.io.resyncInFlight = 8;
@@ -250,9 +251,9 @@ describe('in a handshake', () => {
     ['nothing marked has missed nothing, but we the end of its resync', 0, true],
     ['marks of its own was synced by others', 1, false],
   ])('a Secondary of our generation with %s', (_, marks, isMissedEnd) => {
-    const { world, device, b } = host(UpToDate, SECOND);
+    const { device, b } = host(UpToDate, SECOND);
     setBitmapUuid(device, b.peerNodeId, FIRST);
-    world.bits.set('0/b', 1);
+    setBits(b, 1);
     sees(b, Off, DUnknown, SECOND).dirtyBits = marks;
     detectFinishedResyncs(b);
     expect(b.rsSourceMissedEnd).toBe(isMissedEnd);

@@ -1,8 +1,10 @@
 /** Identifiers through the life of two recorded kernels (fixture wire-90, runs 01, 03 and 10). */
+import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
-import { type Device, type Resource } from '../../../src/engine/objects';
+import { type Device, type Resource } from '../../../src/engine/model/objects';
 import { detectFinishedResyncs } from '../../../src/engine/uuid/detect-finished-resyncs';
-import { pushHistory, setBitmapUuidWithHistory, superblockOf } from '../../../src/engine/uuid/generation';
+import { superblockOf } from '../../../src/engine/model/meta-data';
+import { pushHistory, setBitmapUuidWithHistory } from '../../../src/engine/uuid/generation';
 import { newCurrentUuid, writeOwedCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
 import { receiveCurrentUuid, receiveNewCurrent } from '../../../src/engine/uuid/receive-new-current';
 import { receiveUuids } from '../../../src/engine/uuid/receive-uuids';
@@ -18,8 +20,10 @@ import {
   peerDeviceNamed,
   peerUuids,
   place,
+  setBits,
   World,
 } from '../state/world';
+import { outOfSyncBits } from '../../../src/engine/model/meta-data';
 
 const { Established, Off, SyncTarget } = ReplicationState;
 const slot = (device: Device, node: number): bigint => superblockOf(device).peers[node]?.bitmapUuid ?? -1n;
@@ -77,7 +81,7 @@ describe('a new current UUID', () => {
     expect(world.log.at(-1)).toMatch(
       /^drbd r0\/0 drbd0: new current UUID: [0-9A-F]{16} weak: FFFFFFFFFFFFFFFE$/,
     );
-    expect(world.calls).toContain('startNewEpoch(r0)');
+    expect(world.calls).toContain('syncMetadata(r0/0 drbd0)');
   });
 
   test('is not made when everybody follows', () => {
@@ -100,7 +104,9 @@ describe('a new current UUID', () => {
     expect(slot(device, 2)).toBe(bitmap);
     expect(world.log[0]).toMatch(/Bitmap UUID for initial resync: [0-9A-F]{16}$/);
     expect(world.log[1]).toMatch(/ weak: FFFFFFFFFFFFFFFC$/);
-    expect(world.calls).toContain('sendUuids(r0/0 drbd0 b, 0, fffffffffffffffc)');
+    expect(world.packets).toContainEqual(
+      expect.objectContaining({ type: 'P_UUIDS110', nodeMask: 0xffff_ffff_ffff_fffcn }),
+    );
   });
 
   test('that is owed is made after the peers were asked, and then writes go on', () => {
@@ -113,8 +119,7 @@ describe('a new current UUID', () => {
     writeOwedCurrentUuid(device);
     world.settle();
     expect(device.newCurrentUuidOwed).toBe(false);
-    expect(world.calls.filter((call) => /checkPeers|newCurrentUuidSettled/.test(call))).toEqual([
-      'checkPeers(r0)',
+    expect(world.calls.filter((call) => call.startsWith('newCurrentUuidSettled'))).toEqual([
       'newCurrentUuidSettled(r0/0 drbd0)',
     ]);
   });
@@ -134,7 +139,7 @@ describe('a new current UUID', () => {
       predecessor: 0x540n,
     });
     expect(world.log).toEqual([]);
-    expect(world.calls.filter((call) => call.startsWith('send'))).toEqual([]);
+    expect(world.packets).toEqual([]);
   });
 
   test('waits for a handshake that compares identifiers', () => {
@@ -240,7 +245,7 @@ describe('a resync', () => {
     const world = new World();
     const { resource, device } = twoNodes(world, DiskState.UpToDate, 0x100n, Off, DiskState.DUnknown);
     setBitmapUuidWithHistory(device, 1, mine);
-    world.bits.set('0/b', bits);
+    setBits(peerDeviceNamed(resource, 'b'), bits);
     const peer = peerDeviceNamed(resource, 'b');
     peer.uuids = peerUuids(0x100n);
     peer.uuids.bitmapUuids[0] = theirs;
@@ -319,7 +324,9 @@ describe('identifiers from a peer', () => {
     const { resource } = twoNodes(world, DiskState.UpToDate, 0x100n, Established, DiskState.UpToDate);
     const peer = peerDeviceNamed(resource, 'b');
     expect(receiveUuids(peer, peerUuids(0x100n, 0x60n))).toBe('resync-after-unstable');
-    expect(world.calls).toContain('sendUuids(r0/0 drbd0 b, 80)');
+    expect(
+      world.packets.some((packet) => packet.type === 'P_UUIDS110' && packet.flags & UUID_FLAG.RESYNC),
+    ).toBe(true);
     expect(peer.uuids?.flags).toBe(0x20n);
   });
 
@@ -363,10 +370,11 @@ test('a node that reached the generation of two others gets the marks of both', 
   const returned = peerDeviceNamed(resource, 'd');
   returned.uuids = peerUuids(0x5000n);
   returned.uuidsReceived = true;
+  for (const index of [0, 1, 2]) {
+    device.backing?.bitmap.beginGeneration(index);
+    device.backing?.bitmap.setBits(index, index, index + 1);
+  }
   expect(detectFinishedResyncs(returned)).toBe(true);
   expect(slot(device, 3)).toBe(0x5000n);
-  expect(world.calls.filter((call) => /copySlot|mergeSlot/.test(call))).toEqual([
-    'mergeSlot(r0/0 drbd0, 0, 2)',
-    'mergeSlot(r0/0 drbd0, 1, 2)',
-  ]);
+  expect(outOfSyncBits(returned)).toBe(3);
 });

@@ -1,11 +1,11 @@
 /** The congested side of pull-ahead, from entering Ahead until it becomes SyncSource (engine.md 10.9, wire-protocol.md 8.7). */
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { type Connection, type PeerDevice, type Resource } from '../../objects';
+import { isSyncSource, resyncSuspended } from '../../facts/derived';
+import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
+import { announceAllMarks } from '../../out-of-sync/set-bits';
 import { type TimerWaiter } from '../../ports';
-import { isSyncSource, resyncSuspended } from '../../state/derived';
 import { afterDeferred, changeState } from '../../state/transaction';
-import { announceAllMarks } from '../marks/peer-marks';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
 import { runBeforeResyncHelper } from '../resync/resync-start';
 import { isTimeToCatchUp, LOOK_INTERVAL } from './catch-up-policy';
@@ -37,7 +37,7 @@ function changeInOrder(resource: Resource, tag: string, edit: () => void): void 
   afterDeferred(resource, () => {
     for (const device of devices) {
       device.io.suspendCount--;
-      resource.host.dataActions.requestsMayGoOn(device);
+      resource.host.actions.requestsMayGoOn(device);
     }
   });
 }

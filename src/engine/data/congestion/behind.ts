@@ -1,10 +1,11 @@
 /** The other side of pull-ahead: from Behind to SyncTarget (engine.md 10.9). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { type PeerDevice } from '../../objects';
+import { WhenDone } from '../../disk/disk-batch';
+import { syncMetadata } from '../../model/meta-data';
+import { type PeerDevice } from '../../model/objects';
+import { markAllForOthers } from '../../out-of-sync/set-bits';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { adoptInitialUuid } from '../../uuid/resync-uuids';
-import { WhenDone } from '../disk/meta-data-target';
-import { markAllForOthers } from '../marks/peer-marks';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
 import { runBeforeResyncHelper } from '../resync/resync-start';
 
@@ -55,7 +56,7 @@ export function catchUpFromBehind(
         peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
       },
     );
-    afterDeferred(resource, () => resource.host.dataActions.syncMetadata(device, () => done()));
+    afterDeferred(resource, () => syncMetadata(device, () => done()));
   });
   awaitOldWrites();
 }

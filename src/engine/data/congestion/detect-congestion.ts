@@ -1,13 +1,13 @@
 /** on-congestion: a link that does not keep up with the writer is left behind or dropped (engine.md 10.9). */
 import { StateCode } from '../../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../../objects';
-import { noteRefusal } from '../../refusals';
-import { isSyncSource, isVerify, shouldReplicate } from '../../state/derived';
-import { logLine } from '../../state/object-log';
+import { isConnected, isSyncSource, isVerify, shouldReplicate } from '../../facts/derived';
+import { isQueueFull } from '../../facts/may-write';
+import { outOfSyncBits } from '../../model/meta-data';
+import { logLine } from '../../model/object-log';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../../model/objects';
+import { noteRefusal } from '../../model/refusals';
 import { changeState } from '../../state/transaction';
-import { isConnected } from '../packet-sender';
-import { isQueueFull } from '../writes/may-write';
 import { pullAhead } from './ahead';
 
 /** A write was sent to this peer, or has to wait for room. The state changes in a task, since a commit may be what let the write go on. */
@@ -74,6 +74,6 @@ function mayGoAhead(peerDevice: PeerDevice): boolean {
 
 /** All that the target lacks is on its way. One more round trip gives it a consistent disk, so that is waited for. */
 function isAboutToFinish(peerDevice: PeerDevice): boolean {
-  const { connection, resource } = peerDevice;
-  return resource.host.dataActions.outOfSyncBits(peerDevice) * 8 <= connection.io.resyncInFlight;
+  const { connection } = peerDevice;
+  return outOfSyncBits(peerDevice) * 8 <= connection.io.resyncInFlight;
 }

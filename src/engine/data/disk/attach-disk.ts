@@ -3,23 +3,22 @@ import { ErrorCode } from '../../../control/contract/codes';
 import { type Attach } from '../../../control/contract/requests';
 import { DiskState } from '../../../control/contract/states';
 import { DeviceFlag } from '../../../metadata/superblock-flags';
-import { type Device } from '../../objects';
+import { type BackingDevice, type BackingOwner } from '../../disk/backing-device';
+import { WhenDone } from '../../disk/disk-batch';
+import { type AttachWaiter, openBacking } from '../../disk/open-backing';
+import { type Recovery } from '../../disk/recover-bitmap';
+import { logLine } from '../../model/object-log';
+import { type Device } from '../../model/objects';
+import { wakeStateWaiters } from '../../model/waiters';
+import { announceDue } from '../../out-of-sync/peers-in-sync';
 import { Errno } from '../../ports';
-import { logLine } from '../../state/object-log';
+import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 import { changeState } from '../../state/transaction';
-import { wakeStateWaiters } from '../../state/waiters';
 import { noteDetached } from '../../uuid/note-node-data';
-import { announceDue } from '../marks/peers-in-sync';
 import { releaseWrittenExtents } from '../writes/peer-write';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
-import { flushPeerAck, startNewEpoch } from '../writes/transfer-log';
-import { type BackingDevice, type BackingOwner } from './backing-device';
 import { giveUpHangingDisk, handleDiskError, patienceWithDisk } from './disk-errors';
-import { WhenDone } from './meta-data-target';
-import { type AttachWaiter, openBacking } from './open-backing';
-import { type Recovery } from './recover-bitmap';
 
-export type { AttachWaiter } from './open-backing';
 export type AttachOrder = Attach & { readonly recovery?: Recovery };
 
 /** `device.diskOptions` must be set. */

@@ -1,11 +1,11 @@
 /** What an error of the local disk does (engine.md 9.3). */
 import { type DeviceRefusal } from '../../../control/contract/refusals';
 import { DiskState } from '../../../control/contract/states';
-import { type Device } from '../../objects';
+import { type Patience } from '../../disk/disk-watch';
+import { logLine } from '../../model/object-log';
+import { type Device } from '../../model/objects';
 import { Errno, type ErrnoCode } from '../../ports';
-import { logLine } from '../../state/object-log';
 import { changeState } from '../../state/transaction';
-import { type Patience } from './disk-watch';
 
 function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
   if (backing === undefined || io.diskWatch?.lastError !== Errno.ENOSPC) return { kind: 'disk-error', place };

@@ -1,9 +1,9 @@
 /** Writing to the local disk: writes, discards and zero-outs of the application and of peers (engine.md 10.11). */
-import { type Device } from '../../objects';
+import { type BackingDevice } from '../../disk/backing-device';
+import { type WatchedDisk } from '../../disk/disk-watch';
+import { type Device } from '../../model/objects';
+import { type WriteOperation } from '../../model/write-request';
 import { type DiskWaiter, type ErrnoCode } from '../../ports';
-import { type WatchedDisk } from './disk-watch';
-import { type BackingDevice } from './backing-device';
-import { type WriteOperation } from '../writes/write-request';
 
 export interface LocalWrite {
   readonly operation: WriteOperation;

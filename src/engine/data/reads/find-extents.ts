@@ -1,8 +1,8 @@
 /** Where a device has holes: what NBD's block status asks. */
 import { DiskState } from '../../../control/contract/states';
 import { type Extent } from '../../application-io';
-import { type Device } from '../../objects';
-import { logicalBlockSize } from '../../size/device-limits';
+import { logicalBlockSize } from '../../facts/device-limits';
+import { type Device } from '../../model/objects';
 import { awaitReadLease, holdsReadLease } from './read-lease';
 
 /**

@@ -3,22 +3,26 @@
  * No read may miss a write that came before it in the peer's stream: it waits for overlapping writes (under protocol A
  * the peer's application takes them for done), and for the dagtag that the request names.
  */
-import { clearHeldByTarget } from '../marks/clear-marks';
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { type Connection, type PeerDevice } from '../../objects';
+import { LIMIT } from '../../../wire/features';
+import { type BackingDevice } from '../../disk/backing-device';
+import { giveBack, pooledMemory } from '../../disk/buffer-pool';
+import { isZero } from '../../disk/keep-holes';
+import { isConnected } from '../../facts/derived';
+import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
+import { type PeerRead } from '../../model/io-state';
+import { logLine } from '../../model/object-log';
+import { type Connection, type PeerDevice } from '../../model/objects';
+import { clearHeldByTarget } from '../../out-of-sync/clear-bits';
+import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependency';
+import { noteResynced } from '../../out-of-sync/resynced-blocks';
 import { type DiskWaiter } from '../../ports';
-import { logLine } from '../../state/object-log';
-import { type BackingDevice } from '../disk/backing-device';
-import { giveBack, pooledMemory } from '../disk/buffer-pool';
+import { requestPing } from '../../send/keep-alive';
+import { sendBlockAck, sendDataPacket } from '../../send/packet-sender';
 import { wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
-import { APP_WRITES, type Interval, IntervalKind } from '../interval-set';
-import { isConnected, sendBlockAck, sendDataPacket } from '../packet-sender';
-import { verifiedPosition } from '../resync/dagtag-dependency';
 import { holeHint, knowsHoles } from '../resync/source-holes';
-import { isZero } from '../disk/keep-holes';
-import { LIMIT } from '../../../wire/features';
-import { noteResynced } from '../marks/resynced-blocks';
+import { verifyOf } from '../verify/verify-run';
 
 export type ReadPurpose = 'application' | 'resync' | 'verify';
 
@@ -39,7 +43,7 @@ export interface RequestedBlock {
 
 const MINDS = APP_WRITES | IntervalKind.PeerWrite;
 
-export class PeerRead implements Interval, DiskWaiter {
+class ServedRead implements PeerRead, Interval, DiskWaiter {
   readonly intervalKind = IntervalKind.ResyncRead;
   serial = 0;
   readonly sector: number;
@@ -67,10 +71,10 @@ export class PeerRead implements Interval, DiskWaiter {
   }
   /** That a block is the same elsewhere, said before we got another one ourselves, must not come after that one. */
   private waitsForOldNews(): boolean {
-    const { connection, resource } = this.peerDevice;
+    const { connection } = this.peerDevice;
     const { replacements, readUpTo } = connection.io;
     if (this.block.purpose !== 'resync' || readUpTo === replacements) return false;
-    resource.host.peerActions.pingPeer(connection, () => {
+    requestPing(connection, () => {
       connection.io.readUpTo = Math.max(connection.io.readUpTo, replacements);
       this.begin();
     });
@@ -260,7 +264,7 @@ export class PeerRead implements Interval, DiskWaiter {
     }
     const digest = hash.digest(this.data);
     giveBack(this.data);
-    peerDevice.io.verify?.peerAsked();
+    verifyOf(peerDevice)?.peerAsked();
     const common = { volume: device.vnr, sector, idHigh, idLow, size: sectors * 512, digest };
     const { nodeId, dagtag } = verifiedPosition(peerDevice);
     if (usesDagtags(peerDevice))
@@ -277,9 +281,6 @@ function sendDeallocated(peerDevice: PeerDevice, block: RequestedBlock, holeBehi
     connection.link.sendData({ type: 'P_RS_DEALLOCATED_ID', ...common, idHigh, idLow, sequence: holeBehind });
   else connection.link.sendData({ type: 'P_RS_DEALLOCATED', ...common });
 }
-
-/** Feature RESYNC_DAGTAG is agreed. */
-export const usesDagtags = ({ connection }: PeerDevice): boolean => (connection.agreedFeatures & 0x10) !== 0;
 
 /** The connection's stream of writes has advanced: reads that waited for that go on. */
 export function dagtagReached(waiters: PeerRead[], dagtag: number): void {
@@ -316,5 +317,5 @@ export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
       idLow,
       sectors * 512,
     );
-  else new PeerRead(peerDevice, block).start();
+  else new ServedRead(peerDevice, block).start();
 }

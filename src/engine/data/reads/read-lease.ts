@@ -7,12 +7,13 @@
  * The lease has to cover the moment at which the read began, not its end. A ping that was sent later always does, however slow the link.
  */
 import { ConnectionState, ReplicationState, Role } from '../../../control/contract/states';
+import { isDisconnectReason } from '../../facts/derived';
+import { votesNeeded } from '../../facts/quorum';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../../model/objects';
+import { whenStateChanges } from '../../model/waiters';
 import { hasNode } from '../../node-mask';
-import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../../objects';
 import { QUORUM_MAJORITY, QUORUM_OFF } from '../../options';
-import { isDisconnectReason } from '../../state/derived';
-import { votesNeeded } from '../../state/quorum';
-import { whenStateChanges } from '../../state/waiters';
+import { probePeer } from '../../send/keep-alive';
 
 /** Milliseconds after which the need for a lease is decided again: options change without a change of state. */
 const REVIEW = 1000;
@@ -37,7 +38,7 @@ export function forgetReadLease({ io }: Device): void {
 
 /** Renews the lease when half of it is over, so that steady reads never wait. */
 function reviewLease(device: Device, began: number): boolean {
-  const { resource, io } = device;
+  const { io } = device;
   io.leaseReviewAt = began + REVIEW;
   if (!needsLease(device)) return true;
   const peers = device.peerDevices.filter(isAsked);
@@ -46,7 +47,7 @@ function reviewLease(device: Device, began: number): boolean {
   for (const peer of peers) {
     const renewal = boundUntil(peer) - term(peer) / 2;
     if (began < renewal) io.leaseReviewAt = Math.min(io.leaseReviewAt, renewal);
-    else resource.host.peerActions.probePeer(peer.connection);
+    else probePeer(peer.connection);
   }
   return began < end;
 }
@@ -70,7 +71,7 @@ const isAsked = (peer: PeerDevice): boolean =>
   peer.now.repl > ReplicationState.Off &&
   (hasVote(peer) || isPrimary(peer) || (isTiebreaker(peer) && countVotes(peer.device) % 2 === 0));
 
-/** At worst: every absent disk still votes (state/quorum.ts). A `quorum` below the majority excludes no second partition anyway. */
+/** At worst: every absent disk still votes (facts/quorum.ts). A `quorum` below the majority excludes no second partition anyway. */
 function othersMayHaveQuorum(device: Device, bound: readonly PeerDevice[]): boolean {
   const voters = countVotes(device);
   const { quorum } = device.resource.options;

@@ -1,56 +1,20 @@
 /** Reads of the application, from the local disk or from a peer (engine.md 10.10). */
 import { DiskState } from '../../../control/contract/states';
-import { type IoWaiter } from '../../application-io';
-import { type Connection, type Device, type PeerDevice } from '../../objects';
-import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
-import { logLine } from '../../state/object-log';
-import { type BackingDevice } from '../disk/backing-device';
+import { type BackingDevice } from '../../disk/backing-device';
+import { isConnected } from '../../facts/derived';
+import { isBlocked } from '../../facts/may-write';
+import { logLine } from '../../model/object-log';
+import { type Connection, type Device, type PeerDevice } from '../../model/objects';
+import { type ReadRequest } from '../../model/read-request';
+import { bitOf } from '../../node-mask';
+import { Errno, type ErrnoCode } from '../../ports';
 import { handleDiskError } from '../disk/disk-errors';
-import { isConnected } from '../packet-sender';
 import { watchRequests } from '../writes/request-timer';
-import { bitOf } from '../writes/write-request';
-import { isBlocked } from '../writes/may-write';
 import { awaitReadLease, holdsReadLease } from './read-lease';
 
 /** Milliseconds between two tries, and at most until a peer that refuses reads has said what it has. */
 const PAUSE = 100;
 const NEWS_TAKES = 10_000;
-
-export class ReadRequest implements DiskWaiter, Task {
-  idLow = 0;
-  idHigh = 0;
-  submittedAt = 0;
-  /** Nodes that have refused it, or are asked now. */
-  tried = 0;
-  localTried = false;
-  /** When nobody was left to ask for the first time, though some disk is said to be UpToDate; 0: not yet. */
-  refusedSince = 0;
-  backing: BackingDevice | undefined;
-  /** Asked just now. */
-  peerDevice: PeerDevice | undefined;
-  error: ErrnoCode = 0;
-  readonly began: number;
-
-  constructor(
-    readonly device: Device,
-    readonly sector: number,
-    readonly sectors: number,
-    readonly into: Uint8Array,
-    readonly waiter: IoWaiter,
-  ) {
-    this.began = device.resource.host.ports.scheduler.now();
-  }
-
-  onDiskDone(error: ErrnoCode): void {
-    const { backing } = this;
-    localReadDone(this, error);
-    backing?.release();
-  }
-  /** As a task: answers the application. */
-  run(): void {
-    this.waiter.onIoDone(this.error);
-  }
-}
 
 export function startRead(request: ReadRequest): void {
   const { device } = request;
@@ -165,7 +129,7 @@ function readLocally(request: ReadRequest, backing: BackingDevice): void {
   backing.hold();
   backing.dataDisk.read(request.sector * 512, request.into, request);
 }
-function localReadDone(request: ReadRequest, error: ErrnoCode): void {
+export function localReadDone(request: ReadRequest, error: ErrnoCode): void {
   const { backing, device } = request;
   const failed = error !== 0 || backing?.aborted === true;
   if (failed) {

@@ -13,16 +13,16 @@ import {
   type BitmapSource,
   type BitmapStatistics,
 } from '../../../wire/bitmap-transfer';
-import { type HandlerResult } from '../../connection/packet-handler';
-import { type PeerDevice } from '../../objects';
-import { peerFault } from '../../peer-fault';
-import { logLine } from '../../state/object-log';
-import { type DeviceBitmap } from '../marks/device-bitmap';
-import { WhenDone } from '../disk/meta-data-target';
-import { isConnected } from '../packet-sender';
-import { markAllForOthers } from '../marks/peer-marks';
+import { type DeviceBitmap } from '../../bitmap/device-bitmap';
+import { WhenDone } from '../../disk/disk-batch';
+import { isConnected } from '../../facts/derived';
+import { sameUuid } from '../../model/lineage';
+import { logLine } from '../../model/object-log';
+import { type PeerDevice } from '../../model/objects';
+import { type HandlerResult } from '../../model/packet-handler';
+import { peerFault } from '../../model/peer-fault';
+import { markAllForOthers } from '../../out-of-sync/set-bits';
 import { startResync, watchDecision } from './resync-start';
-import { sameUuid } from '../../uuid/lineage';
 
 /** One slot as the wire codecs see it. */
 class SlotView implements BitmapSource, BitmapSink {
@@ -129,10 +129,7 @@ function received(peerDevice: PeerDevice): void {
     if (now.repl === ReplicationState.Established) compareAgainIfItWaits(peerDevice);
     // A kernel module leaves Ahead this way, too.
     if (now.repl === ReplicationState.Behind)
-      peerDevice.resource.host.peerActions.failConnection(
-        peerDevice.connection,
-        ConnectionState.NetworkFailure,
-      );
+      peerDevice.resource.host.actions.failConnection(peerDevice.connection, ConnectionState.NetworkFailure);
   }
 }
 
@@ -153,7 +150,7 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
       if (!waits || life !== connection.io.life || peerDevice.now.repl !== ReplicationState.Established)
         return;
       logLine(peerDevice, 'warning', 'The peer waits for our bitmap in vain, connecting again.');
-      resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+      resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
     },
   });
 }

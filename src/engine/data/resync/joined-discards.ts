@@ -4,13 +4,14 @@
  */
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { type PeerDevice } from '../../objects';
+import { type BackingDevice } from '../../disk/backing-device';
+import { WhenDone } from '../../disk/disk-batch';
+import { IntervalKind } from '../../model/interval-set';
+import { type PeerDevice } from '../../model/objects';
+import { type ResyncRun } from '../../model/resync-run';
+import { type SectorRange } from '../../model/sector-range';
 import { type DiskWaiter, Errno, type TimerHandle } from '../../ports';
-import { type BackingDevice } from '../disk/backing-device';
 import { discardLocally } from '../disk/local-write';
-import { WhenDone } from '../disk/meta-data-target';
-import { IntervalKind } from '../interval-set';
-import { type ResyncRun, type SectorRange } from './resync-run';
 
 /** 128 MiB: a discard ends at a multiple of this, rounded up to whole chunks. */
 const SPAN_SECTORS = 1 << 18;

@@ -1,7 +1,7 @@
 /** The device has grown: what is in the new storage of one host is brought to the others (engine.md 9.9). */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
-import { type PeerDevice } from '../../objects';
-import { logLine } from '../../state/object-log';
+import { logLine } from '../../model/object-log';
+import { type PeerDevice } from '../../model/objects';
 import { agreeOnResync } from '../../twopc/agree-on-resync';
 
 /**

@@ -1,8 +1,7 @@
 /** max_parallel_resyncs: how many devices of a host sync or verify at a time (engine.md 12.7). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { type Host } from '../../host';
-import { type Device, type PeerDevice } from '../../objects';
-import { isSync, isSyncTarget, isVerify } from '../../state/derived';
+import { isSync, isSyncTarget, isVerify } from '../../facts/derived';
+import { type Device, type HostState, type PeerDevice } from '../../model/objects';
 import { changeState } from '../../state/transaction';
 
 /** Milliseconds. That a target pauses by a limit of its own changes no state here: it has to be looked for. */
@@ -33,21 +32,21 @@ export function exceedsResyncLimit(device: Device): boolean {
 }
 
 /** 0: no limit. */
-export function limitResyncs(host: Host, most: number): void {
+export function limitResyncs(host: HostState, most: number): void {
   host.resyncLimit.most = most;
   dealTurnsAfter(host, 0);
 }
 /** A resync has begun, paused or ended, or a verify is over. */
-export function reconsiderResyncLimit(host: Host): void {
+export function reconsiderResyncLimit(host: HostState): void {
   if (host.resyncLimit.most > 0) dealTurnsAfter(host, 0);
 }
 
-function dealTurnsAfter(host: Host, delay: number): void {
+function dealTurnsAfter(host: HostState, delay: number): void {
   host.resyncLimit.timer?.cancel();
   host.resyncLimit.timer = host.ports.scheduler.after(delay, { onTimer: () => dealTurns(host) });
 }
 
-function dealTurns(host: Host): void {
+function dealTurns(host: HostState): void {
   const { most } = host.resyncLimit;
   const devices = [...host.minors.values()];
   const syncs = devices.some(({ peerDevices }) => peerDevices.some(({ now }) => isSync(now.repl)));

@@ -1,6 +1,6 @@
 /** Data that came with a packet and is needed after it: where it is, if the network leaves it there, else in memory that is used again. */
+import { giveBack, pooledCopy } from '../../disk/buffer-pool';
 import { type Network } from '../../ports';
-import { giveBack, pooledCopy } from '../disk/buffer-pool';
 
 /** Below this a copy is cheaper than to keep the memory of the network from being used. */
 const LARGE = 32 * 1024;

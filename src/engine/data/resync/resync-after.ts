@@ -1,7 +1,8 @@
 /** resync-after: a device waits until another one has finished its resyncs (engine.md 12.7). */
 import { ReplicationState } from '../../../control/contract/states';
-import { type Device, type Resource } from '../../objects';
+import { type Device, type Resource } from '../../model/objects';
 import { changeState } from '../../state/transaction';
+import { reconsiderResyncLimit } from './parallel-resyncs';
 
 const isBusy = ({ peerDevices }: Device): boolean =>
   peerDevices.some(
@@ -33,6 +34,7 @@ export function reconsiderResyncAfter({ resource: { host } }: Device): void {
     if (device.peerDevices.every(({ now }) => now.resyncSuspDependency === waits)) continue;
     host.ports.scheduler.soon({ run: () => setDependency(device.resource, device) });
   }
+  reconsiderResyncLimit(host);
 }
 function setDependency(resource: Resource, device: Device): void {
   const waits = mustWait(device);

@@ -1,33 +1,28 @@
 /** What the target of a resync gets for its requests, and writes (engine.md 12.3). */
-import { clearBroughtBySource } from '../marks/clear-marks';
-import { IntervalKind } from '../interval-set';
-import { type Device, type PeerDevice } from '../../objects';
-import {
-  rateSettings,
-  ResyncInterval,
-  type ResyncRequest,
-  type ResyncRun,
-  type SectorRange,
-  without,
-} from './resync-run';
-import { sendBlockAck } from '../packet-sender';
-import { ID_SYNCER_HALF } from '../../../wire/packets';
-import { keepReceived, type ReceivedData } from './received-data';
-import { type BackingDevice } from '../disk/backing-device';
-import { markForOthers } from '../marks/peer-marks';
-import { DiskBatch } from '../disk/meta-data-target';
-import { handleDiskError } from '../disk/disk-errors';
-import { wakeConflicts } from '../conflicts';
 import { ReplicationState } from '../../../control/contract/states';
-import { writeBitmapLazily } from '../disk/lazy-bitmap';
-import { AL_EXTENT_SECTORS } from '../disk/activity-log';
-import { announceInSync } from '../marks/peers-in-sync';
+import { ID_SYNCER_HALF } from '../../../wire/packets';
+import { AL_EXTENT_SECTORS } from '../../disk/activity-log';
+import { type BackingDevice } from '../../disk/backing-device';
+import { DiskBatch } from '../../disk/disk-batch';
+import { writeKeepingHoles, zeroKeepingHoles } from '../../disk/keep-holes';
+import { IntervalKind } from '../../model/interval-set';
+import { type Device, type PeerDevice } from '../../model/objects';
+import { paceOf } from '../../model/rate-controller';
+import { rateSettings, ResyncInterval, type ResyncRequest, type ResyncRun } from '../../model/resync-run';
+import { type SectorRange, without } from '../../model/sector-range';
+import { clearBroughtBySource } from '../../out-of-sync/clear-bits';
+import { writeBitmapLazily } from '../../out-of-sync/lazy-bitmap';
+import { announceInSync } from '../../out-of-sync/peers-in-sync';
+import { markForOthers } from '../../out-of-sync/set-bits';
+import { sendBlockAck } from '../../send/packet-sender';
 import { changeState } from '../../state/transaction';
-import { checkPassEnd, isRunning, scheduleTick, thinBlocks, tick } from './resync-target';
-import { paceOf } from './rate-controller';
-import { skipsHoles } from './source-holes';
-import { writeKeepingHoles, zeroKeepingHoles } from '../disk/keep-holes';
+import { wakeConflicts } from '../conflicts';
+import { handleDiskError } from '../disk/disk-errors';
 import { discardLocally } from '../disk/local-write';
+import { JoinedDiscards } from './joined-discards';
+import { keepReceived, type ReceivedData } from './received-data';
+import { checkPassEnd, isRunning, scheduleTick, thinBlocks, tick } from './resync-target';
+import { skipsHoles } from './source-holes';
 
 /** Writes that the local disk does not have yet. */
 const ACTIVE_WRITES = IntervalKind.AppWrite | IntervalKind.PeerWrite;
@@ -225,7 +220,7 @@ class ResyncWrite extends ResyncInterval {
     } else if (thinBlocks(run, backing) === 0)
       zeroKeepingHoles(dataDisk, offset, offset + length, batch.add());
     else if (this.request.isForHole) discardLocally(this.device, backing, offset, length, batch.add());
-    else run.discards.add(backing, part, batch.add());
+    else (run.discards ??= new JoinedDiscards(run)).add(backing, part, batch.add());
   }
   private written(error: number): void {
     const failed = error !== 0 || this.backing.aborted;
@@ -283,7 +278,7 @@ export function giveUpTurn(run: ResyncRun): void {
  * disks are ever idle.
  */
 function afterAnswer(run: ResyncRun): void {
-  run.discards.settle();
+  run.discards?.settle();
   giveUpTurn(run);
   if (!isRunning(run) || run.finishing || run.persisting > 0 || checkPassEnd(run)) return;
   const isUnderWay = run.inFlight > 0 || run.working > 0;

@@ -1,26 +1,30 @@
 /** The end of a resync (engine.md 12.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
+import { WhenDone } from '../../disk/disk-batch';
+import { flushBefore } from '../../disk/meta-data-target';
+import { hasGoneOnFrom } from '../../facts/data-trust';
+import { isSync, isSyncTarget } from '../../facts/derived';
+import { missesOnePrimary } from '../../facts/far-primaries';
+import { peerMayLackWrites } from '../../facts/marks-within-generation';
+import { hasStableSource } from '../../facts/stable-source';
+import { lineageOf, remembers, sameUuid } from '../../model/lineage';
+import { logLine } from '../../model/object-log';
+import { type PeerDevice } from '../../model/objects';
+import { readBitmapUuid } from '../../model/peer-uuids';
+import { type ResyncRun } from '../../model/resync-run';
+import { committedDevice } from '../../model/state-change';
 import { hasNode, NO_NODES } from '../../node-mask';
-import { type PeerDevice } from '../../objects';
-import { hasGoneOnFrom } from '../../state/data-trust';
-import { isSync, isSyncTarget } from '../../state/derived';
-import { missesOnePrimary } from '../../state/far-primaries';
-import { peerMayLackWrites } from '../../state/marks-within-generation';
-import { logLine } from '../../state/object-log';
+import { settlePendingBases } from '../../out-of-sync/bitmap-basis';
+import { announceInSync, announceUnmarked } from '../../out-of-sync/peers-in-sync';
+import { requestPing } from '../../send/keep-alive';
+import { runHelper } from '../../send/run-helper';
 import { adoptDiskState } from '../../state/raise-disk';
-import { hasStableSource } from '../../state/stable-source';
-import { committedDevice } from '../../state/state-change';
 import { afterDeferred, changeState } from '../../state/transaction';
-import { settlePendingBases } from '../../uuid/bitmap-basis';
-import { lineageOf, remembers, sameUuid } from '../../uuid/lineage';
-import { readBitmapUuid } from '../../uuid/peer-uuids';
+import { passOnLater } from '../../uuid/pass-on';
 import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { handleFlushError } from '../disk/disk-errors';
-import { flushBefore, WhenDone } from '../disk/meta-data-target';
-import { announceInSync, announceUnmarked } from '../marks/peers-in-sync';
-import { type ResyncRun } from './resync-run';
 
 /**
  * Nothing is left to ask for: make what was written durable, be sure that the source is there, then finish; or go on with `again`, if
@@ -39,7 +43,7 @@ export function passEnded(run: ResyncRun, again: () => void): void {
     run.stopped || life !== connection.io.life || !run.finishing || run.passes !== pass;
   const goOn = (): void => {
     if (isOver()) return;
-    connection.resource.host.peerActions.pingPeer(connection, () => {
+    requestPing(connection, () => {
       if (!isOver()) finishAsTarget(run, again);
     });
   };
@@ -151,7 +155,7 @@ function finishAsTarget(run: ResyncRun, again: () => void): void {
   settlePendingBases(device);
   for (const other of lacking) {
     other.marksCount = 'ours';
-    device.resource.host.dataActions.passOnMarks(other);
+    passOnLater(other);
   }
   afterEnd(run, clean);
   // Their sources see the end of these as well.
@@ -197,13 +201,13 @@ const waitingWithOtherData = (source: PeerDevice): PeerDevice[] =>
 
 function afterEnd(run: ResyncRun, clean: boolean): void {
   const { peerDevice } = run;
-  const { device, resource } = peerDevice;
+  const { device } = peerDevice;
   run.stop();
   peerDevice.unstableResync = false;
   if (clean && device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
   device.backing?.markDirty();
   device.backing?.syncSuperblock();
-  resource.host.peerActions.runHelper('after-resync-target', peerDevice);
+  runHelper('after-resync-target', peerDevice);
   syncAgain(peerDevice, ReplicationState.WFBitMapT);
 }
 

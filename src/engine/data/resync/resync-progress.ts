@@ -1,8 +1,9 @@
 /** What is shown of a running resync or verify (engine.md 12.8). */
-import { type ResyncProgress } from '../../actions';
-import { type PeerDevice } from '../../objects';
-import { isSync, isVerify } from '../../state/derived';
-import { type ProgressMarks } from './resync-run';
+import { type PeerDeviceStatistics } from '../../../control/contract/snapshot';
+import { isSync, isVerify } from '../../facts/derived';
+import { type PeerDevice } from '../../model/objects';
+import { type ProgressMarks } from '../../model/resync-run';
+import { verifyOf } from '../verify/verify-run';
 
 const NONE = {
   ovStartSector: 0,
@@ -45,8 +46,8 @@ export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefin
       cSyncRate: run.wantedRate,
     };
   }
-  if (isVerify(now.repl) && io.verify) {
-    const run = io.verify;
+  const run = verifyOf(peerDevice);
+  if (isVerify(now.repl) && run) {
     return {
       ...NONE,
       ...rates(run.marks, time, run.left),
@@ -62,3 +63,25 @@ export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefin
   }
   return undefined;
 }
+
+/** Counts in sectors, times in milliseconds, rate in KiB/s. */
+export type ResyncProgress = Required<
+  Pick<
+    PeerDeviceStatistics,
+    | 'resyncFailed'
+    | 'rsTotal'
+    | 'ovStartSector'
+    | 'ovStopSector'
+    | 'ovPosition'
+    | 'ovLeft'
+    | 'ovSkipped'
+    | 'rsSameCsum'
+    | 'rsDtStartMs'
+    | 'rsPausedMs'
+    | 'rsDt0Ms'
+    | 'rsDb0Sectors'
+    | 'rsDt1Ms'
+    | 'rsDb1Sectors'
+    | 'cSyncRate'
+  >
+>;

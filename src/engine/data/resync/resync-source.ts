@@ -1,8 +1,8 @@
 /** The source of a resync learns what has been written (wire-protocol.md 10.3). */
-import { type PeerDevice } from '../../objects';
-import { clearHeldByTarget } from '../marks/clear-marks';
-import { writeBitmapLazily } from '../disk/lazy-bitmap';
-import { noteResynced } from '../marks/resynced-blocks';
+import { type PeerDevice } from '../../model/objects';
+import { clearHeldByTarget } from '../../out-of-sync/clear-bits';
+import { writeBitmapLazily } from '../../out-of-sync/lazy-bitmap';
+import { noteResynced } from '../../out-of-sync/resynced-blocks';
 
 /** P_RS_WRITE_ACK or its negative. False: it acknowledges nothing that was sent. */
 export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: number, ok: boolean): boolean {

@@ -6,19 +6,20 @@ import {
   replicationStateName,
 } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { type PeerDevice } from '../../objects';
-import { noteRefusal } from '../../refusals';
-import { isSyncTarget } from '../../state/derived';
-import { logLine } from '../../state/object-log';
+import { WhenDone } from '../../disk/disk-batch';
+import { isSyncTarget } from '../../facts/derived';
+import { sameUuid } from '../../model/lineage';
+import { logLine } from '../../model/object-log';
+import { type PeerDevice } from '../../model/objects';
+import { noteRefusal } from '../../model/refusals';
+import { ResyncRun } from '../../model/resync-run';
+import { runHelper } from '../../send/run-helper';
 import { afterDeferred, changeState } from '../../state/transaction';
-import { WhenDone } from '../disk/meta-data-target';
+import { adoptInitialUuid } from '../../uuid/resync-uuids';
 import { exceedsResyncLimit } from './parallel-resyncs';
 import { abandonRequests } from './resync-answers';
-import { scheduleTick } from './resync-target';
 import { finishResyncAsSource, noteUnstableSource } from './resync-end';
-import { ResyncRun } from './resync-run';
-import { adoptInitialUuid } from '../../uuid/resync-uuids';
-import { sameUuid } from '../../uuid/lineage';
+import { scheduleTick } from './resync-target';
 
 const BUSY_MILLISECONDS = 100;
 
@@ -33,7 +34,7 @@ export function watchDecision(peerDevice: PeerDevice): () => boolean {
 export function startResync(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   const { connection, resource } = peerDevice;
   if (side === 'target' && connection.capabilities.usesSyncUuid)
-    return resource.host.peerActions.drbd84.awaitSyncUuid(peerDevice);
+    return resource.host.actions.drbd84.awaitSyncUuid(peerDevice);
   if (peerDevice.beforeResyncHandlerDone) {
     enter(peerDevice, side);
     return;
@@ -54,7 +55,7 @@ export function runBeforeResyncHelper(
   const { connection } = peerDevice;
   const stands = watchDecision(peerDevice);
   const helper = side === 'target' ? 'before-resync-target' : 'before-resync-source';
-  connection.resource.host.peerActions.runHelper(helper, peerDevice, (exitCode) => {
+  runHelper(helper, peerDevice, (exitCode) => {
     if (!stands()) return overtaken?.();
     if (exitCode > 0 && side === 'source' && exitCode === 3)
       logLine(peerDevice, 'info', `${helper} handler returned ${exitCode}, ignoring. Old userland tools?`);
@@ -67,7 +68,7 @@ export function runBeforeResyncHelper(
       return;
     }
     if (side === 'target' || !connection.capabilities.usesSyncUuid) return goOn();
-    connection.resource.host.peerActions.drbd84.storeSyncUuid(peerDevice, () =>
+    connection.resource.host.actions.drbd84.storeSyncUuid(peerDevice, () =>
       stands() ? goOn() : overtaken?.(),
     );
   });
@@ -92,7 +93,7 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   if (now.repl === WFBitMapT && wasOvertaken(peerDevice)) {
     // A new handshake finds the right direction.
     logLine(peerDevice, 'info', 'Another resync brought newer data, connecting again.');
-    resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
     return;
   }
   if (side === 'target' && device.backing) adoptInitialUuid(peerDevice);
@@ -134,7 +135,7 @@ export function initialiseResync(peerDevice: PeerDevice): void {
   run.useChecksums = wantsChecksums(peerDevice);
   io.resync = run;
   if (peerDevice.connection.capabilities.usesSyncUuid && !isSyncTarget(peerDevice.next.repl))
-    device.resource.host.peerActions.drbd84.sendSyncUuid(peerDevice);
+    device.resource.host.actions.drbd84.sendSyncUuid(peerDevice);
 }
 function wantsChecksums(peerDevice: PeerDevice): boolean {
   const { csumsAlg, csumsAfterCrashOnly } = peerDevice.connection.options;

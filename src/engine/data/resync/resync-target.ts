@@ -2,20 +2,19 @@
 import { ReplicationState } from '../../../control/contract/states';
 import { FEATURE, maxBioSize } from '../../../wire/features';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
-import { type PeerDevice } from '../../objects';
+import { type BackingDevice } from '../../disk/backing-device';
+import { WhenDone } from '../../disk/disk-batch';
+import { isZero } from '../../disk/keep-holes';
+import { isConnected } from '../../facts/derived';
+import { APP_WRITES, IntervalKind } from '../../model/interval-set';
+import { type PeerDevice } from '../../model/objects';
+import { decideRate, leastRequest, paceOf } from '../../model/rate-controller';
+import { rateSettings, ResyncRequest, type ResyncRun } from '../../model/resync-run';
+import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-of-sync/dagtag-dependency';
+import { markAllForOthers } from '../../out-of-sync/set-bits';
 import { type TimerWaiter } from '../../ports';
-import { type BackingDevice } from '../disk/backing-device';
-import { isZero } from '../disk/keep-holes';
-import { WhenDone } from '../disk/meta-data-target';
-import { APP_WRITES, IntervalKind } from '../interval-set';
-import { markAllForOthers } from '../marks/peer-marks';
-import { isConnected } from '../packet-sender';
-import { usesDagtags } from '../reads/peer-read';
 import { awaitsFlush } from '../writes/flush-requests';
-import { noteDependency, overlapsUnnamedPrimary } from './dagtag-dependency';
-import { decideRate, leastRequest, paceOf } from './rate-controller';
 import { judgeSource, passEnded } from './resync-end';
-import { rateSettings, ResyncRequest, type ResyncRun } from './resync-run';
 import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';
 import { enableReplication, isWorthAnotherPass, lacksReplication } from './without-replication';
 
@@ -316,7 +315,7 @@ function pauseReading({ connection, resource }: PeerDevice): () => void {
   const { generation } = link;
   link.pauseData();
   return () => {
-    if (generation === link.generation) resource.host.peerActions.resumeReading(connection);
+    if (generation === link.generation) resource.host.actions.resumeReading(connection);
   };
 }
 /** *In commit.* The target's turn has come, or come again. */

@@ -5,7 +5,7 @@
  */
 import { FEATURE } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { type PeerDevice } from '../../objects';
+import { type PeerDevice } from '../../model/objects';
 
 /** The largest request for a hole: 128 MiB, in blocks of 4 KiB. */
 export const MOST_HOLE_BLOCKS = 32768;

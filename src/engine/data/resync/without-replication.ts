@@ -3,10 +3,10 @@
  * often crosses the link once in each pass. The last pass needs replication, or it would never end.
  */
 import { FEATURE } from '../../../wire/features';
-import { type Device, type PeerDevice } from '../../objects';
+import { isConnected } from '../../facts/derived';
+import { type Device, type PeerDevice } from '../../model/objects';
+import { type ResyncRun } from '../../model/resync-run';
 import { afterDeferred, changeState } from '../../state/transaction';
-import { isConnected } from '../packet-sender';
-import { type ResyncRun } from './resync-run';
 
 /** Some peer does not send us its writes. */
 export const lacksReplication = ({ peerDevices }: Device): boolean =>

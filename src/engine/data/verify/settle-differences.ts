@@ -1,9 +1,9 @@
 /** A resync ends what a verify has found in the blocks that it covers. */
 import { ReplicationState } from '../../../control/contract/states';
-import { type PeerDevice } from '../../objects';
-import { isSyncTarget } from '../../state/derived';
-import { MOST_SECTORS } from '../marks/peer-marks';
-import { sendOutOfSync } from '../packet-sender';
+import { isSyncTarget } from '../../facts/derived';
+import { type PeerDevice } from '../../model/objects';
+import { MOST_SECTORS } from '../../out-of-sync/set-bits';
+import { sendOutOfSync } from '../../send/packet-sender';
 
 /**
  * The resync with this peer begins. A target's blocks are replaced, so what other peers have found there is out of date, too: they

@@ -1,6 +1,6 @@
 /** What a verify finds, as it is logged (engine.md 12.9). */
-import { type PeerDevice } from '../../objects';
-import { logLine } from '../../state/object-log';
+import { logLine } from '../../model/object-log';
+import { type PeerDevice } from '../../model/objects';
 
 /** A run of blocks with the same finding, logged as one line. */
 export class Finding {

@@ -5,21 +5,22 @@
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { type Device, type PeerDevice } from '../../objects';
+import { giveBack, pooledMemory } from '../../disk/buffer-pool';
+import { isConnected, isVerify } from '../../facts/derived';
+import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
+import { logLine } from '../../model/object-log';
+import { type Device, type PeerDevice } from '../../model/objects';
+import { decideRate, emptyPlan, leastRequest, paceOf, type RatePlan } from '../../model/rate-controller';
+import { RequestTable } from '../../model/request-lists';
+import { ProgressMarks, rateSettings } from '../../model/resync-run';
+import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependency';
 import { type TimerHandle, type TimerWaiter } from '../../ports';
-import { logLine } from '../../state/object-log';
+import { nextSequence } from '../../send/packet-sender';
+import { runHelper } from '../../send/run-helper';
 import { changeState } from '../../state/transaction';
 import { wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
-import { verifiedPosition } from '../resync/dagtag-dependency';
-import { APP_WRITES, type Interval, IntervalKind } from '../interval-set';
-import { giveBack, pooledMemory } from '../disk/buffer-pool';
-import { isConnected, nextSequence } from '../packet-sender';
-import { usesDagtags } from '../reads/peer-read';
-import { decideRate, emptyPlan, leastRequest, paceOf, type RatePlan } from '../resync/rate-controller';
-import { ProgressMarks, rateSettings } from '../resync/resync-run';
 import { Finding } from './verify-findings';
-import { RequestTable } from '../writes/write-request';
 
 const BLOCK_SECTORS = 8;
 /** 64 KiB: larger ones are read by a thread of their own, which takes longer, and hold up writes. */
@@ -27,7 +28,7 @@ const PIECE_SECTORS = 128;
 const TICK = 100;
 
 /** 'closer': the blocks of the piece are asked for one by one. */
-export type Verdict = 'skip' | 'same' | 'different' | 'closer';
+export type VerifyResult = 'skip' | 'same' | 'different' | 'closer';
 /** In sectors. */
 interface Block {
   readonly sector: number;
@@ -50,13 +51,13 @@ class VerifyBlock implements Interval {
   ) {}
 }
 
-const resultOf: Readonly<Record<Verdict, number>> = {
+const resultOf: Readonly<Record<VerifyResult, number>> = {
   skip: OV_RESULT.SKIP,
   same: OV_RESULT.IN_SYNC,
   different: OV_RESULT.OUT_OF_SYNC,
   closer: OV_RESULT.CLOSER,
 };
-const formerResultOf: Readonly<Record<Verdict, number>> = {
+const formerResultOf: Readonly<Record<VerifyResult, number>> = {
   skip: OV_RESULT_ID.SKIP,
   same: OV_RESULT_ID.IN_SYNC,
   different: OV_RESULT_ID.OUT_OF_SYNC,
@@ -71,7 +72,21 @@ const takesPieces = ({ connection, uuids }: PeerDevice): boolean =>
 const hasWriteUnderWay = ({ io }: Device, { sector, sectors }: Block): boolean =>
   io.intervals.find(sector, sectors, APP_WRITES | IntervalKind.PeerWrite) !== undefined;
 
-export class VerifyRun implements TimerWaiter {
+const runs = new WeakMap<PeerDevice, VerifyRun>();
+
+/** The running verify with this peer, or the last one. */
+export const verifyOf = (peerDevice: PeerDevice): VerifyRun | undefined => runs.get(peerDevice);
+
+/** *In commit.* */
+export function initialiseVerify(peerDevice: PeerDevice): void {
+  const { io, device } = peerDevice;
+  const former = verifyOf(peerDevice);
+  former?.cancel();
+  device.backing?.dataDisk.dropCache();
+  runs.set(peerDevice, new VerifyRun(peerDevice, io.verifyPosition, io.verifyStop, device.size, former));
+}
+
+class VerifyRun implements TimerWaiter {
   /** Shared with the run before: its numbers are not given again while answers to it are on their way. */
   private readonly requests: RequestTable<VerifyBlock>;
   private readonly bySector: Map<number, VerifyBlock>;
@@ -130,7 +145,7 @@ export class VerifyRun implements TimerWaiter {
     const { peerDevice } = this;
     return (
       !this.ended &&
-      peerDevice.io.verify === this &&
+      verifyOf(peerDevice) === this &&
       peerDevice.now.repl === ReplicationState.VerifyS &&
       isConnected(peerDevice.connection)
     );
@@ -292,13 +307,13 @@ export class VerifyRun implements TimerWaiter {
     this.take(block);
     this.conclude(block, this.closerLook(block, 'skip'));
   }
-  private result(block: VerifyBlock, verdict: Verdict): void {
+  private result(block: VerifyBlock, verdict: VerifyResult): void {
     this.take(block);
     const final = this.closerLook(block, verdict);
     this.tell(block, final);
     this.conclude(block, final);
   }
-  private closerLook(block: Block, verdict: Verdict): Verdict {
+  private closerLook(block: Block, verdict: VerifyResult): VerifyResult {
     if (verdict === 'same' || !isPiece(block)) return verdict;
     const end = block.sector + block.sectors;
     for (let sector = block.sector; sector < end; sector += BLOCK_SECTORS)
@@ -306,7 +321,7 @@ export class VerifyRun implements TimerWaiter {
     return 'closer';
   }
   /** An eighth of what was under way is back: time for more, so that the peer is at work while we are. */
-  private conclude(block: Block, verdict: Verdict): void {
+  private conclude(block: Block, verdict: VerifyResult): void {
     this.count(block, verdict);
     if (this.checkEnd() || this.inFlight * 8 > this.window * 7) return;
     const { scheduler } = this.peerDevice.resource.host.ports;
@@ -314,7 +329,7 @@ export class VerifyRun implements TimerWaiter {
     if (left > 0 || scheduler.now() === this.lastTick) this.schedule(Math.max(0, Math.min(TICK, left)));
     else this.tick();
   }
-  private count(block: Block, verdict: Verdict): void {
+  private count(block: Block, verdict: VerifyResult): void {
     const { peerDevice } = this;
     const { peerNodeId } = peerDevice;
     const { backing } = peerDevice.device;
@@ -344,7 +359,7 @@ export class VerifyRun implements TimerWaiter {
     const { ports, notices } = this.peerDevice.resource.host;
     if (this.marks.advance(ports.scheduler.now(), this.left)) notices.peerDeviceChanged(this.peerDevice);
   }
-  private tell(block: VerifyBlock, verdict: Verdict): void {
+  private tell(block: VerifyBlock, verdict: VerifyResult): void {
     const { peerDevice } = this;
     const { connection, device } = peerDevice;
     const common = {
@@ -386,16 +401,16 @@ export class VerifyRun implements TimerWaiter {
     this.owed++;
     this.peerDevice.io.pending++;
   }
-  peerFound(sector: number, sectors: number, verdict: Verdict): void {
+  peerFound(sector: number, sectors: number, verdict: VerifyResult): void {
     if (this.ended || this.owed === 0) return;
     this.owed--;
     this.peerDevice.io.pending--;
     this.position = sector + sectors;
     this.count({ sector, sectors }, verdict);
     if (this.owed === 0) this.onAllTold?.();
-    const { connection, device, resource } = this.peerDevice;
+    const { connection, device } = this.peerDevice;
     if (!connection.capabilities.reportsEndOfVerify && this.position >= device.size)
-      resource.host.dataActions.peerFinishedVerify(this.peerDevice);
+      peerFinishedVerify(this.peerDevice);
   }
   /** The peer's state says that it is done; what it found last may still be on its way, in the other stream. */
   peerFinished(done: () => void): void {
@@ -424,7 +439,16 @@ export class VerifyRun implements TimerWaiter {
     );
     if (this.found > 0) {
       logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`);
-      resource.host.peerActions.runHelper('out-of-sync', peerDevice);
+      runHelper('out-of-sync', peerDevice);
     }
   }
+}
+
+/** The VerifyS side has announced the end (engine.md 5.6 step 4). */
+export function peerFinishedVerify(peerDevice: PeerDevice): void {
+  verifyOf(peerDevice)?.peerFinished(() =>
+    changeState(peerDevice.resource, { hard: true, verbose: true, tag: 'resync-finished' }, () => {
+      if (isVerify(peerDevice.next.repl)) peerDevice.next.repl = ReplicationState.Established;
+    }),
+  );
 }

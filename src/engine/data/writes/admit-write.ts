@@ -1,16 +1,16 @@
 /** The way of an application's write to its submission: admission, conflicts, activity log (engine.md 10.1, 10.2). */
-import { type Device } from '../../objects';
 import { DiskState, Role } from '../../../control/contract/states';
-import { type WriteFlow, type WriteRequest, WriteStage } from './write-request';
-import { logLine } from '../../state/object-log';
-import { answer, releaseExtents } from './complete-write';
+import { isBlocked, isSendBufferFull, isSuspended, writableBacking } from '../../facts/may-write';
+import { APP_WRITES, IntervalKind } from '../../model/interval-set';
+import { logLine } from '../../model/object-log';
+import { type Device } from '../../model/objects';
+import { type WriteFlow, type WriteRequest, WriteStage } from '../../model/write-request';
 import { Errno, type ErrnoCode } from '../../ports';
-import { isBlocked, isSendBufferFull, isSuspended, writableBacking } from './may-write';
-import { APP_WRITES, IntervalKind } from '../interval-set';
 import { writeOwedCurrentUuid } from '../../uuid/new-current-uuid';
-import { localDone, submit } from './submit-write';
 import { wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
+import { answer, releaseExtents } from './complete-write';
+import { localDone, submit } from './submit-write';
 import { giveUpUnsafe } from './unsafe-writes';
 
 /** The data is UpToDate on some disk: what a write needs. */
@@ -45,13 +45,13 @@ const LOOK_AT_SEND_BUFFER = 2;
 
 function awaitNetwork(request: WriteRequest): void {
   const { device } = request;
-  const { ports, dataActions } = device.resource.host;
+  const { actions, ports } = device.resource.host;
   device.io.waiting.push(request);
   device.io.sendBufferTimer ??= ports.scheduler.after(LOOK_AT_SEND_BUFFER, {
     onTimer: () => {
       device.io.sendBufferTimer = undefined;
       device.peerDevices.forEach(watchCongestion);
-      dataActions.requestsMayGoOn(device);
+      actions.requestsMayGoOn(device);
     },
   });
 }

@@ -5,17 +5,17 @@
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { type IoWaiter } from '../../application-io';
-import { type Device, type PeerDevice } from '../../objects';
+import { type BackingDevice } from '../../disk/backing-device';
+import { isConnected } from '../../facts/derived';
+import { isBlocked } from '../../facts/may-write';
+import { hasLeftUndurable } from '../../facts/unflushed-writes';
+import { type WaitingFlush } from '../../model/io-state';
+import { type Device, type PeerDevice } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
+import { sendOwedBarriers } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
-import { type BackingDevice } from '../disk/backing-device';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
-import { isConnected } from '../packet-sender';
-import { sendOwedBarriers } from './transfer-log';
-import { hasLeftUndurable } from './undurable-writes';
-import { type WaitingFlush } from './waiting-flushes';
 import { askForNewUuid } from './admit-write';
-import { isBlocked } from './may-write';
 import { mayHaveLostCache } from './own-cache';
 
 export class AppFlush implements WaitingFlush, Task {

@@ -5,22 +5,23 @@
  * are not waited for. A new generation has to be stored first (uuid/await-followers.ts; without a disk confirm-generation.ts).
  */
 import { DiskState, Role } from '../../../control/contract/states';
-import { type Device, type Resource } from '../../objects';
+import { isConnected } from '../../facts/derived';
+import { isBlocked, writableBacking } from '../../facts/may-write';
+import { isAbsentAndInSync } from '../../facts/node-data';
+import { type Device, type Resource } from '../../model/objects';
+import { reportViolation } from '../../model/violation';
+import { whenStateChanges } from '../../model/waiters';
+import { type WriteRequest, WriteStage } from '../../model/write-request';
+import { bitOf } from '../../node-mask';
+import { clearWritten } from '../../out-of-sync/clear-bits';
+import { markLacking } from '../../out-of-sync/resynced-blocks';
 import { Errno, type ErrnoCode } from '../../ports';
-import { whenStateChanges } from '../../state/waiters';
-import { isAbsentAndInSync } from '../../uuid/node-data';
-import { reportViolation } from '../../violation';
+import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from '../../send/transfer-log';
 import { wakeConflicts } from '../conflicts';
-import { clearWritten } from '../marks/clear-marks';
-import { markLacking } from '../marks/resynced-blocks';
-import { isConnected } from '../packet-sender';
 import { confirmedDevices, isWithheld } from './confirm-generation';
 import { answerFlushes } from './flush-requests';
-import { isBlocked, writableBacking } from './may-write';
-import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from './transfer-log';
 import { awaitsRoom, becameSafe, keepData, keepForReturn } from './unsafe-writes';
 import { lookAtFlushes } from './waiting-flushes';
-import { bitOf, type WriteRequest, WriteStage } from './write-request';
 
 export function releaseExtents(request: WriteRequest): void {
   if (request.holdsExtents) request.backing?.activityLog.end(request.sector, request.sectors);
@@ -206,7 +207,7 @@ const missesSomeDisk = ({ device, backing, okMask }: WriteRequest): boolean =>
 function startAfresh(request: WriteRequest): void {
   const { device } = request;
   device.io.waiting.push(request);
-  if (!isBlocked(device)) device.resource.host.dataActions.requestsMayGoOn(device);
+  if (!isBlocked(device)) device.resource.host.actions.requestsMayGoOn(device);
 }
 
 export function answer(request: WriteRequest, error: ErrnoCode): void {

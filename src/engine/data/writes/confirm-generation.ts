@@ -4,10 +4,11 @@
  * as well.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../../objects';
-import { hex16, logLine } from '../../state/object-log';
-import { isConnected } from '../packet-sender';
-import { bitOf, type WriteRequest } from './write-request';
+import { isConnected } from '../../facts/derived';
+import { hex16, logLine } from '../../model/object-log';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../../model/objects';
+import { type WriteRequest } from '../../model/write-request';
+import { bitOf } from '../../node-mask';
 
 /** Sign of the difference: epoch numbers wrap. */
 const isBefore = (epoch: number, other: number): boolean => ((epoch - other) | 0) < 0;

@@ -1,9 +1,9 @@
 /** Waiting until every write of a device is durable on every peer that gets it. */
 import { DiskState } from '../../../control/contract/states';
-import { type Device, type Resource } from '../../objects';
-import { isConnected } from '../packet-sender';
-import { startNewEpoch } from './transfer-log';
-import { bitOf } from './write-request';
+import { isConnected } from '../../facts/derived';
+import { type Device, type Resource } from '../../model/objects';
+import { bitOf } from '../../node-mask';
+import { startNewEpoch } from '../../send/transfer-log';
 
 const LOOK_AGAIN_MILLISECONDS = 5;
 
@@ -46,6 +46,6 @@ export function drainWrites(device: Device, done: () => void): () => void {
   scheduler.soon({ run: look });
   return () => {
     io.suspendCount--;
-    resource.host.dataActions.requestsMayGoOn(device);
+    resource.host.actions.requestsMayGoOn(device);
   };
 }

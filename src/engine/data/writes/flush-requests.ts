@@ -5,21 +5,14 @@
  */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { NO_VOLUME } from '../../../wire/features';
-import { type Connection, type Resource } from '../../objects';
-import { isSyncTarget } from '../../state/derived';
-import { type PeerDeviceChange, type Side, type StateChange } from '../../state/state-change';
-import { isConnected } from '../packet-sender';
-import { type ResyncRun } from '../resync/resync-run';
-import { flushPeerAck, startNewEpoch } from './transfer-log';
-import { bitOf } from './write-request';
+import { isConnected, isSyncTarget } from '../../facts/derived';
+import { type FlushRequest } from '../../model/io-state';
+import { type Connection, type Resource } from '../../model/objects';
+import { type ResyncRun } from '../../model/resync-run';
+import { type PeerDeviceChange, type Side, type StateChange } from '../../model/state-change';
+import { bitOf } from '../../node-mask';
+import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 
-/** A request of a peer that waits for writes of ours. */
-export interface FlushRequest {
-  readonly connection: Connection;
-  readonly sequence: number;
-  /** Writes up to here have to be settled. */
-  readonly dagtag: number;
-}
 const takesPart = (connection: Connection): boolean =>
   isConnected(connection) && connection.capabilities.flushesRequests;
 

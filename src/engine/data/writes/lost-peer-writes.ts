@@ -1,10 +1,12 @@
 /** Writes under way when the connection to a peer is lost, comes back, or does not (engine.md 6.1, 10.6). */
-import { type Connection, type PeerDevice, type Resource } from '../../objects';
-import { bitOf, type WriteRequest } from './write-request';
+import { DiskState } from '../../../control/contract/states';
+import { hasUndurable, isElsewhere } from '../../facts/unflushed-writes';
+import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
+import { type WriteRequest } from '../../model/write-request';
+import { bitOf } from '../../node-mask';
 import { connectedNodes, retire, settle } from './complete-write';
+import { keepForReturn } from './unsafe-writes';
 import { lookAtFlushes } from './waiting-flushes';
-import { isElsewhere, keepForReturn } from './unsafe-writes';
-import { markUndurable, noteUndurable } from './undurable-writes';
 
 /** The peer's part of every write that is not durable there has failed. */
 export function loseRequests(connection: Connection): void {
@@ -79,13 +81,29 @@ export function markUnackedOutOfSync(peerDevice: PeerDevice): void {
   }
 }
 
-/** Is any write of the resource on its way? */
-export const hasWritesInLog = (resource: Resource): boolean => resource.io.logHead !== undefined;
-
 /** Some write waits for the disk, or for a peer that is there. */
 export function hasUnansweredWrites(resource: Resource): boolean {
   const connected = connectedNodes(resource);
   for (let request = resource.io.logHead; request; request = request.next)
     if (!request.completed && (request.localPending || (request.pendingMask & connected) !== 0)) return true;
   return false;
+}
+
+/**
+ * The connection is lost while I/O is suspended. What the peer acknowledged it may still lose with its power, and our disk is where the
+ * application looks: the writes are not sent again. The peer is brought them when it returns.
+ */
+export function markUndurable({ io, peerNodeId }: Connection): void {
+  const bit = bitOf(peerNodeId);
+  for (const { device, pendingMask, sector, sectors } of io.sentWrites.all()) {
+    const slot = device.peerDeviceOf(peerNodeId)?.bitmapSlot ?? -1;
+    if ((pendingMask & bit) !== 0 || slot < 0 || device.now.disk !== DiskState.UpToDate) continue;
+    device.backing?.bitmap.setRange(slot, sector, sectors);
+  }
+}
+
+/** The connection is lost. Its writes are kept for it, or about to be forgotten. */
+export function noteUndurable({ peerDevices }: Connection, areKept: boolean): void {
+  for (const peerDevice of peerDevices)
+    peerDevice.io.undurableOf = hasUndurable(peerDevice, areKept) ? peerDevice.device.exposedUuid : 0n;
 }

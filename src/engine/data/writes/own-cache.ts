@@ -3,12 +3,12 @@
  * without a word when it is attached again.
  */
 import { DiskState, Role } from '../../../control/contract/states';
-import { type Device } from '../../objects';
-import { logLine } from '../../state/object-log';
-import { type DeviceChange } from '../../state/state-change';
-import { sameUuid } from '../../uuid/lineage';
-import { writableBacking } from './may-write';
-import { type WriteRequest } from './write-request';
+import { writableBacking } from '../../facts/may-write';
+import { sameUuid } from '../../model/lineage';
+import { logLine } from '../../model/object-log';
+import { type Device } from '../../model/objects';
+import { type DeviceChange } from '../../model/state-change';
+import { type WriteRequest } from '../../model/write-request';
 
 export function noteCachedWrite({ device: { io }, backing, localOk, fua }: WriteRequest): void {
   if (!localOk || fua || backing === undefined) return;

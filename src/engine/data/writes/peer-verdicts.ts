@@ -1,11 +1,12 @@
 /** What a peer says of the writes that it was sent (engine.md 10.4). */
-import { type Connection, type PeerDevice } from '../../objects';
-import { bitOf, type WriteRequest } from './write-request';
 import { DiskState } from '../../../control/contract/states';
+import { type Connection, type PeerDevice } from '../../model/objects';
+import { type WriteRequest } from '../../model/write-request';
+import { bitOf } from '../../node-mask';
 import { answerConfirmed, settle } from './complete-write';
 import { noteConfirmation } from './confirm-generation';
-import { lookAtFlushes } from './waiting-flushes';
 import { peerLostWrite } from './unsafe-writes';
+import { lookAtFlushes } from './waiting-flushes';
 
 /** `received`: protocol B; `written`: also in sync if `inSync`; `failed`: P_NEG_ACK. */
 export type PeerVerdict = 'received' | 'written' | 'in-sync' | 'failed';

@@ -2,41 +2,27 @@
  * The receiving side of writes (engine.md 10.7): a write of a peer takes its extents, waits for overlapping work and
  * for the end of the previous epoch, goes to disk, is acknowledged, and is kept until the peer ack.
  */
-import { clearByWitness, clearWritten } from '../marks/clear-marks';
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { type Basis } from '../../../metadata/bitmap-basis';
-import { noteHeldBlocks, presentBasis } from '../../uuid/bitmap-basis';
-import { type Connection, type PeerDevice } from '../../objects';
+import { DP } from '../../../wire/packets';
+import { type ExtentWaiter } from '../../disk/activity-log';
+import { type BackingDevice } from '../../disk/backing-device';
+import { giveBack, pooledCopy } from '../../disk/buffer-pool';
+import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
+import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
+import { type Connection, type PeerDevice } from '../../model/objects';
+import { type WriteOperation } from '../../model/write-request';
+import { noteHeldBlocks, presentBasis } from '../../out-of-sync/bitmap-basis';
+import { clearByWitness, clearWritten } from '../../out-of-sync/clear-bits';
+import { takesOurMarks } from '../../out-of-sync/set-bits';
 import { type DiskWaiter, Errno, type ErrnoCode, type Retained } from '../../ports';
-import { type ExtentWaiter } from '../disk/activity-log';
-import { type BackingDevice } from '../disk/backing-device';
-import { giveBack, pooledCopy } from '../disk/buffer-pool';
+import { sendBlockAck, sendOutOfSync } from '../../send/packet-sender';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
-import { APP_WRITES, type Interval, IntervalKind } from '../interval-set';
 import { type LocalWrite, writeLocally } from '../disk/local-write';
-import { sendBlockAck, sendOutOfSync } from '../packet-sender';
-import { DP } from '../../../wire/packets';
-import { takesOurMarks } from '../marks/peer-marks';
 import { releaseBuffer, takeBuffer } from './receive-buffers';
 import { finishEpochs } from './receive-epochs';
-import { type WriteOperation } from './write-request';
 
-/** Writes between two barriers of one connection. */
-export interface ReceiveEpoch {
-  /** Set by the P_BARRIER that closes the epoch. */
-  barrier: number | undefined;
-  /** Write packets received. */
-  size: number;
-  /** Of these, not finished. */
-  active: number;
-  /** Disks that it wrote to and that are to be flushed. */
-  flushing: boolean;
-  /** Held back until the epoch before is over. */
-  readonly held: PeerWrite[];
-  /** On the disk, perhaps only in its cache. */
-  readonly cached: PeerWrite[];
-}
 export const newEpoch = (): ReceiveEpoch => ({
   barrier: undefined,
   size: 0,
@@ -63,7 +49,7 @@ const LARGE = 64 * 1024;
 
 const MINDS = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
 
-export class PeerWrite implements Interval, LocalWrite, DiskWaiter, ExtentWaiter {
+export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaiter, ExtentWaiter {
   readonly intervalKind = IntervalKind.PeerWrite;
   serial = 0;
   readonly operation: WriteOperation;

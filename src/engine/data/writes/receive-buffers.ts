@@ -2,7 +2,7 @@
  * max-buffers on the receiving side. Under protocols A and B no acknowledgement ties the writer to our disk, so the data stream is not read
  * while more than that waits for the disk, and the network pushes back.
  */
-import { type Connection } from '../../objects';
+import { type Connection } from '../../model/objects';
 
 /** Milliseconds after which one more packet is read anyway, as the kernel module does: the waiting writes may depend on a later packet. */
 const PATIENCE = 100;
@@ -36,7 +36,7 @@ function resume(connection: Connection): void {
   io.bufferPause = undefined;
   resource.host.ports.scheduler.soon({
     run: () => {
-      if (generation === link.generation) resource.host.peerActions.resumeReading(connection);
+      if (generation === link.generation) resource.host.actions.resumeReading(connection);
     },
   });
 }

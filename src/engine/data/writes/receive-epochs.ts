@@ -1,13 +1,13 @@
 /** Epochs on the receiving side: when a barrier may be acknowledged (engine.md 10.7). */
 import { ConnectionState, DiskState } from '../../../control/contract/states';
-import { type Connection, type Device, type Resource } from '../../objects';
-import { logLine } from '../../state/object-log';
-import { type BackingDevice } from '../disk/backing-device';
-import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
-import { DiskBatch } from '../disk/meta-data-target';
-import { sendBarrierAck } from '../packet-sender';
-import { type ReceiveEpoch } from './peer-write';
+import { type BackingDevice } from '../../disk/backing-device';
+import { DiskBatch } from '../../disk/disk-batch';
+import { type ReceiveEpoch } from '../../model/io-state';
+import { logLine } from '../../model/object-log';
+import { type Connection, type Device, type Resource } from '../../model/objects';
 import { QUORUM_OFF } from '../../options';
+import { sendBarrierAck } from '../../send/packet-sender';
+import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 
 export type WriteOrdering = 'none' | 'drain' | 'flush' | 'barrier';
 const ORDER: readonly WriteOrdering[] = ['none', 'drain', 'flush', 'barrier'];
@@ -74,7 +74,7 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
     if (life === io.life) {
       epoch.flushing = false;
       if (error !== 0 && !flushUnsupported(error) && tellsByDisconnecting(connection))
-        resource.host.peerActions.failConnection(connection, ConnectionState.ProtocolError);
+        resource.host.actions.failConnection(connection, ConnectionState.ProtocolError);
       else {
         for (const write of epoch.cached) write.revokeIfLost();
         if (epoch.barrier !== undefined) retire(connection, epoch, epoch.barrier);

@@ -1,31 +1,33 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { maxDiscardSize, NO_VOLUME } from '../../../wire/features';
-import { type HandlerResult } from '../../connection/packet-handler';
-import { type Connection, type PeerDevice } from '../../objects';
-import { peerFault, type PeerFault } from '../../peer-fault';
-import { logLine } from '../../state/object-log';
+import { DP } from '../../../wire/packets';
+import { writableBacking } from '../../facts/may-write';
+import { APP_WRITES } from '../../model/interval-set';
+import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
+import { logLine } from '../../model/object-log';
+import { type Connection, type PeerDevice } from '../../model/objects';
+import { type HandlerResult } from '../../model/packet-handler';
+import { peerFault, type PeerFault } from '../../model/peer-fault';
+import { sendBlockAck } from '../../send/packet-sender';
+import { noteRecentMark } from '../../send/transfer-log';
+import { passOnLater } from '../../uuid/pass-on';
 import { wakeConflicts } from '../conflicts';
-import { APP_WRITES } from '../interval-set';
-import { noteRecentMark } from '../marks/recent-marks';
-import { sendBlockAck } from '../packet-sender';
+import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { dagtagReached, forgetReadsFor } from '../reads/peer-read';
 import { loseReads } from '../reads/read-request';
 import { dropRequests } from '../resync/resync-answers';
+import { verifyOf } from '../verify/verify-run';
 import { connectionLost } from './lost-peer-writes';
-import { writableBacking } from './may-write';
 import {
   abandonPeerWrite,
+  IncomingWrite,
   markUnackedWrites,
   newEpoch,
-  PeerWrite,
-  type ReceiveEpoch,
   type ReceivedWrite,
 } from './peer-write';
 import { finishEpochs } from './receive-epochs';
 import { reviewRetainedWrites } from './retained-writes';
-import { DP } from '../../../wire/packets';
-import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 
 function openEpoch(connection: Connection): ReceiveEpoch {
   const { epochs } = connection.io;
@@ -69,7 +71,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   if (rival !== undefined) return rival;
   epoch.active++;
   io.receivedSectors += sectors;
-  const write = new PeerWrite(peerDevice, backing, packet, epoch);
+  const write = new IncomingWrite(peerDevice, backing, packet, epoch);
   write.dagtag = connection.lastDagtag;
   if (connection.capabilities.knowsThirdNodes) connection.io.unacked.push(write);
   write.start();
@@ -113,7 +115,7 @@ function receiveFlush(
  */
 function refuseLateWrite(connection: Connection): HandlerResult {
   logLine(connection, 'warning', 'A write of a former Primary came too late, connecting again.');
-  connection.resource.host.peerActions.failConnection(connection, ConnectionState.NetworkFailure);
+  connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   return 'handled-drop';
 }
 function overlapsOwnWrite(peerDevice: PeerDevice, sector: number, sectors: number): PeerFault | undefined {
@@ -150,13 +152,13 @@ export function peerAckArrived(connection: Connection, mask: number, dagtag: num
 
 /** A forced demotion overtakes the peer acks of the writes that it fails. No new current UUID or handshake follows the bits that they set. */
 function passOnLateMarks({ peerDevice: former }: PeerWrite, mask: number): void {
-  const { device, resource } = former;
+  const { device } = former;
   if (device.now.disk !== DiskState.UpToDate) return;
   for (const other of device.peerDevices) {
     if (other === former || (mask & (1 << other.peerNodeId)) !== 0) continue;
     if (other.now.repl !== ReplicationState.Established || other.now.pdsk !== DiskState.UpToDate) continue;
     if (other.marksCount === 'not') other.marksCount = 'ours';
-    if (other.passOnTimers === 0) resource.host.dataActions.passOnMarks(other);
+    if (other.passOnTimers === 0) passOnLater(other);
   }
 }
 
@@ -186,7 +188,7 @@ export function drainConnection(connection: Connection, done: () => void): void 
   if (io.activeDiskIo > 0) markUnackedWrites(connection);
   for (const peerDevice of connection.peerDevices) {
     dropRequests(peerDevice);
-    peerDevice.io.verify?.forget();
+    verifyOf(peerDevice)?.forget();
     peerDevice.io.bitmapReceiver = undefined;
     peerDevice.io.bitmapReceived = false;
     peerDevice.io.sentSectors = 0;

@@ -1,10 +1,11 @@
 /** Peers that do not answer (ko-count and timeout, engine.md 6.3). One timer per resource, running while there are requests. */
 import { ConnectionState } from '../../../control/contract/states';
-import { type Connection, type Resource } from '../../objects';
-import { peerFault } from '../../peer-fault';
+import { isConnected } from '../../facts/derived';
+import { type Connection, type Resource } from '../../model/objects';
+import { peerFault } from '../../model/peer-fault';
+import { type WriteRequest } from '../../model/write-request';
+import { bitOf } from '../../node-mask';
 import { changeState } from '../../state/transaction';
-import { isConnected } from '../packet-sender';
-import { bitOf, type WriteRequest } from './write-request';
 
 /** Milliseconds from the first request to the first look, and at least between two. */
 const FIRST_LOOK = 1000;

@@ -1,18 +1,18 @@
 /** Writes that were kept while I/O was suspended, when their peer is back without a resync (engine.md 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { UUID_FLAG } from '../../../wire/uuids110';
-import { type Connection, type PeerDevice } from '../../objects';
-import { hasLetGo } from '../../state/data-trust';
-import { type PeerDeviceChange } from '../../state/state-change';
+import { hasLetGo } from '../../facts/data-trust';
+import { hasUnsent } from '../../facts/unflushed-writes';
+import { sameUuid } from '../../model/lineage';
+import { type Connection, type PeerDevice } from '../../model/objects';
+import { type PeerDeviceChange } from '../../model/state-change';
+import { type WriteRequest } from '../../model/write-request';
+import { bitOf } from '../../node-mask';
+import { closeSentEpoch } from '../../send/transfer-log';
 import { settle } from './complete-write';
 import { losePart } from './lost-peer-writes';
-import { closeSentEpoch } from './transfer-log';
-import { hasUndurable, hasUnsent } from './undurable-writes';
-import { keepForReturn, noteRepeated } from './unsafe-writes';
-import { sendToPeer } from './submit-write';
 import { stableOnPeer } from './peer-verdicts';
-import { bitOf, type WriteRequest } from './write-request';
-import { sameUuid } from '../../uuid/lineage';
+import { sendToPeer } from './submit-write';
+import { keepForReturn, noteRepeated } from './unsafe-writes';
 
 /** Sends again what the peer has not made durable, but for what our disk has and the application was told: that was marked, and synced. */
 export function resendRequests(connection: Connection): void {
@@ -83,16 +83,3 @@ const settlesMarks = ({ device, now, uuids }: PeerDevice, request: WriteRequest)
   device.now.disk === DiskState.UpToDate &&
   request.backing === device.backing &&
   request.localOk;
-
-const wasRestarted = ({ uuids }: PeerDevice): boolean =>
-  uuids !== undefined && (uuids.flags & UUID_FLAG.RECONNECT) === 0n;
-
-/**
- * The peer that is connecting was restarted, and had not made durable all that it acknowledged of the kept writes. This
- * side cannot send them again.
- */
-export function mayLackAcknowledged(peerDevice: PeerDevice): boolean {
-  const { device, io } = peerDevice;
-  if (!wasRestarted(peerDevice)) return false;
-  return hasUndurable(peerDevice) || (io.undurableOf !== 0n && sameUuid(io.undurableOf, device.exposedUuid));
-}

@@ -3,14 +3,13 @@
  * 10.6). They end early, and start afresh when I/O resumes, if they must not be sent any more or are in the way.
  */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
-import { type Connection, type Resource } from '../../objects';
+import { isConnected, isSync } from '../../facts/derived';
+import { type Connection, type Resource } from '../../model/objects';
+import { bitOf } from '../../node-mask';
 import { QUORUM_OFF } from '../../options';
-import { isSync } from '../../state/derived';
-import { isConnected } from '../packet-sender';
 import { answerWithheld } from './complete-write';
 import { loseRequests } from './lost-peer-writes';
 import { keepForReturn } from './unsafe-writes';
-import { bitOf } from './write-request';
 
 /** After every change of state, and after the cleanup of a connection. */
 export function reviewRetainedWrites(resource: Resource): void {

@@ -1,21 +1,22 @@
 /** A write goes to our disk and to the peers (engine.md 10.3). */
-import { type PeerDevice, type Resource } from '../../objects';
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { bitOf, type WriteRequest, WriteStage } from './write-request';
-import { noteOverwritten, wakeConflicts } from '../conflicts';
-import { appendToLog, closeSentEpoch, noteSent, startNewEpoch } from './transfer-log';
-import { isConnected, sendDagtagIfNeeded, sendOutOfSync, sendWrite, writeFlags } from '../packet-sender';
-import { isSyncSource, shouldReplicate } from '../../state/derived';
-import { watchRequests } from './request-timer';
-import { writeLocally } from '../disk/local-write';
-import { IntervalKind } from '../interval-set';
-import { isWithheld } from './confirm-generation';
-import { settle } from './complete-write';
 import { DP } from '../../../wire/packets';
+import { isConnected, isSyncSource, shouldReplicate } from '../../facts/derived';
+import { IntervalKind } from '../../model/interval-set';
+import { sameUuid } from '../../model/lineage';
+import { type PeerDevice, type Resource } from '../../model/objects';
+import { type WriteRequest, WriteStage } from '../../model/write-request';
+import { bitOf } from '../../node-mask';
 import { type ErrnoCode } from '../../ports';
-import { handleDiskError } from '../disk/disk-errors';
+import { sendDagtagIfNeeded, sendOutOfSync, sendWrite, writeFlags } from '../../send/packet-sender';
+import { appendToLog, closeSentEpoch, noteSent, startNewEpoch } from '../../send/transfer-log';
+import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
-import { sameUuid } from '../../uuid/lineage';
+import { handleDiskError } from '../disk/disk-errors';
+import { writeLocally } from '../disk/local-write';
+import { settle } from './complete-write';
+import { isWithheld } from './confirm-generation';
+import { watchRequests } from './request-timer';
 
 const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
   now.repl === ReplicationState.Ahead ||

@@ -4,12 +4,13 @@
  * for durable what a peer has acknowledged (engine.md 10.6).
  */
 import { DiskState, Role } from '../../../control/contract/states';
-import { type Connection, type Device } from '../../objects';
-import { logLine } from '../../state/object-log';
+import { giveBack, pooledCopy } from '../../disk/buffer-pool';
+import { isElsewhere } from '../../facts/unflushed-writes';
+import { logLine } from '../../model/object-log';
+import { type Connection, type Device } from '../../model/objects';
+import { type WriteRequest } from '../../model/write-request';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
-import { giveBack, pooledCopy } from '../disk/buffer-pool';
 import { noteCachedWrite } from './own-cache';
-import { type WriteRequest } from './write-request';
 
 /** Bytes that a resource keeps. What is beyond is answered when it is durable. */
 const MOST_KEPT = 32 << 20;
@@ -53,7 +54,7 @@ export function becameSafe(request: WriteRequest): void {
 }
 function oneIsSafe(device: Device, count: number): void {
   device.io.repeating -= count;
-  if (device.io.repeating === 0) device.resource.host.dataActions.requestsMayGoOn(device);
+  if (device.io.repeating === 0) device.resource.host.actions.requestsMayGoOn(device);
 }
 
 /** Sent again to the peer that had it; new requests wait until it is durable. */
@@ -62,13 +63,6 @@ export function noteRepeated(request: WriteRequest): void {
   request.repeats = true;
   request.device.io.repeating++;
 }
-
-/** Another UpToDate disk has all that was answered. */
-export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boolean =>
-  now.disk === DiskState.UpToDate ||
-  peerDevices.some(
-    (peer) => peer.connection !== lost && peer.now.pdsk === DiskState.UpToDate && !peer.gotNegAck,
-  );
 
 /** The peer had acknowledged it, and its disk has failed before the flush. */
 export function peerLostWrite(connection: Connection, request: WriteRequest): void {

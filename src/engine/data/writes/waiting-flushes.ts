@@ -1,9 +1,6 @@
 /** Flushes of the application that are not answered yet: whoever changes what they wait for lets them look again. */
-import { type Resource } from '../../objects';
+import { type Resource } from '../../model/objects';
 
-export interface WaitingFlush {
-  look(): void;
-}
 export function lookAtFlushes({ io }: Resource): void {
   if (io.flushes.length === 0) return;
   for (const flush of io.flushes.slice()) flush.look();

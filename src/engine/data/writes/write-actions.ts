@@ -1,43 +1,30 @@
-/** What the rest of the engine asks of the writes on their way. */
+/** Requests that had to wait go on: after a change of state, or when what they waited for is over. */
 import { ReplicationState } from '../../../control/contract/states';
-import { type WriteActions } from '../../actions';
-import { type Device } from '../../objects';
-import { type StateChange } from '../../state/state-change';
+import { type Device, type PeerDevice } from '../../model/objects';
+import { type StateChange } from '../../model/state-change';
 import { forgetReadLease } from '../reads/read-lease';
 import { retryWaiting } from '../waiting-requests';
 import { repeatUnsafe } from './admit-write';
-import { answerConfirmed, answerWithheld, giveUpConfirmation } from './complete-write';
-import { beginUnconfirmedGeneration } from './confirm-generation';
-import { drainWrites } from './drain-writes';
+import { answerConfirmed, answerWithheld } from './complete-write';
+import { loseRequests } from './lost-peer-writes';
 import { followOwnCache } from './own-cache';
-import { owedSince } from './request-timer';
-import { followFlushes } from './flush-requests';
-import { hasUnansweredWrites, hasWritesInLog, loseRequests, markUnackedOutOfSync } from './lost-peer-writes';
-import {
-  announceDagtag,
-  drainConnection,
-  markUnackedForSource,
-  markUnackedForTarget,
-} from './receive-writes';
-import { mayLackAcknowledged, noteNewTarget, resendRequests } from './resend-writes';
-import { releaseRetainedWrites, restartAllWrites, reviewRetainedWrites } from './retained-writes';
-import { flushPeerAck, startNewEpoch } from './transfer-log';
-import { hasUnsent } from './undurable-writes';
+import { noteNewTarget, resendRequests } from './resend-writes';
+import { reviewRetainedWrites } from './retained-writes';
 import { lookAtFlushes } from './waiting-flushes';
 
 const waitsForBitmap = (repl: ReplicationState): boolean =>
   repl === ReplicationState.WFBitMapS || repl === ReplicationState.WFBitMapT;
 
 /** Waiting requests are looked at again; resends and cancellations noted in the commit are done. */
-function stateCommitted(change: StateChange): void {
+export function stateCommitted(change: StateChange): void {
   const { Off, WFBitMapT } = ReplicationState;
   for (const { device } of change.devices) forgetReadLease(device);
   change.devices.forEach(followOwnCache);
   for (const { connection } of change.links) {
     const { io } = connection;
-    if (io.cancelDue) loseRequests(connection);
-    else if (io.resendDue) resendRequests(connection);
-    io.cancelDue = io.resendDue = false;
+    if (io.retainedWrites === 'cancel') loseRequests(connection);
+    else if (io.retainedWrites === 'resend') resendRequests(connection);
+    io.retainedWrites = undefined;
   }
   reviewRetainedWrites(change.resource);
   for (const { device, peers } of change.devices) {
@@ -62,7 +49,7 @@ function goOn(device: Device): void {
   repeatUnsafe(device);
   retryWaiting(device);
 }
-function goOnSoon(device: Device): void {
+export function goOnSoon(device: Device): void {
   const run = (): void => {
     goOn(device);
     lookAtFlushes(device.resource);
@@ -70,40 +57,13 @@ function goOnSoon(device: Device): void {
   device.resource.host.ports.scheduler.soon({ run });
 }
 
-export const writeActions: WriteActions = {
-  startNewEpoch,
-  announceDagtag,
-  flushPeerAck,
-  hasWritesInTransferLog: hasWritesInLog,
-  hasUnsentWrites: hasUnsent,
-  hasUnansweredWrites,
-  owedSince,
-  mayLackAcknowledged,
-  markUnackedOutOfSync,
-  markUnackedForSource,
-  markUnackedForTarget,
-  resendRequests: (connection) => void (connection.io.resendDue = true),
-  cancelRequests: (connection) => void (connection.io.cancelDue = true),
-  releaseRetainedWrites,
-  restartAllWrites,
-  // What waits is looked at after every commit.
-  restartSuspendedRequests: () => undefined,
-  releaseSuspendedCompletions: (resource) =>
-    resource.host.ports.scheduler.soon({ run: () => giveUpConfirmation(resource) }),
-  requestsMayGoOn: goOnSoon,
-  generationBegan: beginUnconfirmedGeneration,
-  generationStored: (peerDevice) => {
-    peerDevice.currentUuidUnconfirmed = false;
-    answerConfirmed(peerDevice.resource);
-  },
-  newCurrentUuidSettled: (device) => {
-    device.io.uuidRotationAsked = false;
-    answerWithheld(device);
-    goOnSoon(device);
-  },
-  stateCommitted,
-  followFlushes,
-  drainConnection,
-  dataStreamDrained: () => undefined,
-  drainWrites,
-};
+export function newCurrentUuidSettled(device: Device): void {
+  device.io.uuidRotationAsked = false;
+  answerWithheld(device);
+  goOnSoon(device);
+}
+
+export function generationStored(peerDevice: PeerDevice): void {
+  peerDevice.currentUuidUnconfirmed = false;
+  answerConfirmed(peerDevice.resource);
+}

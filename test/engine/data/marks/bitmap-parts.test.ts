@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { BITMAP_PAGE_BYTES, DeviceBitmap } from '../../../../src/engine/data/marks/device-bitmap';
+import { BITMAP_PAGE_BYTES, DeviceBitmap } from '../../../../src/engine/bitmap/device-bitmap';
 import { bitmapBytePosition } from '../../../../src/metadata/bitmap-geometry';
 
 /** Two and a half parts of 32768 blocks. */

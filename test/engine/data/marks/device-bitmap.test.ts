@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { DeviceBitmap } from '../../../../src/engine/data/marks/device-bitmap';
+import { DeviceBitmap } from '../../../../src/engine/bitmap/device-bitmap';
 import { bitmapBytePosition } from '../../../../src/metadata/bitmap-geometry';
 
 /** The rules of engine.md 11.2, one boolean per block. */

@@ -1,7 +1,7 @@
 // Differences from the kernel module that are tested here:
 // - P_PEERS_IN_SYNC was in flight while a later write set a bit for the node that it names. udrbd: the packet's padding
 //   holds the sender's position in the Primary's write stream; later bits stay. Kernel module: clears that bit.
-import { RecentMarks, shortPosition } from '../../../../src/engine/data/marks/recent-marks';
+import { RecentMarks, shortPosition } from '../../../../src/engine/model/recent-writes';
 
 const WRITER = 1;
 const BEHIND = 3;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { addRange, type SectorRange, without } from '../../../../src/engine/data/resync/resync-run';
+import { addRange, type SectorRange, without } from '../../../../src/engine/model/sector-range';
 
 const range = fc.record({ sector: fc.nat(100_000), sectors: fc.integer({ min: 1, max: 2048 }) });
 

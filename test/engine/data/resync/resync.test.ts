@@ -3,7 +3,8 @@ import { type Opener } from '../../../../src/engine/application-io';
 import { type NetOptions } from '../../../../src/engine/options';
 import { FakeClock } from '../fake-machine';
 import { Cluster, type Node } from '../two-nodes';
-import { differingBlocks } from '../../../../src/engine/state/verify-choice';
+import { differingBlocks } from '../../../../src/engine/facts/verify-choice';
+import { verifyOf } from '../../../../src/engine/data/verify/verify-run';
 
 const { Established, SyncTarget, WFBitMapS, WFBitMapT } = ReplicationState;
 
@@ -187,10 +188,10 @@ test('verify skips a block whose write has arrived and waits for the flush of th
   clock.advance(100);
   a.impose(() => void (a.peer(1).next.repl = ReplicationState.VerifyT));
   b.impose(() => void (b.peer(0).next.repl = ReplicationState.VerifyS));
-  while (b.peer(0).io.verify === undefined) clock.step();
+  while (verifyOf(b.peer(0)) === undefined) clock.step();
   // The request goes out before the write is here, and finds it done on the Primary.
   write(opener, 0, 8, 2);
-  b.peer(0).io.verify?.onTimer();
+  verifyOf(b.peer(0))?.onTimer();
   clock.settle();
   expect([a.data[0], b.data[0]]).toEqual([2, 0]);
   release();

@@ -1,0 +1,327 @@
+/**
+ * The bitmap of one device in memory, all slots. A set bit is a block of 4 KiB out of sync. On disk (metadata.md 5) a
+ * bit may stand for a larger one, which is marked if anything in it is. There the 32-bit words of all slots are
+ * interleaved, so that a page of 4 KiB holds the same blocks for every peer.
+ * Every change makes its page dirty; who writes pages, and when, is bitmap-writer.ts.
+ */
+import { bitmapBits, bitmapWordIndex, bitmapWordsPerSlot } from '../../metadata/bitmap-geometry';
+import { bitmapBytes } from '../../metadata/layout';
+import { DirtyPages, PAGE_CLEARED, PAGE_SET } from './dirty-pages';
+import { type Share, SharedParts } from './shared-bitmap';
+import { PART_BITS, PART_WORDS, PartMemory, SlotBits } from './slot-bits';
+
+const BLOCK_BYTES = 4096;
+/** 32-bit words of one page of 4 KiB. */
+const PAGE_WORDS = 1024;
+export const BITMAP_PAGE_BYTES = 4096;
+
+/** Bits `from`..`end`-1. */
+export interface BitRange {
+  readonly from: number;
+  readonly end: number;
+}
+
+/** What all words are, if they are the same; there are a multiple of 1024 of them. */
+function sameWord(words: Uint32Array): number | undefined {
+  const first = words[0] ?? 0;
+  let differ = 0;
+  for (let i = 0; i < words.length; i += 4)
+    differ |=
+      ((words[i] ?? 0) ^ first) |
+      ((words[i + 1] ?? 0) ^ first) |
+      ((words[i + 2] ?? 0) ^ first) |
+      ((words[i + 3] ?? 0) ^ first);
+  return differ === 0 ? first : undefined;
+}
+
+export class DeviceBitmap {
+  readonly pages: number;
+  /** Bits per slot. */
+  readonly bits: number;
+  readonly blockSectors = BLOCK_BYTES / 512;
+  private readonly slotBits: SlotBits[] = [];
+  private readonly dirty: DirtyPages;
+  /** Words of the last page that belong to no block: written as they were read. */
+  private readonly surplus: Uint32Array;
+  /** Slots of which bits were cleared: by a resync that may have been interrupted. */
+  private readonly partial: boolean[];
+  /** Sector from which on the storage is new in this life of the disk: hosts of one generation may differ there. */
+  private grownFrom = Infinity;
+  /** Slots of nodes that were as we were when data of ours was replaced by other data of the same generation. */
+  private readonly replaced: boolean[];
+  private readonly shared: SharedParts | undefined;
+  /** Blocks that were written since their extent of the activity log was last idle; kept only in shared memory. */
+  private readonly inFlight: SlotBits | undefined;
+
+  constructor(
+    readonly sectors: number,
+    readonly slots: number,
+    /** What a bit on disk stands for. */
+    private readonly bytesPerBit: number,
+    share?: Share,
+  ) {
+    this.bits = bitmapBits(sectors, BLOCK_BYTES);
+    this.pages = bitmapBytes(sectors, bytesPerBit, slots) / BITMAP_PAGE_BYTES;
+    this.dirty = new DirtyPages(this.pages);
+    const words = bitmapWordsPerSlot(sectors, bytesPerBit) * slots;
+    this.surplus = new Uint32Array(this.pages * PAGE_WORDS - words);
+    this.shared = share && SharedParts.create(share, slots + 1, this.bits);
+    const memory = this.shared ?? new PartMemory();
+    if (this.shared !== undefined) {
+      const neverWritten = new DirtyPages(Math.ceil(this.bits / PART_BITS) * (slots + 1));
+      const place = { slot: slots, slots: slots + 1, blocksPerBit: 1 };
+      this.inFlight = new SlotBits(this.bits, place, memory, neverWritten);
+    }
+    for (let slot = 0; slot < slots; slot++)
+      this.slotBits.push(
+        new SlotBits(this.bits, { slot, slots, blocksPerBit: bytesPerBit / BLOCK_BYTES }, memory, this.dirty),
+      );
+    this.partial = new Array<boolean>(slots).fill(false);
+    this.replaced = new Array<boolean>(slots).fill(false);
+  }
+
+  /**
+   * False if the slot is known to tell everything that has changed since the generation that it counts from: only then
+   * may it stand in for the slot of another node that is at this generation.
+   */
+  isPartial(slot: number): boolean {
+    return this.partial[slot] !== false;
+  }
+  /** What is marked tells of more than writes, and no identifier does. */
+  isReplaced(slot: number): boolean {
+    return this.replaced[slot] === true && this.count(slot) > 0;
+  }
+  /** Other data of our generation comes from the node of slot `source`. */
+  noteReplaced(source: number): void {
+    for (let slot = 0; slot < this.slots; slot++) if (slot !== source) this.replaced[slot] = true;
+  }
+  noteMarksOnly(slot: number): void {
+    if (this.count(slot) > 0) this.replaced[slot] = true;
+  }
+  /** The slot counts from a new generation. */
+  beginGeneration(slot: number): void {
+    if (slot < this.slots) this.partial[slot] = false;
+  }
+
+  /** The pages that belong together: pages are loaded in multiples of this many. */
+  get pagesTogether(): number {
+    return this.slots;
+  }
+  /** Takes pages that were read from disk, from `firstPage` on. What lies beyond the device is ignored. */
+  loadPages(firstPage: number, bytes: Uint8Array): void {
+    const words = new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
+    const together = PART_WORDS * this.slots;
+    if (firstPage + words.length / PAGE_WORDS === this.pages)
+      this.surplus.set(words.subarray(words.length - this.surplus.length));
+    for (let at = 0, part = firstPage / this.slots; at < words.length; at += together, part++) {
+      const group = words.subarray(at, at + together);
+      const same = sameWord(group);
+      if (same === 0) continue;
+      for (const bits of this.slotBits)
+        if (same === 0xffffffff) bits.loadFull(part);
+        else bits.load(part, group);
+    }
+  }
+  /** All pages are loaded. */
+  loaded(): void {
+    this.dirty.cleanEverything();
+    for (let slot = 0; slot < this.slots; slot++) {
+      // What happened before nobody knows any more.
+      this.partial[slot] = this.count(slot) < this.bits;
+      this.replaced[slot] = this.count(slot) > 0;
+    }
+  }
+
+  /** Bits set in the slot. */
+  count(slot: number): number {
+    return this.slotBits[slot]?.count ?? 0;
+  }
+  /** Sectors that the set bits of the slot stand for. */
+  outOfSyncSectors(slot: number): number {
+    return Math.min(this.count(slot) * this.blockSectors, this.sectors);
+  }
+  allSet(): boolean {
+    return this.slotBits.every(({ count }) => count === this.bits);
+  }
+
+  bitOfSector(sector: number): number {
+    return Math.floor(sector / this.blockSectors);
+  }
+  sectorOfBit(bit: number): number {
+    return bit * this.blockSectors;
+  }
+  private endBit(sector: number, sectors: number): number {
+    return Math.min(this.bits, Math.ceil((sector + sectors) / this.blockSectors));
+  }
+  /** First bit of a range being cleared: only blocks completely covered (engine.md 11.2). */
+  private coveredFrom(sector: number): number {
+    return Math.ceil(sector / this.blockSectors);
+  }
+  private coveredTo(sector: number, sectors: number): number {
+    const end = sector + sectors;
+    return end >= this.sectors ? this.bits : Math.floor(end / this.blockSectors);
+  }
+
+  /** The blocks that a range touches: bits `from`..`end`-1. */
+  touchedBits(sector: number, sectors: number): BitRange {
+    return { from: this.bitOfSector(sector), end: this.endBit(sector, sectors) };
+  }
+  /** The blocks that a range covers completely. */
+  coveredBits(sector: number, sectors: number): BitRange {
+    return { from: this.coveredFrom(sector), end: this.coveredTo(sector, sectors) };
+  }
+
+  /** Marks a range out of sync, widened to whole blocks. Returns how many bits are newly set. */
+  setRange(slot: number, sector: number, sectors: number): number {
+    return this.setBits(slot, this.bitOfSector(sector), this.endBit(sector, sectors));
+  }
+  /** Marks the blocks that a range covers completely in sync. Returns how many bits are newly cleared. */
+  clearRange(slot: number, sector: number, sectors: number): number {
+    return this.clearBits(slot, this.coveredFrom(sector), this.coveredTo(sector, sectors));
+  }
+  /** The same, but what is marked in slot `guard` as well stays. */
+  clearRangeWhereClear(slot: number, guard: number, sector: number, sectors: number): number {
+    const guarded = guard >= 0 && guard !== slot && this.count(guard) > 0;
+    const [from, to] = [this.coveredFrom(sector), this.coveredTo(sector, sectors)];
+    return this.clearBits(slot, from, to, guarded ? guard : -1);
+  }
+  /** Is any block touched by the range out of sync? */
+  anyInRange(slot: number, sector: number, sectors: number): boolean {
+    const bits = this.slotBits[slot];
+    return bits !== undefined && bits.findSet(this.bitOfSector(sector), this.endBit(sector, sectors)) >= 0;
+  }
+
+  /** Is any block of storage out of sync that came with a larger size? */
+  anyInNewStorage(slot: number): boolean {
+    return (
+      this.grownFrom < this.sectors && this.anyInRange(slot, this.grownFrom, this.sectors - this.grownFrom)
+    );
+  }
+
+  /** Sets bits `from`..`end`-1. */
+  setBits(slot: number, from: number, end: number): number {
+    return this.slotBits[slot]?.set(from, end) ?? 0;
+  }
+  /** Clears bits `from`..`end`-1, but for those that are set in slot `guard`, if that is not negative. */
+  clearBits(slot: number, from: number, end: number, guard = -1): number {
+    const changed = this.slotBits[slot]?.clear(from, end, this.slotBits[guard]) ?? 0;
+    if (changed > 0) this.partial[slot] = true;
+    if (this.count(slot) === 0) this.replaced[slot] = false;
+    return changed;
+  }
+  setAll(slot: number): number {
+    this.partial[slot] = false;
+    return this.setBits(slot, 0, this.bits);
+  }
+  clearAll(slot: number): number {
+    return this.clearBits(slot, 0, this.bits);
+  }
+  setEverything(): void {
+    for (let slot = 0; slot < this.slots; slot++) this.setAll(slot);
+  }
+
+  /** `to` := `from`. */
+  copySlot(from: number, to: number): void {
+    const source = this.slotBits[from];
+    if (source !== undefined && from !== to) this.slotBits[to]?.copy(source);
+    this.partial[to] = this.isPartial(from);
+    this.replaced[to] = this.isReplaced(from);
+  }
+  /** `to` gets the bits of `from` as well. */
+  mergeSlot(from: number, to: number): void {
+    this.mergeBits(from, to);
+    this.partial[to] = this.isPartial(from);
+  }
+  private mergeBits(from: number, to: number): number {
+    const source = this.slotBits[from];
+    return source === undefined || from === to ? 0 : (this.slotBits[to]?.merge(source) ?? 0);
+  }
+  /** What is set in `from` is set in every slot. Returns how many bits are newly set. */
+  spreadSlot(from: number): number {
+    let changed = 0;
+    for (let slot = 0; slot < this.slots; slot++) changed += this.mergeBits(from, slot);
+    return changed;
+  }
+
+  /** First set bit at or after `from`, -1 if there is none. */
+  findNext(slot: number, from: number): number {
+    return this.slotBits[slot]?.findSet(from, this.bits) ?? -1;
+  }
+  /** First clear bit at or after `from`; the number of bits if there is none. */
+  findNextClear(slot: number, from: number): number {
+    return this.slotBits[slot]?.findClear(from) ?? this.bits;
+  }
+
+  /** The little endian 32-bit word `index` of one slot, as on the wire. Beyond the device: 0. */
+  slotWord(slot: number, index: number): number {
+    return this.slotBits[slot]?.word(index) ?? 0;
+  }
+  /** ORs a word received from a peer. Bits beyond the device are dropped. */
+  orSlotWord(slot: number, index: number, value: number): void {
+    this.slotBits[slot]?.orWord(index, value);
+  }
+
+  /** Carries the bits of a bitmap of another size over (resize); bits of new blocks are `newBits`. */
+  adoptFrom(other: DeviceBitmap, newBits: boolean): void {
+    this.grownFrom = Math.min(other.grownFrom, newBits && other.sectors > 0 ? other.sectors : Infinity);
+    for (let slot = 0; slot < Math.min(this.slots, other.slots); slot++) {
+      const old = other.slotBits[slot];
+      if (old !== undefined) this.slotBits[slot]?.merge(old);
+      this.partial[slot] = other.isPartial(slot);
+      this.replaced[slot] = other.isReplaced(slot);
+      if (newBits && this.bits > other.bits) this.setBits(slot, other.bits, this.bits);
+    }
+    if (other.inFlight !== undefined) this.inFlight?.merge(other.inFlight);
+    this.dirty.markEverything();
+  }
+
+  // --- for the next daemon (shared-bitmap.ts)
+
+  /** Whether it has all that the bitmap and the activity log on disk stand for. */
+  setComplete(isComplete: boolean): void {
+    this.shared?.setComplete(isComplete);
+  }
+  writeBegins(sector: number, sectors: number): void {
+    this.inFlight?.set(this.bitOfSector(sector), this.endBit(sector, sectors));
+  }
+  /** Whatever the writes to this range have left out of sync is in the slots. */
+  writesEnded(sector: number, sectors: number): void {
+    this.inFlight?.clear(this.bitOfSector(sector), this.endBit(sector, sectors));
+  }
+
+  // --- dirty pages
+
+  /** The pages that hold marks of sectors `from`..`end`-1, the last one included. */
+  pagesOf(from: number, end: number): { readonly first: number; readonly last: number } {
+    const sectorsPerBit = this.bytesPerBit / 512;
+    const first = bitmapWordIndex(Math.floor(from / sectorsPerBit), 0, this.slots);
+    const last = bitmapWordIndex(Math.floor((end - 1) / sectorsPerBit), this.slots - 1, this.slots);
+    return { first: Math.floor(first / PAGE_WORDS), last: Math.floor(last / PAGE_WORDS) };
+  }
+  get dirtyPages(): number {
+    return this.dirty.count;
+  }
+  /** PAGE_SET | PAGE_CLEARED, 0 for a clean page. */
+  pageMarks(page: number): number {
+    return this.dirty.marksOf(page);
+  }
+  /** The first dirty page at or after `from`, -1 if there is none. */
+  nextDirtyPage(from: number): number {
+    return this.dirty.next(from);
+  }
+  /** The page's bytes as they are now, and the page clean. */
+  takePage(page: number, into: Uint8Array): void {
+    const words = new Uint32Array(into.buffer, into.byteOffset, PAGE_WORDS).fill(0);
+    for (const bits of this.slotBits) bits.putIntoPage(page, words);
+    if (page === this.pages - 1) words.set(this.surplus, PAGE_WORDS - this.surplus.length);
+    this.dirty.clean(page);
+  }
+  /** After a failed write. */
+  markPage(page: number): void {
+    this.dirty.mark(page, PAGE_SET | PAGE_CLEARED);
+  }
+  /** No page is taken to be on disk any more. */
+  markEveryPage(): void {
+    this.dirty.markEverything();
+  }
+}

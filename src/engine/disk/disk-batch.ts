@@ -1,0 +1,29 @@
+/** Waiters for operations on disks. */
+import { type DiskWaiter, type ErrnoCode } from '../ports';
+
+/** Calls back once, when a number of disk operations are done, with the first error. */
+export class DiskBatch implements DiskWaiter {
+  private waitingFor = 1;
+  private firstError: ErrnoCode = 0;
+  constructor(private readonly done: (error: ErrnoCode) => void) {}
+  add(): this {
+    this.waitingFor++;
+    return this;
+  }
+  /** Balances the count of 1 that the batch starts with: call it when all operations have been started. */
+  started(): void {
+    this.onDiskDone(0);
+  }
+  onDiskDone(error: ErrnoCode): void {
+    if (this.firstError === 0) this.firstError = error;
+    if (--this.waitingFor === 0) this.done(this.firstError);
+  }
+}
+
+/** A waiter from a function: for the slow path only. */
+export class WhenDone implements DiskWaiter {
+  constructor(private readonly done: (error: ErrnoCode) => void) {}
+  onDiskDone(error: ErrnoCode): void {
+    this.done(error);
+  }
+}

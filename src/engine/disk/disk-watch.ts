@@ -1,0 +1,234 @@
+/**
+ * Every request to the disks of one device is watched here, so that none can hold up the device for good (engine.md
+ * 10.12). When the oldest has waited too long the disks are abandoned: all requests fail with EIO, now and from then on.
+ */
+import {
+  type Disk,
+  type DiskOpenWaiter,
+  type Disks,
+  type DiskWaiter,
+  Errno,
+  type ErrnoCode,
+  type Scheduler,
+  type SeekWaiter,
+  type TimerHandle,
+} from '../ports';
+import { DiskBatch } from './disk-batch';
+
+/** Milliseconds between two looks while requests are under way: the patience can change at any time. */
+const LOOK = 500;
+
+/** Milliseconds; Infinity: no limit. */
+export interface Patience {
+  /** With one request. */
+  readonly age: number;
+  /** With disks that complete no request at all. */
+  readonly silence: number;
+}
+
+export interface DiskWatchOwner {
+  readonly scheduler: Scheduler;
+  /** As things are now. */
+  patience(): Patience;
+  /** Called before the requests fail, with the limit that was exceeded. */
+  onDiskHangs(limit: number): void;
+}
+
+/** In the list of requests under way, which is in the order of their age. */
+class Watched implements DiskWaiter {
+  older: Watched | undefined;
+  newer: Watched | undefined;
+  constructor(
+    private readonly watch: DiskWatch,
+    readonly since: number,
+    readonly waiter: DiskWaiter,
+  ) {}
+  onDiskDone(error: ErrnoCode): void {
+    this.watch.ended(this, error);
+  }
+}
+
+export class DiskWatch {
+  gaveUp = false;
+  /** Of the request that failed last. */
+  lastError: ErrnoCode = 0;
+  private readonly disks = new Set<Disk>();
+  private oldest: Watched | undefined;
+  private newest: Watched | undefined;
+  private timer: TimerHandle | undefined;
+  private answeredAt = -Infinity;
+
+  constructor(private readonly owner: DiskWatchOwner) {}
+
+  /** Milliseconds for which the oldest request has been under way. */
+  get longestWait(): number {
+    return this.oldest === undefined ? 0 : this.owner.scheduler.now() - this.oldest.since;
+  }
+
+  open(disks: Disks, path: string, claim: string, waiter: WatchedOpenWaiter): void {
+    let report = (): void => waiter.onDiskOpenFailed({ kind: 'cannot-open', errno: Errno.ETIMEDOUT });
+    const request = this.begin({ onDiskDone: () => report() });
+    if (request === undefined) return;
+    const end = (outcome: () => void): void => {
+      if (!this.gaveUp) report = outcome;
+      request.onDiskDone(0);
+    };
+    disks.open(path, claim, {
+      onDiskOpenFailed: (failure) => end(() => waiter.onDiskOpenFailed(failure)),
+      onDiskOpened: (disk) => {
+        if (this.gaveUp) return disk.close({ onDiskDone: () => undefined });
+        this.disks.add(disk);
+        end(() => waiter.onDiskOpened(new WatchedDisk(disk, this)));
+      },
+    });
+  }
+  close(disk: Disk, waiter: DiskWaiter): void {
+    this.disks.delete(disk);
+    disk.close(this.begin(waiter) ?? { onDiskDone: () => undefined });
+  }
+
+  /** The waiter to give to the disk. Undefined: the disk is not to be asked, and `waiter` gets an error. */
+  begin(waiter: DiskWaiter): DiskWaiter | undefined {
+    const { scheduler } = this.owner;
+    if (this.gaveUp) {
+      scheduler.soon({ run: () => waiter.onDiskDone(Errno.EIO) });
+      return undefined;
+    }
+    const request = new Watched(this, scheduler.now(), waiter);
+    request.older = this.newest;
+    if (this.newest) this.newest.newer = request;
+    else this.oldest = request;
+    this.newest = request;
+    this.timer ??= scheduler.after(Math.min(LOOK, this.owner.patience().age), this);
+    return request;
+  }
+  ended(request: Watched, error: ErrnoCode): void {
+    if (this.gaveUp) return;
+    this.answeredAt = this.owner.scheduler.now();
+    if (error !== 0) this.lastError = error;
+    const { older, newer } = request;
+    if (older) older.newer = newer;
+    else this.oldest = newer;
+    if (newer) newer.older = older;
+    else this.newest = older;
+    request.waiter.onDiskDone(error);
+  }
+
+  onTimer(): void {
+    const { scheduler } = this.owner;
+    this.timer = undefined;
+    if (this.oldest === undefined) return;
+    const { since } = this.oldest;
+    const { age, silence } = this.owner.patience();
+    const [tooOld, tooSilent] = [since + age, Math.max(since, this.answeredAt) + silence];
+    const left = Math.min(tooOld, tooSilent) - scheduler.now();
+    if (left > 0) this.timer = scheduler.after(Math.min(LOOK, Math.ceil(left)), this);
+    else this.giveUp(tooOld <= tooSilent ? age : silence);
+  }
+  private giveUp(limit: number): void {
+    const { oldest } = this;
+    this.gaveUp = true;
+    this.oldest = this.newest = undefined;
+    this.owner.onDiskHangs(limit);
+    const abandoned = new DiskBatch(() => {
+      for (let request = oldest; request; request = request.newer)
+        this.owner.scheduler.soon({ run: request.waiter.onDiskDone.bind(request.waiter, Errno.EIO) });
+    });
+    for (const disk of this.disks) disk.abandon(abandoned.add());
+    abandoned.started();
+  }
+}
+
+export interface WatchedOpenWaiter extends Pick<DiskOpenWaiter, 'onDiskOpenFailed'> {
+  onDiskOpened(disk: WatchedDisk): void;
+}
+
+/** A disk as the engine uses it. It also counts flushes, so that one that would cover nothing new can be left out. */
+export class WatchedDisk implements Omit<Disk, 'abandon'> {
+  /** Flushes that were asked for so far. */
+  flushMark = 0;
+  private flushedMark = 0;
+  /** What that flush has dropped no later one brings back. */
+  private hasFailedFlush = false;
+
+  constructor(
+    readonly port: Disk,
+    private readonly watch: DiskWatch,
+  ) {}
+
+  get path(): string {
+    return this.port.path;
+  }
+  get blockSize(): number {
+    return this.port.blockSize;
+  }
+  get size(): number {
+    return this.port.size;
+  }
+  get discardZeroes(): boolean {
+    return this.port.discardZeroes;
+  }
+  get canDiscard(): boolean {
+    return this.port.canDiscard;
+  }
+  get discardGranularity(): number {
+    return this.port.discardGranularity;
+  }
+  get needsWriteBack(): boolean {
+    return this.port.needsWriteBack === true;
+  }
+  /** What had completed when `flushMark` had that value is on stable storage. */
+  isFlushedSince(mark: number): boolean {
+    return this.flushedMark > mark;
+  }
+
+  read(offset: number, into: Uint8Array, waiter: DiskWaiter): void {
+    const watched = this.watch.begin(waiter);
+    if (watched) this.port.read(offset, into, watched);
+  }
+  write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
+    const watched = this.watch.begin(waiter);
+    if (watched) this.port.write(offset, from, fua, watched);
+  }
+  flush(waiter: DiskWaiter): void {
+    const mark = ++this.flushMark;
+    const watched = this.watch.begin({
+      onDiskDone: (error) => {
+        this.hasFailedFlush ||= error !== 0;
+        if (!this.hasFailedFlush) this.flushedMark = Math.max(this.flushedMark, mark);
+        waiter.onDiskDone(error);
+      },
+    });
+    if (watched) this.port.flush(watched);
+  }
+  discard(offset: number, length: number, waiter: DiskWaiter): void {
+    const watched = this.watch.begin(waiter);
+    if (watched) this.port.discard(offset, length, watched);
+  }
+  zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
+    const watched = this.watch.begin(waiter);
+    if (watched) this.port.zeroOut(offset, length, mayUnmap, watched);
+  }
+  /** A disk that cannot tell has data everywhere. */
+  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void {
+    let found = what === 'data' ? offset : this.size;
+    const watched = this.watch.begin({ onDiskDone: () => waiter.onFound(found) });
+    if (watched === undefined) return;
+    this.port.seek(offset, what, {
+      onFound: (at) => {
+        if (!this.watch.gaveUp) found = at;
+        watched.onDiskDone(0);
+      },
+    });
+  }
+  refreshSize(waiter: DiskWaiter): void {
+    const watched = this.watch.begin(waiter);
+    if (watched) this.port.refreshSize(watched);
+  }
+  dropCache(): void {
+    if (!this.watch.gaveUp) this.port.dropCache?.();
+  }
+  close(waiter: DiskWaiter): void {
+    this.watch.close(this.port, waiter);
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * What `drbdmeta apply-al` does before an ordinary attach, for an attach after a restart of the daemon. The order on disk is
+ * the same: data and bitmap are on stable storage before the activity log is emptied.
+ */
+import { AL_BLOCK_BYTES, alBlocks, initializedActivityLog } from '../../metadata/activity-log';
+import { replayActivityLog } from '../../metadata/activity-log-replay';
+import { type Layout } from '../../metadata/layout';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { DeviceFlag } from '../../metadata/superblock-flags';
+import { type DeviceBitmap } from '../bitmap/device-bitmap';
+import { type FormerBitmap } from '../bitmap/shared-bitmap';
+import { Errno, type ErrnoCode } from '../ports';
+import { AL_EXTENT_SECTORS } from './activity-log';
+import { type BitmapWriter } from './bitmap-writer';
+import { WhenDone } from './disk-batch';
+import { flushBefore, type MetaDataTarget } from './meta-data-target';
+
+export interface Recovery {
+  /** Without it, all extents of the activity log count as out of sync. */
+  readonly former: FormerBitmap | undefined;
+}
+interface Recovered extends MetaDataTarget {
+  readonly superblock: Superblock09;
+  readonly layout: Layout;
+  readonly bitmap: DeviceBitmap;
+  readonly bitmapWriter: BitmapWriter;
+  setInAllSlots(sector: number, sectors: number): void;
+}
+
+type Done = (error: ErrnoCode) => void;
+
+/** The bitmap has been loaded from the disk. */
+export function recoverBitmap(backing: Recovered, { former }: Recovery, done: Done): void {
+  const then = (step: () => void): Done => {
+    return (error) => (error === 0 ? step() : done(error));
+  };
+  const { superblock, metaDisk, layout } = backing;
+  const emptyLog = (): void =>
+    metaDisk.write(
+      layout.alByte,
+      initializedActivityLog(superblock),
+      backing.mdFlushes(),
+      new WhenDone(done),
+    );
+  const flush = (): void => flushBefore(backing, then(emptyLog));
+  const store = (): void => backing.bitmapWriter.writeDirty(new WhenDone(then(flush)));
+  if (former?.addTo(backing.bitmap) === true || (superblock.flags & DeviceFlag.PRIMARY_IND) === 0) store();
+  else applyActivityLog(backing, then(store));
+}
+
+function applyActivityLog(backing: Recovered, done: Done): void {
+  const { superblock, metaDisk, layout, bitmap } = backing;
+  const ring = new Uint8Array(alBlocks(superblock) * AL_BLOCK_BYTES);
+  const onRead: Done = (error) => {
+    if (error !== 0) return done(error);
+    const { outcome, hotExtents } = replayActivityLog(ring, superblock);
+    if (outcome === 'unusable' || outcome === 'no-update') return done(Errno.EIO);
+    for (const extent of hotExtents)
+      if (extent * AL_EXTENT_SECTORS < bitmap.sectors)
+        backing.setInAllSlots(extent * AL_EXTENT_SECTORS, AL_EXTENT_SECTORS);
+    done(0);
+  };
+  metaDisk.read(layout.alByte, ring, new WhenDone(onRead));
+}

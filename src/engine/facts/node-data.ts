@@ -1,0 +1,194 @@
+/**
+ * What is known of each node's data, and the one decision that follows from it: is a new current UUID needed before the next write
+ * (engine.md 4.4)? The evidence is our bitmap UUIDs, the UUIDs that peers have sent, and what note-node-data.ts has recorded.
+ */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { isOlder, sameUuid } from '../model/lineage';
+import { outOfSyncBits, slotOf, superblockOf, unusedBitmapIndex } from '../model/meta-data';
+import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
+import { complement, hasNode, nodesIn } from '../node-mask';
+import { currentUuidOf, isUnwritten } from './data-trust';
+import { skippedUuids } from './unused-uuid';
+
+export type NodeData =
+  /** It has our current UUID, and follows into the next one. */
+  | 'current'
+  /** It does not follow, and nothing proves that it lacks our current UUID: it would be taken for having the next write. */
+  | 'maybe-current'
+  /** A bitmap UUID proves that it is behind. */
+  | 'older'
+  /** It has no disk, and no bitmap slot. */
+  | 'none';
+
+export const hasOwnData = ({ now, backing }: Device): boolean =>
+  now.disk === DiskState.UpToDate && backing !== undefined;
+
+export const needsNewCurrentUuid = (device: Device): boolean =>
+  hasOwnData(device) ? isNeededOnDisk(device) : isNeededWithoutDisk(device);
+
+// --- by our own disk
+
+export function isNeededOnDisk(device: Device): boolean {
+  const peer = peerKeepingItsUuid(device);
+  if (peer !== undefined) return isNeededBeside(peer);
+  return (
+    isDay0(superblockOf(device)) ||
+    otherNodes(device).some((node) => dataByOwnDisk(device, node) === 'maybe-current')
+  );
+}
+
+/** A connected DRBD 8.4. It is the only peer. */
+export const peerKeepingItsUuid = ({ peerDevices }: Device): PeerDevice | undefined =>
+  peerDevices.find(
+    ({ now, connection }) => now.repl > ReplicationState.Off && !connection.capabilities.followsNewUuids,
+  );
+
+/** As long as it gets our writes, or is being resynced to our UUID, a new one would part the two disks for nothing. */
+function isNeededBeside(peer: PeerDevice): boolean {
+  const { repl } = peer.now;
+  if (repl !== ReplicationState.Ahead && (repl > ReplicationState.Established || follows(peer))) return false;
+  return dataByOwnDisk(peer.device, peer.peerNodeId) === 'maybe-current';
+}
+
+/** A node may have the current UUID, and no bitmap UUID is going to name it: only the history will. */
+export const isCurrentUnnamed = (device: Device): boolean =>
+  isDay0(superblockOf(device)) || otherNodes(device).some((node) => mayHaveCaughtUp(device, node));
+
+const otherNodes = ({ resource }: Device): number[] => nodesIn(complement(ownNode(resource)));
+
+function dataByOwnDisk(device: Device, node: number): NodeData {
+  const superblock = superblockOf(device);
+  const { bitmapUuid, bitmapIndex, flags } = slotOf(superblock, node);
+  const peer = device.peerDeviceOf(node);
+  if (mayHaveCaughtUp(device, node)) return 'maybe-current';
+  if (peer !== undefined && follows(peer)) return 'current';
+  const hasNoSlot =
+    peer === undefined
+      ? bitmapIndex < 0 && unusedBitmapIndex(superblock) < 0
+      : peer.now.pdsk === DiskState.Diskless && (flags & PeerFlag.HAVE_BITMAP) === 0;
+  if (hasNoSlot) return 'none';
+  return isOlder(bitmapUuid, superblock.currentUuid) ? 'older' : 'maybe-current';
+}
+
+export const isKnownToBeOlder = ({ device, peerNodeId }: PeerDevice): boolean =>
+  hasOwnData(device) && dataByOwnDisk(device, peerNodeId) === 'older';
+
+/** Within a transaction: every other disk is known to be behind ours. */
+export function isOnlyCurrentDisk(device: Device): boolean {
+  if (!hasOwnData(device)) return false;
+  const superblock = superblockOf(device);
+  return otherNodes(device).every((node) => {
+    const peer = device.peerDeviceOf(node);
+    const { flags, bitmapUuid } = slotOf(superblock, node);
+    if ((flags & PeerFlag.HAVE_BITMAP) === 0 && (peer === undefined || !wantsBitmap(peer))) return true;
+    if (peer === undefined || !isOlder(bitmapUuid, superblock.currentUuid)) return false;
+    if (peer.next.repl === ReplicationState.WFBitMapS) return true;
+    return !hasNode(device.mayBeOnCurrent, node) && outOfSyncBits(peer) > 0;
+  });
+}
+
+/** It takes a new current UUID when it is sent one. */
+export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
+  repl !== ReplicationState.Ahead && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
+
+/** Its bitmap UUID is an older one, and yet it may have reached ours: unnoticed, by a peer's report, or since no bit is set for it. */
+function mayHaveCaughtUp(device: Device, node: number): boolean {
+  if (hasNode(device.mayBeOnCurrent, node)) return true;
+  const { currentUuid, peers } = superblockOf(device);
+  const peer = device.peerDeviceOf(node);
+  const { bitmapUuid = 0n } = peers[node] ?? {};
+  if (peer?.now.repl !== ReplicationState.Off || bitmapUuid === 0n || peer.bitmapSlot < 0) return false;
+  if (outOfSyncBits(peer) === 0 && isOlder(bitmapUuid, currentUuid)) return true;
+  return device.peerDevices.some(
+    ({ now, uuids }) =>
+      now.repl === ReplicationState.Established &&
+      uuids !== undefined &&
+      sameUuid(uuids.currentUuid, currentUuid) &&
+      readBitmapUuid(uuids.bitmapUuids[node]) !== 'behind',
+  );
+}
+
+/** An absent disk that our own meta-data call in sync: no write may complete without it. */
+export const isAbsentAndInSync = ({ device, now, peerNodeId, bitmapSlot }: PeerDevice): boolean =>
+  now.repl === ReplicationState.Off &&
+  bitmapSlot >= 0 &&
+  hasOwnData(device) &&
+  device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n;
+
+// --- by the peers' disks
+
+/** It stores the UUIDs of a Primary that has no data of its own. */
+export const servesData = ({ now }: PeerDevice): boolean =>
+  now.repl >= ReplicationState.Established && now.pdsk === DiskState.UpToDate;
+
+function isNeededWithoutDisk(device: Device): boolean {
+  const { peerDevices, resource, options } = device;
+  if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
+  const servers = peerDevices.filter(servesData);
+  // Until a server has confirmed the exposed UUID, its report is of the one before, and no absent node can have got it from there.
+  const isUnconfirmed =
+    device.exposedGenerationUnconfirmed && servers.every((peer) => peer.currentUuidUnconfirmed);
+  if (isUnconfirmed && resource.options.onNoQuorum === 'suspend-io') return false;
+  const reports = servers.flatMap(({ uuids }) => uuids ?? []);
+  const data = peerDevices.map((peer) => dataByReports(peer, reports));
+  if (data.includes('maybe-current')) return true;
+  if (!options.intentionalDiskless && reports.some((report) => mayOwnDiskBeCurrent(device, report)))
+    return true;
+  // As the kernel module: nothing shows that the present UUID has been in use without some node.
+  return servers.length > 1 || (options.intentionalDiskless && !data.includes('older'));
+}
+
+function dataByReports(peer: PeerDevice, reports: readonly PeerUuids[]): NodeData {
+  if (servesData(peer)) return 'current';
+  const reported = reports.map(({ bitmapUuids }) => bitmapUuids[peer.peerNodeId] ?? 0n);
+  const isBehind = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind';
+  if (!wantsBitmap(peer)) return reported.every(isBehind) ? 'older' : 'none';
+  // A server that has never met this node keeps a bitmap for it, although it has the exposed UUID from us.
+  return reported.every((uuid) => isBehind(uuid) && !sameUuid(uuid, peer.device.exposedUuid))
+    ? 'older'
+    : 'maybe-current';
+}
+
+/** We have lost the node, or it has lost its disk. The target of a resync names the UUID that it is to reach: it may have since. */
+function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
+  const { now, uuids, device } = peer;
+  const hadIt = uuids !== undefined && sameUuid(uuids.currentUuid, device.exposedUuid);
+  if (now.repl >= ReplicationState.Established)
+    return now.pdsk < DiskState.Inconsistent && wantsBitmap(peer) && hadIt;
+  if (now.pdsk < DiskState.Inconsistent || now.pdsk > DiskState.DUnknown) return false;
+  return hadIt || (uuids?.currentUuid ?? 0n) === 0n;
+}
+
+/** The disk that we have detached, or that is being resynced. */
+function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolean {
+  const { exposedUuid, lastDiskUuid, resource } = device;
+  const reported = bitmapUuids[resource.nodeId] ?? 0n;
+  if (readBitmapUuid(reported) !== 'behind') return true;
+  // The end of a resync did not get to the peer: its bitmap counts from before what our disk holds.
+  const isCurrent =
+    lastDiskUuid !== 0n && (sameUuid(lastDiskUuid, exposedUuid) || isUnwritten(device, lastDiskUuid));
+  return isCurrent && !sameUuid(reported, exposedUuid);
+}
+
+// --- the disk that a Primary has lost
+
+/** It would be taken for having what is written from now on. */
+export const isLostDiskCurrent = ({ lostDiskUuid, exposedUuid }: Device): boolean =>
+  lostDiskUuid !== 0n && sameUuid(lostDiskUuid, exposedUuid);
+
+/** The disk that is being attached is that one, and no write has completed without it: as when all disks run full at the same block. */
+export const holdsAllCompleted = (device: Device): boolean =>
+  device.lostDiskUuid !== 0n && sameUuid(device.lostDiskUuid, currentUuidOf(device));
+
+/** Only real generation, nothing else ever: no history, no bitmap UUID. */
+export function isDay0(superblock: Superblock09): boolean {
+  return (
+    superblock.currentUuid !== UUID_JUST_CREATED &&
+    superblock.currentUuid !== 0n &&
+    superblock.historyUuids.every((uuid) => uuid === 0n || sameUuid(uuid, superblock.currentUuid)) &&
+    superblock.peers.every((slot) => slot.bitmapUuid === 0n)
+  );
+}

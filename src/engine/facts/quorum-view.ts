@@ -1,0 +1,104 @@
+/** Gathers what the quorum decision needs from the objects (engine.md 3.1). */
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { PeerFlag } from '../../metadata/superblock-flags';
+import { wantsBitmap } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
+import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
+import { hasGoneOnFrom } from './data-trust';
+import { mayHaveBecomeUpToDate } from './lost-target';
+import { decideQuorum, type QuorumDecision, type QuorumPeer } from './quorum';
+
+const KNOWN_NODE = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
+
+function configuredPeer(peer: PeerDeviceChange, side: Side, slotFlags: number, lost: NodeMask): QuorumPeer {
+  const { peerDevice } = peer;
+  return {
+    connected: peer[side].repl > ReplicationState.Off,
+    pdsk: peer[side].pdsk,
+    intentionalDiskless: !wantsBitmap(peerDevice),
+    tiebreaker: peerDevice.options.peerTiebreaker,
+    allowRemoteRead: peerDevice.connection.options.allowRemoteRead,
+    slotOutdated: (slotFlags & PeerFlag.OUTDATED) !== 0 && !mayHaveBecomeUpToDate(peer),
+    lost: hasNode(lost, peerDevice.peerNodeId),
+    leftLast: hasNode(peerDevice.resource.leftTogether, peerDevice.peerNodeId),
+    quorate: peerDevice.peerQuorate,
+    knowsNoUuid: (peerDevice.uuids?.currentUuid ?? 0n) === 0n,
+  };
+}
+
+function unconfiguredPeer(slotFlags: number, node: number, lost: NodeMask): QuorumPeer {
+  return {
+    connected: false,
+    pdsk: DiskState.DUnknown,
+    intentionalDiskless: (slotFlags & PeerFlag.DEVICE_SEEN) === 0,
+    tiebreaker: true,
+    allowRemoteRead: true,
+    slotOutdated: (slotFlags & PeerFlag.OUTDATED) !== 0,
+    lost: hasNode(lost, node),
+    leftLast: false,
+    quorate: false,
+    knowsNoUuid: true,
+  };
+}
+
+const isBeingConfigured = ({ peerDevice, link }: PeerDeviceChange, side: Side): boolean =>
+  wantsBitmap(peerDevice) && link[side].cstate === ConnectionState.StandAlone;
+
+function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): QuorumPeer[] {
+  const { device } = node;
+  const slots = device.backing?.superblock.peers ?? [];
+  const peers: QuorumPeer[] = [];
+  for (let id = 0; id < MAX_NODES; id++) {
+    const flags = slots[id]?.flags ?? 0;
+    if (id === device.resource.nodeId) continue;
+    const peer = node.peers.find((candidate) => candidate.peerDevice.peerNodeId === id);
+    // A diskless node has no slot, and is a tiebreaker all the same. A peer that is only being configured has none yet, and no vote.
+    if ((flags & KNOWN_NODE) === 0 && (peer === undefined || isBeingConfigured(peer, side))) continue;
+    peers.push(peer ? configuredPeer(peer, side, flags, lost) : unconfiguredPeer(flags, id, lost));
+  }
+  return peers;
+}
+
+/**
+ * Without a disk we hold two peers together that may not see each other: one of them may be behind, and call itself UpToDate because it
+ * does not know.
+ */
+function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: PeerDeviceChange): QuorumPeer {
+  const { uuids } = peerDevice;
+  const isBehind = node.peers.some((other) => hasGoneOnFrom(other.peerDevice, uuids?.currentUuid));
+  return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
+}
+
+const YIELDED: QuorumDecision = {
+  have: false,
+  byTiebreaker: false,
+  byOwnCount: false,
+  countedDisks: 0,
+  text: 'another Primary goes on without this one',
+};
+
+/** Computes the quorum of a device on one side of a change. */
+export function computeQuorum(
+  node: DeviceChange,
+  side: Side,
+  hadQuorum = node.device.now.quorum,
+): QuorumDecision {
+  const { device } = node;
+  const { resource } = device;
+  const { disk } = node[side];
+  if (resource.next.yieldsTo !== NO_NODES) return YIELDED;
+  const lost = device.now.haveQuorum ? complement(resource.members) : NO_NODES;
+  return decideQuorum({
+    quorum: resource.options.quorum,
+    minimumRedundancy: resource.options.quorumMinimumRedundancy,
+    disk,
+    intentionalDiskless: device.options.intentionalDiskless,
+    quorumNow: hadQuorum,
+    countedDisks: device.now.countedDisks,
+    hadTiebreaker: device.tiebreakerQuorum,
+    peers:
+      disk > DiskState.Attaching
+        ? peersByMetadata(node, side, lost)
+        : node.peers.map((peer) => asSeenByClient(node, configuredPeer(peer, side, 0, lost), peer)),
+  });
+}

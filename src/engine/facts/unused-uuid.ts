@@ -1,0 +1,38 @@
+/** Current UUIDs under which no write has completed, and which can be taken back (uuid/unused-uuids.ts). */
+import { type PeerSlot09 } from '../../metadata/superblock-09';
+import { lineageOf, remembers, sameUuid } from '../model/lineage';
+import { superblockOf } from '../model/meta-data';
+import { type Device } from '../model/objects';
+import { currentUuidOf } from './data-trust';
+
+/** `Device.unusedUuids`, if the exposed UUID is still one of them. */
+export function chainOf({ unusedUuids, exposedUuid }: Device): readonly bigint[] {
+  return unusedUuids.some((uuid) => sameUuid(uuid, exposedUuid)) ? unusedUuids : [];
+}
+
+/** Those that were taken back. An absent peer may have one of them: it must become an ancestor before anything is written. */
+export function skippedUuids(device: Device): readonly bigint[] {
+  const chain = chainOf(device);
+  return chain.slice(chain.findIndex((uuid) => sameUuid(uuid, device.exposedUuid)) + 1);
+}
+
+/** The UUIDs that stand for the data which this node exposes. */
+export const equivalentUuids = (device: Device): readonly bigint[] => [
+  device.exposedUuid,
+  ...chainOf(device),
+];
+
+/**
+ * The predecessor of an unused current UUID is stored as the bitmap UUID of our own node id, which DRBD does not use. It is XORed with the
+ * current UUID, so that it names nothing once a kernel module has used the disk and created another one.
+ */
+export const ownSlot = (device: Device): PeerSlot09 | undefined =>
+  device.backing?.superblock.peers[device.resource.nodeId];
+
+/** Undefined: the current UUID of our disk has been used, or may have been. */
+export function predecessorOfUnused(device: Device): bigint | undefined {
+  const stored = ownSlot(device)?.bitmapUuid ?? 0n;
+  if (stored === 0n) return undefined;
+  const predecessor = stored ^ currentUuidOf(device);
+  return remembers(lineageOf(superblockOf(device)), predecessor) ? predecessor : undefined;
+}

@@ -1,0 +1,31 @@
+/** Whose data count in the blocks that a verify has found different? Nothing is copied until the operator or a Primary decides that. */
+import { DiskState, Role } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { type PeerDevice } from '../model/objects';
+import { hasThirdNode } from './marks-within-generation';
+
+export const differingBlocks = ({ device, peerNodeId }: PeerDevice): number =>
+  device.backing?.differing.count(peerNodeId) ?? 0;
+
+/** What this node decides for the connection that is being made. A Primary that differs from two disks is likely the damaged one. */
+export function chosenAtConnect(peerDevice: PeerDevice): 'ours' | 'theirs' | undefined {
+  const { connection, device, resource, peerNodeId } = peerDevice;
+  if (differingBlocks(peerDevice) === 0) return undefined;
+  if (connection.discardMyData) return 'theirs';
+  if (resource.now.role !== Role.Primary || device.now.disk !== DiskState.UpToDate) return undefined;
+  return device.backing?.differing.differsFromTwo(peerNodeId) ? undefined : 'ours';
+}
+
+export const peerDiscards = ({ uuids }: PeerDevice): boolean =>
+  ((uuids?.flags ?? 0n) & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
+
+/** A kernel module keeps the findings in its bitmap. Its bits are just these, and it has not chosen a side either. */
+export function peerBitsAwaitChoice(peerDevice: PeerDevice, peerRole: Role): boolean {
+  if (peerDevice.uuids?.dirtyBits !== differingBlocks(peerDevice) || peerDiscards(peerDevice)) return false;
+  return peerRole !== Role.Primary || hasThirdNode(peerDevice);
+}
+
+/** A side is chosen, and the bitmaps are about to be exchanged. */
+export function resyncDifferingBlocks({ device: { backing }, bitmapSlot, peerNodeId }: PeerDevice): void {
+  if (bitmapSlot >= 0) backing?.differing.copyTo(backing.bitmap, bitmapSlot, peerNodeId);
+}

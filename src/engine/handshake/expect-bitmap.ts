@@ -1,0 +1,34 @@
+/**
+ * A resync that both sides decide on by themselves while they are connected: with what they have told each other last one of them may come to
+ * another result, and then no bitmap comes.
+ */
+import { ConnectionState, ReplicationState } from '../../control/contract/states';
+import { logLine } from '../model/object-log';
+import { type Connection, type PeerDevice } from '../model/objects';
+import { whenStateChanges } from '../model/waiters';
+
+const PATIENCE_MILLISECONDS = 10_000;
+
+const exchangesBitmaps = ({ now }: PeerDevice): boolean =>
+  now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.WFBitMapT;
+const waits = (peer: PeerDevice): boolean =>
+  exchangesBitmaps(peer) && peer.io.bitmapReceiver === undefined && !peer.io.bitmapReceived;
+
+/** Without one they connect again, which compares everything afresh. */
+export function expectBitmap(connection: Connection, peerDevices: readonly PeerDevice[]): void {
+  const { resource, link } = connection;
+  const { attempt } = link;
+  const timer = resource.host.ports.scheduler.after(PATIENCE_MILLISECONDS, {
+    onTimer: () => {
+      if (link.attempt !== attempt || !link.up || !peerDevices.some(waits)) return;
+      logLine(connection, 'warning', 'No bitmap for the resync, connecting again.');
+      resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
+    },
+  });
+  // A later resync has a timeout of its own.
+  whenStateChanges(resource, () => {
+    if (peerDevices.some(exchangesBitmaps)) return false;
+    timer.cancel();
+    return true;
+  });
+}

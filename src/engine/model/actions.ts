@@ -1,0 +1,97 @@
+/**
+ * The calls from a lower layer of the engine into a higher one; all others are imports. Each returns at once, and a `done` comes as a
+ * later input or task.
+ */
+import { type ConnectionState } from '../../control/contract/states';
+import { type Path } from '../ports';
+import { type ChangeWord } from './change-words';
+import { type Connection, type Device, type PeerDevice, type Resource } from './objects';
+import { type StateChange } from './state-change';
+import { type ChangeDone, type ClusterChange } from './twopc-state';
+
+export interface Actions {
+  readonly drbd84: Drbd84Actions;
+
+  // --- the state pipeline (engine.md 2.2)
+  /** Before `next` is copied to `now`. It must not change state. */
+  finishChange(change: StateChange): void;
+  afterCommit(change: StateChange): void;
+  /** Suspends I/O as `suspend-io` does, and goes StandAlone. */
+  isolate(resource: Resource): void;
+
+  // --- the streams of a connection
+  /** Unconnected was committed. */
+  startReceiver(connection: Connection): void;
+  /** *In commit.* The state ends the present attempt to connect, or the connection. */
+  endAttempt(connection: Connection): void;
+  /** Drops the streams and connects again. `reason`: ProtocolError, NetworkFailure, ... */
+  failConnection(connection: Connection, reason: ConnectionState): void;
+  /** StandAlone: trying again would end the same way. */
+  giveUpConnection(connection: Connection): void;
+  /** The counterpart of `link.pauseData()`. */
+  resumeReading(connection: Connection): void;
+  handshakeCommitted(connection: Connection): void;
+
+  // --- requests that wait
+  /** What they waited for may be over. */
+  requestsMayGoOn(device: Device): void;
+  newCurrentUuidSettled(device: Device): void;
+  /** A diskless Primary has created a new current UUID (engine.md 4.5), and that peer has stored it. */
+  generationBegan(device: Device): void;
+  generationStored(peerDevice: PeerDevice): void;
+  /** Writes that have not completed, or are durable nowhere, start afresh. */
+  restartAllWrites(resource: Resource): void;
+}
+
+/** Implemented by drbd84/: asked where `connection.capabilities` say that the peer is DRBD 8.4 (engine.md 18). */
+export interface Drbd84Actions {
+  /** The protocol version has just been agreed. False: the resource needs more than that, which is logged. */
+  accepts(connection: Connection): boolean;
+  /** In place of the connect transaction. */
+  beginConnecting(connection: Connection): void;
+  sendInitialParameters(peerDevice: PeerDevice): void;
+  /** Only what DRBD 8.4 expects is sent. */
+  sendUuids(peerDevice: PeerDevice, flags: bigint): void;
+  sendState(peerDevice: PeerDevice): void;
+  /** In place of a two-phase commit. `commit` makes the change here and returns its code. */
+  requestChange(
+    connection: Connection,
+    change: ClusterChange,
+    word: ChangeWord,
+    commit: () => number,
+    done: ChangeDone,
+  ): void;
+  /** In place of the new current UUID of a Primary without data of its own. */
+  awaitUuidOfPeer(peerDevice: PeerDevice, done: (settled: boolean) => void): void;
+  /** Before SyncSource is entered. */
+  storeSyncUuid(peerDevice: PeerDevice, stored: () => void): void;
+  /** *In commit.* SyncSource is entered. */
+  sendSyncUuid(peerDevice: PeerDevice): void;
+  /** In place of entering SyncTarget: WFSyncUUID. */
+  awaitSyncUuid(peerDevice: PeerDevice): void;
+}
+
+/** Implemented by notify/: tells the subscribers what happened to objects outside of state changes (engine.md 1.6). */
+export interface Notices {
+  resourceCreated(resource: Resource): void;
+  resourceDestroyed(resource: Resource): void;
+  resourceRenamed(resource: Resource, newName: string): void;
+  /** With its peer devices. */
+  deviceCreated(device: Device): void;
+  deviceDestroyed(device: Device): void;
+  /** First open, last close, size. */
+  deviceChanged(device: Device): void;
+  /** With its peer devices. */
+  connectionCreated(connection: Connection): void;
+  connectionDestroyed(connection: Connection): void;
+  pathCreated(connection: Connection, path: Path): void;
+  pathChanged(connection: Connection, path: Path): void;
+  pathDestroyed(connection: Connection, path: Path): void;
+  /** UUIDs were received, resync made progress. */
+  peerDeviceChanged(peerDevice: PeerDevice): void;
+  helperCalled(command: string, on: Connection | Device | PeerDevice): void;
+  /** `rawStatus` as of wait(2): exit code times 256. */
+  helperReturned(command: string, on: Connection | Device | PeerDevice, rawStatus: number): void;
+  /** Deferred step 1: all objects whose listed variables changed, in the order of engine.md 1.6. */
+  stateChanged(change: StateChange): void;
+}

@@ -1,0 +1,258 @@
+/** What the data path keeps per object; everything in here belongs to data/. */
+import { type BitmapReceiver } from '../../wire/bitmap-transfer';
+import { type IoWaiter, type OpenerIdentity } from '../application-io';
+import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
+import { type TimerHandle } from '../ports';
+import { IntervalSet } from './interval-set';
+import { type Connection, type PeerDevice } from './objects';
+import { type ReadRequest } from './read-request';
+import { RecentMarks } from './recent-writes';
+import { RequestDepth } from './request-depth';
+import { Fifo, RequestTable } from './request-lists';
+import { type ResyncRun } from './resync-run';
+import { type SectorRange } from './sector-range';
+import { SentReplies } from './sent-replies';
+import { type WriteRequest } from './write-request';
+
+export class ResourceIo {
+  // --- transfer log: writes that are not done on every peer, oldest first
+  logHead: WriteRequest | undefined;
+  logTail: WriteRequest | undefined;
+  logLength = 0;
+  /** Number of the current epoch: what P_BARRIER will carry. */
+  epoch = 0;
+  epochWrites = 0;
+  barrierTimer: TimerHandle | undefined;
+  /** Scheduler time at which owed barriers are to be sent. */
+  barrierDue = 0;
+  readonly writes = new RequestTable<WriteRequest>();
+  /** Of answered writes that no stable storage has yet (unsafe-writes.ts). */
+  keptBytes = 0;
+  readonly reads = new RequestTable<ReadRequest>();
+
+  // --- peer acks (engine.md 10.5): the newest done write whose ack is not sent
+  ackDagtag = 0;
+  ackMask = 0;
+  ackSentTo = 0;
+  ackPending = false;
+  ackSectors = 0;
+  ackTimer: TimerHandle | undefined;
+  /** Scheduler time at which it is to be sent. */
+  ackDue = 0;
+  // --- flushes before the end of a resync (flush-requests.ts)
+  flushSequence = 0;
+  /** By Primary that was asked: nodes whose answers are not in. */
+  readonly flushExpected = new Map<number, number>();
+  /** Peers' requests to us as Primary, oldest first. */
+  readonly flushRequests: FlushRequest[] = [];
+  /** Of the application, not answered yet (app-flush.ts). */
+  readonly flushes: WaitingFlush[] = [];
+  /** Writes since the last flush was asked for, and whether that one followed a single write. */
+  sinceFlush = 0;
+  flushesEach = false;
+  /** Looks for requests that take too long (request-timer.ts). */
+  requestTimer: TimerHandle | undefined;
+  /** Write ordering method on the receiving side, as last logged. */
+  writeOrdering: 'none' | 'drain' | 'flush' | 'barrier' = 'flush';
+}
+
+export class ConnectionIo {
+  // --- sending
+  /** Writes sent whose barrier ack is not in, in order of sending. */
+  readonly sentWrites = new Fifo<WriteRequest>();
+  /** Epoch of the writes sent since the last barrier, and their number. */
+  openEpoch = -1;
+  openEpochWrites = 0;
+  /** Scheduler time of the last P_BARRIER. */
+  barrierSentAt = 0;
+  /** What the peer believes the dagtag to be; -1 = nothing was said yet. */
+  sentDagtag = -1;
+  /** Sectors of writes, and of resync data, sent and not acknowledged. */
+  appInFlight = 0;
+  resyncInFlight = 0;
+  /** Sectors of data in `sentWrites`. */
+  unconfirmedSectors = 0;
+
+  // --- on-congestion (congestion/)
+  congestionDue = false;
+  /** Scheduler times of the last barrier ack, and of the last start of a resync under a busy writer. */
+  confirmedAt = 0;
+  leftAheadAt = -Infinity;
+  relapses = 0;
+
+  // --- receiving
+  /** Oldest first; the last one is open. */
+  readonly epochs: ReceiveEpoch[] = [];
+  /** Writes received and not peer-acked, oldest first. */
+  readonly unacked = new Fifo<PeerWrite>();
+  /** Data of received writes that are not on the disk yet, and the pause of the data stream while they exceed max-buffers. */
+  bufferedBytes = 0;
+  bufferPause: { readonly generation: number; timer: TimerHandle } | undefined;
+  /** Submitted peer writes and reads whose disk I/O is in flight. */
+  activeDiskIo = 0;
+  /** The cleanup of a lost connection waits for `activeDiskIo` to become 0. */
+  idleWaiter: (() => void) | undefined;
+  /** Bumped at each cleanup: work of an earlier life answers nobody. */
+  life = 0;
+  /** Reads for the peer that wait for a dagtag of some Primary. */
+  readonly dagtagWaiters: PeerRead[] = [];
+  /** Writes were dropped for want of a disk: their peer acks find nothing. */
+  droppedWrites = false;
+  /** What the commit under way has decided for the writes that were retained for this peer. */
+  retainedWrites: 'cancel' | 'resend' | undefined;
+  /** How often our data was replaced, and up to which time the peer is known to have read what we said of them (P_PEERS_IN_SYNC). */
+  replacements = 0;
+  readUpTo = 0;
+}
+
+/** A continuation that waits for intervals to go away. */
+export interface ConflictWaiter {
+  /** True if it went on. */
+  retryAfterConflict(): void;
+}
+
+export class DeviceIo {
+  readonly intervals = new IntervalSet();
+  /** Requests that may not start now (engine.md 10.1 step 3), oldest first. */
+  waiting = new Fifo<WriteRequest | ReadRequest>();
+  conflicts: ConflictWaiter[] = [];
+  conflictTask = false;
+  /** Writes, own and of peers, that were let in and did not reach the disk. */
+  lostWrites = 0;
+  /** Writes of resync data that have begun. */
+  resyncWrites = 0;
+  /** Internal suspensions (attach, detach, resize): new requests wait while it is above 0. */
+  suspendCount = 0;
+  /** Application requests in the engine: the statistics counter upper-pending. */
+  upperPending = 0;
+  /** Of the last attach, from its first request on. */
+  diskWatch: DiskWatch | undefined;
+  readonly depth = new RequestDepth();
+  /** Position in the stream of writes of the last one that was answered, and of the last one that was sent again. */
+  answeredUpTo = 0;
+  repeatedUpTo = 0;
+  /** The disk that took the last completed write, and its `flushMark` then (writes/own-cache.ts). */
+  cachedOn: WatchedDisk | undefined;
+  cachedMark = 0;
+  failsNextFlush = false;
+  /** Answered writes that are to be sent again when a peer is back, oldest first (unsafe-writes.ts). */
+  readonly unsafe: WriteRequest[] = [];
+  /** Their number, and that of those which were sent again and are not durable yet. New requests wait. */
+  repeating = 0;
+  /** Sectors since attach. */
+  readSectors = 0;
+  writtenSectors = 0;
+  /** Of these, those of resyncs. */
+  resyncWrittenSectors = 0;
+  /** Number of the next activity log transaction of this minor. */
+  nextTransaction = 0;
+  /** First epoch whose writes wait for a generation that not all peers have confirmed (confirm-generation.ts). */
+  generationEpoch = 0;
+  /** First epoch after that generation was announced: who makes it durable has stored the generation. */
+  announcedInEpoch = 0;
+  /** The new current UUID was asked for. */
+  uuidRotationAsked = false;
+  /** Round robin over peers for reads. */
+  lastReadPeer = -1;
+  readLocallyNext = false;
+  /** A read that began before this scheduler time has its lease (reads/read-lease.ts); the reads that wait for one. */
+  leaseReviewAt = -Infinity;
+  readonly leaseWaiters: (() => void)[] = [];
+  readonly openFiles: OpenedBy[] = [];
+  /** Its last user has gone, and is still counted until what he wrote is safe. */
+  lastIsClosing = false;
+  /** Called when no application write is in flight any more. */
+  quietWaiters: IoWaiter[] = [];
+  lazyBitmapTimer: TimerHandle | undefined;
+  /** Writes wait for room in a send buffer. */
+  sendBufferTimer: TimerHandle | undefined;
+  /** By activity log extent: peers to speak of when no write holds the extent (wire-protocol.md 10.6). */
+  readonly announcementsDue = new Map<number, Set<PeerDevice>>();
+  readonly recentMarks = new RecentMarks();
+}
+
+export class PeerDeviceIo {
+  /** Number of the last packet sent that counts (wire-protocol.md 8.3). */
+  sequence = 0;
+  /** Sectors of data, resync included. */
+  sentSectors = 0;
+  receivedSectors = 0;
+  /** Application requests waiting for an ack, resync and verify requests outstanding. */
+  pending = 0;
+  /** Requests of the peer that are not answered. */
+  unacked = 0;
+  readonly repliesOut = new SentReplies<PeerRead>();
+  bitmapReceiver: BitmapReceiver | undefined;
+  /** The bitmap was received while entering the resync: a second one is ignored. */
+  bitmapReceived = false;
+  resync: ResyncRun | undefined;
+  /** The generation of writes that the peer had acknowledged, and not made durable, when it was lost; 0: there were none. */
+  undurableOf = 0n;
+  /** The peer has told us of blocks out of sync, which may not be on disk yet. */
+  newMarks = false;
+  /** Position in the stream of writes when replication last stopped: a write before it may yet clear bits on both sides. */
+  replicatedUpTo = -1;
+  /** Our current UUID when it was decided that we are the target. */
+  handshakeUuid = 0n;
+
+  /** Sector where the next verify without --start begins. */
+  verifyPosition = 0;
+  verifyStop = Infinity;
+}
+
+/** A request of a peer that waits for writes of ours. */
+export interface FlushRequest {
+  readonly connection: Connection;
+  readonly sequence: number;
+  /** Writes up to here have to be settled. */
+  readonly dagtag: number;
+}
+
+export interface WaitingFlush {
+  look(): void;
+}
+
+/** Writes between two barriers of one connection. */
+export interface ReceiveEpoch {
+  /** Set by the P_BARRIER that closes the epoch. */
+  barrier: number | undefined;
+  /** Write packets received. */
+  size: number;
+  /** Of these, not finished. */
+  active: number;
+  /** Disks that it wrote to and that are to be flushed. */
+  flushing: boolean;
+  /** Held back until the epoch before is over. */
+  readonly held: PeerWrite[];
+  /** On the disk, perhaps only in its cache. */
+  readonly cached: PeerWrite[];
+}
+
+/** A write of a peer, from its arrival until its peer ack (data/writes/peer-write.ts). */
+export interface PeerWrite extends SectorRange {
+  readonly peerDevice: PeerDevice;
+  readonly dagtag: number;
+  readonly finished: boolean;
+  readonly holdsExtents: boolean;
+  release(): void;
+  cancel(): void;
+  revokeIfLost(): void;
+  markForOthers(): void;
+  markFor(target: PeerDevice): void;
+  applyPeerAck(mask: number): void;
+}
+
+/** A read for a peer (data/reads/peer-read.ts). */
+export interface PeerRead extends SectorRange {
+  readonly peerDevice: PeerDevice;
+  readonly awaitedDagtag: number;
+  begin(): void;
+  release(): void;
+  acknowledged(): void;
+}
+
+export interface OpenedBy {
+  readonly identity: OpenerIdentity;
+  readonly since: number;
+  readonly writable: boolean;
+}

@@ -1,0 +1,76 @@
+/** The meta-data of a device: superblock and bitmap. Without a disk nothing happens, and every `done` comes as a task. */
+import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
+import { WhenDone } from '../disk/disk-batch';
+import { QUORUM_OFF } from '../options';
+import { type ErrnoCode } from '../ports';
+import { type Device, type PeerDevice } from './objects';
+
+export function superblockOf(device: Device): Superblock09 {
+  const superblock = device.backing?.superblock;
+  if (superblock === undefined) throw new Error(`drbd${device.minor} has no meta-data`);
+  return superblock;
+}
+
+export function slotOf(superblock: Superblock09, nodeId: number): PeerSlot09 {
+  const slot = superblock.peers[nodeId];
+  if (slot === undefined) throw new Error(`no node ${nodeId} in the meta-data`);
+  return slot;
+}
+
+/** The superblock in memory was changed. It reaches the disk at the next `syncMetadata`, at the latest after 5 s. */
+export function markDirty({ backing }: Device): void {
+  backing?.markDirty();
+}
+
+/** `done` is called when the superblock as it is now is on stable storage. */
+export function syncMetadata({ backing, resource }: Device, done?: (error: ErrnoCode) => void): void {
+  if (backing) backing.syncSuperblock(done && new WhenDone(done));
+  else if (done) resource.host.ports.scheduler.soon({ run: () => done(0) });
+}
+
+/** Writes all dirty pages. */
+export function writeBitmap({ backing, resource }: Device, done?: (error: ErrnoCode) => void): void {
+  if (backing) backing.bitmapWriter.writeDirty(done && new WhenDone(done));
+  else if (done) resource.host.ports.scheduler.soon({ run: () => done(0) });
+}
+
+export const slotBits = ({ backing }: Device, slot: number): number =>
+  slot >= 0 ? (backing?.bitmap.count(slot) ?? 0) : 0;
+
+export const outOfSyncBits = ({ device, bitmapSlot }: PeerDevice): number => slotBits(device, bitmapSlot);
+
+/** A resync has cleared bits, so the slot may lack blocks that have changed since its bitmap UUID. */
+export const isPartialSlot = ({ backing }: Device, slot: number): boolean =>
+  backing?.bitmap.isPartial(slot) ?? true;
+
+export function setAllSlots({ backing }: Device): void {
+  backing?.bitmap.setEverything();
+}
+
+/** The slot then covers an older UUID, so the next superblock waits for these bits. */
+export function setSlot({ backing }: Device, slot: number): void {
+  backing?.superblockWriter.followBitmap();
+  backing?.bitmap.setAll(slot);
+}
+
+/** As `setSlot`, for the bits of slot `from`. Those of `to` stay. */
+export function mergeSlot({ backing }: Device, from: number, to: number): void {
+  backing?.superblockWriter.followBitmap();
+  backing?.bitmap.mergeSlot(from, to);
+}
+
+/** The lowest slot of the bitmap that no node has; -1 = there is none. */
+export function unusedBitmapIndex({ peers, bmMaxPeers }: Superblock09): number {
+  const used = new Set(peers.map(({ bitmapIndex }) => bitmapIndex));
+  for (let index = 0; index < bmMaxPeers; index++) if (!used.has(index)) return index;
+  return -1;
+}
+
+/**
+ * A node that comes back alone decides by its meta-data whether it has quorum. What lets it have that must not be there
+ * any more when it is not true any more: this does not wait for the next lazy write.
+ */
+export function persistForQuorum(device: Device): void {
+  const { resource } = device;
+  if (resource.options.quorum !== QUORUM_OFF) syncMetadata(device, () => undefined);
+}

@@ -1,0 +1,29 @@
+/** The typed reason for which a connection was refused or dropped, kept for `drbdadm why` until its cause ends. */
+import { type ConnectionRefusal } from '../../control/contract/refusals';
+import { toHex64 } from '../../control/contract/snapshot';
+import { type Connection, type PeerDevice } from './objects';
+
+/** These only say that the attempt ended, and follow the reason that says why. */
+const CONSEQUENCES: readonly ConnectionRefusal['kind'][] = ['refused-by-peer', 'state-refused', 'peer-fault'];
+
+export function noteRefusal(connection: Connection, refusal: ConnectionRefusal): void {
+  if (connection.refusal === undefined || !CONSEQUENCES.includes(refusal.kind)) connection.refusal = refusal;
+}
+
+export function noteVolumeRefusal(
+  { connection, device }: PeerDevice,
+  kind: 'client-has-disk' | 'primary-is-older' | 'not-exposed-data' | 'peer-lacks-writes',
+): void {
+  noteRefusal(connection, { kind, volume: device.vnr });
+}
+
+export function noteDivergence(peerDevice: PeerDevice, kind: 'split-brain' | 'unrelated-data'): void {
+  const peerUuid = toHex64(peerDevice.uuids?.currentUuid ?? 0n);
+  noteRefusal(peerDevice.connection, { kind, volume: peerDevice.device.vnr, peerUuid });
+}
+
+/** `connect` tries again, perhaps with other settings. It changes nothing about data that have diverged. */
+export function forgetRefusalOnConnect(connection: Connection): void {
+  const kind = connection.refusal?.kind;
+  if (kind !== 'split-brain' && kind !== 'unrelated-data') connection.refusal = undefined;
+}

@@ -1,0 +1,187 @@
+import { ConnectionState } from '../../control/contract/states';
+import { NO_VOLUME } from '../../wire/features';
+import { type PacketOf } from '../../wire/packets';
+import { NO_NODES, type NodeMask } from '../node-mask';
+import { type TimerHandle } from '../ports';
+import { type ChangeOptions } from './change-options';
+import { changedField, type ChangeWord, inReceiversView } from './change-words';
+import { type Connection, type Device, type Resource } from './objects';
+
+/** What the nodes of a transaction know together (engine.md 7.2 step 5). */
+export interface ClusterOutcome {
+  reachable: NodeMask;
+  /** For a disconnect: the other partition. */
+  targetReachable: NodeMask;
+  primaryNodes: NodeMask;
+  weakNodes: NodeMask;
+}
+export const emptyOutcome = (reachable: NodeMask): ClusterOutcome => ({
+  reachable,
+  targetReachable: NO_NODES,
+  primaryNodes: NO_NODES,
+  weakNodes: NO_NODES,
+});
+
+/** There are Primaries, and none has data to write to: one that has names some node as weak (engine.md 7.2). */
+export const arePrimariesIncapable = ({ primaryNodes, weakNodes }: ClusterOutcome): boolean =>
+  primaryNodes !== NO_NODES && weakNodes === NO_NODES;
+
+/** A neighbour's answer to PREPARE. */
+export type Vote = 'pending' | 'yes' | 'no' | 'retry';
+export type Votes = Map<Connection, Vote>;
+
+export const anyVote = (votes: Votes, wanted: Vote): boolean => {
+  for (const vote of votes.values()) if (vote === wanted) return true;
+  return false;
+};
+
+/** Per resource: the two-phase commit in progress, and the voluntary changes that wait their turn. */
+export class ResourceTwopc {
+  local: LocalTransaction | undefined;
+  remote: RemoteTransaction | undefined;
+  /** Voluntary changes, first in first out: one at a time (engine.md 2.1 SERIALIZE). */
+  readonly queue: LocalTransaction[] = [];
+  /** This node and those that it was connected with when the latest transaction was prepared. */
+  preparedAmong: NodeMask = NO_NODES;
+  /** Until this ends no connect begins. */
+  rest: TimerHandle | undefined;
+  /** Connects since the last one that was in nobody's way. */
+  conflicts = 0;
+  /** Called when the remote transaction has ended. */
+  readonly remoteEndWaiters: (() => void)[] = [];
+  /** Aborts that came before their PREPARE: `initiator/tid` (engine.md 7.3). */
+  readonly seenAborts = new Set<string>();
+
+  get remoteActive(): boolean {
+    return this.remote !== undefined;
+  }
+  /** We have lost a peer and not yet heard from the cluster what became of it (engine.md 6.4). */
+  get asksAboutLostPeer(): boolean {
+    return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === 'empty');
+  }
+  remoteEnded(): void {
+    this.remote = undefined;
+    for (const waiter of this.remoteEndWaiters.splice(0)) waiter();
+  }
+}
+
+/** How many early aborts are remembered: more can only come from a confused peer. */
+export const MAX_SEEN_ABORTS = 64;
+
+/**
+ * `prepare`: validated only. `local`: nobody else is concerned. `commit`: agreed; the outcome is known.
+ */
+export type ChangePhase = 'prepare' | 'local' | 'commit';
+
+/** A size change (engine.md 7.5). Sizes in sectors. */
+export interface ResizePlan {
+  readonly device: Device;
+  /** 0: as large as possible. */
+  readonly userSize: number;
+  readonly ddsFlags: number;
+  /** Nobody is there to be asked. */
+  alone(): void;
+  agreed(size: number, diskfulPrimaries: NodeMask): void;
+}
+
+export interface ClusterChange {
+  readonly kind: 'change' | 'connect' | 'disconnect' | 'empty' | 'primary-resume' | 'resize';
+  /** With kind `resize`: a size is agreed on, no state is changed. */
+  readonly resize?: ResizePlan;
+  readonly options: Omit<ChangeOptions, 'prepare' | 'prepared' | 'twopc'>;
+  /** Of the header; NO_VOLUME for what concerns the resource or a connection. */
+  readonly volume: number;
+  readonly target: Connection | undefined;
+  edit(phase: ChangePhase, outcome: ClusterOutcome | undefined): void;
+  /** Looked at after the edit, while `next` is valid. */
+  word(): ChangeWord;
+  /** Never ask the peers (7.1: HARD, LOCAL_ONLY, or nothing of 7.1 applies). */
+  readonly localOnly?: boolean;
+  /** A change to WFBitMapS or WFBitMapT is to be agreed (7.1). */
+  readonly bitmapClusterWide?: boolean;
+  /** Timeouts and collisions are the caller's to retry. */
+  readonly dontRetry?: boolean;
+}
+
+export type ChangeDone = (code: number, infoTexts: readonly string[]) => void;
+
+export interface RemoteEdit {
+  readonly resource: Resource;
+  readonly packet: PacketOf<'P_TWOPC_PREPARE'>;
+  /** In our view. */
+  readonly word: ChangeWord;
+  readonly affected: Connection | undefined;
+  readonly isConnect: boolean;
+  primariesIncapable?: boolean;
+}
+
+export type Prepare = PacketOf<'P_TWOPC_PREPARE'>;
+
+export type PrepareResize = PacketOf<'P_TWOPC_PREP_RSZ'>;
+
+export type Verdict = PacketOf<'P_TWOPC_COMMIT'> | PacketOf<'P_TWOPC_ABORT'>;
+
+export type Reply = PacketOf<'P_TWOPC_YES'> | PacketOf<'P_TWOPC_NO'> | PacketOf<'P_TWOPC_RETRY'>;
+
+export type ReplyType = Reply['type'];
+
+export class RemoteTransaction {
+  readonly votes: Votes = new Map();
+  readonly parents: Connection[] = [];
+  readonly outcome: ClusterOutcome;
+  readonly word: ChangeWord;
+  timer: TimerHandle | undefined;
+  /** Our own answer to the change; undefined while it is being found. */
+  own: Vote = 'pending';
+  answered: ReplyType | undefined;
+  edit: RemoteEdit;
+  isConnect: boolean;
+
+  constructor(
+    readonly resource: Resource,
+    readonly packet: Prepare,
+    parent: Connection,
+    /** The direct, concerned connection to the initiator; undefined: far away. */
+    readonly affected: Connection | undefined,
+    /** A size is agreed on: `packet` then changes nothing. */
+    readonly resize?: PrepareResize,
+  ) {
+    this.parents.push(parent);
+    this.word = inReceiversView(packet);
+    this.outcome = emptyOutcome(NO_NODES);
+    this.isConnect =
+      changedField(packet, 'conn') === ConnectionState.Connected && packet.volume === NO_VOLUME;
+    this.edit = { resource, packet, word: this.word, affected, isConnect: this.isConnect };
+  }
+
+  /** Everybody below has answered, and for a connect aimed at us the handshake is through. */
+  get ready(): boolean {
+    if (this.own === 'pending') return false;
+    if (this.own === 'retry' || anyVote(this.votes, 'retry')) return true;
+    if (this.isConnect && this.affected !== undefined && this.own === 'yes') {
+      const { link } = this.affected;
+      if (link.handshakeRetry || link.handshakeDisconnect || link.sizesError) return true;
+      if (anyVote(this.votes, 'no')) return true;
+      return link.handshakeReady && !anyVote(this.votes, 'pending');
+    }
+    return !anyVote(this.votes, 'pending');
+  }
+  get verdict(): ReplyType {
+    const link = this.isConnect ? this.affected?.link : undefined;
+    if (this.own === 'retry' || anyVote(this.votes, 'retry') || link?.handshakeRetry) return 'P_TWOPC_RETRY';
+    if (this.own === 'no' || anyVote(this.votes, 'no')) return 'P_TWOPC_NO';
+    return link?.handshakeDisconnect || link?.sizesError ? 'P_TWOPC_NO' : 'P_TWOPC_YES';
+  }
+}
+
+/** A two-phase commit that this node coordinates (twopc/coordinator.ts). */
+export interface LocalTransaction {
+  readonly change: ClusterChange;
+  readonly tid: number;
+  readonly preparing: boolean;
+  begin(): void;
+  onReply(connection: Connection, reply: Reply): void;
+  onConnectionLost(connection: Connection): void;
+  onHandshakeProgress(): void;
+  yieldTo(): void;
+}

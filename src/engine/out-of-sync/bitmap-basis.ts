@@ -1,0 +1,124 @@
+/**
+ * Since which UUID does our bitmap for a node cover every change? Its bitmap UUID may be later: DRBD moves that on when the node is expected to
+ * take a new UUID, or when a third node believes so. The basis moves on facts only: the node reports a UUID, or a block is counted as being on
+ * its disk. A disk that has been through the basis gets a resync by bitmap. One that has not was set back, and gets a full sync.
+ */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { type Basis, basisTag, isSameBasis } from '../../metadata/bitmap-basis';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { isOlder, type Lineage, relationTo } from '../model/lineage';
+import { markDirty, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
+import { type Device, type PeerDevice } from '../model/objects';
+import { type PeerUuids } from '../model/peer-uuids';
+import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
+import { hasNode, NO_NODES, nodeBit } from '../node-mask';
+
+export const hasBasis = ({ backing }: Device, node: number): boolean => backing?.bases[node] !== undefined;
+
+export function hasBeenThroughBasis({ device, peerNodeId }: PeerDevice, lineage: Lineage): boolean {
+  const basis = device.backing?.bases[peerNodeId];
+  return typeof basis === 'bigint' && relationTo(lineage, basis) !== 'unknown';
+}
+
+/** The UUID of the blocks that we hold or get now. */
+export const presentBasis = ({ now, backing }: Device): Basis =>
+  now.disk === DiskState.UpToDate && backing !== undefined ? backing.superblock.currentUuid : 'pending';
+
+function setBasis(device: Device, node: number, basis: Basis | undefined): void {
+  if (device.backing === undefined) return;
+  const { superblock, bases } = device.backing;
+  const slot = slotOf(superblock, node);
+  const isNews = basisTag(superblock, slot, basis) !== basisTag(superblock, slot, bases[node]);
+  bases[node] = basis;
+  device.servedAsTarget &= ~nodeBit(node);
+  if (!isNews) return;
+  markDirty(device);
+  syncMetadata(device);
+}
+
+// --- the node itself tells
+
+const isOnDisk = (disk: DiskState): boolean => disk >= DiskState.Inconsistent && disk !== DiskState.DUnknown;
+/** The handshake has made the two bitmaps cover all that differs, and neither disk can have been set back since. */
+const areCompared = (disk: DiskState, { repl, pdsk }: PeerDevice['now']): boolean =>
+  repl >= ReplicationState.Established && isOnDisk(disk) && isOnDisk(pdsk);
+
+/** A kernel module sets all bits itself where the bitmap UUID does not fit. */
+function takeReport({ device, peerNodeId }: PeerDevice, { currentUuid, flags }: PeerUuids): void {
+  if ((flags & OWN_UUID_FLAGS) === 0n) setBasis(device, peerNodeId, undefined);
+  else setBasis(device, peerNodeId, namesItsSource(flags) ? presentBasis(device) : currentUuid);
+}
+const namesItsSource = (flags: bigint): boolean => (flags & UUID_FLAG.SYNC_TARGET) !== 0n;
+
+/** Part of every commit. */
+export function noteCompared(node: DeviceChange, { peerDevice, old, new: now }: PeerDeviceChange): void {
+  if (areCompared(node.old.disk, old) || !areCompared(node.new.disk, now)) return;
+  if (peerDevice.uuids !== undefined) takeReport(peerDevice, peerDevice.uuids);
+}
+
+export function noteReportedBasis(peer: PeerDevice, received: PeerUuids): void {
+  if (areCompared(peer.device.now.disk, peer.now) && !namesItsSource(received.flags))
+    takeReport(peer, received);
+}
+
+// --- others tell
+
+/** A third node says that `node` has blocks which we got under `uuid`: they are not, or no longer, out of sync. */
+export function noteHeldBlocks(device: Device, node: number, uuid = presentBasis(device)): void {
+  const basis = device.backing?.bases[node];
+  if (basis === undefined || isSameBasis(basis, uuid)) return;
+  if (mayKeepItsUuid(device, node)) device.servedAsTarget |= nodeBit(node);
+  else noteCaughtUp(device, node);
+}
+
+/**
+ * A disk that is not UpToDate gets blocks and yet keeps its UUID until its resync ends. Then it reports the next one, or a third node does so
+ * for it.
+ */
+function mayKeepItsUuid(device: Device, node: number): boolean {
+  const peer = device.peerDeviceOf(node);
+  if (peer !== undefined && peer.reportedDisk !== DiskState.UpToDate) return true;
+  if (peer !== undefined && areCompared(device.now.disk, peer.now)) return false;
+  return isBehind(superblockOf(device), node) || hasNode(device.servedAsTarget, node);
+}
+const isBehind = (superblock: Superblock09, node: number): boolean =>
+  isOlder(slotOf(superblock, node).bitmapUuid, superblock.currentUuid);
+
+/** The bitmap UUID of `node` is about to move on, since the Primary has sent it a new current UUID. If it is behind it will not take that. */
+export function noteSentNewUuid(device: Device, node: number): void {
+  if (isBehind(superblockOf(device), node)) device.servedAsTarget |= nodeBit(node);
+}
+
+/** The bits for `node` are cleared or replaced, since a third node says that it has a later UUID. */
+export function noteCaughtUp(device: Device, node: number): void {
+  const basis = device.backing?.bases[node];
+  if (basis !== undefined && basis !== presentBasis(device)) setBasis(device, node, presentBasis(device));
+}
+
+/** A third node takes `node` for in sync. If we knew it as a target, its resync has ended without our hearing of it. */
+export function noteCalledInSync(device: Device, node: number): void {
+  if (hasNode(device.servedAsTarget, node)) noteCaughtUp(device, node);
+}
+
+// --- our own disk
+
+/** Which of the nodes that are behind were served before is not stored. */
+export function noteBasesLoaded(device: Device, { peers }: Superblock09): void {
+  device.servedAsTarget = peers.reduce(
+    (nodes, { bitmapUuid }, node) => (bitmapUuid === 0n ? nodes : nodes | nodeBit(node)),
+    NO_NODES,
+  );
+}
+
+/** Our resync has ended. */
+export function settlePendingBases(device: Device): void {
+  device.backing?.bases.forEach((basis, node) => {
+    if (basis === 'pending') noteCaughtUp(device, node);
+  });
+}
+
+/** The operator has changed what the bitmap stands for. */
+export function forgetBasis(device: Device, node: number): void {
+  setBasis(device, node, undefined);
+}

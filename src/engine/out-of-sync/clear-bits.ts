@@ -1,0 +1,84 @@
+/**
+ * The one door by which marks go. A block is marked for everyone who may lack what we hold; the mark goes when that disk is known to hold
+ * what we hold now. One function for each kind of evidence, with what has to be looked at before it is believed. Whole slots are
+ * cleared or copied here too.
+ */
+import { ReplicationState } from '../../control/contract/states';
+import { type DeviceBitmap } from '../bitmap/device-bitmap';
+import { type Device, type PeerDevice } from '../model/objects';
+import { type ResyncRequest } from '../model/resync-run';
+import { type SectorRange, without } from '../model/sector-range';
+import { noteCaughtUp } from './bitmap-basis';
+import { isToBeReplaced } from './set-bits';
+import { identifiersAreTrue } from './third-node-reports';
+
+// --- one of the two has it from the other
+
+/** Our target has what we read for it: it has written that, or its checksum is ours. Not where we are about to get other data ourselves. */
+export function clearHeldByTarget(peerDevice: PeerDevice, { sector, sectors }: SectorRange): void {
+  const { device, bitmapSlot, io } = peerDevice;
+  const bitmap = device.backing?.bitmap;
+  if (bitmap === undefined) return;
+  if (isToBeReplaced(peerDevice, bitmap, sector, sectors)) io.resync?.noteOutdatedReply({ sector, sectors });
+  else bitmap.clearRange(bitmapSlot, sector, sectors);
+}
+
+/** We have written what the source sent us, or have the same already. False: not as the target of this resync any more. */
+export function clearBroughtBySource(
+  peerDevice: PeerDevice,
+  bitmap: DeviceBitmap,
+  request: ResyncRequest,
+): boolean {
+  // The last answers of a resync that was given up for another one: a mark that is set anew with its block may reach the disk after that.
+  if (
+    peerDevice.now.repl !== ReplicationState.SyncTarget &&
+    isToBeReplaced(peerDevice, bitmap, request.sector, request.sectors)
+  )
+    return false;
+  // What somebody else has written there meanwhile the source may never get: the peer ack tells, or the next pass asks again.
+  for (const part of without(request, [...request.overwritten, ...request.marked]))
+    bitmap.clearRange(peerDevice.bitmapSlot, part.sector, part.sectors);
+  return true;
+}
+
+/** Both have a write of the application: one of them sent it, and the other one says that it is on its disk. */
+export function clearWritten(bitmap: DeviceBitmap, slot: number, { sector, sectors }: SectorRange): void {
+  bitmap.clearRange(slot, sector, sectors);
+}
+
+// --- a third host says so (third-node-reports.ts)
+
+/**
+ * `witness` says that the node of `slot` holds the same as itself: true of us as far as nothing is marked for the witness. Returns how many
+ * marks went.
+ */
+export function clearByWitness(
+  bitmap: DeviceBitmap,
+  slot: number,
+  witness: PeerDevice,
+  { sector, sectors }: SectorRange,
+): number {
+  return bitmap.clearRangeWhereClear(slot, witness.bitmapSlot, sector, sectors);
+}
+
+/** `witness` is at our generation, and has no bitmap UUID for that node. */
+export function clearByIdentifiers(witness: PeerDevice, node: number): void {
+  const { backing } = witness.device;
+  if (backing === undefined || !identifiersAreTrue(witness, node)) return;
+  const all = { sector: 0, sectors: backing.bitmap.sectors };
+  if (clearByWitness(backing.bitmap, backing.slotOf(node), witness, all) > 0)
+    noteCaughtUp(witness.device, node);
+}
+
+// --- the identifiers say so
+
+export function clearSlot({ backing }: Device, slot: number): void {
+  backing?.bitmap.clearAll(slot);
+}
+export function clearAllSlots({ backing }: Device): void {
+  for (let slot = 0; slot < (backing?.bitmap.slots ?? 0); slot++) backing?.bitmap.clearAll(slot);
+}
+/** The node of slot `to` lacks what that of `from` lacks, and no more. */
+export function copySlot({ backing }: Device, from: number, to: number): void {
+  backing?.bitmap.copySlot(from, to);
+}

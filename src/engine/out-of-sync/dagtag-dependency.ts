@@ -1,0 +1,87 @@
+/** Which writes of a Primary a resync or verify request depends on (wire-protocol.md 12). */
+import { ConnectionState, Role } from '../../control/contract/states';
+import { FEATURE } from '../../wire/features';
+import { logLine } from '../model/object-log';
+import { type Connection, type PeerDevice } from '../model/objects';
+import { type ResyncRequest } from '../model/resync-run';
+
+export interface DagtagDependency {
+  readonly nodeId: number;
+  readonly dagtag: number;
+}
+const NONE: DagtagDependency = { nodeId: 0, dagtag: 0 };
+
+/**
+ * The Primary whose writes a resync request depends on: node id and position in its stream. A request can name only one; a source has its
+ * own writes, and for the rest see `overlapsUnnamedPrimary`.
+ */
+function dagtagDependency(source: PeerDevice): DagtagDependency {
+  const { connection, resource } = source;
+  if ((connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) === 0) return NONE;
+  if (resource.now.role === Role.Primary) return { nodeId: resource.nodeId, dagtag: resource.dagtag };
+  const [third] = thirdPrimaries(source);
+  if (third !== undefined) return positionIn(third);
+  // The Primary itself has all that it ever wrote: it names no position before the stream of this connection began.
+  return isConnectedPrimary(connection) && connection.receivedDagtag ? positionIn(connection) : NONE;
+}
+const thirdPrimaries = ({ resource, connection }: PeerDevice): Connection[] =>
+  resource.connections.filter((other) => other !== connection && isConnectedPrimary(other));
+const positionIn = ({ peerNodeId, lastDagtag }: Connection): DagtagDependency => ({
+  nodeId: peerNodeId,
+  dagtag: lastDagtag,
+});
+
+/** A Primary that the request cannot name has written there, and no peer ack says yet that the source has that: the range has to wait. */
+export function overlapsUnnamedPrimary(source: PeerDevice, sector: number, sectors: number): boolean {
+  const unnamed = thirdPrimaries(source).slice(source.resource.now.role === Role.Primary ? 0 : 1);
+  return unnamed.some(({ io }) =>
+    io.unacked
+      .all()
+      .some((write) => write.sector < sector + sectors && sector < write.sector + write.sectors),
+  );
+}
+
+/** Where the one who verifies, or answers, stands in the stream of the Primary, if there is only one. */
+export function verifiedPosition({ resource, connection }: PeerDevice): DagtagDependency {
+  if ((connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) === 0) return NONE;
+  if (resource.now.role === Role.Primary) return { nodeId: resource.nodeId, dagtag: resource.dagtag };
+  const [primary, second] = resource.connections.filter(isConnectedPrimary);
+  return primary !== undefined && second === undefined ? positionIn(primary) : NONE;
+}
+
+const sentWith = new WeakMap<ResyncRequest, DagtagDependency>();
+
+/** The request is sent now: what its source is to wait for. */
+export function noteDependency(request: ResyncRequest): DagtagDependency {
+  const found = dagtagDependency(request.source);
+
+  sentWith.set(request, found);
+  return found;
+}
+
+/**
+ * The Primary was restarted: what we had of its stream in its former life may be more than it has written now. A source that we have
+ * asked to wait for that would do so until the Primary has written as much: what it was asked for is asked anew.
+ */
+export function positionWentBack(primary: Connection, position: number): void {
+  const { resource } = primary;
+  const isBeyond = (request: ResyncRequest): boolean => {
+    const { nodeId, dagtag } = sentWith.get(request) ?? NONE;
+    return nodeId === primary.peerNodeId && dagtag > position;
+  };
+  for (const connection of resource.connections) {
+    if (connection === primary || !openRequests(connection).some(isBeyond)) continue;
+    logLine(connection, 'info', `'${primary.name}' was restarted, asking again for what depends on it.`);
+    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
+  }
+}
+const openRequests = ({ now, peerDevices }: Connection): ResyncRequest[] =>
+  now.cstate === ConnectionState.Connected
+    ? peerDevices.flatMap(({ io }) => io.resync?.requests.all() ?? [])
+    : [];
+
+const isConnectedPrimary = ({ now }: Connection): boolean =>
+  now.cstate === ConnectionState.Connected && now.peerRole === Role.Primary;
+
+/** Feature RESYNC_DAGTAG is agreed. */
+export const usesDagtags = ({ connection }: PeerDevice): boolean => (connection.agreedFeatures & 0x10) !== 0;

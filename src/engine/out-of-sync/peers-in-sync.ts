@@ -1,0 +1,220 @@
+/** P_PEERS_IN_SYNC: telling nodes which areas are the same everywhere (wire-protocol.md 10.6). */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/activity-log';
+import { isConnected, isSync } from '../facts/derived';
+import { APP_WRITES, IntervalKind } from '../model/interval-set';
+import { lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { type Device, type PeerDevice } from '../model/objects';
+import { shortPosition } from '../model/recent-writes';
+import { type SectorRange } from '../model/sector-range';
+import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
+import { sendUuids } from '../send/announce';
+import { requestPing } from '../send/keep-alive';
+import { flushPeerAck } from '../send/transfer-log';
+import { noteHeldBlocks } from './bitmap-basis';
+import { clearByWitness } from './clear-bits';
+import { verifiedPosition } from './dagtag-dependency';
+import { writeBitmapLazily } from './lazy-bitmap';
+import { MOST_SECTORS } from './set-bits';
+import { stillTrue } from './third-node-reports';
+
+const ACTIVE = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite;
+
+/** The bits towards this peer tell the truth about it. */
+function isComparable(peerDevice: PeerDevice): boolean {
+  const { now, bitmapSlot, connection, device } = peerDevice;
+  if (bitmapSlot < 0 || !isConnected(connection)) return false;
+  if (isSync(now.repl)) return true;
+  const { Established } = ReplicationState;
+  // It may be getting writes that we are not.
+  if (device.now.disk !== DiskState.UpToDate) return false;
+  return now.repl === Established && now.pdsk === DiskState.UpToDate && !isElsewhere(peerDevice);
+}
+const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.tookOtherData || isAhead(peerDevice);
+
+/**
+ * It went in our generation, in which `about` is now as well: what any of us has that another one lacks is marked, by who wrote on, or by
+ * its activity log if it has crashed.
+ */
+function hasParted(
+  { device, connection, bitmapSlot, peerNodeId, hasWritesInDoubt, tookOtherData }: PeerDevice,
+  about: PeerDevice,
+): boolean {
+  const { superblock } = device.backing ?? {};
+  if (
+    superblock === undefined ||
+    isConnected(connection) ||
+    !connection.leftInOrder ||
+    bitmapSlot < 0 ||
+    hasWritesInDoubt ||
+    tookOtherData
+  )
+    return false;
+  if (device.now.disk !== DiskState.UpToDate || about.wasMixture || about.uuids === undefined) return false;
+  if (!sameUuid(about.uuids.currentUuid, superblock.currentUuid)) return false;
+  // Both had the same when the resync of `about` began: what that has got from us the other one may lack.
+  if (hasNode(about.wasEqualTo, peerNodeId)) return false;
+  return superblock.peers[peerNodeId]?.bitmapUuid === 0n;
+}
+
+/** It holds a generation that we have never heard of: its bits count from that, ours do not. */
+function isAhead({ device, uuids }: PeerDevice): boolean {
+  const { superblock } = device.backing ?? {};
+  if (superblock === undefined || uuids === undefined) return false;
+  return uuids.currentUuid !== 0n && relationTo(lineageOf(superblock), uuids.currentUuid) === 'unknown';
+}
+
+/**
+ * The range may have become clean towards `about`: it and all other peers for which it is clean are told of each other.
+ * Nobody is told of us: towards us they know themselves.
+ */
+export function announceInSync(about: PeerDevice, sector: number, sectors: number): void {
+  const { device } = about;
+  // Between two nodes there is nobody to tell, or to tell of. A kernel module expects it all the same.
+  if (device.peerDevices.length < 2 && ((about.uuids?.flags ?? 0n) & UUID_FLAG.KEEPS_MARKS) !== 0n) return;
+  // A peer that has crashed since we last heard of it may have lost what we take it to have.
+  const others = device.peerDevices.filter((peer) => peer !== about && isComparable(peer));
+  let silent = others.length;
+  for (const { connection } of others) {
+    requestPing(connection, () => {
+      if (--silent === 0) announceRange(about, sector, sectors);
+    });
+  }
+  if (others.length === 0) announceRange(about, sector, sectors);
+}
+
+/** All of the device, if there is a third node to tell of it. */
+export function announceNeighbour(about: PeerDevice): void {
+  const { device, connection } = about;
+  if (!device.peerDevices.some((peer) => peer !== about && isComparable(peer))) return;
+  // The connection is new, perhaps: an answer means that the peer takes part.
+  requestPing(connection, () => {
+    if (isComparable(about)) announceInSync(about, 0, device.backing?.bitmap.sectors ?? 0);
+  });
+}
+
+/** Announcements made in one go. */
+const MOST_ANNOUNCED = 64;
+
+function announceRange(about: PeerDevice, sector: number, sectors: number): void {
+  const { device, resource } = about;
+  const end = Math.min(sector + sectors, device.backing?.bitmap.sectors ?? 0);
+  let left = MOST_ANNOUNCED;
+  for (let at = sector; at < end;) {
+    if (left-- === 0) {
+      // Large disks: others have their turn. Who is in sync by then is asked again.
+      const rest = at;
+      resource.host.ports.scheduler.after(0, {
+        onTimer: () => announceInSync(about, rest, end - rest),
+      });
+      return;
+    }
+    const far = Math.min(end, (Math.floor(at / MOST_SECTORS) + 1) * MOST_SECTORS);
+    const next = isAtRest(device, at, far - at)
+      ? far
+      : Math.min(end, (extentOfSector(at) + 1) * AL_EXTENT_SECTORS);
+    announceExtent(about, at, next - at);
+    at = next;
+  }
+}
+/** Nobody writes there, and nothing is marked for anybody: one word is enough for all of it. */
+function isAtRest({ backing, io, peerDevices }: Device, sector: number, sectors: number): boolean {
+  return (
+    backing !== undefined &&
+    !backing.activityLog.inUse(sector, sectors) &&
+    !io.intervals.find(sector, sectors, ACTIVE) &&
+    !peerDevices.some(
+      ({ bitmapSlot }) => bitmapSlot >= 0 && backing.bitmap.anyInRange(bitmapSlot, sector, sectors),
+    )
+  );
+}
+
+function announceExtent(about: PeerDevice, sector: number, sectors: number): void {
+  const { device, bitmapSlot } = about;
+  const { backing } = device;
+  if (backing === undefined || bitmapSlot < 0) return;
+  if (isConnected(about.connection) && !about.connection.capabilities.knowsThirdNodes) return;
+  if (about.now.repl === ReplicationState.Established && isElsewhere(about)) return;
+  const { bitmap, activityLog } = backing;
+  // Who has a write in flight, and which slots its bits go to, is known when its extent is released.
+  if (activityLog.inUse(sector, sectors) || device.io.intervals.find(sector, sectors, ACTIVE)) {
+    postpone(about, extentOfSector(sector));
+    return;
+  }
+  if (bitmap.anyInRange(bitmapSlot, sector, sectors)) return;
+  const others = device.peerDevices.filter(
+    (peer) => peer !== about && isComparable(peer) && !bitmap.anyInRange(peer.bitmapSlot, sector, sectors),
+  );
+  const told = isConnected(about.connection) ? [about, ...others] : others;
+  const parted = device.peerDevices.filter(
+    (peer) => hasParted(peer, about) && !bitmap.anyInRange(peer.bitmapSlot, sector, sectors),
+  );
+  const mask: NodeMask = [...others, ...parted].reduce(
+    (nodes, { peerNodeId }) => nodes | nodeBit(peerNodeId),
+    nodeBit(about.peerNodeId),
+  );
+  // A peer ack that is put off would set again what is cleared now.
+  flushPeerAck(device.resource);
+  for (const peer of told)
+    peer.connection.link.sendControl({
+      type: 'P_PEERS_IN_SYNC',
+      volume: device.vnr,
+      sector,
+      size: sectors * 512,
+      mask,
+      asOf: shortPosition(verifiedPosition(peer).dagtag),
+    });
+}
+
+function postpone(about: PeerDevice, extent: number): void {
+  const { announcementsDue } = about.device.io;
+  const due = announcementsDue.get(extent);
+  if (due === undefined) announcementsDue.set(extent, new Set([about]));
+  else due.add(about);
+}
+
+/** No write holds the extent any more: what could not be announced because of that. */
+export function announceDue(device: Device, extent: number): void {
+  const due = device.io.announcementsDue.get(extent);
+  if (due === undefined) return;
+  device.io.announcementsDue.delete(extent);
+  for (const about of due) announceInSync(about, extent * AL_EXTENT_SECTORS, AL_EXTENT_SECTORS);
+}
+
+/**
+ * The nodes of the mask hold the same in this range, we too if we are among those told: as far as the sender knows. Where
+ * we have a mark for the sender itself it does not know us. `asOf`: it had the Primary's writes up to there (0: it does not say).
+ */
+export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: SectorRange, asOf: number): void {
+  const { device } = peerDevice;
+  const { backing } = device;
+  if (backing === undefined) return;
+  let cleared = 0;
+  backing.superblock.peers.forEach(({ bitmapIndex }, nodeId) => {
+    if (bitmapIndex < 0 || !hasNode(mask, nodeId)) return;
+    const before = cleared;
+    for (const part of stillTrue(peerDevice, nodeId, range, asOf))
+      cleared += clearByWitness(backing.bitmap, bitmapIndex, peerDevice, part);
+    if (cleared > before) noteHeldBlocks(device, nodeId);
+  });
+  if (cleared > 0) {
+    // A mark that a power cut brings back looks like a difference.
+    writeBitmapLazily(device);
+    announceUnmarked(device);
+  }
+  // A source passes on what its target says; without news it would go round for ever.
+  if (cleared > 0 || peerDevice.now.repl === ReplicationState.SyncSource)
+    announceInSync(peerDevice, range.sector, range.sectors);
+}
+
+/** The last mark for a node has gone, which kept others from taking it for in sync with us. */
+export function announceUnmarked(device: Device): void {
+  const { backing, announcedAsMarked } = device;
+  if (backing === undefined || announcedAsMarked === NO_NODES) return;
+  for (const node of nodesIn(announcedAsMarked))
+    if (backing.bitmap.count(backing.slotOf(node)) === 0) device.announcedAsMarked &= ~nodeBit(node);
+  if (device.announcedAsMarked === announcedAsMarked) return;
+  for (const peer of device.peerDevices)
+    if (peer.now.repl >= ReplicationState.Established) sendUuids(peer, 0n);
+}

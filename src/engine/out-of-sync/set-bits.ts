@@ -1,0 +1,134 @@
+/** P_OUT_OF_SYNC: a peer has something that it did not send us, or we have something that it does not know of (wire-protocol.md 10.6). */
+import { ReplicationState, Role } from '../../control/contract/states';
+import { type BitRange, type DeviceBitmap } from '../bitmap/device-bitmap';
+import { type BackingDevice } from '../disk/backing-device';
+import { isConnected, isOrBecomesSyncSource, isOrBecomesSyncTarget, isSyncTarget } from '../facts/derived';
+import { IntervalKind } from '../model/interval-set';
+import { type PeerDevice } from '../model/objects';
+import { ResyncInterval } from '../model/resync-run';
+import { sendOutOfSync } from '../send/packet-sender';
+
+const ANSWERS = IntervalKind.ResyncRequest | IntervalKind.ResyncWrite;
+
+export function markedByPeer(peerDevice: PeerDevice, sector: number, sectors: number): void {
+  markFor(peerDevice, sector, sectors);
+  // The peer has other data there than a verify has seen.
+  const { backing } = peerDevice.device;
+  if (backing?.differing.remove(peerDevice.peerNodeId, backing.bitmap.coveredBits(sector, sectors)))
+    backing.storeDiffering();
+  // A target tells what it got from its source. What a Primary writes others have got, from whom we are (to be) synced: that may
+  // end before the resync with this peer begins.
+  if (peerDevice.connection.now.peerRole !== Role.Primary) return;
+  for (const other of peerDevice.device.peerDevices)
+    if (other !== peerDevice && isOrBecomesSyncTarget(other.now.repl)) markFor(other, sector, sectors);
+}
+
+/** No bitmaps are exchanged before the resync that ends Ahead: the peer is told of the bits that were set before. */
+export function announceAllMarks(peerDevice: PeerDevice): void {
+  const { bitmapSlot, device } = peerDevice;
+  const bitmap = device.backing?.bitmap;
+  if (bitmap === undefined) return;
+  for (let bit = bitmap.findNext(bitmapSlot, 0); bit >= 0;) {
+    const end = Math.min(bitmap.findNextClear(bitmapSlot, bit), bit + MOST_SECTORS / bitmap.blockSectors);
+    const sector = bitmap.sectorOfBit(bit);
+    sendOutOfSync(peerDevice, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
+    bit = bitmap.findNext(bitmapSlot, end);
+  }
+}
+
+/** The peer has our bitmap, or says itself that it waits to be synced by us: a bit that we set now it would never hear of. */
+export const takesOurMarks = ({ now, connection, lastReplState }: PeerDevice): boolean =>
+  isOrBecomesSyncSource(now.repl) || (isConnected(connection) && isSyncTarget(lastReplState));
+
+/** We are to get these blocks from somebody else: what the peer has of us now will not be what we have then. */
+export const isToBeReplaced = (
+  { device, bitmapSlot }: PeerDevice,
+  bitmap: DeviceBitmap,
+  sector: number,
+  sectors: number,
+): boolean =>
+  device.peerDevices.some(
+    (other) =>
+      other.bitmapSlot >= 0 &&
+      other.bitmapSlot !== bitmapSlot &&
+      isOrBecomesSyncTarget(other.now.repl) &&
+      bitmap.anyInRange(other.bitmapSlot, sector, sectors),
+  );
+
+function markFor(peerDevice: PeerDevice, sector: number, sectors: number): void {
+  const { device, bitmapSlot, now, io } = peerDevice;
+  if (bitmapSlot >= 0 && device.backing && device.backing.bitmap.setRange(bitmapSlot, sector, sectors) > 0)
+    io.newMarks = true;
+  // What was asked for before may be answered with what was there before: the mark stays.
+  if (io.resync)
+    device.io.intervals.forEach(sector, sectors, ANSWERS, (interval) => {
+      if (interval instanceof ResyncInterval && interval.source === peerDevice)
+        interval.marked.push({ sector, sectors });
+    });
+  // A running scan may have passed the place already. Without replication that is for the next pass, or this one would never end.
+  if (io.resync && now.repl === ReplicationState.SyncTarget && now.peerReplication)
+    io.resync.nextBit = Math.min(io.resync.nextBit, Math.floor(sector / 8));
+}
+
+/**
+ * What is marked towards the source will be replaced: every other node may differ from us there. Returns how many bits are
+ * newly set.
+ */
+export function markAllForOthers(source: PeerDevice, bitmap: DeviceBitmap): number {
+  const { bitmapSlot, device } = source;
+  for (const other of device.peerDevices) {
+    if (other !== source) other.connection.io.replacements++;
+    if (other === source || !waitsForItsTurn(other)) continue;
+    for (const { from, end } of newlyMarked(bitmap, bitmapSlot, other.bitmapSlot)) {
+      const sector = bitmap.sectorOfBit(from);
+      sendOutOfSync(other, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
+    }
+  }
+  return bitmap.spreadSlot(bitmapSlot);
+}
+/**
+ * Our data changes here: every node but the source may now differ from us. The source's P_PEERS_IN_SYNC, or equal
+ * identifiers in the end, say otherwise. The bits are in the same page as those of the source, so both reach the disk
+ * together.
+ */
+export function markForOthers(
+  source: PeerDevice,
+  backing: BackingDevice,
+  sector: number,
+  sectors: number,
+): void {
+  for (const other of source.device.peerDevices) {
+    if (other === source || !isConnected(other.connection)) continue;
+    const isNews = waitsForItsTurn(other) && backing.bitmap.setRange(other.bitmapSlot, sector, sectors) > 0;
+    if (isNews || takesOurMarks(other)) sendOutOfSync(other, sector, sectors);
+  }
+  backing.setInAllSlots(sector, sectors, source.bitmapSlot);
+  source.device.io.resyncWrites++;
+}
+
+/**
+ * A second source. It would tell third nodes that we still have what it brought us, or wrote here as Primary. What was marked when
+ * both compared their bitmaps it knows of.
+ */
+const waitsForItsTurn = ({ now, bitmapSlot, connection, io }: PeerDevice): boolean =>
+  bitmapSlot >= 0 &&
+  isConnected(connection) &&
+  (isSyncTarget(now.repl) || (now.repl === ReplicationState.WFBitMapT && io.bitmapReceived));
+
+/** Bits that are set in slot `from` and not in slot `to`. */
+function* newlyMarked(bitmap: DeviceBitmap, from: number, to: number): Generator<BitRange> {
+  const mostBits = MOST_SECTORS / bitmap.blockSectors;
+  for (let bit = bitmap.findNext(from, 0); bit >= 0;) {
+    const end = bitmap.findNextClear(from, bit);
+    let next = bitmap.findNextClear(to, bit);
+    while (next < end) {
+      const marked = bitmap.findNext(to, next);
+      const stop = Math.min(marked < 0 ? end : marked, end, next + mostBits);
+      yield { from: next, end: stop };
+      next = bitmap.findNextClear(to, stop);
+    }
+    bit = bitmap.findNext(from, end);
+  }
+}
+/** 1 GiB: the size in a packet is an int of 32 bits for a kernel. */
+export const MOST_SECTORS = 1 << 21;

@@ -1,0 +1,316 @@
+/** Deferred actions of one peer device (engine.md 2.7 steps 2 and 4). */
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { sendBitmap, startFullSync } from '../data/resync/bitmap-exchange';
+import { resyncGrownArea, syncNewStorage } from '../data/resync/new-storage';
+import { resyncStopped, startVerify } from '../data/resync/resync-actions';
+import { reconsiderResyncAfter } from '../data/resync/resync-after';
+import { beginResync } from '../data/resync/resync-start';
+import { announcePeerReplication } from '../data/resync/without-replication';
+import { settleDifferences } from '../data/verify/settle-differences';
+import { markUnackedOutOfSync } from '../data/writes/lost-peer-writes';
+import { currentUuidOf } from '../facts/data-trust';
+import {
+  combinedDependency,
+  hasAccessibleData,
+  isAheadOrBehind,
+  isRunningSync,
+  isStable,
+  isSync,
+  isSyncTarget,
+  isVerify,
+} from '../facts/derived';
+import { isOutdatedBesideAttached, whoLacksWrites } from '../facts/marks-within-generation';
+import { announcedUuidsChanged } from '../facts/own-uuids';
+import { hasWritesInLog } from '../facts/unflushed-writes';
+import { sameUuid } from '../model/lineage';
+import { outOfSyncBits } from '../model/meta-data';
+import { type PeerDevice } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
+import { nodeBit } from '../node-mask';
+import { writeBitmapLazily } from '../out-of-sync/lazy-bitmap';
+import { sendSizes, sendState, sendUuids } from '../send/announce';
+import { runHelper } from '../send/run-helper';
+import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { hasRefusedWrites, settleOwedCurrentUuid } from '../uuid/new-current-uuid';
+import { announceNeighbourAndPassOn, passOnLater } from '../uuid/pass-on';
+import { logOwnUuids } from '../uuid/uuid-log';
+
+const { Off, Established } = ReplicationState;
+
+/** What the first pass found out for the second. */
+export interface PeerOutlook {
+  readonly tellOthers: Set<PeerDevice>;
+  /** A Primary that has regained data. */
+  healed: boolean;
+  /** A Primary newly without data. */
+  lostData: boolean;
+}
+
+/** Step 2: connected (or the peer attached) and there was nothing to resync. */
+export function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDeviceChange): void {
+  const { peerDevice } = peer;
+  const { device } = node;
+  const connected = peer.old.repl === Off && peer.new.repl === Established;
+  const attached =
+    peer.new.repl === Established &&
+    peer.old.pdsk === DiskState.Diskless &&
+    peer.new.pdsk > DiskState.Diskless;
+  if ((!connected && !attached) || peerDevice.newStorageAtConnect) return;
+  if (node.new.disk < DiskState.Outdated || peer.new.pdsk < DiskState.Outdated) return;
+  const slot = device.backing?.superblock.peers[peerDevice.peerNodeId];
+  if (slot === undefined || peerDevice.uuids === undefined) return;
+  if (!sameUuid(currentUuidOf(device), peerDevice.uuids.currentUuid)) return;
+  setBitmapUuidWithHistory(device, peerDevice.peerNodeId, 0n);
+  logOwnUuids(peerDevice, 'cleared bm UUID and bitmap');
+  if (peerDevice.bitmapSlot >= 0) settleMarks(node, peer);
+}
+
+/**
+ * Nothing tells us to resync, and yet blocks are marked: after a crash, or with a third node in play for the last writes of a
+ * Primary that one of us did not get (engine.md 5.8). A Primary among us knows no better: we may have got them from a third.
+ */
+function settleMarks(node: DeviceChange, peer: PeerDeviceChange): void {
+  const { peerDevice } = peer;
+  const { device, uuids } = peerDevice;
+  if (outOfSyncBits(peerDevice) > 0) {
+    peerDevice.marksCount = isBehind(node, peer) ? 'theirs' : 'ours';
+    device.announcedAsMarked |= nodeBit(peerDevice.peerNodeId);
+  }
+  if (!isInSync(node, peer, 'new')) passOnLater(peerDevice);
+  // Ours alone do not tell then what differs.
+  if ((uuids?.dirtyBits ?? 0) > 0) peerDevice.tookOtherData = true;
+}
+
+/** We are known not to have everything. */
+function isBehind(node: DeviceChange, { peerDevice, new: { pdsk } }: PeerDeviceChange): boolean {
+  const { disk } = node.new;
+  const { Outdated } = DiskState;
+  if (disk !== pdsk && (disk === Outdated || pdsk === Outdated)) return disk < pdsk;
+  return whoLacksWrites(peerDevice) === 'we';
+}
+
+/** Step 4. */
+export function deferPeerDevice(
+  change: StateChange,
+  node: DeviceChange,
+  peer: PeerDeviceChange,
+  outlook: PeerOutlook,
+): void {
+  const { peerDevice } = peer;
+  const connected = (): boolean => peerDevice.connection.now.cstate === ConnectionState.Connected;
+  if (sendsUuidsFirst(change, node, peer) && connected()) sendUuids(peerDevice, 0n);
+  if (outlook.lostData) runHelper('pri-on-incon-degr', peerDevice);
+  const { WFBitMapS } = ReplicationState;
+  if (peer.old.repl !== WFBitMapS && peer.new.repl === WFBitMapS && peerDevice.now.repl === WFBitMapS) {
+    markUnackedOutOfSync(peerDevice);
+    sendBitmap(peerDevice);
+  }
+  const attached = node.old.disk === DiskState.Attaching && node.new.disk >= DiskState.Negotiating;
+  if (attached && connected()) {
+    sendSizes(peerDevice, 0);
+    sendUuids(peerDevice, 0n);
+    sendState(peerDevice);
+  }
+  const tellsState = sendsState(change, node, peer) || outlook.tellOthers.has(peerDevice);
+  startFullSyncs(peer);
+  if (
+    peerDevice.resyncAfterNegotiation &&
+    node.new.disk > DiskState.Negotiating &&
+    peer.new.pdsk > DiskState.Negotiating &&
+    peer.new.repl >= Established
+  ) {
+    peerDevice.resyncAfterNegotiation = false;
+    // A resync takes the new blocks with it.
+    if (peer.new.repl === Established) resyncGrownArea(peerDevice);
+  }
+  if (peerDevice.newStorageAtConnect && peer.new.repl >= Established) {
+    peerDevice.newStorageAtConnect = false;
+    if (peer.new.repl === Established) syncNewStorage(peerDevice);
+  }
+  followPauses(node, peer);
+  tellEndOfSync(node, peer);
+  const generationKnown = node.device.backing !== undefined && peer.new.repl >= Established;
+  if (becameUnstable(change, node) && generationKnown && connected()) sendUuids(peerDevice, 0n);
+  if (tellsState && connected()) sendState(peerDevice);
+  if (offersResync(change, node, peer) && connected()) {
+    sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
+  }
+  rotateAfterDiskLoss(change, node, peer);
+  startRunning(peer);
+  if (isInSync(node, peer, 'new') && !isInSync(node, peer, 'old')) announceNeighbourAndPassOn(peerDevice);
+  if (isOutdatedBesideAttached(node, peer)) passOnLater(peerDevice);
+  if (isDemotedOutdated(node, peer) && connected()) {
+    const isOfOurs = sameUuid(currentUuidOf(node.device), peerDevice.uuids?.currentUuid ?? 0n);
+    if (isOfOurs) passOnLater(peerDevice);
+    else sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
+  }
+}
+
+/** While it was Primary it could get nothing from us. */
+const isDemotedOutdated = (node: DeviceChange, { link, new: now }: PeerDeviceChange): boolean =>
+  link.old.peerRole === Role.Primary &&
+  link.new.peerRole === Role.Secondary &&
+  now.pdsk === DiskState.Outdated &&
+  node.new.disk === DiskState.UpToDate;
+
+const isInSync = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
+  node[side].disk === DiskState.UpToDate &&
+  peer[side].pdsk === DiskState.UpToDate &&
+  peer[side].repl === Established;
+
+const resyncFinished = (peer: PeerDeviceChange): boolean =>
+  isSyncTarget(peer.old.repl) && peer.new.repl === Established;
+const becameUnstable = (change: StateChange, node: DeviceChange): boolean =>
+  isStable(change, node, 'old') && !isStable(change, node, 'new');
+
+/** a. */
+function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
+  if (peer.new.repl <= Off) return false;
+  // All peers learn that we are on the source's generation now.
+  if (node.peers.some(resyncFinished)) return true;
+  if (peer.old.repl === Off && announcedUuidsChanged(peer.peerDevice)) return true;
+  // We have taken back an unused UUID (uuid/unused-uuids.ts): it would keep the peer's disk from being UpToDate.
+  const { announced, device } = peer.peerDevice;
+  const isDemoted = change.old.role === Role.Primary && change.new.role === Role.Secondary;
+  if (
+    isDemoted &&
+    !hasAccessibleData(node, 'new') &&
+    !sameUuid(announced.currentUuid, device.exposedUuid) &&
+    device.backing === undefined
+  )
+    return true;
+  return isStable(change, node, 'old') !== isStable(change, node, 'new');
+}
+
+/** g. */
+function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
+  const from = peer.old.repl;
+  const to = peer.new.repl;
+  const syncsOrVerifies = (repl: ReplicationState): boolean => isSync(repl) || isVerify(repl);
+  if (syncsOrVerifies(to) && !syncsOrVerifies(from)) return true;
+  if (resyncFinished(peer)) return true;
+  if (from < Established && to >= Established) return true;
+  if (isAheadOrBehind(to) && from !== to) return true;
+  const pauseChanged =
+    combinedDependency(peer.old, node.old) !== combinedDependency(peer.new, node.new) ||
+    peer.old.resyncSuspUser !== peer.new.resyncSuspUser ||
+    peer.old.resyncSuspMaxParallel !== peer.new.resyncSuspMaxParallel;
+  if (pauseChanged && to >= Established) return true;
+  const promotes = change.old.role === Role.Secondary && change.new.role === Role.Primary;
+  if (
+    node.old.disk !== node.new.disk &&
+    from >= Established &&
+    to >= Established &&
+    node.new.disk >= DiskState.Inconsistent &&
+    !promotes
+  ) {
+    return true;
+  }
+  return node.old.haveQuorum !== node.new.haveQuorum && node.new.disk >= DiskState.Inconsistent;
+}
+
+/** h, second half. */
+function startFullSyncs(peer: PeerDeviceChange): void {
+  const { StartingSyncS, StartingSyncT } = ReplicationState;
+  const to = peer.new.repl;
+  if (to === peer.old.repl || (to !== StartingSyncS && to !== StartingSyncT)) return;
+  startFullSync(peer.peerDevice);
+}
+
+const anyPause = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
+  peer[side].resyncSuspUser || peer[side].resyncSuspPeer || combinedDependency(peer[side], node[side]);
+
+/** h (first half) and j. */
+function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
+  const { peerDevice } = peer;
+  const running = (repl: ReplicationState): boolean => isRunningSync(repl) || isVerify(repl);
+  const stopped = running(peer.old.repl) && !running(peer.new.repl);
+  if (stopped) resyncStopped(peerDevice);
+  const pausesChanged = anyPause(node, peer, 'old') !== anyPause(node, peer, 'new');
+  const syncsChanged = isSync(peer.old.repl) !== isSync(peer.new.repl);
+  if (stopped || pausesChanged || syncsChanged) reconsiderResyncAfter(node.device);
+}
+
+/** k. */
+function tellEndOfSync(node: DeviceChange, peer: PeerDeviceChange): void {
+  const { device } = node;
+  const from = peer.old.repl;
+  const to = peer.new.repl;
+  const ended = from >= ReplicationState.SyncSource && to === Established;
+  if (ended && node.old.disk < DiskState.UpToDate && from !== ReplicationState.VerifyS) {
+    sendStateToAll(node);
+  }
+  if ((isSync(from) || isVerify(from)) && (to === Established || to >= ReplicationState.Ahead)) {
+    writeBitmapLazily(device);
+  }
+  if (from === ReplicationState.VerifyS && to === Established) sendStateToAll(node);
+}
+
+export function sendStateToAll(node: DeviceChange): void {
+  for (const { peerDevice } of node.peers) {
+    if (peerDevice.connection.now.cstate === ConnectionState.Connected) {
+      sendState(peerDevice);
+    }
+  }
+}
+
+/** m. */
+function offersResync(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
+  const wasStable = isStable(change, node, 'old');
+  if (!isStable(change, node, 'new')) return false;
+  const wasTarget = node.peers.some((other) => isSyncTarget(other.old.repl));
+  const isTarget = node.peers.some((other) => isSyncTarget(other.new.repl));
+  if (wasStable && !(wasTarget && !isTarget)) return false;
+  return (
+    (!isSyncTarget(peer.old.repl) || wasPassedBy(peer)) &&
+    peer.link.old.peerRole !== Role.Primary &&
+    node.new.disk >= DiskState.Outdated &&
+    peer.new.repl >= Established
+  );
+}
+
+/** It was to be our source, and had to wait so long that another one has brought us beyond it. */
+function wasPassedBy({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
+  const { device, uuids } = peerDevice;
+  if (old.repl !== ReplicationState.PausedSyncT || now.repl !== Established || uuids === undefined)
+    return false;
+  return !sameUuid(uuids.currentUuid, currentUuidOf(device));
+}
+
+/** n, without the relabelling of engine.md 4.5. */
+function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): void {
+  const { device } = node;
+  if (!device.newCurrentUuidOwed) return;
+  const peerFailed =
+    peer.old.pdsk === DiskState.UpToDate &&
+    (peer.new.pdsk === DiskState.Failed || peer.new.pdsk === DiskState.Inconsistent);
+  const ownFailed =
+    node.old.disk > DiskState.Failed &&
+    node.new.disk === DiskState.Failed &&
+    change.new.role === Role.Primary;
+  // Writes that the peer no longer gets complete without another write that would make the generation.
+  const { Detaching, Diskless, UpToDate } = DiskState;
+  const peerLeft =
+    (peer.old.pdsk === UpToDate || peer.old.pdsk === Detaching) &&
+    (peer.new.pdsk === Detaching || peer.new.pdsk === Diskless) &&
+    (hasWritesInLog(device.resource) || hasRefusedWrites(peer.peerDevice));
+  const lost = peerFailed || ownFailed || peerLeft;
+  if (lost) settleOwedCurrentUuid(device);
+}
+
+/** o. */
+function startRunning(peer: PeerDeviceChange): void {
+  const { peerDevice } = peer;
+  const from = peer.old.repl;
+  const to = peer.new.repl;
+  if (to === ReplicationState.VerifyS && from !== to) startVerify(peerDevice);
+  const entered = isSync(to) && !isSync(from);
+  if (entered) {
+    settleDifferences(peerDevice);
+    beginResync(peerDevice);
+  }
+  if (!peer.old.peerReplication && peer.new.peerReplication) {
+    announcePeerReplication(peerDevice);
+  }
+}

@@ -1,0 +1,81 @@
+/** Finish actions of connections and their requests (engine.md 2.6 step 10). */
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { markUnackedForSource, markUnackedForTarget } from '../data/writes/receive-writes';
+import { isDisconnectReason, isSuspended, isSyncTarget } from '../facts/derived';
+import { type LinkChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
+import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { askAboutLostPeer } from '../twopc/ask-cluster';
+
+const peersOf = (change: StateChange, link: LinkChange): PeerDeviceChange[] =>
+  change.devices.flatMap((node) =>
+    node.peers.filter((peer) => peer.peerDevice.connection === link.connection),
+  );
+
+export function finishLink(change: StateChange, link: LinkChange): void {
+  const { connection } = link;
+  const { ports } = connection.resource.host;
+  const from = link.old.cstate;
+  const to = link.new.cstate;
+  const connectionLost = from === ConnectionState.Connected && to < ConnectionState.Connected;
+  const byAccident = isDisconnectReason(to) && to !== ConnectionState.TearDown;
+  const isCutOff = connectionLost && (byAccident || isLeftInDoubt(change));
+  if (isCutOff && link.old.peerRole === Role.Primary && hasOtherPeer(change, link)) {
+    connection.notifyPeersLostPrimary = true;
+    connection.lostBeforeBy = leftBehindNodes(change, link);
+  }
+  if (from !== to) {
+    const isGivenUp = to === ConnectionState.Disconnecting || to === ConnectionState.StandAlone;
+    if (isGivenUp || (from >= ConnectionState.Connecting && isDisconnectReason(to)))
+      connection.resource.host.actions.endAttempt(connection);
+    if (connectionLost) {
+      connection.reconnect = true;
+      connection.lastPeerRole = link.old.peerRole;
+      connection.leftInOrder = !byAccident;
+      askAboutLostPeer(connection);
+    }
+    if (to === ConnectionState.Connected) connection.lastReconnectTime = ports.scheduler.now();
+  }
+  finishKeptRequests(change, link);
+  for (const { peerDevice, old, new: now } of peersOf(change, link)) {
+    if (now.repl === old.repl) continue;
+    if (now.repl === ReplicationState.WFBitMapS) markUnackedForTarget(peerDevice);
+    if (now.repl === ReplicationState.WFBitMapT) markUnackedForSource(peerDevice);
+  }
+}
+
+/** We have ended the connection ourselves, by force: writes were under way as in an accident. */
+const isLeftInDoubt = ({ devices }: StateChange): boolean =>
+  devices.some((node) => node.old.disk === DiskState.UpToDate && node.new.disk === DiskState.Consistent);
+
+/** Somebody to compare with what we got of the lost Primary's writes (engine.md 5.13). */
+const hasOtherPeer = (change: StateChange, link: LinkChange): boolean =>
+  change.links.some((other) => other !== link && other.new.cstate === ConnectionState.Connected);
+
+/** A node that a Primary goes on without is Outdated. */
+function leftBehindNodes(change: StateChange, link: LinkChange): NodeMask {
+  let nodes = NO_NODES;
+  for (const other of change.links) {
+    const peers = peersOf(change, other);
+    if (other !== link && peers.length > 0 && peers.every((peer) => peer.old.pdsk === DiskState.Outdated))
+      nodes |= nodeBit(other.connection.peerNodeId);
+  }
+  return nodes;
+}
+
+/** Requests that were kept for this peer while I/O was suspended. */
+function finishKeptRequests(change: StateChange, link: LinkChange): void {
+  if (!isSuspended(change, 'old')) return;
+  const { connection } = link;
+
+  const goesOn = !isSuspended(change, 'new') || change.new.failIo;
+  if (link.new.cstate < ConnectionState.Connected) {
+    if (goesOn) connection.io.retainedWrites = 'cancel';
+  } else if (link.old.cstate < ConnectionState.Connected) {
+    const isResynced = peersOf(change, link).some((peer) => getsByResync(peer.new.repl));
+    connection.io.retainedWrites = isResynced ? 'cancel' : 'resend';
+  }
+}
+
+/** What it lacks is marked. A source never had it, and we may have lost it with our disk since: it is sent again. */
+const getsByResync = (repl: ReplicationState): boolean =>
+  repl > ReplicationState.Established && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);

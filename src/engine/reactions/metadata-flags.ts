@@ -1,0 +1,108 @@
+/** Flags of the superblock that follow the state (engine.md 11.1 and 2.6 step 6). */
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
+import { mayHaveBecomeUpToDate } from '../facts/lost-target';
+import { markDirty, persistForQuorum } from '../model/meta-data';
+import { wantsBitmap } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
+import { hasNode } from '../node-mask';
+import { QUORUM_ALL, QUORUM_OFF } from '../options';
+
+const withFlag = (flags: number, flag: number, on: boolean): number =>
+  (on ? flags | flag : flags & ~flag) >>> 0;
+
+/**
+ * The disk goes, its node stays and votes for others without it: they may go on, and after a restart this disk would
+ * not know. Whether it may have quorum alone is not in its meta-data then (stricter than engine.md 2.6 step 6 and 11.1).
+ */
+const leavesCluster = ({ device: { resource }, new: { disk } }: DeviceChange): boolean =>
+  (disk === DiskState.Detaching || disk === DiskState.Failed) &&
+  !resource.downInProgress &&
+  resource.options.quorum !== QUORUM_OFF;
+
+export function updateMetadataFlags(change: StateChange): void {
+  for (const node of change.devices) {
+    const superblock = node.device.backing?.superblock;
+    if (superblock === undefined || node.new.disk === DiskState.Negotiating) continue;
+    const leaves = leavesCluster(node);
+    let dirty = false;
+    let voterBack = false;
+    if (node.new.disk >= DiskState.Detaching) {
+      const flags = withoutQuorum(
+        deviceFlags(change, node, superblock.flags),
+        leaves,
+        DeviceFlag.HAVE_QUORUM,
+      );
+      dirty = flags !== superblock.flags;
+      superblock.flags = flags;
+    }
+    for (const peer of node.peers) {
+      const slot = superblock.peers[peer.peerDevice.peerNodeId];
+      if (slot === undefined || peer.peerDevice.bitmapSlot < 0) continue;
+      const forgotten = leaves || isForgotten(node, peer);
+      const flags = withoutQuorum(slotFlags(peer, slot.flags), forgotten, PeerFlag.OUTDATED);
+      if (flags === slot.flags) continue;
+      if ((slot.flags & ~flags & PeerFlag.OUTDATED) !== 0) voterBack = true;
+      slot.flags = flags;
+      dirty = true;
+    }
+    if (dirty) markDirty(node.device);
+    if (voterBack) persistForQuorum(node.device);
+  }
+}
+
+/** Without quorum nobody knows what becomes of who is away (sanitize.ts). */
+const isForgotten = ({ device, new: { disk, haveQuorum } }: DeviceChange, peer: PeerDeviceChange): boolean =>
+  !haveQuorum &&
+  disk > DiskState.Negotiating &&
+  peer.new.repl === ReplicationState.Off &&
+  device.resource.options.quorum !== QUORUM_ALL;
+
+const withoutQuorum = (flags: number, leaves: boolean, flag: number): number =>
+  leaves ? withFlag(flags, flag, false) : flags;
+
+function deviceFlags(change: StateChange, node: DeviceChange, old: number): number {
+  const { device } = node;
+  const { disk } = node.new;
+  const graceful = disk === DiskState.Detaching && !device.forceDetach;
+  let flags = old;
+  if (disk >= DiskState.Inconsistent) {
+    flags = withFlag(flags, DeviceFlag.CONSISTENT, disk > DiskState.Inconsistent);
+    flags = withFlag(flags, DeviceFlag.WAS_UP_TO_DATE, disk > DiskState.Outdated);
+  } else if (hasPrimary(change) && node.peers.some((peer) => peer.new.pdsk === DiskState.UpToDate)) {
+    flags = withFlag(flags, DeviceFlag.WAS_UP_TO_DATE, false);
+  }
+  if (hasPrimary(change)) flags = withFlag(flags, DeviceFlag.PRIMARY_IND, true);
+  else if (graceful || disk >= DiskState.Inconsistent) flags = withFlag(flags, DeviceFlag.PRIMARY_IND, false);
+  // A disk that was given up does not get better by the demotion that follows.
+  const wasGivenUp = disk < DiskState.Negotiating && !graceful && (old & DeviceFlag.CRASHED_PRIMARY) !== 0;
+  const crashedPrimary =
+    device.crashedPrimary || wasGivenUp || (change.new.role === Role.Primary && !graceful);
+  flags = withFlag(flags, DeviceFlag.CRASHED_PRIMARY, crashedPrimary);
+  flags = withFlag(flags, DeviceFlag.AL_CLEAN, false);
+  flags = withFlag(flags, DeviceFlag.PRIMARY_LOST_QUORUM, device.primaryLostQuorum);
+  flags = withFlag(flags, DeviceFlag.MAY_LACK_WRITES, device.mayLackWrites);
+  return withFlag(flags, DeviceFlag.HAVE_QUORUM, node.new.haveQuorum);
+}
+
+const hasPrimary = (change: StateChange): boolean =>
+  change.new.role === Role.Primary || change.links.some((link) => link.new.peerRole === Role.Primary);
+
+function slotFlags(peer: PeerDeviceChange, old: number): number {
+  const { pdsk, repl } = peer.new;
+  const { device, peerNodeId } = peer.peerDevice;
+  // Who may have reached our generation as the last connection broke may have done so after another restart, too.
+  const stillMay = hasNode(device.mayBeOnCurrent, peerNodeId);
+  let flags = withFlag(old, PeerFlag.CONNECTED, repl > ReplicationState.Off || stillMay);
+  const outdated = pdsk === DiskState.Inconsistent || pdsk === DiskState.Outdated;
+  if (outdated) flags = withFlag(flags, PeerFlag.OUTDATED, true);
+  else if (pdsk === DiskState.Consistent || pdsk === DiskState.UpToDate || mayHaveBecomeUpToDate(peer))
+    flags = withFlag(flags, PeerFlag.OUTDATED, false);
+  if (pdsk >= DiskState.Inconsistent && pdsk !== DiskState.DUnknown) {
+    flags = withFlag(flags, PeerFlag.DEVICE_SEEN, true);
+  } else if (pdsk === DiskState.Diskless && !wantsBitmap(peer.peerDevice)) {
+    flags = withFlag(flags, PeerFlag.DEVICE_SEEN, false);
+  }
+  const fencing = peer.peerDevice.connection.options.fencing !== 'dont-care';
+  return withFlag(flags, PeerFlag.FENCING, fencing);
+}

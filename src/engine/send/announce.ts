@@ -1,0 +1,255 @@
+/** What we tell a peer of ourselves: parameters, sizes, generation identifiers, state (wire-protocol.md 7.4-7.8). */
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type PeerSlot09 } from '../../metadata/superblock-09';
+import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
+import { FEATURE, NO_VOLUME } from '../../wire/features';
+import { type PacketOf } from '../../wire/packets';
+import { packState, stateToWire } from '../../wire/state-word';
+import { packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
+import { peerDeviceOptions } from '../apply-options';
+import { isBlindVoter } from '../facts/blind-voter';
+import { isInDoubt } from '../facts/data-trust';
+import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../facts/derived';
+import { largestRequest, logicalBlockSize } from '../facts/device-limits';
+import { hasMoreThanIdentifiersSay } from '../facts/marks-within-generation';
+import { resolvedCurrent } from '../facts/own-uuids';
+import { hasUnsent } from '../facts/unflushed-writes';
+import { lacksOurWrites } from '../facts/unshared-writes';
+import { predecessorOfUnused } from '../facts/unused-uuid';
+import { chosenAtConnect } from '../facts/verify-choice';
+import { sameUuid } from '../model/lineage';
+import { outOfSyncBits, slotBits } from '../model/meta-data';
+import { type Connection, type PeerDevice } from '../model/objects';
+import { committedDevice, committedState } from '../model/state-change';
+import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+
+const DEFAULTS = peerDeviceOptions({});
+
+/** Without a disk nobody syncs: the defaults. */
+export function sendSyncParameters(peerDevice: PeerDevice): void {
+  const { connection, device } = peerDevice;
+  const options = device.backing === undefined ? DEFAULTS : peerDevice.options;
+  connection.link.sendData({
+    type: connection.capabilities.comparesChecksums ? 'P_SYNC_PARAM89' : 'P_SYNC_PARAM',
+    volume: device.vnr,
+    resyncRate: options.resyncRate,
+    verifyAlg: connection.options.verifyAlg,
+    csumsAlg: connection.options.csumsAlg,
+    controller: {
+      planAhead: options.cPlanAhead,
+      delayTarget: options.cDelayTarget,
+      fillTarget: options.cFillTarget,
+      maxRate: options.cMaxRate,
+    },
+  });
+  // A connected peer takes over what it is told, and says nothing.
+  if (peerDevice.now.repl > ReplicationState.Off)
+    connection.link.peerVerifyAlg = connection.options.verifyAlg;
+}
+
+/** `room`: sectors, where other hosts allow less than our disk does. */
+export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: number): void {
+  peerDevice.connection.link.sendData(sizesPacket(peerDevice, ddsFlags, room));
+}
+
+export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number, room?: number): PacketOf<'P_SIZES'> {
+  const { connection, device } = peerDevice;
+  const disk = device.backing;
+  const blockSize = disk?.dataDisk.blockSize ?? device.options.blockSize;
+  const wsame = (connection.agreedFeatures & FEATURE.WSAME) !== 0;
+  return {
+    type: 'P_SIZES',
+    volume: device.vnr,
+    diskSize: room ?? disk?.maxSectors ?? 0,
+    userSize: device.diskOptions?.size ?? 0,
+    currentSize: device.size,
+    maxBioSize: largestRequest(device),
+    queueOrderType: 0,
+    ddsFlags,
+    limits: wsame
+      ? {
+          physicalBlockSize: blockSize,
+          logicalBlockSize: logicalBlockSize(device),
+          alignmentOffset: 0,
+          ioMin: blockSize,
+          ioOpt: 0,
+          discardEnabled: disk?.dataDisk.canDiscard === false ? 0 : 1,
+          discardZeroesData: 0,
+          writeSameCapable: 0,
+          bitmapBlockShift: 0,
+        }
+      : null,
+  };
+}
+
+/** Flags that hold by themselves; `extra` says why this packet is sent (engine.md 4.10). */
+export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigint): bigint {
+  const { device, connection } = peerDevice;
+  let flags = extra | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES;
+  const metaFlags = device.backing?.superblock.flags ?? 0;
+  if (connection.discardMyData) flags |= UUID_FLAG.DISCARD_MY_DATA;
+  if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;
+  if (device.crashedPrimary && device.keptAllWrites) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
+  if (device.mayLackWrites) flags |= UUID_FLAG.MAY_LACK_WRITES;
+  if (peerDevice.inHandshake) flags |= UUID_FLAG.KEEPS_MARKS;
+  if (peerDevice.inHandshake && predecessorOfUnused(device) !== undefined) flags |= UUID_FLAG.UNUSED_CURRENT;
+  const inDoubt = device.now.disk <= DiskState.Negotiating && isInDoubt(committedDevice(device), 'old');
+  if ((metaFlags & DeviceFlag.CONSISTENT) === 0 || inDoubt) flags |= UUID_FLAG.INCONSISTENT;
+  // Two that reconnect with one generation are taken for in sync; what only we have must be brought over.
+  const unsent = peerDevice.inHandshake && hasUnsharedBlocks(peerDevice);
+  const unshared = unsent || (device.primaryLostQuorum && lacksOurWrites(peerDevice));
+  // Whoever connected since a crash without a disk has settled nothing about the last writes before it.
+  if (connection.reconnect && !unshared && !device.crashedPrimary) flags |= UUID_FLAG.RECONNECT;
+  // Quorum is back, and the mark is kept for another peer.
+  const kept = device.now.haveQuorum && outOfSyncBits(peerDevice) === 0;
+  if (unsent || (device.primaryLostQuorum && !kept)) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
+  if (syncTarget) flags |= UUID_FLAG.SYNC_TARGET;
+  const state = committedState(device.resource);
+  if (isStable(state, committedDevice(device), 'old')) flags |= UUID_FLAG.STABLE;
+  return flags;
+}
+
+/** One of both has something that the other one lacks, whatever their identifiers say. */
+const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
+  hasUnsent(peerDevice) ||
+  peerDevice.wantsPeersMarks ||
+  chosenAtConnect(peerDevice) !== undefined ||
+  hasMoreThanIdentifiersSay(peerDevice);
+
+/**
+ * A connected third node of our generation for which blocks are marked: they are yet to be brought to it, or from it. Others would take
+ * "no bitmap UUID" for "in sync", and forget what they have marked for it.
+ */
+function isMarkedOnly({ device, peerNodeId }: PeerDevice, slot: PeerSlot09, node: number): boolean {
+  // A crashed Primary is known to have last writes of its own.
+  if (node === peerNodeId || device.crashedPrimary || device.now.disk < DiskState.Outdated) return false;
+  // Which of the last writes a node that is away has got is for those to settle who meet it: so recorded kernels.
+  const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
+  const isNews =
+    !hasNode(device.announcedAsMarked, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
+  if (isAway && isNews) return false;
+  return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
+}
+
+function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
+  const { device } = peerDevice;
+  const { superblock } = device.backing ?? {};
+  const uuids = new Map<number, bigint>();
+  if (superblock === undefined) return uuids;
+  superblock.peers.forEach((slot, node) => {
+    if ((slot.flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) return;
+    if (node === device.resource.nodeId) return void uuids.set(node, 0n);
+    const peer = device.peerDeviceOf(node);
+    const pulling =
+      peer !== undefined &&
+      (isSyncTarget(peer.now.repl) ||
+        (node !== peerDevice.peerNodeId && peer.now.repl === ReplicationState.WFBitMapT)) &&
+      peer.uuids !== undefined &&
+      !sameUuid(peer.uuids.currentUuid, superblock.currentUuid);
+    const marked = slot.bitmapUuid === 0n && isMarkedOnly(peerDevice, slot, node);
+    if (marked) device.announcedAsMarked |= nodeBit(node);
+    uuids.set(node, slot.bitmapUuid === 0n && (pulling || marked) ? UUID_NOT_IN_SYNC : slot.bitmapUuid);
+  });
+  return uuids;
+}
+
+/** P_UUIDS110, or P_CURRENT_UUID when diskless. `extra` is added to the flags that hold anyway (engine.md 4.10). */
+export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask): void {
+  const { device, connection } = peerDevice;
+  if (connection.capabilities.speaks84)
+    return device.resource.host.actions.drbd84.sendUuids(peerDevice, extra);
+  if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
+    const exposed = isBlindVoter(device) ? 0n : device.exposedUuid;
+    sendCurrentUuid(peerDevice, exposed, weak ?? weakNodes(committedDevice(device), 'old'));
+    return;
+  }
+  const { superblock } = device.backing;
+  const { uuid, syncTarget } = resolvedCurrent(device, peerDevice);
+  const flags = announcedFlags(peerDevice, syncTarget, extra);
+  const dirtyBits = outOfSyncBits(peerDevice);
+  const stable = (flags & UUID_FLAG.STABLE) !== 0n;
+  const authoritative = authoritativeNodes(committedState(device.resource), committedDevice(device), 'old');
+  const bitmap = bitmapUuids(peerDevice);
+  connection.link.sendData({
+    type: 'P_UUIDS110',
+    volume: device.vnr,
+    current: uuid,
+    dirtyBits,
+    flags,
+    nodeMask: stable ? (weak ?? NO_NODES) : authoritative,
+    ...packUuidLists({ bitmap, history: superblock.historyUuids }),
+  });
+  peerDevice.announced = {
+    ...peerDevice.announced,
+    currentUuid: uuid,
+    bitmapUuid: bitmap.get(peerDevice.peerNodeId) ?? 0n,
+    formerUuid: superblock.historyUuids[0] ?? 0n,
+    uuidFlags: flags,
+    dirtyBits,
+  };
+}
+
+export function sendCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weak: NodeMask): void {
+  if (!peerDevice.connection.capabilities.followsNewUuids) return;
+  peerDevice.connection.link.sendData({
+    type: 'P_CURRENT_UUID',
+    volume: peerDevice.device.vnr,
+    uuid,
+    weakNodes: weak,
+  });
+  peerDevice.announced = { ...peerDevice.announced, currentUuid: uuid };
+}
+
+/** The state word of one volume as we see it (engine.md 1.2). */
+export function stateWord(peerDevice: PeerDevice): number {
+  const { device, connection, resource } = peerDevice;
+  const { now } = peerDevice;
+  return packState({
+    role: resource.now.role,
+    peer: connection.now.peerRole,
+    conn: now.repl > ReplicationState.Off ? now.repl : connection.now.cstate,
+    disk: device.now.disk,
+    peerDisk: now.pdsk,
+    suspUser: resource.now.suspUser || resource.now.suspQuorum || resource.now.suspUuid ? 1 : 0,
+    afterIsp: combinedDependency(now, device.now) ? 1 : 0,
+    peerIsp: now.resyncSuspPeer ? 1 : 0,
+    userIsp: now.resyncSuspUser ? 1 : 0,
+    suspNoData: resource.now.suspNoData ? 1 : 0,
+    suspFencing: resource.connections.some((other) => other.now.suspFencing) ? 1 : 0,
+    quorum: device.now.haveQuorum ? 1 : 0,
+  });
+}
+export function sendState(peerDevice: PeerDevice): void {
+  const { connection, device } = peerDevice;
+  if (connection.capabilities.speaks84) return device.resource.host.actions.drbd84.sendState(peerDevice);
+  const state = stateWord(peerDevice);
+  connection.link.sendData({
+    type: 'P_STATE',
+    volume: device.vnr,
+    state: stateToWire(state, connection.agreedProtocol),
+  });
+  peerDevice.announced = { ...peerDevice.announced, disk: device.now.disk };
+}
+/** After a demotion. */
+export function sendRole(connection: Connection): void {
+  if (connection.capabilities.speaks84) return connection.peerDevices.forEach(sendState);
+  const state = packState({ role: connection.resource.now.role });
+  connection.link.sendData({ type: 'P_STATE', volume: NO_VOLUME, state });
+}
+
+/** Everything of one volume, in the order of the handshake (wire-protocol.md 7.10). */
+export function sendInitialParameters(peerDevice: PeerDevice): void {
+  const { connection, device, resource } = peerDevice;
+  if (connection.capabilities.speaks84) return resource.host.actions.drbd84.sendInitialParameters(peerDevice);
+  sendSyncParameters(peerDevice);
+  if (connection.agreedFeatures & FEATURE.RESYNC_WITHOUT_REPLICATION) {
+    const enable = peerDevice.options.resyncWithoutReplication ? 0 : 1;
+    peerDevice.peerReplicationNext = enable === 1;
+    connection.link.sendData({ type: 'P_ENABLE_REPLICATION_NEXT', volume: device.vnr, enable });
+  }
+  sendSizes(peerDevice, 0);
+  const primary = device.resource.now.role === Role.Primary;
+  sendUuids(peerDevice, 0n, primary ? weakNodes(committedDevice(device), 'old') : undefined);
+  sendState(peerDevice);
+  peerDevice.initialStateSent = true;
+}

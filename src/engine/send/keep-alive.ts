@@ -1,0 +1,124 @@
+/** Pings on the control stream (engine.md 6.3, wire-protocol.md 4.4). */
+import { ConnectionState, ReplicationState } from '../../control/contract/states';
+import { NO_VOLUME } from '../../wire/features';
+import { logLine } from '../model/object-log';
+import { type Connection, type Resource } from '../model/objects';
+import { wakeStateWaiters } from '../model/waiters';
+import { QUORUM_OFF } from '../options';
+
+/** Milliseconds. */
+const pingInterval = (connection: Connection): number => connection.options.pingInt * 1000;
+const pingPatience = (connection: Connection): number => connection.options.pingTimeout * 100;
+
+export function startKeepAlive(connection: Connection): void {
+  const { link } = connection;
+  link.pingPending = false;
+  link.pingInFlight = undefined;
+  link.answeredPingSentAt = -Infinity;
+  link.controlDeadline = now(connection) + pingInterval(connection);
+  arm(connection);
+}
+
+/** Something came on the control stream: the peer lives. */
+export function controlActivity(connection: Connection): void {
+  const { link } = connection;
+  const wait = link.pingPending ? pingPatience(connection) : pingInterval(connection);
+  link.controlDeadline = now(connection) + wait;
+}
+
+/** Pings now; `done` when the answer came or the connection is lost. */
+export function requestPing(connection: Connection, done: () => void): void {
+  const { link } = connection;
+  if (!link.up || link.phase !== 'running') {
+    connection.resource.host.ports.scheduler.soon({ run: done });
+    return;
+  }
+  link.pingWaiters.push(done);
+  if (!link.pingPending) sendPing(connection);
+}
+
+/** A ping without a timeout of its own, for the read lease: a busy peer must not be lost because somebody reads. */
+export function probePeer(connection: Connection): void {
+  if (connection.link.phase === 'running') transmit(connection, true);
+}
+
+export function onPing(connection: Connection): void {
+  connection.link.sendControl({ type: 'P_PING_ACK', volume: NO_VOLUME });
+}
+export function onPingAck(connection: Connection): void {
+  const { link } = connection;
+  const ping = link.pingInFlight;
+  link.pingInFlight = undefined;
+  if (ping !== undefined) link.answeredPingSentAt = ping.sentAt;
+  if (connection.peerDevices.some(({ device }) => device.io.leaseWaiters.length > 0))
+    wakeStateWaiters(connection.resource);
+  // Who asked for a ping behind a probe relies on one that follows what he has sent.
+  if (ping?.isProbe === true && link.pingPending) return sendPing(connection);
+  link.controlDeadline = now(connection) + pingInterval(connection);
+  arm(connection);
+  releasePingWaiters(connection);
+}
+/** The connection is going down: whoever waits for an answer must not wait for ever. */
+export function releasePingWaiters(connection: Connection): void {
+  const { link } = connection;
+  link.pingPending = false;
+  const { scheduler } = connection.resource.host.ports;
+  for (const run of link.pingWaiters.splice(0)) scheduler.soon({ run });
+}
+
+const now = (connection: Connection): number => connection.resource.host.ports.scheduler.now();
+
+function sendPing(connection: Connection): void {
+  const { link } = connection;
+  transmit(connection, false);
+  link.pingPending = true;
+  link.controlDeadline = now(connection) + pingPatience(connection);
+  arm(connection);
+}
+function transmit(connection: Connection, isProbe: boolean): void {
+  const { link } = connection;
+  if (link.pingInFlight !== undefined) return;
+  link.pingInFlight = { sentAt: now(connection), isProbe };
+  link.balanced?.beforePing();
+  link.sendControl({ type: 'P_PING', volume: NO_VOLUME });
+}
+function arm(connection: Connection): void {
+  const { link } = connection;
+  link.pingTimer?.cancel();
+  const wait = Math.max(0, link.controlDeadline - now(connection));
+  link.pingTimer = connection.resource.host.ports.scheduler.after(wait, {
+    onTimer: () => onDeadline(connection),
+  });
+}
+function onDeadline(connection: Connection): void {
+  const { link } = connection;
+  if (link.phase !== 'running') return;
+  if (now(connection) < link.controlDeadline) {
+    arm(connection);
+    return;
+  }
+  if (!link.pingPending) {
+    sendPing(connection);
+    return;
+  }
+  logLine(connection, 'error', 'PingAck did not arrive in time.');
+  connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
+}
+
+/** Pings every connected peer; `done` when each has answered or was declared dead. */
+export function checkPeers({ connections, host }: Resource, done: () => void): void {
+  const peers = connections.filter(
+    (peer) => peer.now.cstate === ConnectionState.Connected && !isCongested(peer),
+  );
+  let open = peers.length + 1;
+  const answered = (): void => {
+    if (--open === 0) done();
+  };
+  for (const peer of peers) requestPing(peer, answered);
+  host.ports.scheduler.soon({ run: answered });
+}
+
+/** Its answer would come over a congested link, and only quorum depends on it. */
+const isCongested = ({ resource, peerDevices }: Connection): boolean =>
+  resource.options.quorum === QUORUM_OFF &&
+  peerDevices.some(({ now }) => now.repl === ReplicationState.Ahead);

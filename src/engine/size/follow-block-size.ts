@@ -1,0 +1,37 @@
+/** The block size of a device follows those of the disks. */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { withSectorSize } from '../../metadata/sector-size';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { largestOfPeers, logicalBlockSize } from '../facts/device-limits';
+import { sameUuid } from '../model/lineage';
+import { logLine } from '../model/object-log';
+import { type Device } from '../model/objects';
+import { type DeviceChange } from '../model/state-change';
+import { sendSizes } from '../send/announce';
+
+/** Exports hear of it when a disk with large sectors comes or goes. */
+export function followBlockSize({ device, old, new: now, peers }: DeviceChange): void {
+  agreeOnBlockSize(device);
+  const attached = old.disk === DiskState.Attaching && now.disk > DiskState.Attaching;
+  const mayDiffer = peers.some(
+    (peer) =>
+      peer.peerDevice.sizes.blockSize > device.options.blockSize &&
+      (attached || (now.disk === DiskState.Diskless && peer.old.pdsk !== peer.new.pdsk)),
+  );
+  if (mayDiffer) device.resource.host.deviceResized(device);
+}
+
+/** A device takes over the larger sectors of a peer while it has no data: a file system made for small ones could not be mounted afterwards. */
+function agreeOnBlockSize(device: Device): void {
+  const { backing, io, resource } = device;
+  const bytes = largestOfPeers(device);
+  if (bytes === 0 || backing === undefined || device.now.disk < DiskState.Negotiating) return;
+  const hasData = !sameUuid(backing.attachedUuid, UUID_JUST_CREATED) || io.writtenSectors > 0;
+  if (bytes <= logicalBlockSize(device) || hasData || (device.openCount > 0 && device.writable)) return;
+  backing.superblock.flags = withSectorSize(backing.superblock.flags, bytes);
+  backing.markDirty();
+  logLine(device, 'info', `Using the peer's logical block size of ${bytes} bytes`);
+  resource.host.deviceResized(device);
+  for (const peer of device.peerDevices)
+    if (peer.now.repl > ReplicationState.Off || peer.inHandshake) sendSizes(peer, 0);
+}

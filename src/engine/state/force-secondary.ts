@@ -1,0 +1,28 @@
+/** `on-suspended-primary-outdated force-secondary`: a suspended Primary meets newer data (engine.md 5.9). */
+import { Role } from '../../control/contract/states';
+import { withoutPrimaryBit } from '../model/lineage';
+import { markDirty, syncMetadata } from '../model/meta-data';
+import { logLine } from '../model/object-log';
+import { type PeerDevice, type Resource } from '../model/objects';
+import { changeState } from './transaction';
+
+/** In the handshake, which both hosts go through: how a connect has failed only the one learns that began it. */
+export function yieldToNewerData(peerDevice: PeerDevice): void {
+  const { resource } = peerDevice;
+  if (!resource.cachedSuspended || resource.options.onSuspendedPrimaryOutdated !== 'force-secondary') return;
+  logLine(peerDevice, 'warning', 'force secondary!');
+  changeState(resource, { tag: 'peer-state', verbose: true, hard: true }, () => {
+    resource.next.role = Role.Secondary;
+    if (resource.devices.some((device) => device.openCount > 0)) resource.next.failIo = true;
+  });
+  afterDemotion(resource);
+}
+
+export function afterDemotion(resource: Resource): void {
+  for (const device of resource.devices) {
+    if (device.backing === undefined) continue;
+    device.backing.superblock.currentUuid = withoutPrimaryBit(device.backing.superblock.currentUuid);
+    markDirty(device);
+    syncMetadata(device);
+  }
+}

@@ -1,0 +1,58 @@
+/** The empty two-phase commit: who is still there, and has a Primary gone on without us (engine.md 6.4)? */
+import { ConnectionState } from '../../control/contract/states';
+import { NO_VOLUME } from '../../wire/features';
+import { EMPTY_CHANGE } from '../model/change-words';
+import { type Connection, type Resource } from '../model/objects';
+import { arePrimariesIncapable } from '../model/twopc-state';
+import { wakeStateWaiters } from '../model/waiters';
+import { hasNode } from '../node-mask';
+import { QUORUM_OFF } from '../options';
+import { noteFarPrimaries } from '../state/note-far-primaries';
+import { changeState, refreshDerivedState } from '../state/transaction';
+import { changeClusterWide } from './coordinator';
+import { becomeUpToDate } from './remote-edit';
+
+export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resume'): void {
+  resource.tryBecomeUpToDatePending = true;
+  changeClusterWide(
+    resource,
+    {
+      kind: kind === 'lost-peer' ? 'empty' : 'primary-resume',
+      options: { tag: kind, forceRecalc: resource.options.quorum !== QUORUM_OFF },
+      volume: NO_VOLUME,
+      target: undefined,
+      edit: (phase, outcome) => {
+        if (phase !== 'prepare') becomeUpToDate(resource);
+        if (outcome !== undefined)
+          noteFarPrimaries(resource, outcome.primaryNodes, arePrimariesIncapable(outcome));
+      },
+      word: () => EMPTY_CHANGE,
+    },
+    () => {
+      resource.tryBecomeUpToDatePending = false;
+      if (kind === 'primary-resume') resume(resource);
+      refreshDerivedState(resource, kind);
+      wakeStateWaiters(resource);
+    },
+  );
+  refreshDerivedState(resource, kind);
+}
+
+function resume(resource: Resource): void {
+  resource.resumeHeldForOutdate = false;
+  // Whether there are data is decided there: the disk that came back may have been lost again.
+  changeState(resource, { tag: 'primary-resumed', hard: true, forceRecalc: true }, () => undefined);
+}
+
+/** *In commit.* Nobody is asked about a peer that has taken its leave. */
+export function askAboutLostPeer(connection: Connection): void {
+  const { resource } = connection;
+  resource.host.ports.scheduler.soon({
+    run: () => {
+      const { cstate } = connection.now;
+      const isAgreed = cstate === ConnectionState.Disconnecting || cstate === ConnectionState.TearDown;
+      if (connection.disconnectExpected || isAgreed) return;
+      if (hasNode(resource.members, connection.peerNodeId)) askCluster(resource, 'lost-peer');
+    },
+  });
+}
