@@ -24,7 +24,17 @@ const may = {
   ],
   simulation: ['engine', 'wire', 'metadata', 'control', 'options'],
   rehearse: ['simulation', 'config', 'language', 'options', 'control'],
-  udrbd: ['lab', 'rehearse', 'drbdadm/report', 'config', 'language', 'metadata', 'control', 'drbdsetup'],
+  udrbd: [
+    'lab',
+    'rehearse',
+    'drbdadm/report',
+    'config',
+    'language',
+    'metadata',
+    'control',
+    'drbdsetup',
+    'system',
+  ],
   lab: [
     'config',
     'language',

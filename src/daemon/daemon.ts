@@ -9,6 +9,8 @@ import { createHost } from '../engine/create-host';
 import { type ExportedDevice } from '../engine/application-io';
 import { type Host } from '../engine/host';
 import { type Disk, type Disks } from '../engine/ports';
+import { belowBackups, withBackups } from './backup/backup-disk';
+import { BackupServer } from './backup/backup-server';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
 import { BlockDevices } from './block-device/block-devices';
 import { factsOf } from './block-device/engine-facts';
@@ -71,6 +73,7 @@ export class Daemon {
     private readonly blockDevices: BlockDevices | undefined,
     private readonly removeParameter: (() => Promise<void>) | undefined,
     private readonly restarts: Restarts,
+    private readonly backups: BackupServer,
   ) {}
 
   /** Undefined if another daemon serves the run directory. Throws ControlError if that cannot be used. */
@@ -116,10 +119,21 @@ export class Daemon {
     }
     ports.helpers.publish(directory);
     lab?.listen();
+    const backups = new BackupServer(parts);
     const restarts: Restarts = new Restarts({ ...parts, control }, settings.restart);
     await restarts.begin();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
-    return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter, restarts);
+    return new Daemon(
+      settings,
+      queue,
+      host,
+      exports,
+      control,
+      blockDevices,
+      removeParameter,
+      restarts,
+      backups,
+    );
   }
 
   /**
@@ -135,6 +149,7 @@ export class Daemon {
     await this.restarts.beforeEnd();
     await afterLastUsers(devices, parting);
     this.restarts.end();
+    this.backups.close();
     await this.exports.closeAll();
     const stubborn: string[] = [];
     // What was made last may be stacked on what was made before.
@@ -195,7 +210,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
     queue,
     log,
     settings.helper,
-    layers.wrap,
+    (files) => withBackups(layers.wrap(files)),
     namespaces.namespaceOf,
     directory,
     supervisor.services,
@@ -290,8 +305,8 @@ async function setUpResyncLimit(
 /** A disk whose data the engine does not use yet is being attached: only meta-data are looked at. */
 function isMetaData(host: Host, minor: number, disk: Disk, offset: number): boolean {
   const backing = host.minors.get(minor)?.backing;
-  if (backing?.dataDisk.port !== disk) return true;
-  if (backing.metaDisk.port !== disk) return false;
+  if (backing === undefined || belowBackups(backing.dataDisk.port) !== disk) return true;
+  if (belowBackups(backing.metaDisk.port) !== disk) return false;
   const { alByte, bitmapByte, superblockByte } = backing.layout;
   return offset >= Math.min(alByte, bitmapByte, superblockByte);
 }

@@ -11,6 +11,8 @@ import { say } from '../lab/say';
 import { rehearseCommand } from '../rehearse/command';
 import { applyCommand } from './apply/apply-command';
 import { nodeCommand } from './apply/node-command';
+import { backupCommand } from './backup/backup-command';
+import { restoreCommand } from './backup/restore-command';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
 import { removeCommand } from './remove/remove-command';
@@ -44,6 +46,7 @@ function describe(): Command {
   program.addCommand(initCommand());
   for (const command of [applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
     program.addCommand(command);
+  program.addCommand(backupCommand()).addCommand(restoreCommand());
   program.addCommand(nodeCommand(), { hidden: true });
   program
     .command('demo')

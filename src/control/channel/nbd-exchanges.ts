@@ -10,14 +10,14 @@ const REQUEST_MAGIC = 0x25609513;
 const REPLY_MAGIC = 0x67446698;
 /** Fixed newstyle, and no zeros after the handshake. */
 const CLIENT_FLAGS = 3;
-const OPTION_GO = 7;
-const Reply = { ACK: 1, INFO: 3 } as const;
+const Option = { GO: 7, STRUCTURED_REPLY: 8, SET_META_CONTEXT: 10 } as const;
+const Reply = { ACK: 1, INFO: 3, ERRORS: 0x80000000 } as const;
 const INFO_EXPORT = 0;
-const Command = { READ: 0, WRITE: 1, DISCONNECT: 2, FLUSH: 3 } as const;
+export const Command = { READ: 0, WRITE: 1, DISCONNECT: 2, FLUSH: 3, ZERO: 6, BLOCK_STATUS: 7 } as const;
 /** Bytes that a caller should put in one request, at most. */
 export const PIECE = 1 << 20;
 
-function* receive(length: number): Exchange<Buffer> {
+export function* receive(length: number): Exchange<Buffer> {
   const bytes = Buffer.alloc(length);
   yield { fill: bytes };
   return bytes;
@@ -28,33 +28,52 @@ export function* greeting(): Exchange {
     throw new Error('the server does not speak NBD');
 }
 
-/** Opens the default export and returns its size in bytes. Throws with the server's reason if it refuses. */
-export function* openExport(): Exchange<number> {
-  const option = Buffer.alloc(4 + 16 + 6);
-  option.writeUInt32BE(CLIENT_FLAGS, 0);
-  option.writeBigUInt64BE(OPTION_MAGIC, 4);
-  option.writeUInt32BE(OPTION_GO, 12);
-  option.writeUInt32BE(6, 16);
-  yield { send: option };
+/** Returns the size of the export, if the server has told it. */
+function* option(code: number, data: Uint8Array): Exchange<number> {
+  const head = Buffer.alloc(16);
+  head.writeBigUInt64BE(OPTION_MAGIC, 0);
+  head.writeUInt32BE(code, 8);
+  head.writeUInt32BE(data.length, 12);
+  yield { send: Buffer.concat([head, data]) };
   let size = 0;
   for (;;) {
-    const head = yield* receive(20);
-    const data = yield* receive(head.readUInt32BE(16));
-    const type = head.readUInt32BE(12);
+    const answer = yield* receive(20);
+    const body = yield* receive(answer.readUInt32BE(16));
+    const type = answer.readUInt32BE(12);
     if (type === Reply.ACK) return size;
-    if (type !== Reply.INFO) throw new Error(`the device cannot be opened: ${data.toString('utf8')}`);
-    if (data.readUInt16BE(0) === INFO_EXPORT) size = Number(data.readBigUInt64BE(2));
+    if (type >= Reply.ERRORS) throw new Error(`the device cannot be opened: ${body.toString('utf8')}`);
+    if (type === Reply.INFO && body.readUInt16BE(0) === INFO_EXPORT) size = Number(body.readBigUInt64BE(2));
   }
 }
 
-function header(command: number, offset: number, length: number): Transfer {
+/**
+ * Opens the default export and returns its size in bytes. Throws with the server's reason if it refuses. With `holes`,
+ * the server can be asked for block status, and its replies are structured.
+ */
+export function* openExport(wish?: 'holes'): Exchange<number> {
+  yield { send: Uint8Array.of(0, 0, 0, CLIENT_FLAGS) };
+  if (wish === 'holes') {
+    const context = Buffer.from('base:allocation');
+    // The empty name, one query, and its length.
+    const query = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, context.length);
+    yield* option(Option.STRUCTURED_REPLY, new Uint8Array(0));
+    yield* option(Option.SET_META_CONTEXT, Buffer.concat([query, context]));
+  }
+  return yield* option(Option.GO, new Uint8Array(6));
+}
+
+export function requestHeader(command: number, offset: number, length: number, cookie = 0): Buffer {
   const bytes = Buffer.alloc(28);
   bytes.writeUInt32BE(REQUEST_MAGIC, 0);
   bytes.writeUInt16BE(command, 6);
+  bytes.writeUInt32BE(cookie, 12);
   bytes.writeBigUInt64BE(BigInt(offset), 16);
   bytes.writeUInt32BE(length, 24);
-  return { send: bytes };
+  return bytes;
 }
+const header = (command: number, offset: number, length: number): Transfer => ({
+  send: requestHeader(command, offset, length),
+});
 
 function* reply(offset: number): Exchange {
   const bytes = yield* receive(16);

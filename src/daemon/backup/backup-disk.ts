@@ -1,0 +1,95 @@
+/** The disk as the engine gets it. It passes everything on, and during a backup it sends changes on a detour. */
+import { type Disk, type Disks, type DiskWaiter, Errno, type ErrnoCode } from '../../engine/ports';
+import { DiskInFront } from '../disk/disk-in-front';
+
+export type Changes = Pick<Disk, 'write' | 'discard' | 'zeroOut'>;
+
+export interface Detour extends Changes {
+  /** The engine has closed or abandoned the disk: no change may reach it any more. */
+  onDiskGone(): void;
+}
+
+export class BackupDisk extends DiskInFront {
+  private changes: Changes;
+  private detour: Detour | undefined;
+  /** The backup's own requests. The engine does not know them, so it may close the disk at any time. */
+  private readonly own = new Set<DiskWaiter>();
+  private whenIdle: (() => void) | undefined;
+  private isAbandoned = false;
+
+  constructor(readonly below: Disk) {
+    super(below);
+    this.changes = below;
+  }
+
+  get hasDetour(): boolean {
+    return this.detour !== undefined;
+  }
+  divert(detour: Detour | undefined): void {
+    this.detour = detour;
+    this.changes = detour ?? this.below;
+  }
+
+  override write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
+    this.changes.write(offset, from, fua, waiter);
+  }
+  override discard(offset: number, length: number, waiter: DiskWaiter): void {
+    this.changes.discard(offset, length, waiter);
+  }
+  override zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
+    this.changes.zeroOut(offset, length, mayUnmap, waiter);
+  }
+
+  /** Only while there is a detour, as `seekForBackup`. */
+  readForBackup(offset: number, into: Uint8Array, done: (error: ErrnoCode) => void): void {
+    this.below.read(offset, into, this.counted(done));
+  }
+  seekForBackup(offset: number, what: 'data' | 'hole', done: (found: number) => void): void {
+    let found = what === 'data' ? offset : this.size;
+    const waiter = this.counted(() => done(found));
+    this.below.seek(offset, what, {
+      onFound: (at) => {
+        found = at;
+        waiter.onDiskDone(0);
+      },
+    });
+  }
+  private counted(done: (error: ErrnoCode) => void): DiskWaiter {
+    const waiter: DiskWaiter = {
+      onDiskDone: (error) => {
+        if (!this.own.delete(waiter)) return;
+        done(error);
+        if (this.own.size === 0) this.whenIdle?.();
+      },
+    };
+    this.own.add(waiter);
+    return waiter;
+  }
+
+  override abandon(waiter: DiskWaiter): void {
+    this.isAbandoned = true;
+    this.detour?.onDiskGone();
+    this.below.abandon({
+      onDiskDone: (error) => {
+        for (const request of [...this.own]) request.onDiskDone(Errno.EIO);
+        waiter.onDiskDone(error);
+      },
+    });
+  }
+  override close(waiter: DiskWaiter): void {
+    this.detour?.onDiskGone();
+    if (this.own.size === 0 || this.isAbandoned) this.below.close(waiter);
+    else this.whenIdle = () => this.below.close(waiter);
+  }
+}
+
+export const withBackups = (disks: Disks): Disks => ({
+  open: (path, claim, waiter) =>
+    disks.open(path, claim, {
+      onDiskOpened: (disk) => waiter.onDiskOpened(new BackupDisk(disk)),
+      onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
+    }),
+});
+
+export const belowBackups = (disk: Disk | undefined): Disk | undefined =>
+  disk instanceof BackupDisk ? disk.below : disk;

@@ -1,0 +1,39 @@
+/** A shell in a session of its own that cleans up when this process fails or dies, even by SIGKILL: it sees its input end. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { type Writable } from 'node:stream';
+
+export const exitOf = (child: ChildProcess): Promise<string | undefined> =>
+  new Promise((resolve) => {
+    child.once('error', (error) => resolve(`could not be started (${error.message})`));
+    child.once('exit', (code, signal) =>
+      resolve(code === 0 ? undefined : signal === null ? `exited with ${code}` : `was ended by ${signal}`),
+    );
+  });
+
+export class Guardian {
+  private readonly shell: ChildProcess;
+  private readonly ended: Promise<unknown>;
+
+  /** `script` gets `values` as $1 and so on. `held` stays open as long as the shell lives. */
+  constructor(script: string, values: readonly string[], held?: Writable) {
+    this.shell = spawn(
+      '/bin/sh',
+      ['-c', `trap '' HUP INT TERM; read -r _ && exit; ${script}`, 'udrbd', ...values],
+      {
+        stdio: ['pipe', 'ignore', 'ignore', held ?? 'ignore'],
+        detached: true,
+      },
+    );
+    this.ended = exitOf(this.shell);
+    this.shell.stdin?.on('error', () => undefined);
+  }
+
+  async dismiss(): Promise<void> {
+    this.shell.stdin?.end('\n');
+    await this.ended;
+  }
+  async cleanUp(): Promise<void> {
+    this.shell.stdin?.end();
+    await this.ended;
+  }
+}

@@ -1,0 +1,149 @@
+/** An NBD client for the daemon's exports that has many requests under way, and receives data where they are wanted. */
+import net from 'node:net';
+import * as nbd from '../../control/channel/nbd-exchanges';
+import { SetupError } from '../setup-error';
+
+const [STRUCTURED_MAGIC, DONE] = [0x668e33ef, 1];
+const Chunk = { DATA: 1, ERRORS: 32768 } as const;
+const READS_AS_ZEROS = 2;
+/** Bytes that one question for holes is about. */
+const LONGEST_LOOK = 2 ** 31;
+
+export interface Range {
+  readonly offset: number;
+  readonly length: number;
+  readonly isHole: boolean;
+}
+
+interface Pending {
+  readonly offset: number;
+  readonly into: Uint8Array | undefined;
+  resolve(payload: Buffer): void;
+  reject(error: Error): void;
+}
+
+export class NbdPipeline {
+  /** Bytes. */
+  size = 0;
+  private readonly socket: net.Socket;
+  private readonly pending = new Map<number, Pending>();
+  private cookie = 0;
+  private failure: SetupError | undefined;
+  private readonly exchange: nbd.Exchange;
+  /** What is still to be filled. */
+  private wanted: Uint8Array = new Uint8Array(0);
+
+  static open(path: string): Promise<NbdPipeline> {
+    return new Promise((resolve, reject) => {
+      const pipeline: NbdPipeline = new NbdPipeline(path);
+      pipeline.pending.set(0, { offset: 0, into: undefined, resolve: () => resolve(pipeline), reject });
+    });
+  }
+  private constructor(path: string) {
+    this.exchange = this.converse();
+    this.received(0);
+    const onread = { buffer: () => this.wanted, callback: (count: number) => this.received(count) };
+    this.socket = net.connect({ path, onread });
+    this.socket.on('error', (error) => this.fail(error.message));
+    this.socket.on('close', () => this.fail('the daemon has closed the connection'));
+  }
+
+  private received(count: number): boolean {
+    this.wanted = this.wanted.subarray(count);
+    try {
+      while (this.wanted.length === 0) {
+        const { value } = this.exchange.next();
+        if (value === undefined) throw new Error('the exchange has ended');
+        if ('send' in value) this.socket.write(value.send);
+        else this.wanted = value.fill;
+      }
+    } catch (error) {
+      this.wanted = new Uint8Array(1);
+      this.fail(error instanceof Error ? error.message : String(error));
+    }
+    return true;
+  }
+  private *converse(): nbd.Exchange {
+    yield* nbd.greeting();
+    this.size = yield* nbd.openExport('holes');
+    this.answer(0, Buffer.alloc(0));
+    for (;;) yield* this.reply();
+  }
+  /** The daemon answers each request with one chunk. */
+  private *reply(): nbd.Exchange {
+    const head = yield* nbd.receive(16);
+    const cookie = head.readUInt32BE(12);
+    const request = this.pending.get(cookie);
+    if (request === undefined) throw new Error('the daemon has answered what nobody asked');
+    const failed = (error: number): Error => new Error(`I/O error ${error} at byte ${request.offset}`);
+    if (head.readUInt32BE(0) !== STRUCTURED_MAGIC) {
+      if (head.readUInt32BE(4) !== 0 || request.into !== undefined) throw failed(head.readUInt32BE(4));
+      return this.answer(cookie, Buffer.alloc(0));
+    }
+    const type = head.readUInt16BE(6);
+    const length = (yield* nbd.receive(4)).readUInt32BE(0);
+    const payload = yield* nbd.receive(type === Chunk.DATA ? 8 : length);
+    if (type >= Chunk.ERRORS) throw failed(payload.readUInt32BE(0));
+    const dataBytes = type === Chunk.DATA ? length - 8 : undefined;
+    if ((head.readUInt16BE(4) & DONE) === 0 || dataBytes !== request.into?.length)
+      throw new Error('the daemon has answered in part');
+    if (request.into !== undefined) yield { fill: request.into };
+    this.answer(cookie, payload);
+  }
+  private answer(cookie: number, payload: Buffer): void {
+    this.pending.get(cookie)?.resolve(payload);
+    this.pending.delete(cookie);
+  }
+  private fail(reason: string): void {
+    this.failure ??= new SetupError(reason);
+    this.socket.destroy();
+    for (const { reject } of this.pending.values()) reject(this.failure);
+    this.pending.clear();
+  }
+  private ask(command: number, offset: number, length: number, data?: Uint8Array): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      if (this.failure !== undefined) return reject(this.failure);
+      const isRead = command === nbd.Command.READ;
+      this.cookie = (this.cookie % 0xffffffff) + 1;
+      this.pending.set(this.cookie, { offset, into: isRead ? data : undefined, resolve, reject });
+      this.socket.write(nbd.requestHeader(command, offset, length, this.cookie));
+      if (!isRead && data !== undefined) this.socket.write(data);
+    });
+  }
+
+  async read(offset: number, into: Uint8Array): Promise<void> {
+    await this.ask(nbd.Command.READ, offset, into.length, into);
+  }
+  async write(offset: number, from: Uint8Array): Promise<void> {
+    await this.ask(nbd.Command.WRITE, offset, from.length, from);
+  }
+  /** Gives the space back where the disks can. */
+  async zero(offset: number, length: number): Promise<void> {
+    await this.ask(nbd.Command.ZERO, offset, length);
+  }
+  async flush(): Promise<void> {
+    await this.ask(nbd.Command.FLUSH, 0, 0);
+  }
+  /** The whole export, in order. */
+  async *ranges(): AsyncGenerator<Range> {
+    for (let offset = 0; offset < this.size;) {
+      const status = await this.ask(
+        nbd.Command.BLOCK_STATUS,
+        offset,
+        Math.min(LONGEST_LOOK, this.size - offset),
+      );
+      for (let at = 4; at < status.length; at += 8) {
+        const length = status.readUInt32BE(at);
+        yield { offset, length, isHole: (status.readUInt32BE(at + 4) & READS_AS_ZEROS) !== 0 };
+        offset += length;
+      }
+    }
+  }
+  /** Afterwards the device is not open any more. */
+  async close(): Promise<void> {
+    if (this.socket.destroyed) return;
+    const closed = new Promise((resolve) => this.socket.once('close', resolve));
+    this.socket.write(nbd.requestHeader(nbd.Command.DISCONNECT, 0, 0));
+    await closed;
+  }
+}

@@ -1,0 +1,47 @@
+/** Images are copied in pieces, several at a time, and zeros are left out. */
+import { alignedMemory } from '../../system/memory';
+import { type Range } from './nbd-pipeline';
+
+/** Bytes. */
+export const PIECE = 1 << 20;
+export const ZEROS = Buffer.alloc(PIECE);
+/** Pieces under way. */
+const DEPTH = 8;
+/** Fewer zeros are treated as data. */
+const LEAST_HOLE = 16 * 1024;
+
+/** Works on several pieces at a time, each with aligned memory of its own. */
+export class Window {
+  private readonly busy: Promise<Uint8Array>[] = [];
+
+  /** Resolves when `work` has begun; rejects if earlier work has failed. */
+  async add(work: (memory: Uint8Array) => Promise<unknown>): Promise<void> {
+    const oldest = this.busy.length < DEPTH ? undefined : this.busy.shift();
+    const memory = (await oldest) ?? alignedMemory(PIECE).bytes;
+    const done = work(memory).then(() => memory);
+    // Reported when its turn comes.
+    done.catch(() => undefined);
+    this.busy.push(done);
+  }
+  async drain(): Promise<void> {
+    for (const done of this.busy.splice(0)) await done;
+  }
+}
+
+/** `bytes`, a piece that belongs at `offset`, as runs of data and of zeros. */
+export function runsIn(bytes: Uint8Array, offset: number): readonly Range[] {
+  const runs: { offset: number; length: number; isHole: boolean }[] = [];
+  for (let at = 0; at < bytes.length; at += LEAST_HOLE) {
+    const length = Math.min(LEAST_HOLE, bytes.length - at);
+    const isHole = ZEROS.compare(bytes, at, at + length, 0, length) === 0;
+    const last = runs.at(-1);
+    if (last?.isHole === isHole) last.length += length;
+    else runs.push({ offset: offset + at, length, isHole });
+  }
+  return runs;
+}
+
+export function* piecesOf({ offset, length, isHole }: Range, most = PIECE): Generator<Range> {
+  for (let at = 0; at < length; at += most)
+    yield { offset: offset + at, length: Math.min(most, length - at), isHole };
+}

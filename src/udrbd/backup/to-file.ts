@@ -1,0 +1,116 @@
+/** A backup as a sparse file, or a folder of them. It gets its name when it is whole and on stable storage. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { reserveOf } from '../../control/channel/backup-line';
+import { errorText } from '../../control/program/system-error';
+import { fromBytes } from '../../language/characters';
+import { setOpenFlag } from '../../system/file-calls';
+import { SetupError } from '../setup-error';
+import { type Destination } from './destination';
+import { Guardian } from './guardian';
+import { type Moment } from './moment';
+import { type Range } from './nbd-pipeline';
+import { runsIn } from './pieces';
+import { type ImageSink, readImage } from './read-image';
+import { imageName, type Subject } from './subject';
+
+/** What direct I/O asks for at most. */
+const ALIGNMENT = 4096;
+
+const deviceOf = (file: string): number | undefined => fs.statSync(file, { throwIfNoEntry: false })?.dev;
+
+class ImageFile implements ImageSink {
+  /** `lookAtSpace` throws if there is too little. */
+  constructor(
+    private readonly handle: fs.promises.FileHandle,
+    private readonly lookAtSpace: () => void,
+  ) {
+    // Gigabytes of dirty pages would delay the flushes of an application on the same disk.
+    setOpenFlag(handle.fd, fs.constants.O_DIRECT, true);
+  }
+
+  async take({ offset }: Range, bytes: Uint8Array | undefined): Promise<void> {
+    if (bytes === undefined) return;
+    this.lookAtSpace();
+    // Only at the end of the image.
+    if (bytes.length % ALIGNMENT !== 0) setOpenFlag(this.handle.fd, fs.constants.O_DIRECT, false);
+    for (const run of runsIn(bytes, offset).filter(({ isHole }) => !isHole))
+      for (let at = run.offset, end = at + run.length; at < end;)
+        at += (await this.handle.write(bytes, at - offset, end - at, at)).bytesWritten;
+  }
+}
+
+function syncFolder(folder: string): void {
+  const fd = fs.openSync(folder, 'r');
+  fs.fsyncSync(fd);
+  fs.closeSync(fd);
+}
+
+export class ToFile implements Destination {
+  private readonly partial: string;
+  private readonly guardian: Guardian;
+  /** Some backing disk is a file on the same file system, and fails when that is full. */
+  private sharesSpace = false;
+
+  constructor(
+    private readonly subject: Subject,
+    readonly name: string,
+  ) {
+    this.refuseExisting();
+    try {
+      this.partial = fs.mkdtempSync(`${path.resolve(name)}.partial-`);
+    } catch (error) {
+      throw new SetupError(`${name} cannot be written: ${errorText(error)}`);
+    }
+    this.guardian = new Guardian('rm -rf -- "$1"', [this.partial]);
+  }
+  private refuseExisting(): void {
+    if (fs.lstatSync(path.resolve(this.name), { throwIfNoEntry: false }) !== undefined)
+      throw new SetupError(`${this.name} exists, and a backup overwrites nothing. Choose a new name`);
+  }
+  private readonly lookAtSpace = (): void => {
+    if (!this.sharesSpace) return;
+    const { bavail, blocks, bsize } = fs.statfsSync(this.partial);
+    if (bavail * bsize < reserveOf(blocks * bsize))
+      throw new SetupError(
+        `the file system of ${this.name} is nearly full, and a backing disk needs the rest`,
+      );
+  };
+
+  async read(moment: Moment): Promise<void> {
+    const disks = (await this.subject.control.dump()).flatMap(({ devices }) =>
+      devices.flatMap(({ disk }) => disk ?? []),
+    );
+    const own = deviceOf(this.partial);
+    this.sharesSpace = disks.some(({ backingDevice }) => deviceOf(fromBytes(backingDevice)) === own);
+    for (const image of moment.images) {
+      const handle = await fs.promises.open(path.join(this.partial, imageName(image.volume)), 'wx', 0o600);
+      // Not a multiple of SECTOR yet: a power cut leaves this file behind.
+      await handle.truncate(image.size + 1);
+      await readImage(this.subject, moment, image, new ImageFile(handle, this.lookAtSpace));
+      await handle.close();
+    }
+  }
+  async commit({ images }: Moment): Promise<void> {
+    for (const { volume, size } of images) {
+      const fd = fs.openSync(path.join(this.partial, imageName(volume)), 'r+');
+      fs.fsyncSync(fd);
+      fs.ftruncateSync(fd, size);
+      fs.fsyncSync(fd);
+      fs.closeSync(fd);
+    }
+    syncFolder(this.partial);
+    this.refuseExisting();
+    const only = images.length === 1 ? images[0] : undefined;
+    fs.renameSync(
+      only === undefined ? this.partial : path.join(this.partial, imageName(only.volume)),
+      path.resolve(this.name),
+    );
+    syncFolder(path.dirname(this.partial));
+    await this.guardian.cleanUp();
+  }
+  async abort(): Promise<string> {
+    await this.guardian.cleanUp();
+    return `${this.name} was not written`;
+  }
+}

@@ -1,0 +1,162 @@
+/** A backup as one stream of bytes: on standard output, or on the standard input of a program. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import fs from 'node:fs';
+import { type Writable } from 'node:stream';
+import { errorCode, errorText } from '../../control/program/system-error';
+import { isTerminal } from '../../control/program/terminal';
+import { pause } from '../join/resource-state';
+import { SetupError } from '../setup-error';
+import { type Destination } from './destination';
+import { exitOf, Guardian } from './guardian';
+import { type Moment } from './moment';
+import { type Range } from './nbd-pipeline';
+import { PIECE, piecesOf, ZEROS } from './pieces';
+import { type ImageSink, readImage } from './read-image';
+import { SECTOR, type Subject } from './subject';
+
+/**
+ * The first byte goes alone, and whole sectors follow. So the length of the stream is a multiple of SECTOR only when the
+ * last bytes have come, which is when the backup is whole.
+ */
+class ImageStream implements ImageSink {
+  hasBegun = false;
+  private readonly buffer = Buffer.alloc(SECTOR + PIECE);
+  /** Bytes at the beginning of the buffer that are not written yet. */
+  private kept = 0;
+  private last = Promise.resolve();
+
+  constructor(private readonly output: (bytes: Uint8Array) => Promise<void>) {}
+
+  take(range: Range, bytes: Uint8Array | undefined): Promise<void> {
+    this.last = this.last.then(async () => {
+      for (const { length } of piecesOf(range)) {
+        this.buffer.set(bytes ?? ZEROS.subarray(0, length), this.kept);
+        this.kept += length;
+        if (!this.hasBegun) await this.write(1);
+        await this.write(this.kept - (this.kept % SECTOR));
+      }
+    });
+    return this.last;
+  }
+  complete(): Promise<void> {
+    return this.write(this.kept);
+  }
+  private async write(length: number): Promise<void> {
+    try {
+      await this.output(this.buffer.subarray(0, length));
+    } catch (error) {
+      throw new SetupError(`the stream cannot be written: ${errorText(error)}`);
+    }
+    this.hasBegun = true;
+    this.buffer.copyWithin(0, length, this.kept);
+    this.kept -= length;
+  }
+}
+
+/** Node's own stream overlooks a short write to a file. */
+async function toStandardOutput(bytes: Uint8Array): Promise<void> {
+  for (let done = 0; done < bytes.length;) {
+    try {
+      done += fs.writeSync(1, bytes, done);
+    } catch (error) {
+      if (errorCode(error) !== 'EAGAIN') throw error;
+      await pause(1);
+    }
+  }
+}
+
+function toInputOf({ stdin }: { readonly stdin: Writable }): (bytes: Uint8Array) => Promise<void> {
+  stdin.on('error', () => undefined);
+  return (bytes) =>
+    new Promise((resolve, reject) => stdin.write(bytes, (error) => (error ? reject(error) : resolve())));
+}
+
+function onlyOneVolume({ devices, resource: { name } }: Subject): void {
+  if (devices.length > 1)
+    throw new SetupError(
+      `${name} has ${devices.length} volumes, and a stream holds one. Name it as ${name}/VOLUME, or write all into a folder`,
+    );
+}
+
+export class ToOutput implements Destination {
+  readonly name = 'standard output';
+  private readonly stream = new ImageStream(toStandardOutput);
+
+  constructor(private readonly subject: Subject) {
+    onlyOneVolume(subject);
+    if (isTerminal(1)) throw new SetupError('an image is not written to a terminal: redirect the output');
+  }
+  async read(moment: Moment): Promise<void> {
+    for (const image of moment.images) await readImage(this.subject, moment, image, this.stream);
+  }
+  commit(): Promise<void> {
+    return this.stream.complete();
+  }
+  abort(): Promise<string> {
+    // A full file system ends a file with a whole block.
+    const output = fs.fstatSync(1);
+    if (this.stream.hasBegun && output.isFile() && output.size % SECTOR === 0)
+      fs.ftruncateSync(1, output.size - 1);
+    return Promise.resolve('Discard what was written to standard output');
+  }
+}
+
+/** As by Ctrl-C, so that restic and borg release their locks; after five seconds by force. */
+const END_GROUP = `kill -s INT -- "-$1"; count=0
+while kill -s 0 -- "-$1" && [ $((count += 1)) -le 50 ]; do sleep 0.1; done
+kill -s KILL -- "-$1"`;
+
+interface Reader {
+  readonly child: ChildProcess;
+  readonly exit: Promise<string | undefined>;
+  readonly stream: ImageStream;
+  /** Holds the stream open, and ends the program first. */
+  readonly guardian: Guardian;
+}
+
+/** The program sees the end of its input only when the backup is whole: it cannot tell one end from another. */
+export class ToPipe implements Destination {
+  readonly name: string;
+  private reader: Reader | undefined;
+
+  constructor(
+    private readonly subject: Subject,
+    private readonly command: readonly string[],
+  ) {
+    onlyOneVolume(subject);
+    this.name = command[0] ?? '';
+  }
+  async read(moment: Moment): Promise<void> {
+    const child = spawn(this.name, this.command.slice(1), {
+      stdio: ['pipe', 'inherit', 'inherit'],
+      detached: true,
+    });
+    const exit = exitOf(child);
+    const early = exit.then((problem) => {
+      throw new SetupError(`${this.name} ${problem ?? 'has ended before the image did'}`);
+    });
+    if (child.pid === undefined) return early;
+    const stream = new ImageStream(toInputOf(child));
+    this.reader = {
+      child,
+      exit,
+      stream,
+      guardian: new Guardian(END_GROUP, [String(child.pid)], child.stdin),
+    };
+    for (const image of moment.images)
+      await Promise.race([early, readImage(this.subject, moment, image, stream)]);
+  }
+  async commit(): Promise<void> {
+    const { reader } = this;
+    if (reader === undefined) return;
+    await reader.stream.complete();
+    reader.child.stdin?.end();
+    const problem = await reader.exit;
+    if (problem !== undefined) throw new SetupError(`${this.name} ${problem}`);
+    await reader.guardian.dismiss();
+  }
+  async abort(): Promise<string> {
+    await this.reader?.guardian.cleanUp();
+    return `${this.name} has not completed it`;
+  }
+}

@@ -1,0 +1,256 @@
+/** `udrbd backup` and `restore` on real daemons: two hosts, and a resource of two volumes. alpha is Primary. */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { forgetConnections } from '../../src/drbdsetup/connections';
+import { hostEnvironment } from '../../src/lab/lab-host';
+import { withPrograms } from '../programs';
+import { asRoot, Storage } from '../storage';
+import { until } from '../until';
+import { DeviceLab, testWith } from './device-lab';
+import { block, QuickLab, well } from './quick-lab';
+
+const [BLOCK, MiB] = [4096, 1 << 20];
+const lab = new QuickLab({ hosts: 2, volumes: 2, size: 32 * MiB });
+const storage = new Storage();
+let folder = '';
+
+/** A shell script on a host of the lab. */
+class Script {
+  output = '';
+  readonly child: ChildProcessWithoutNullStreams;
+  readonly status: Promise<number | null>;
+
+  constructor(host: string, text: string) {
+    const restic = { RESTIC_REPOSITORY: 'repository', RESTIC_PASSWORD: 'test', RESTIC_CACHE_DIR: 'cache' };
+    const env = { ...hostEnvironment(lab.host(host), lab.configFile), ...restic };
+    this.child = spawn('bash', ['-o', 'pipefail', '-c', text], { cwd: folder, env });
+    for (const stream of [this.child.stdout, this.child.stderr])
+      stream.on('data', (data) => (this.output += data));
+    this.status = new Promise((resolve) => this.child.on('close', resolve));
+  }
+  async ends(status: number | null, text = /^/): Promise<string> {
+    expect({ status: await this.status, output: this.output }).toEqual({
+      status,
+      output: expect.stringMatching(text),
+    });
+    return this.output;
+  }
+}
+const succeeds = (host: string, text: string, says?: RegExp): Promise<string> =>
+  new Script(host, text).ends(0, says);
+const fails = (host: string, text: string, says: RegExp): Promise<string> =>
+  new Script(host, text).ends(1, says);
+
+/** A backup on beta that has begun, and waits for a line before it runs `then`. */
+async function begun(then = 'true', words = 'r0'): Promise<Script> {
+  const script = new Script('beta', `exec udrbd backup ${words} -- sh -c 'echo waiting; read _ && ${then}'`);
+  await until(
+    () => script.output,
+    () => script.output.includes('waiting'),
+  );
+  return script;
+}
+const image = (name: string): Buffer => fs.readFileSync(path.join(folder, name));
+
+async function fill(value: number, mebibytes: number): Promise<void> {
+  const device = await lab.open('alpha');
+  for (let at = 0; at < mebibytes; at++) await device.write(at * MiB, Buffer.alloc(MiB, value));
+  await device.close();
+}
+
+beforeEach(async () => {
+  folder = storage.folder();
+  await lab.beginScene();
+  await lab.until(...well);
+  await lab.on('alpha', 'primary', 'r0');
+});
+afterEach(() => storage.clear());
+afterAll(async () => {
+  await lab.down();
+  forgetConnections();
+});
+
+test('all volumes are of one moment, on the Secondary and on the Primary, and holes take no space', async () => {
+  const SLOTS = 64;
+  const devices = [await lab.open('alpha', 0), await lab.open('alpha', 1)];
+  const placeOf = (count: number): number => (((count >> 1) * 37) % SLOTS) * 256 * 1024;
+  let [count, isOver] = [0, false];
+  const writer = (async () => {
+    for (const bytes = block(0); !isOver; count++) {
+      bytes.writeUInt32LE(count);
+      await devices[count % 2]?.write(placeOf(count), bytes);
+    }
+  })();
+  await until('every slot is written', () => count > 2 * SLOTS);
+  await succeeds('beta', 'udrbd backup r0 beta', /r0\/1 on beta: Secondary, UpToDate.*\n.* is complete/);
+  await succeeds('alpha', 'udrbd backup r0 alpha', /r0\/0 on alpha: Primary, UpToDate/);
+  isOver = true;
+  await writer;
+  for (const device of devices) await device.close();
+  for (const name of ['beta', 'alpha']) {
+    const volumes = [image(`${name}/0.img`), image(`${name}/1.img`)];
+    const found = Array.from(
+      { length: 2 * SLOTS },
+      (_, at) => volumes[at % 2]?.readUInt32LE(placeOf(at)) ?? 0,
+    );
+    const first = Math.min(...found);
+    expect(found.toSorted((a, b) => a - b)).toEqual(found.map((_, index) => first + index));
+    expect(volumes[0]?.length).toBe(devices[0]?.size);
+    expect(fs.statSync(path.join(folder, name, '0.img')).blocks * 512).toBeLessThan(2 * MiB);
+  }
+});
+
+withPrograms('nbdcopy')('a program reads the moment, whatever is written or zeroed afterwards', async () => {
+  await fill(1, 4);
+  await succeeds('beta', 'udrbd backup r0/0 - > before');
+  const backup = await begun('nbdcopy "$UDRBD_BACKUP_URI_0" after && ! nbdcopy before "$UDRBD_BACKUP_URI_0"');
+  await fails('beta', 'udrbd backup r0 second', /another backup of r0 is running.* second was not written/);
+  await fill(2, 2);
+  await succeeds('alpha', 'truncate -s 8M zeros && udrbd restore --yes r0/0 zeros');
+  backup.child.stdin.end('\n');
+  await backup.ends(0);
+  expect([image('after')[3 * MiB], image('after').equals(image('before'))]).toEqual([1, true]);
+  expect(fs.readdirSync(folder).sort()).toEqual(['after', 'before', 'zeros']);
+});
+
+test('a restore brings back every volume on every node, and refuses what would lose data', async () => {
+  await fill(3, 2);
+  await lab.write('alpha', 700, 4, 1);
+  await succeeds('beta', `udrbd backup r0 'all of it'`);
+  await fill(5, 20);
+  await lab.write('alpha', 700, 6, 1);
+  const refusals: readonly (readonly [string, string, RegExp])[] = [
+    ['beta', 'udrbd restore --yes r0 all*', /not Primary on beta/],
+    ['alpha', 'udrbd restore r0 all* <<< no', /DESTROYS DATA: overwrite r0\/1[^]*nothing was changed/],
+    ['alpha', 'truncate -s 33M large; udrbd restore --yes r0/0 large', /r0\/0 is too small/],
+    ['alpha', 'head -c 4097 all*/0.img > part; udrbd restore --yes r0/0 part', /an unfinished backup/],
+    ['alpha', 'gzip < all*/0.img | udrbd restore --yes r0/0 -', /not a raw image/],
+    ['beta', 'udrbd backup r0 part', /part exists/],
+  ];
+  for (const refusal of refusals) await fails(...refusal);
+  const user = await lab.open('alpha', 1);
+  await fails('alpha', 'udrbd restore --yes r0 all*', /r0 is in use on alpha by /);
+  await user.close();
+  expect(lab.onDisk('alpha', 1)).toEqual([5]);
+  await fails('alpha', 'head -c 3000001 all*/0.img | udrbd restore --yes r0/0 -', /partly overwritten/);
+  expect(lab.onDisk('alpha', 1)).toEqual([0]);
+  await succeeds('alpha', 'udrbd restore r0 all* <<< yes', /r0 is restored/);
+  await succeeds('beta', 'udrbd backup r0 again && diff -r all* again');
+  expect([image('again/0.img')[MiB], image('again/1.img')[700 * BLOCK]]).toEqual([3, 4]);
+});
+
+const workerOfBeta = (): number =>
+  Number(fs.readFileSync(path.join(lab.host('beta').runDirectory, 'drbdd.pid')));
+
+test.each<[string, () => Promise<unknown>, RegExp]>([
+  [
+    'a detach',
+    () => succeeds('beta', 'drbdadm detach r0/1 && drbdadm attach r0/1'),
+    /no usable disk|detached/,
+  ],
+  ['a resync', () => lab.drbdadm('beta', 'invalidate', 'r0/0'), /target of a resync|is Inconsistent/],
+  ['a reload', () => succeeds('beta', 'drbdd --reload'), /no usable disk|reloaded/],
+  ['a crash', async () => process.kill(workerOfBeta(), 'SIGKILL'), /has died/],
+])('%s fails the backup and ends its program, and the resource goes on', async (_, disturb, reason) => {
+  const backup = await begun();
+  await disturb();
+  expect(await backup.ends(1, reason)).toMatch(/the backup of r0 FAILED: .* Discard what sh has written/);
+  await lab.write('alpha', 0, 7);
+  await until('beta has the write', () => lab.onDisk('beta', 1)[0] === 7);
+});
+
+test('a backup that is killed leaves no file, and no stream that looks whole', async () => {
+  await fill(8, 16);
+  const killWriter = `until [ -s pid ]; do sleep 0.01; done; dd bs=1 count=9 && kill -9 $(< pid) && cat`;
+  await new Script(
+    'beta',
+    `sh -c 'echo $$ > pid; exec udrbd backup r0/0 -' | { ${killWriter}; } > stream`,
+  ).ends(137);
+  await lab.untilLogged('beta', /backup failed: its command has ended/);
+  await fails('alpha', 'udrbd restore --yes r0/0 stream', /an unfinished backup/);
+
+  await lab.do('disk', 'beta', 'slow', '--delay', '5s');
+  const backup = new Script('beta', 'exec udrbd backup r0/0 file');
+  await until('the backup has begun', () => backup.output.includes('UpToDate'));
+  backup.child.kill('SIGKILL');
+  await backup.ends(null);
+  await lab.do('disk', 'beta', 'mend');
+  await until('its file is removed', () => fs.readdirSync(folder).sort().join() === 'pid,stream');
+});
+
+test('the losing side of a split brain is saved, and called what it is', async () => {
+  await lab.write('alpha', 0, 9);
+  await lab.drbdadm('beta', 'disconnect', 'r0');
+  await lab.drbdadm('beta', 'outdate', 'r0');
+  await lab.write('alpha', 0, 10);
+  await succeeds('beta', 'udrbd backup r0/0 old', /Outdated, not connected to alpha.* may have newer data/);
+  expect(image('old')[0]).toBe(9);
+  await lab.drbdadm('beta', 'adjust', 'r0');
+  await lab.drbdadm('alpha', 'adjust', 'r0');
+});
+
+withPrograms('restic')('restic stores a whole backup, and nothing of one that is killed', async () => {
+  const line = 'udrbd backup r0/0 --pipe -- restic backup --stdin --stdin-filename r0.img';
+  await fill(11, 16);
+  await succeeds('beta', `restic init && ${line}`, /snapshot \w+ saved/);
+  const stopBackup = 'head -c 4096 > /dev/null; kill -STOP $PPID';
+  const killed = new Script(
+    'beta',
+    `exec ${line.replace('restic', `sh -c '${stopBackup}; exec "$@"' - restic`)}`,
+  );
+  await until(
+    'restic waits for data',
+    () => fs.readdirSync(path.join(folder, 'repository/locks')).length > 0,
+  );
+  killed.child.kill('SIGKILL');
+  await killed.ends(null);
+  expect(fs.readdirSync(path.join(folder, 'repository/snapshots'))).toHaveLength(1);
+  await fill(12, 2);
+  await succeeds('alpha', 'restic dump latest /r0.img | udrbd restore --yes r0/0 -');
+  expect(new Set(lab.onDisk('beta', (16 * MiB) / BLOCK))).toEqual(new Set([11]));
+});
+
+asRoot('a folder that runs full or hangs fails the backup, and no write', async () => {
+  await fill(13, 24);
+  const full = await begun('true', `--scratch ${storage.tmpfs(4 * MiB)} r0`);
+  await fill(14, 24);
+  await full.ends(1, /scratch file.*(nearly full|No space left)/);
+
+  const small = storage.tmpfs(4 * MiB);
+  await fails('beta', `udrbd backup r0/0 ${small}/file`, /No space left on device.* was not written/);
+  await fails('beta', `udrbd backup r0/0 - > ${small}/stream`, /No space left on device/);
+  await fails('alpha', `udrbd restore --yes r0/0 ${small}/stream`, /an unfinished backup/);
+  expect(fs.readdirSync(small)).toEqual(['stream']);
+
+  await lab.on('beta', 'disk-options', '0', '--disk-timeout=80');
+  const frozen = storage.ext4(storage.loop(storage.image(64 * MiB)));
+  const hanging = await begun('true', `--scratch ${frozen} r0`);
+  storage.freeze(frozen);
+  await fill(15, 24);
+  await lab.untilLogged('beta', /backup failed: a write has waited 2 s/);
+  storage.thaw();
+  await hanging.ends(1, /too slow/);
+  expect(lab.log('beta')).not.toMatch(/disk\( UpToDate ->/);
+});
+
+testWith('backup --freeze', ['fsfreeze', 'mkfs.ext4', 'debugfs'])(
+  '--freeze gives a clean file system with what was not flushed, and thaws it',
+  () =>
+    DeviceLab.run('--size 32M', async (devices) => {
+      await devices.sh(
+        'on alpha drbdadm primary r0 && mkfs.ext4 -q $A && mount $A mnt && echo kept > mnt/file',
+      );
+      await devices.sh('on alpha udrbd backup --freeze r0 image && touch mnt/thawed && e2fsck -fn image');
+      expect(await devices.sh('dumpe2fs -h image')).not.toContain('needs_recovery');
+      expect(await devices.sh('debugfs -R "cat file" image')).toContain('kept');
+      expect(await devices.refused('on alpha udrbd backup --scratch mnt r0 other')).toMatch(
+        /on a device of udrbd/,
+      );
+      expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(
+        /in use on alpha by mount/,
+      );
+      await devices.sh('umount mnt && truncate -s 8M image');
+      expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(/image is cut off/);
+    }),
+);
