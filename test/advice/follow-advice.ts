@@ -85,6 +85,11 @@ class Administrator {
     const plan = planCluster(RESOURCE, hosts, silent, { gone: this.gone, keep: undefined });
     const text = clusterText({ name: RESOURCE, hosts, silent }, plan, '', Infinity);
     if (stepsIn(text).length !== plan.steps.length) throw new Error(`steps cannot be read from:\n${text}`);
+    for (const [step, host] of text.matchAll(
+      /^.*\n +\d+\. on (\w+):\n(?:.*First.*\n)?.*--discard-my-data.*/gm,
+    ))
+      if (!step.includes(`on ${host}: udrbd backup `))
+        throw new Error(`no backup is offered before:\n${step}`);
     this.cluster.story.push(text.replace(/\nHow it came about:.*/s, ''));
     return text;
   }

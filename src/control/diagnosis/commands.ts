@@ -11,6 +11,7 @@ const commandOf =
 
 export const drbdadm = commandOf('drbdadm');
 export const drbdsetup = commandOf('drbdsetup');
+export const udrbd = commandOf('udrbd');
 
 /** A connection without a name was not made from a configuration file, and drbdadm cannot address it. */
 export const onConnection = (

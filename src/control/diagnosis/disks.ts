@@ -22,6 +22,7 @@ import { connectStep } from './not-connected';
 import { deviceRefusalWords, diskRemedy } from './refusal-words';
 import { deviceRefusal } from './refusals';
 import { ErrorCode } from '../contract/codes';
+import { saveNodes } from './save-first';
 
 const peersOf = (subject: Case, volume: number): readonly PeerDeviceSnapshot[] =>
   subject.resource.connections.flatMap(({ peerDevices }) =>
@@ -181,7 +182,7 @@ function outdated(subject: Case, device: DeviceSnapshot): Finding {
   };
 }
 
-const firstSourceSteps = (name: string, volume: number): readonly Step[] => [
+const firstSourceSteps = (subject: Case, name: string, volume: number): readonly Step[] => [
   {
     where: 'any host, if all disks are empty',
     command: drbdadm('new-current-uuid', '--clear-bitmap', `${name}/${volume}`),
@@ -192,6 +193,7 @@ const firstSourceSteps = (name: string, volume: number): readonly Step[] => [
     command: drbdadm('primary', '--force', name),
     effect: 'overwrites the disks of all other hosts with its data',
     loses: 'whatever is on the disks of the other hosts',
+    ...saveNodes(subject, 'here', ...subject.resource.connections),
   },
 ];
 
@@ -227,7 +229,9 @@ function inconsistent(subject: Case, device: DeviceSnapshot): Finding {
         ? `The meta-data is new (create-md), and no host has been chosen as the source of the initial sync${ofVolume(subject, volume)}.`
         : `The meta-data is new (create-md)${ofVolume(subject, volume)}. Whether a host that is not connected has data is unknown.`,
       data: 'The device cannot be used until a disk is UpToDate.',
-      steps: areAllHere ? firstSourceSteps(name, volume) : [...connectSteps(subject), askCluster(subject)],
+      steps: areAllHere
+        ? firstSourceSteps(subject, name, volume)
+        : [...connectSteps(subject), askCluster(subject)],
     };
   return {
     id: 'inconsistent',

@@ -17,6 +17,7 @@ import { lastLine } from './history';
 import { LOST } from './not-connected';
 import { clock, sizeText } from './quantities';
 import { connectionRefusal } from './refusals';
+import { saveHosts } from './save-first';
 
 const refusedFor = (subject: Case, kind: 'split-brain' | 'unrelated-data'): readonly ConnectionSnapshot[] =>
   subject.resource.connections.filter((one) => connectionRefusal(subject, one)?.kind === kind);
@@ -81,6 +82,7 @@ function splitBrain(subject: Case, peers: readonly ConnectionSnapshot[]): Findin
       command,
       effect: `once nothing uses the device here: overwrites its changes with the data of ${names}`,
       loses: `all that was written on ${host} since the split brain began (${changed})`,
+      ...saveHosts(subject),
     }),
   };
 }
@@ -105,6 +107,7 @@ function unrelated(subject: Case, peers: readonly ConnectionSnapshot[]): Finding
       command: startAnew(resource.name, [...new Set(volumes)]),
       effect: `overwrites its whole disk with the data of ${names}`,
       loses: `all data on the disk of ${host}`,
+      ...saveHosts(subject),
     }),
   };
 }

@@ -22,6 +22,8 @@ export interface Step {
   readonly effect: string;
   /** The data that it gives up. */
   readonly loses?: string;
+  /** Backups that keep those data. */
+  readonly saveFirst?: readonly { readonly host: string; readonly command: string }[];
 }
 
 export interface Finding {

@@ -8,6 +8,7 @@ import { durationText, sizeText } from './quantities';
 import { progressOf } from './resync-speed';
 import { drbdadm, inTurn } from './commands';
 import { adviceAfterVerify, differingNodes } from './verify-differences';
+import { saveNodes } from './save-first';
 
 const paused: readonly number[] = [ReplicationState.PausedSyncS, ReplicationState.PausedSyncT];
 /** Agreed on, and not under way yet. */
@@ -81,6 +82,7 @@ function different({ subject, peer, peerDevice }: Place, connection: ConnectionS
         command: inTurn(drbdadm('disconnect', `${name}:${peer}`), drbdadm('connect', `${name}:${peer}`)),
         effect: 'resyncs the out-of-sync blocks, from the Primary if there is one',
         loses: 'what the other disk holds in these blocks',
+        ...saveNodes(subject, 'here', connection),
       },
     ],
     ...(isFound && adviceAfterVerify(subject, connection, peerDevice)),

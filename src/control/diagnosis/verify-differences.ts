@@ -3,6 +3,7 @@ import { type ConnectionSnapshot, type PeerDeviceSnapshot } from '../contract/sn
 import { DiskState, Role } from '../contract/states';
 import { drbdadm, inTurn } from './commands';
 import { type Case, type Finding, listed, peerName, type Step } from './finding';
+import { saveHosts, saveNodes } from './save-first';
 
 type Advice = Pick<Finding, 'data' | 'steps'>;
 
@@ -39,9 +40,10 @@ export function adviceAfterVerify(
       other.peerDevices.some((each) => each.volume === volume && each.info.disk === DiskState.UpToDate),
   );
   const isPrimary = resource.info.role === Role.Primary;
-  const here = overwriteStep(resource.name, volume, host, peer, isPrimary);
+  const here = { ...overwriteStep(resource.name, volume, host, peer, isPrimary), ...saveHosts(subject) };
   const there = {
     ...overwriteStep(resource.name, volume, peer, host, connection.info.role === Role.Primary),
+    ...saveNodes(subject, connection),
     where: peer,
   };
   const [third] = thirds.map(peerName);

@@ -4,7 +4,7 @@ import { diagnoseHost } from '../../control/diagnosis/diagnose';
 import { eventWords } from '../../control/diagnosis/event-words';
 import { type HostState } from '../../control/diagnosis/host-state';
 import { type ClusterAnswers } from './ask-cluster';
-import { filled, stepText, timeText } from './why-text';
+import { filled, saveText, stepText, timeText } from './why-text';
 
 const EVENTS = 30;
 
@@ -50,7 +50,8 @@ function findingsText(hosts: readonly HostState[], columns: number): string {
 function planText({ steps }: ClusterPlan, again: string, columns: number): string {
   if (steps.length === 0) return '';
   const numbered = steps.map(
-    (step, index) => `${String(index + 1).padStart(3)}. on ${step.where}:\n${stepText(step, columns)}`,
+    (step, index) =>
+      `${saveText(step, '  ')}${String(index + 1).padStart(3)}. on ${step.where}:\n${stepText(step, columns)}`,
   );
   const end = filled(
     `Stop at a step that fails. After that, or a few seconds after the last step, ask again: ${again}`,

@@ -34,6 +34,12 @@ export function filled(text: string, first: string, columns: number): string {
   return [...lines, line].map((each) => `${each}\n`).join('');
 }
 
+/** Before the step and its heading: it is no step that has to be taken. */
+export const saveText = ({ saveFirst = [] }: Step, indentation: string): string =>
+  saveFirst
+    .map(({ host, command }) => `${indentation}To keep a copy first, on ${host}: ${command}\n`)
+    .join('');
+
 /** A command is copied: it stays on one line. */
 export function stepText({ first, command, effect, loses }: Step, columns: number): string {
   return [
@@ -52,7 +58,7 @@ function stepsText(steps: Finding['steps'], here: string, columns: number): read
     const { where = here } = step;
     const heading = isLocal || where === place ? '' : `    on ${where}:\n`;
     place = where;
-    return heading + stepText(step, columns);
+    return saveText(step, '    ') + heading + stepText(step, columns);
   });
 }
 

@@ -1,6 +1,7 @@
 /** Disks that a verify has found different: only a majority of disks, or the user, can say which data are right. */
 import { listed, peerName } from '../finding';
-import { type HostState } from '../host-state';
+import { caseOf, type HostState } from '../host-state';
+import { saveHosts } from '../save-first';
 import { overwriteStep } from '../verify-differences';
 import { type ClusterView, connectionTo, isPrimary, type PlanStep } from './cluster-view';
 
@@ -26,7 +27,10 @@ export function afterVerify(
     const connection = source && connectionTo(suspect, source);
     if (connection === undefined)
       return { notes: [`${found} Name the host that has the right data with --keep HOST.`], steps: [] };
-    const step = overwriteStep(view.name, volume, suspect.host, peerName(connection), isPrimary(suspect));
+    const step = {
+      ...overwriteStep(view.name, volume, suspect.host, peerName(connection), isPrimary(suspect)),
+      ...saveHosts(caseOf(suspect)),
+    };
     const first = `see by 'drbdadm verify' that ${names} agree`;
     return { notes: [found], steps: [{ ...step, where: suspect.host, ...(source !== keeper && { first }) }] };
   }

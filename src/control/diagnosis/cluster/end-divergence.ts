@@ -6,6 +6,7 @@ import { isOpen, openerNames } from '../demote';
 import { startAnew } from '../diverged-data';
 import { caseOf, type HostState, nodeIdOf } from '../host-state';
 import { sizeText } from '../quantities';
+import { saveHosts } from '../save-first';
 import {
   areConnected,
   changedOn,
@@ -148,8 +149,12 @@ function overwrite(
     refusal?.kind === 'unrelated-data' ? [refusal.volume] : [],
   );
   const unrelated = [...new Set([...view.volumesWhere(loser, keeper, 'unrelated'), ...refused])];
-  const common = { where: loser.host, effect: `overwrites ${loser.host} with the data of ${keeper.host}` };
   const own = caseOf(loser);
+  const common = {
+    where: loser.host,
+    effect: `overwrites ${loser.host} with the data of ${keeper.host}`,
+    ...saveHosts(own),
+  };
   if (unrelated.length > 0)
     return {
       ...common,

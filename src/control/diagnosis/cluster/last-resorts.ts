@@ -6,6 +6,7 @@ import { caseOf, type HostState } from '../host-state';
 import { unfencedPeers } from '../promotion';
 import { diskRemedy } from '../refusal-words';
 import { deviceRefusal } from '../refusals';
+import { saveHosts } from '../save-first';
 import {
   type ClusterView,
   connectionTo,
@@ -70,6 +71,7 @@ function force(view: ClusterView, source: HostState, gone: readonly string[]): r
       loses:
         `all writes on ${names || 'other hosts'} that ${source.host} lacks` +
         (isDamaged ? '. Its disk is Inconsistent: check the file system before it is used' : ''),
+      ...saveHosts(...others.map(caseOf)),
     },
   ];
 }
@@ -158,7 +160,10 @@ function reconnect(view: ClusterView): readonly PlanStep[] {
           ...repairFirst(view, target),
           command,
           effect: `reconnects ${target.host} and ${source.host}, which resyncs the out-of-sync blocks`,
-          ...(differs && { loses }),
+          ...(differs && {
+            loses,
+            ...saveHosts(...[target, source].filter((host) => !isPrimary(host)).map(caseOf)),
+          }),
         },
       ];
     }
