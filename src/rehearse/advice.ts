@@ -1,8 +1,8 @@
 /** The change that would prevent a problem. Each candidate is tried: the history is played again with it. */
-import { type Layout } from '../simulation/managed/layout';
+import { type Layout } from '../simulation/cluster/layout';
 import { type Case, type Problem, PROBLEMS, problemsOf } from './outcome';
 import { parseChanges, withChanges } from './rehearsed-options';
-import { type ThreadPool } from './thread-pool';
+import { type Pool } from './play/jobs';
 
 export interface Advice {
   /** Statements of drbd.conf, or words for a change of the nodes. */
@@ -75,7 +75,7 @@ function changed(layout: Layout, change: string): Layout | undefined {
 
 /** The first change that leaves no problem; else the one that leaves the mildest. */
 export async function adviceFor(
-  pool: ThreadPool,
+  pool: Pool,
   layout: Layout,
   { firstPrimary, steps, outcome }: Case,
 ): Promise<Advice | undefined> {

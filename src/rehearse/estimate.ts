@@ -1,5 +1,5 @@
 /** How long a rehearsal will take, as an order of magnitude: from the number of histories and of links. */
-import { type Layout } from '../simulation/managed/layout';
+import { type Layout } from '../simulation/cluster/layout';
 import { distinctPrimaries } from './rehearse';
 
 /** Of one history, for each pair of nodes. */

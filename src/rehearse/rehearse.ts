@@ -1,9 +1,9 @@
 /** Rehearses a layout: all histories for each node that can be Primary, summed up in a verdict. */
 import { type Step } from '../simulation/history/parse-history';
-import { type Layout, symmetryClasses } from '../simulation/managed/layout';
+import { type Layout, symmetryClasses } from '../simulation/cluster/layout';
 import { type Case, type Outcome, PROBLEMS, problemsOf, SERVICES, SYNC_AMOUNTS } from './outcome';
 import { RehearsalError } from './rehearsal-error';
-import { type ThreadPool } from './thread-pool';
+import { type Pool } from './play/jobs';
 
 export interface Verdict {
   readonly tolerates: number;
@@ -95,7 +95,7 @@ const isFatal = ({ lostWrites, splitBrain, servers }: Outcome): boolean =>
   lostWrites || splitBrain || servers.length === 0;
 
 export async function rehearse(
-  pool: ThreadPool,
+  pool: Pool,
   whole: Layout,
   failures: number,
   onProgress: (share: number) => void,

@@ -1,13 +1,14 @@
 /** The options that decide what a cluster does after a fault. Those for speed, size and encryption are left out. */
-import { findOption, type OptionContext } from '../options/catalogue';
+
 import {
   type DiskOptions,
   type NetOptions,
   type PeerDeviceOptions,
   type ResourceOptions,
 } from '../options/option-values';
-import { checkConfigValue, describeProblem, parseConfigValue } from '../options/value';
-import { type Layout } from '../simulation/managed/layout';
+import { checkConfigValue, describeProblem } from '../options/value';
+import { type Layout } from '../simulation/cluster/layout';
+import { optionOf, optionValue } from '../simulation/cluster/option-groups';
 import { RehearsalError } from './rehearsal-error';
 
 interface Groups {
@@ -23,13 +24,11 @@ interface Setting {
 
 const groups: {
   readonly [G in keyof Groups]: {
-    context: OptionContext;
     names: readonly (keyof Groups[G] & string)[];
     fixed: Groups[G];
   };
 } = {
   resource: {
-    context: 'resource_options',
     names: [
       'quorum',
       'quorum-minimum-redundancy',
@@ -42,7 +41,6 @@ const groups: {
     fixed: { 'auto-promote': false },
   },
   net: {
-    context: 'show_net_options',
     names: [
       'protocol',
       'fencing',
@@ -63,12 +61,10 @@ const groups: {
     fixed: {},
   },
   disk: {
-    context: 'attach',
     names: ['on-io-error', 'disk-flushes', 'md-flushes', 'al-updates', 'read-balancing'],
     fixed: { 'al-extents': 67 },
   },
   peerDevice: {
-    context: 'peer_device_options',
     names: ['bitmap', 'peer-tiebreaker'],
     fixed: { 'resync-rate': 20000, 'c-min-rate': 0 },
   },
@@ -79,8 +75,7 @@ const isRehearsed = (group: keyof Groups, name: string): boolean =>
 
 function valuesOf(group: keyof Groups, settings: readonly Setting[]): object {
   const entries = settings.flatMap(({ name, value }) => {
-    const option = isRehearsed(group, name) ? findOption(groups[group].context, name) : undefined;
-    const parsed = option && parseConfigValue(option, value);
+    const parsed = isRehearsed(group, name) ? optionValue(group, name, value) : undefined;
     return parsed === undefined ? [] : [[name, parsed] as const];
   });
   // In one order, so that nodes with the same options look the same.
@@ -102,7 +97,7 @@ export function parseChanges(text: string): Setting[] {
     const [, name = '', value = ''] = /^\s*([^\s=]+)[\s=]*"?(.*?)"?\s*$/.exec(statement) ?? [];
     const changeable = ['resource', 'net', 'disk'] as const;
     const group = changeable.find((one) => isRehearsed(one, name));
-    const option = group && findOption(groups[group].context, name);
+    const option = group && optionOf(group, name);
     if (option === undefined) {
       const known = changeable.flatMap((one): readonly string[] => groups[one].names).join(', ');
       throw new RehearsalError(

@@ -1,8 +1,12 @@
 /** `udrbd rehearse`, from its arguments to its output and exit status. */
+import path from 'node:path';
+import v8 from 'node:v8';
 import { writeOutput } from '../control/program/write-output';
+import { ThreadPool } from '../simulation/thread-pool';
 import { adviceFor } from './advice';
 import { durationText, estimateSeconds } from './estimate';
 import { type Stage } from './outcome';
+import { type Pool } from './play/jobs';
 import { showProgress } from './progress';
 import { RehearsalError } from './rehearsal-error';
 import { type CaseGroup, rehearse } from './rehearse';
@@ -12,7 +16,6 @@ import { labScript } from './report/lab-script';
 import { reportOf } from './report/report';
 import { textReport } from './report/text-report';
 import { Configuration, type Subject } from './subject';
-import { ThreadPool } from './thread-pool';
 
 export interface RehearsalRequest {
   readonly config?: string;
@@ -55,7 +58,7 @@ class Session {
   private readonly rehearsals = new Map<string, ReturnType<Session['play']>>();
 
   constructor(
-    private readonly pool: ThreadPool,
+    private readonly pool: Pool,
     private readonly request: RehearsalRequest,
   ) {}
 
@@ -109,7 +112,9 @@ class Session {
 }
 
 export async function runRehearsal(target: string | undefined, request: RehearsalRequest): Promise<number> {
-  const pool = new ThreadPool();
+  // A rehearsal is too short to earn back the compiler's time for inlining: a third of all its processor time.
+  v8.setFlagsFromString('--no-turbo-inlining');
+  const pool: Pool = new ThreadPool(path.join(__dirname, 'rehearse-worker.cjs'));
   try {
     request.try?.forEach(parseChanges);
     const subjects = subjectsOf(target, request);

@@ -5,7 +5,7 @@ import { fromBytes, toBytes } from '../language/characters';
 import { shownText } from '../language/diagnostic';
 import { type FileReader } from '../language/file-reader';
 import { machineFiles } from '../language/read-files';
-import { type Layout, type NodeLayout } from '../simulation/managed/layout';
+import { type Layout, type NodeLayout } from '../simulation/cluster/layout';
 import { rehearsedOptions } from './rehearsed-options';
 import { RehearsalError } from './rehearsal-error';
 

@@ -1,197 +1,106 @@
-import os from 'node:os';
+/** `npm run simulate`: see docs/internals/simulation.md. */
 import { parseArgs } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
-import { writeOutput } from '../control/program/write-output';
-import { type Mix, mixes, randomHosts } from './cluster/cluster-settings';
-import { engineSpeaking } from './cluster/drbd-engine';
 import { Histogram } from './cluster/histogram';
-import { type RunOptions } from './cluster/run-seed';
-import { shrink } from './cluster/shrink';
-import { type Outcome, play, playForOthers, playInThreads } from './run-in-threads';
+import { choiceOf, numberOf, print, runCommand } from './command-line';
+import { randomHosts, WORKLOADS } from './random/random-settings';
+import { type RunOptions, runSeed } from './random/run-seed';
+import { shrink } from './random/shrink';
+import { serveJobs, ThreadPool } from './thread-pool';
 
-const usage = `usage: simulate [--seed N | --from N --seeds K] [--hosts H] [--steps S] [--mix M] [--trace [--watch B] | --shrink]
-  --seed N    one run; its trace with --trace
-  --from N    the first of many runs (default 1)
-  --seeds K   how many (default 100)
-  --hosts H   hosts in the cluster (default 2 to 5, most often 2)
-  --steps S   random deeds a run (default 300)
-  --mix M     full (default); basic: without rare commands and failing disks; wide: also options and invalidated
-              peers; quorum: also quorum, hosts without disks, operators who rely on it;
-              copies: quorum with a majority of the disks UpToDate; grow: wide, and disks grow;
-              reopen: wide, and roles follow who has the device open; large: basic on disks of terabytes;
-              fenced: several volumes, fencing, two Primaries, resync by checksum;
-              slow: wide under protocol A with on-congestion, on narrow and long links
-  --protocol P the highest that hosts offer: 86 to 101 for that of DRBD 8.4, with two hosts and no quorum
-  --trace     everything that happens, with the packets that hosts receive
-  --watch B   in the trace also: what each disk has of the block of 4 KiB number B, and who has marked it for whom
-  --first     end with the first run that fails
-  --shrink    look for few steps that still fail
-  --only LIST only these steps, as --shrink printed them
-  --runs LIST these instead of a range: SEED:HOSTS:MIX[:STEPS],SEED:HOSTS:MIX[:STEPS],...
-  --help      this text
-`;
-
-const print = (text: string): void => writeOutput(1, Buffer.from(text));
-
-interface Run {
-  readonly seed: number;
-  readonly hosts: number;
-  readonly mix: Mix;
-  readonly steps: number;
-  readonly protocol?: number | undefined;
-}
-interface Command {
-  readonly runs: readonly Run[];
-  readonly only: ReadonlySet<number> | undefined;
-  readonly trace: boolean;
-  readonly watch: number | undefined;
-  readonly shrinks: boolean;
-  readonly onlyFirst: boolean;
-}
-function readNumber(text: string | undefined, otherwise: number, lowest: number): number {
-  if (text === undefined) return otherwise;
-  const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < lowest)
-    throw new Error(`not a number of at least ${lowest}: ${text}`);
-  return value;
-}
-function readMix(text: string): Mix {
-  const mix = mixes.find((name) => name === text);
-  if (mix === undefined) throw new Error(`no such mix: ${text}`);
-  return mix;
-}
-function readRun(text: string, otherwise: number): Run {
-  const [seed, hosts, mix, steps, ...rest] = text.split(':');
-  if (mix === undefined || rest.length > 0) throw new Error(`not SEED:HOSTS:MIX[:STEPS]: ${text}`);
-  return {
-    seed: readNumber(seed, 0, 0),
-    hosts: readNumber(hosts, 2, 2),
-    mix: readMix(mix),
-    steps: readNumber(steps, otherwise, 1),
-  };
-}
-function readCommand(args: readonly string[]): Command {
-  const text = { type: 'string' } as const;
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      seed: text,
-      from: text,
-      seeds: text,
-      hosts: text,
-      steps: text,
-      mix: text,
-      protocol: text,
-      only: text,
-      runs: text,
-      watch: text,
-      trace: { type: 'boolean' },
-      shrink: { type: 'boolean' },
-      first: { type: 'boolean' },
-    },
-  });
-  const mix = readMix(values.mix ?? 'full');
-  const from = readNumber(values.seed ?? values.from, 1, 0);
-  const seeds = values.seed === undefined ? readNumber(values.seeds, 100, 1) : 1;
-  const hosts = values.hosts === undefined ? undefined : readNumber(values.hosts, 2, 2);
-  const steps = readNumber(values.steps, 300, 1);
-  const range = (): Run[] =>
-    Array.from({ length: seeds }, (_, i) => ({
-      seed: from + i,
-      hosts: hosts ?? randomHosts(from + i),
-      mix,
-      steps,
-      protocol: values.protocol === undefined ? undefined : readNumber(values.protocol, 0, 86),
-    }));
-  const only = values.only?.split(',').map((step) => readNumber(step, 0, 0));
-  return {
-    runs: values.runs?.split(',').map((run) => readRun(run, steps)) ?? range(),
-    only: only === undefined ? undefined : new Set(only),
-    trace: values.trace === true,
-    watch: values.watch === undefined ? undefined : readNumber(values.watch, 0, 0),
-    shrinks: values.shrink === true,
-    onlyFirst: values.first === true,
-  };
-}
-
-function median(numbers: readonly number[]): number {
-  const sorted = [...numbers].sort((one, two) => one - two);
-  return sorted[sorted.length >> 1] ?? 0;
-}
+const usage = `usage: simulate [--seed N | --from N --seeds K] [--hosts H] [--steps S] [--workload W] [--trace [--watch B] | --shrink]
+  --seed N      one run
+  --from N      the first of many runs (default 1)
+  --seeds K     how many (default 100)
+  --hosts H     hosts in the cluster (default 2 to 5, most often 2)
+  --steps S     random steps in a run (default 300)
+  --workload W  ${WORKLOADS.join(', ')} (default full); --mix is the same
+  --protocol P  the highest that hosts offer: 86 to 101 for that of DRBD 8.4, with two hosts and no quorum
+  --trace       everything that happens, with the packets that hosts receive
+  --watch B     in the trace also what each disk has of block B, and where it is out of sync
+  --first       end with the first run that fails
+  --shrink      look for few steps that still fail
+  --only LIST   only these steps, as --shrink printed them`;
 
 /** Fewer runs are over before more threads are warm. */
 const RUNS_FOR_THREADS = 20;
+const jobs = { play: (options: RunOptions) => runSeed(options) };
 
-function outcomesOf({ runs, only, trace, watch, onlyFirst }: Command): AsyncGenerator<Outcome> {
-  const sink = trace ? (line: string): void => print(`${line}\n`) : undefined;
-  const all = runs.map((run): RunOptions => ({
-    ...run,
-    ...(only === undefined ? {} : { only }),
-    ...(sink === undefined ? {} : { traceSink: sink }),
-    ...(watch === undefined ? {} : { watch }),
+function readCommand() {
+  const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
+  const ranges = { seed: text, from: text, seeds: text, hosts: text, steps: text, only: text };
+  const { values } = parseArgs({
+    options: {
+      ...ranges,
+      workload: text,
+      mix: text,
+      protocol: text,
+      watch: text,
+      trace: flag,
+      shrink: flag,
+      first: flag,
+    },
+  });
+  const from = numberOf(values.seed ?? values.from, 0) ?? 1;
+  const length = values.seed === undefined ? (numberOf(values.seeds, 1) ?? 100) : 1;
+  const runs = Array.from({ length }, (_, index): RunOptions => ({
+    seed: from + index,
+    hosts: numberOf(values.hosts, 2) ?? randomHosts(from + index),
+    steps: numberOf(values.steps, 1) ?? 300,
+    workload: choiceOf(values.workload ?? values.mix ?? 'full', WORKLOADS),
+    protocol: numberOf(values.protocol, 86),
+    only:
+      values.only === undefined
+        ? undefined
+        : new Set(values.only.split(',').map((step) => numberOf(step, 0) ?? 0)),
+    watch: numberOf(values.watch, 0),
+    traceSink: values.trace ? print : undefined,
   }));
-  const threads = os.availableParallelism();
-  if (threads > 1 && !trace && !onlyFirst && runs.length >= RUNS_FOR_THREADS)
-    return playInThreads(__filename, all, threads);
-  return (async function* () {
-    for (const options of all) yield play(options);
-  })();
+  return { ...values, runs };
 }
 
-function tellOfFailure(run: Run, failure: string, shrinks: boolean): void {
-  const { seed, hosts, steps, mix } = run;
-  print(`seed ${seed} FAILED: ${failure}\n`);
+function printFailure(run: RunOptions, failure: string, shrinks = false): void {
+  const { seed, hosts, steps, workload } = run;
   const protocol = run.protocol === undefined ? '' : ` --protocol ${run.protocol}`;
-  const replay = `npm run simulate -- --seed ${seed} --hosts ${hosts} --steps ${steps} --mix ${mix}${protocol}`;
-  print(`  replay: ${replay} --trace\n`);
-  const shrunk = shrinks ? shrink(run, engineSpeaking(run.protocol)) : undefined;
+  const replay = `npm run simulate -- --seed ${seed} --hosts ${hosts} --steps ${steps} --workload ${workload}${protocol}`;
+  print(`seed ${seed} FAILED: ${failure}\n  replay: ${replay} --trace`);
+  const shrunk = shrinks ? shrink(run) : undefined;
   if (shrunk === undefined) return;
-  print(`  ${shrunk.steps.length} steps are enough (${shrunk.runs} runs): ${shrunk.failure}\n`);
-  print(`  replay: ${replay} --only ${shrunk.steps.join(',')} --trace\n`);
+  print(`  ${shrunk.steps.length} steps are enough (${shrunk.runs} runs): ${shrunk.failure}`);
+  print(`  replay: ${replay} --only ${shrunk.steps.join(',')} --trace`);
 }
 
-/** Runs the seeds; true if all passed. */
-async function simulate(command: Command): Promise<boolean> {
+async function simulate({
+  runs,
+  trace,
+  first,
+  shrink: shrinks,
+}: ReturnType<typeof readCommand>): Promise<boolean> {
+  const pool = new ThreadPool<typeof jobs>(__filename);
+  const inThreads = pool.size > 1 && !trace && !first && runs.length >= RUNS_FOR_THREADS;
+  const begun = inThreads ? runs.map((run) => pool.run('play', run)) : [];
   const total = new Histogram();
   const times: number[] = [];
   let failed = 0;
-  const { runs, onlyFirst, shrinks } = command;
-  for await (const { failure, took, counts, ...result } of outcomesOf(command)) {
-    const run = runs[times.length];
-    if (run === undefined) break;
+  for (const run of runs) {
+    const { failure, took, counts, traceHash, events, simulated } =
+      (await begun[times.length]) ?? runSeed(run);
     times.push(took);
-    for (const [name, often] of counts) total.count(name, often);
+    total.add(counts);
     total.count(`hosts: ${run.hosts}`);
     if (runs.length === 1)
-      print(
-        `trace ${result.traceHash}, ${result.events} events, ${(result.simulated / 1000).toFixed(1)} s simulated\n`,
-      );
+      print(`trace ${traceHash}, ${events} events, ${(simulated / 1000).toFixed(1)} s simulated`);
     if (failure === undefined) continue;
     failed++;
-    tellOfFailure(run, failure, shrinks && !onlyFirst);
-    if (onlyFirst) break;
+    printFailure(run, failure, shrinks && !first);
+    if (first) break;
   }
-  print(`${total.lines().join('\n')}\n`);
-  print(`median ${median(times).toFixed(1)} ms a run\n`);
-  print(`${times.length - failed} passed, ${failed} failed\n`);
+  await pool.close();
+  const median = times.sort((one, two) => one - two)[times.length >> 1] ?? 0;
+  print([...total.lines(), `median ${median.toFixed(1)} ms a run`].join('\n'));
+  print(`${times.length - failed} passed, ${failed} failed`);
   return failed === 0;
 }
 
-async function main(): Promise<void> {
-  const args = process.argv.slice(2);
-  if (args.includes('--help')) {
-    print(usage);
-    return;
-  }
-  let command: Command;
-  try {
-    command = readCommand(args);
-  } catch (error) {
-    print(`${error instanceof Error ? error.message : String(error)}\n${usage}`);
-    process.exitCode = 20;
-    return;
-  }
-  if (!(await simulate(command))) process.exitCode = 1;
-}
-if (isMainThread) void main();
-else playForOthers();
+if (isMainThread) void runCommand(usage, readCommand, simulate);
+else serveJobs(jobs);

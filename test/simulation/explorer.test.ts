@@ -2,7 +2,7 @@ import { explore } from '../../src/simulation/explorer/explore';
 import { layouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory, printStep } from '../../src/simulation/history/parse-history';
 import { playHistory } from '../../src/simulation/history/play-history';
-import { layoutOf } from '../../src/simulation/managed/layout';
+import { layoutOf } from '../../src/simulation/cluster/layout';
 
 const exploreOneFault = (settings: string): ReturnType<typeof explore> =>
   explore(layoutOf(parseHistory(settings).settings, 0), { faults: 1, placement: 'involved' });

@@ -5,7 +5,7 @@ const play = (...lines: string[]): string | undefined => playHistory(parseHistor
 const apart = ['primary a', 'cut a b', 'write a 1'];
 
 test('a step is over when the next one begins', () => {
-  expect(play(...apart, 'expect a marks b 1', 'heal a b', 'expect a marks b 0')).toBeUndefined();
+  expect(play(...apart, 'expect a out-of-sync b 1', 'heal a b', 'expect a out-of-sync b 0')).toBeUndefined();
 });
 test('or the next one comes at once, or with a line of the log', () => {
   expect(play('primary a', 'write a 1,', 'expect a unanswered 1')).toBeUndefined();

@@ -5,9 +5,9 @@ import { type ByteStream, type Disk, type Endpoint, type EnginePorts, Errno } fr
 import { INDEX_INTERNAL, superblockByte } from '../../src/metadata/layout';
 import { decodeSuperblock09, encodeSuperblock09, type Superblock09 } from '../../src/metadata/superblock-09';
 import { DeviceFlag } from '../../src/metadata/superblock-flags';
-import { type EngineDoor, type PeerView } from '../../src/simulation/cluster/engine-door';
+import { type EngineView, type PeerView } from '../../src/simulation/cluster/engine-view';
 
-/** Deliberate bugs of the toy, to see whether the judge is awake. */
+/** Deliberate bugs of the toy, to see whether the checker is awake. */
 export const toyBugs = [
   'none',
   'ack-before-peer',
@@ -63,7 +63,7 @@ const none = new Uint8Array(0);
  * A mirror of two nodes, as simple as one can be that survives what the simulation does: generations, full syncs and
  * written-through writes. It stands in for the engine where the simulation itself is tested.
  */
-export class ToyMirror implements EngineDoor {
+export class ToyMirror implements EngineView {
   role: Role = Role.Secondary;
   disk: DiskState = DiskState.Diskless;
   private device: Disk | undefined;

@@ -7,7 +7,7 @@ const run = (...more: readonly string[]): string =>
     '4',
     '--hosts',
     '2',
-    '--mix',
+    '--workload',
     'basic',
     ...more,
   ]);

@@ -13,7 +13,7 @@ const lastLine = (printed: string): string | undefined => printed.trimEnd().spli
 const SEEDS = isRelease ? 200 : 20;
 
 test(`two nodes survive ${SEEDS} random histories`, () => {
-  const printed = simulate('--from', '1', '--seeds', `${SEEDS}`, '--mix', 'basic');
+  const printed = simulate('--from', '1', '--seeds', `${SEEDS}`, '--workload', 'basic');
   expect(failuresIn(printed)).toEqual([]);
   expect(lastLine(printed)).toBe(`${SEEDS} passed, 0 failed`);
 });
@@ -27,19 +27,19 @@ test('the same seed is the same history to the bit', () => {
 });
 
 test('two nodes survive 50 histories with failing disks and rare commands', () => {
-  const printed = simulate('--from', '1', '--seeds', '50', '--mix', 'full');
+  const printed = simulate('--from', '1', '--seeds', '50', '--workload', 'full');
   expect(failuresIn(printed)).toEqual([]);
   expect(lastLine(printed)).toBe('50 passed, 0 failed');
 });
 
 test('two nodes with disks of terabytes survive 3 histories', () => {
-  const printed = simulate('--from', '1', '--seeds', '3', '--mix', 'large');
+  const printed = simulate('--from', '1', '--seeds', '3', '--workload', 'large');
   expect(failuresIn(printed)).toEqual([]);
   expect(lastLine(printed)).toBe('3 passed, 0 failed');
 });
 
 test('two nodes with quorum survive 40 histories of operators who rely on it', () => {
-  const printed = simulate('--from', '1', '--seeds', '40', '--mix', 'quorum');
+  const printed = simulate('--from', '1', '--seeds', '40', '--workload', 'quorum');
   expect(failuresIn(printed)).toEqual([]);
   expect(lastLine(printed)).toBe('40 passed, 0 failed');
   for (const name of ['primary: code -25', 'write: acknowledged', 'resource-options: done', 'write: errno 5'])
@@ -47,7 +47,7 @@ test('two nodes with quorum survive 40 histories of operators who rely on it', (
 });
 
 test('two nodes survive 30 histories of disks that grow', () => {
-  const printed = simulate('--from', '1', '--seeds', '30', '--mix', 'grow');
+  const printed = simulate('--from', '1', '--seeds', '30', '--workload', 'grow');
   expect(failuresIn(printed)).toEqual([]);
   expect(lastLine(printed)).toBe('30 passed, 0 failed');
   for (const name of ['resize: done', 'meta-data moved'])
@@ -55,9 +55,9 @@ test('two nodes survive 30 histories of disks that grow', () => {
 });
 
 test('without a number of hosts there are two to five, and a histogram comes before the closing line', () => {
-  const lines = simulateAsItIs('--from', '1', '--seeds', '8', '--mix', 'basic').trimEnd().split('\n');
+  const lines = simulateAsItIs('--from', '1', '--seeds', '8', '--workload', 'basic').trimEnd().split('\n');
   const counts = lines.slice(0, -2).map((line) => line.replace(/ +[0-9]+$/, ''));
-  expect(counts).toEqual(expect.arrayContaining(['hosts: 2', 'step: power-lost', 'write: acknowledged']));
+  expect(counts).toEqual(expect.arrayContaining(['hosts: 2', 'step: power-off', 'write: acknowledged']));
   expect(counts.filter((name) => name.startsWith('hosts: ')).length).toBeGreaterThan(1);
   expect(lines.at(-1)).toBe('8 passed, 0 failed');
 });

@@ -1,9 +1,8 @@
 /** The faults that a rehearsal tries next, without those that differ only in which of several equal nodes they hit. */
 import { type Step } from '../../simulation/history/parse-history';
-import { symmetryClasses } from '../../simulation/managed/layout';
+import { symmetryClasses } from '../../simulation/cluster/layout';
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
-import { isCut } from '../../simulation/managed/managed-steps';
 import { possibleFaults, stepOf } from '../../simulation/managed/open-faults';
 import { faultCount } from '../lab-words';
 
@@ -18,7 +17,7 @@ export function groupsOf<T>(items: readonly T[], size: number): T[][] {
 /** A network that falls into two groups of several nodes each. */
 function splits(cluster: ManagedCluster, budget: number): Step[] {
   const { nodes } = cluster;
-  if (nodes.some((one) => one.peers.some((two) => isCut(cluster, one, two)))) return [];
+  if (nodes.some((one) => one.peers.some((two) => cluster.isCut(one, two)))) return [];
   const sizes = Array.from({ length: Math.min(budget, nodes.length >> 1) + 1 }, (_, size) => size).slice(2);
   return sizes.flatMap((size) => groupsOf(nodes, size)).map((group) => stepOf('isolate', ...group));
 }

@@ -1,7 +1,7 @@
 /** Every history that begins with one of some faults: further faults in a settled cluster or during a resync, returns in every order. */
 import { stateKey } from '../../simulation/explorer/state-key';
 import { type Step } from '../../simulation/history/parse-history';
-import { type Layout, symmetryClasses } from '../../simulation/managed/layout';
+import { type Layout, symmetryClasses } from '../../simulation/cluster/layout';
 import { possibleReturns } from '../../simulation/managed/open-faults';
 import { faultCount, isFault } from '../lab-words';
 import { type Case } from '../outcome';

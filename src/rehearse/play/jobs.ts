@@ -1,8 +1,9 @@
 /** What the threads of a rehearsal can be asked for. Arguments and results are plain data. */
 import { type Step } from '../../simulation/history/parse-history';
-import { type Layout } from '../../simulation/managed/layout';
+import { type Layout } from '../../simulation/cluster/layout';
 import { stepOf } from '../../simulation/managed/open-faults';
 import { playStep, withCluster } from '../../simulation/managed/play-managed';
+import { type ThreadPool } from '../../simulation/thread-pool';
 import { type Outcome, type Stage } from '../outcome';
 import { groupsOf, nextFaults, withoutSymmetric } from './choices';
 import { casesFrom } from './enumerate';
@@ -52,4 +53,4 @@ function tolerates(layout: Layout): number {
 }
 
 export const jobs = { firstFaults, casesFrom, replay, tolerates };
-export type Jobs = typeof jobs;
+export type Pool = ThreadPool<typeof jobs>;

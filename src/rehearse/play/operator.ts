@@ -1,6 +1,6 @@
 /** What an operator types when all faults are over and the cluster is not healthy. */
 import { DiskState } from '../../control/contract/states';
-import { connectRequest, discardMyDataRequest, disconnectRequest } from '../../simulation/cluster/requests';
+import { connectRequest, disconnectRequest } from '../../simulation/cluster/requests';
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
 import { statusOf } from '../../simulation/managed/node-status';
@@ -12,8 +12,7 @@ import { serversOf } from './recorder';
 const typed = (nodes: readonly ManagedNode[], ...commands: OperatorCommand['command'][]): OperatorCommand[] =>
   nodes.flatMap(({ index }) => commands.map((command) => ({ node: index, command })));
 
-const standsAlone = (node: ManagedNode): boolean =>
-  statusOf(node).peers.some(({ link }) => link === 'StandAlone');
+const standsAlone = (node: ManagedNode): boolean => node.peers.some((peer) => node.standsAlone(peer));
 const demotion = (node: ManagedNode): OperatorCommand[] =>
   node.isPrimary ? typed([node], node.application.isWaiting ? 'secondary --force' : 'secondary') : [];
 
@@ -43,7 +42,7 @@ function solveSplitBrain(cluster: ManagedCluster, survivor: ManagedNode): Operat
   ];
 }
 
-/** The mildest commands that have not been tried. None: he has no idea left. */
+/** The mildest commands that have not been tried. None: no idea is left. */
 export function nextCommands(cluster: ManagedCluster, tried: readonly OperatorCommand[]): OperatorCommand[] {
   const { nodes, findings } = cluster;
   const best = bestDisk(cluster);
@@ -77,8 +76,8 @@ export function type(cluster: ManagedCluster, { node: index, command }: Operator
   if (command === 'primary --force') cluster.manager.promote(node, true);
   else if (command === 'secondary' || command === 'secondary --force')
     cluster.manager.demote(node, () => undefined);
-  else if (command === 'disconnect') node.askAll(node.peers.map(disconnectRequest));
-  else node.askAll(node.peers.map(command === 'connect' ? connectRequest : discardMyDataRequest));
+  else if (command === 'disconnect') node.runAll(node.peers.map((peer) => disconnectRequest(peer)));
+  else node.runAll(node.peers.map((peer) => connectRequest(peer, command !== 'connect')));
   cluster.world.run(100);
   cluster.world.runUntil(() => node.pending === 0, cluster.patience, 100);
 }

@@ -2,7 +2,6 @@
 import { DiskState } from '../../control/contract/states';
 import { type ManagedCluster, resyncBits, type Watcher } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
-import { isCut } from '../../simulation/managed/managed-steps';
 import { statusOf } from '../../simulation/managed/node-status';
 import { ACTIVE_BLOCKS, UNTOUCHED_BLOCKS, type Write } from '../../simulation/managed/write-ledger';
 import { type Decision, type Frame, type Stage, SYNC_AMOUNTS, type SyncAmount } from '../outcome';
@@ -37,11 +36,9 @@ export class Recorder implements Watcher {
     [this.frames, this.commits] = [[], []];
     this.addFrame();
     play();
-    const cut = cluster.nodes.flatMap((one) =>
-      one.peers
-        .filter((two) => one.index < two.index && isCut(cluster, one, two))
-        .map((two) => [one.index, two.index] as const),
-    );
+    const cut = cluster.links
+      .filter((link) => cluster.isCut(...link))
+      .map(([one, two]) => [one.index, two.index] as const);
     this.stages.push({
       action,
       frames: [...this.frames],

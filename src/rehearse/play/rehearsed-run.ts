@@ -2,7 +2,7 @@
 import { type Step } from '../../simulation/history/parse-history';
 import { type FindingKind } from '../../simulation/managed/finding';
 import { complaints } from '../../simulation/managed/health';
-import { isAsynchronous, type Layout } from '../../simulation/managed/layout';
+import { isAsynchronous, type Layout } from '../../simulation/cluster/layout';
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
 import { statusOf } from '../../simulation/managed/node-status';
@@ -95,7 +95,7 @@ export class RehearsedRun {
       .filter(({ alive }) => alive)
       .map((node) => ({
         index: node.index,
-        key: [fenceAgent.brokenAnswer, fenceAgent.isBanned(node), situationOf(node)].join(),
+        key: [fenceAgent.brokenAnswer, fenceAgent.bans.has(node), situationOf(node)].join(),
       }));
     const helps = ({ index, key }: (typeof candidates)[number]): boolean => {
       const known = forceHelps.get(key) ?? servesByForce(layout, steps, index);

@@ -3,7 +3,7 @@
  * the rehearsal, and ends with status 1 unless the daemons reach the rehearsed state after each step.
  */
 import { nodeIdOf, type Step } from '../../simulation/history/parse-history';
-import { isAsynchronous } from '../../simulation/managed/layout';
+import { isAsynchronous } from '../../simulation/cluster/layout';
 import { type NodeStatus } from '../../simulation/managed/node-status';
 import { interruptedTarget, labArguments, stepText } from '../lab-words';
 import { type OperatorCommand, type Stage } from '../outcome';

@@ -1,444 +1,78 @@
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { DeviceFlag } from '../../metadata/superblock-flags';
-import { createMetadata, diskSizeFor } from '../metadata-tool';
-import { DiskPositions } from '../model/disk-positions';
-import { FlushPromises } from '../model/flush-promises';
-import { type Position, samePosition, WriteHistory, type WriteRecord } from '../model/write-history';
+/**
+ * The simulated cluster: hosts with one resource, and the links between them. Its subclasses add who uses it and what is
+ * checked: `CheckedCluster` and `FencedCluster` have a careful operator, `ManagedCluster` has a cluster manager.
+ */
+import { type RandomStream } from '../world/random-stream';
 import { type World } from '../world/world';
-import { ClusterNode } from './cluster-node';
-import { type ClusterSettings } from './cluster-settings';
-import { judgeCoverage } from './coverage';
-import { type EngineFactory } from './engine-door';
-import { holdersOfFlushed } from './flushing-application';
+import { type EngineFactory } from './engine-view';
 import { Histogram } from './histogram';
-import { holdsAll, holdsWrite, judgeFlushed, judgeMedium, judgeMetadata, marksWrite } from './judge-disks';
-import { diskPath } from './requests';
-import { RivalPrimaries } from './rival-primaries';
+import { type Layout } from './layout';
+import { type Node } from './node';
 import { Violation } from './violation';
-import { sameUuid } from '../../engine/model/lineage';
 
-/** Milliseconds without a log line or a write to any disk. */
-const QUIET = 200;
+export interface Hardware {
+  readonly makeEngine: EngineFactory;
+  readonly dataSectors: number;
+  /** Default: 1. */
+  readonly volumes?: number;
+  /** The disks hold different garbage at first, not zeros. */
+  readonly garbage?: boolean;
+}
 
-/** Hosts with one replicated device, the model of what they must hold, and the checks after every event. */
-export class Cluster {
-  readonly nodes: readonly ClusterNode[];
-  private readonly peers: (readonly ClusterNode[])[] = [];
-  readonly history = new WriteHistory();
-  readonly positions = new DiskPositions(this.history);
-  /** By two disks or more. */
-  readonly flushed = new FlushPromises();
-  /** Nodes that wrote as Primary: a barrier ack says nothing about their own disks. */
-  private readonly unflushed = new Set<string>();
-  private readonly primaries = new Set<string>();
-  /** Were Primary in this life and are not any more. */
-  private readonly demoted = new Set<string>();
-  private wentAhead = false;
-  private readonly rivals = new RivalPrimaries();
-  /** Who is the target of whom, and in which of its lives. */
-  private readonly syncedBy = new Map<
-    ClusterNode,
-    { readonly source: ClusterNode; readonly lives: number }
-  >();
-  /** Primaries whose disks failed. */
-  private readonly withFailedDisk = new Set<string>();
-  /** An operator asked to give up what their disks hold; until they are Inconsistent they hold it. */
-  private readonly invalidating = new Set<ClusterNode>();
+/** Simulated milliseconds in which a cluster without faults must have converged. */
+const PATIENCE = 120_000;
+
+export abstract class Cluster<N extends Node = Node> {
+  abstract readonly nodes: readonly N[];
+  readonly histogram = new Histogram();
+  readonly volumes: readonly number[];
+  readonly garbage: RandomStream | undefined;
 
   constructor(
     readonly world: World,
-    readonly settings: ClusterSettings,
-    readonly makeEngine: EngineFactory,
-    readonly histogram: Histogram = new Histogram(),
+    readonly layout: Layout,
+    readonly hardware: Hardware,
   ) {
-    const size = diskSizeFor(settings.dataSectors, settings.hosts - 1);
-    const random = world.random.split('garbage');
-    this.nodes = Array.from({ length: settings.hosts }, (_, nodeId) => {
-      const address = `10.0.0.${nodeId + 1}`;
-      const host = world.addHost(`node${nodeId}`, [address]);
-      host.addDisk(diskPath, size, settings.garbage ? random.u32() | 1 : 0);
-      this.positions.add(host.name);
-      const node = new ClusterNode(this, nodeId, host, address);
-      createMetadata(node.metadata, Math.max(1, settings.hosts - 1));
-      return node;
-    });
-    world.observer = () => this.observe();
+    this.volumes = Array.from({ length: hardware.volumes ?? 1 }, (_, volume) => volume);
+    this.garbage = hardware.garbage === true ? world.random.split('garbage') : undefined;
   }
-  peersOf(node: ClusterNode): readonly ClusterNode[] {
-    return (this.peers[node.nodeId] ??= this.nodes.filter((other) => other !== node));
-  }
-  get aliveNodes(): ClusterNode[] {
+
+  get aliveNodes(): N[] {
     return this.nodes.filter((node) => node.alive);
   }
-  livesOfAll(): readonly number[] {
-    return this.nodes.map((node) => (node.alive ? node.host.lives : 0));
-  }
-  /** Lets time pass. If nothing happens in the last of it, all that the hosts remember of each other has to be true. */
-  letPass(milliseconds: number): void {
-    const { world } = this;
-    const quiet = Math.min(milliseconds, QUIET);
-    world.run(milliseconds - quiet);
-    const before = this.changes;
-    world.run(quiet);
-    if (quiet === QUIET && this.changes === before && !this.positions.diverged) judgeCoverage(this);
-  }
-  private get changes(): number {
-    return this.nodes.reduce((sum, { host }) => sum + host.log.count + host.medium(diskPath).version, 0);
-  }
-  /** The node whose disk answers reads of `node`: its own, else an UpToDate peer's. */
-  dataSource(node: ClusterNode): string | undefined {
-    if (node.diskIsUpToDate) return node.name;
-    return this.peersOf(node).find((peer) => node.seesUpToDate(peer))?.name;
-  }
 
-  /** An application was told that its write is done: who must have it from now on? Returns how far these have come. */
-  writeAcknowledged(
-    node: ClusterNode,
-    record: WriteRecord,
-    livesAtIssue: readonly number[],
-  ): Position | undefined {
-    this.observe();
-    const rival = this.rivals.acknowledged(node.name, record);
-    if (rival !== undefined) throw new Violation(`${node.name} and ${rival} are both Primary and both write`);
-    const holders = node.diskIsUpToDate ? [node] : [];
-    this.unflushed.add(node.name);
-    const candidates = this.peersOf(node).filter((peer) => node.seesUpToDate(peer));
-    const synchronous = this.settings.net.protocol === 'C';
-    const isSteady = ({ host, nodeId }: ClusterNode): boolean => host.lives === livesAtIssue[nodeId];
-    // A write that waited while I/O was suspended may have been sent after a restart. Who was not restarted tells what counts.
-    const restarted = candidates.filter((peer) => !isSteady(peer) && holdsWrite(peer, record));
-    for (const peer of [...candidates.filter(isSteady), ...restarted]) {
-      // What it lacks is marked, and yet to be brought to it: until then it is bound to nothing. So is who may have lost something with its
-      // power since it acknowledged this write.
-      const whole = holders.every(
-        (holder) => (isSteady(peer) && marksNothing(holder, peer)) || this.holdTheSame(holder, peer),
-      );
-      // A disk that failed meanwhile refused the write: its node is about to say so, or has attached the disk again since.
-      const refused = marksWrite(node, peer, record) && !holdsWrite(peer, record);
-      if (peer.diskIsUpToDate && synchronous && whole && !refused) holders.push(peer);
-    }
-    // Its own disk failed as its operator gave up the other one, which has the write nevertheless.
-    const givenUp = this.peersOf(node).some((peer) => peer.diskIsUpToDate && holdsWrite(peer, record));
-    if (holders.length === 0 && (candidates.length > 0 || givenUp)) {
-      this.history.end(record);
-      for (const peer of synchronous ? [] : candidates) this.positions.overtaken(node.name, peer.name);
-      return undefined;
-    }
-    holders.push(...this.answeredBefore(node, record, holders));
-    const wrong = this.positions.acknowledge(
-      record,
-      holders.map(({ name }) => name),
-    );
-    if (wrong !== undefined) throw new Violation(`${node.name}: ${wrong}`);
-    return holders[0] && this.positions.current(holders[0].name);
-  }
-  /** An application was told that all up to `position` is on stable storage. */
-  flushAnswered(node: ClusterNode, position: Position): void {
-    this.observe();
-    const holders = holdersOfFlushed(this, node);
-    for (const holder of holders) {
-      judgeFlushed(this, holder, position);
-      this.positions.promised(holder.name, position);
-    }
-    if (holders.length > 1) this.flushed.add(position);
-    // Who has lost its power since it confirmed them still has them.
-    for (const peer of this.peersOf(node))
-      if (!peer.alive && node.seesUpToDate(peer) && holdsAll(this, peer, position))
-        this.positions.promised(peer.name, position);
-  }
-  /**
-   * Without a disk a Primary completes nothing before its generation is confirmed (engine.md 4.5): who has let its disk go
-   * since has the write nevertheless.
-   */
-  private answeredBefore(
-    primary: ClusterNode,
-    record: WriteRecord,
-    holders: readonly ClusterNode[],
-  ): readonly ClusterNode[] {
-    const [first] = holders;
-    if (primary.diskState !== DiskState.Diskless || first === undefined) return [];
-    return this.peersOf(primary).filter(
-      (peer) => !holders.includes(peer) && this.holdTheSame(first, peer) && holdsWrite(peer, record),
+  /** Each pair of nodes with a connection, the lower index first. */
+  get links(): (readonly [N, N])[] {
+    return this.nodes.flatMap((one) =>
+      one.peers.filter((two) => one.index < two.index).map((two) => [one, two] as const),
     );
   }
-  private holdTheSame(one: ClusterNode, two: ClusterNode): boolean {
-    return samePosition(this.positions.current(one.name), this.positions.current(two.name));
-  }
-  /** The tools that ran before an attach have flushed the disk. */
-  nodeStarts(node: ClusterNode): void {
-    this.unflushed.delete(node.name);
-    this.positions.flushed(node.name, this.positions.current(node.name));
-  }
-  /** A host stopped: is its engine gone with or without its disk's cache? */
-  nodeStopped(node: ClusterNode): void {
-    const wasPrimary = this.primaries.delete(node.name);
-    this.invalidating.delete(node);
-    this.rivals.demoted(node.name);
-    const wasDemoted = this.demoted.delete(node.name);
-    judgeMetadata(node, 'after its host stopped');
-    const { superblock } = node;
-    const flags = 'defect' in superblock ? 0 : superblock.flags;
-    // Its superblock says what it is from now on: a resync may have ended without that.
-    if ((flags & DeviceFlag.CONSISTENT) === 0) this.positions.inconsistent(node.name);
-    // A demotion counts when the disk knows of it.
-    const stillMarked = wasDemoted && (flags & DeviceFlag.CRASHED_PRIMARY) !== 0;
-    if (!node.host.running) this.positions.powerLost(node.name, wasPrimary || stillMarked);
-    this.lookForLostMarks();
-    if (!node.host.running && (flags & DeviceFlag.CONSISTENT) !== 0)
-      judgeMedium(this, node, this.positions.durable(node.name), 'after it lost power');
+
+  isCut(one: Node, two: Node): boolean {
+    return one.linkTo(two).blackholed;
   }
 
-  /**
-   * Of two Secondaries that are down one has lost its cache, and only the other one still has what was in it. No Primary's bitmap says
-   * so, and both have marked all that was hot: which of them becomes the source is a matter of chance (docs/known-issues.md).
-   */
-  private lookForLostMarks(): void {
-    const down = this.nodes.filter((node) => !node.alive && !node.isDiskless);
-    const holder = down.find(({ name }) => this.positions.isOnlyHolder(name));
-    if (holder === undefined || 'defect' in holder.superblock) return;
-    if ((holder.superblock.flags & DeviceFlag.CRASHED_PRIMARY) !== 0) return;
-    for (const node of down) if (!node.host.running) this.positions.givesWay(holder.name, node.name);
+  /** Packets are dropped in both directions, and nobody is told. */
+  unplug(one: Node, two: Node): void {
+    this.world.network.blackhole(one.address, two.address);
+    this.world.network.blackhole(two.address, one.address);
   }
 
-  /** Its operator has just detached the disk by force. */
-  gaveUpDisk(node: ClusterNode): void {
-    if (node.isPrimary && node.diskState === DiskState.Detaching) this.losesDisk(node);
-  }
-  /** What `node` holds is given up from the moment on when that begins. To be called with the answer. */
-  invalidates(node: ClusterNode): () => void {
-    this.invalidating.add(node);
-    return () => {
-      this.observeInvalidated();
-      this.invalidating.delete(node);
-    };
+  /** Everything arrives again in this direction, and in time. */
+  heal(from: Node, to: Node): void {
+    const link = from.linkTo(to);
+    link.loss = 0;
+    link.lag.data = link.lag.control = this.usualLag(from, to);
+    this.world.network.heal(from.address, to.address);
   }
 
-  // --- after every event
+  protected usualLag(_from: Node, _to: Node): number {
+    return 0;
+  }
 
-  private observe(): void {
-    for (const node of this.nodes) {
-      this.observeRole(node);
-      this.observeFailure(node);
-      if (node.isPrimary) node.wroteElsewhere = node.diskState <= DiskState.Failed;
-      this.observeCounters(node);
-      if (node.diskState === DiskState.Inconsistent) this.positions.inconsistent(node.name);
-    }
-    this.observeInvalidated();
-    for (let i = 0; i < this.nodes.length; i++) {
-      for (let j = i + 1; j < this.nodes.length; j++) {
-        const [one, two] = [this.nodes[i], this.nodes[j]];
-        if (one !== undefined && two !== undefined) this.observePair(one, two);
-      }
-    }
-    this.observeStable();
-  }
-  /**
-   * Secondaries learn some time after the Primary that it goes on without one of them: they are told, or find out and
-   * reconcile (engine.md 4.6, 5.13, 6.4). Until then only the Primary's word counts.
-   */
-  private callThemselvesInSync(one: ClusterNode, two: ClusterNode): boolean {
-    if (this.isAhead) return false;
-    if (this.hasAllOf(one, two) || this.hasAllOf(two, one)) return true;
-    if (!seeEachOtherInSync(one, two) || !marksNothing(one, two) || !haveOneGeneration(one, two))
-      return false;
-    if (one.isPrimary || two.isPrimary) return true;
-    if (!this.knowsItsPeers(one) || !this.knowsItsPeers(two)) return false;
-    return this.aliveNodes.every((node) => !node.isPrimary || (writesTo(node, one) && writesTo(node, two)));
-  }
-  /**
-   * At this moment the target is through. The source has sent everything, though its disk may have failed meanwhile, which the target
-   * has yet to hear of. Whether a third node is ahead of both does not matter.
-   */
-  private endsResync(target: ClusterNode, source: ClusterNode): boolean {
-    const repl = target.viewOf(source)?.repl;
-    if (repl === ReplicationState.WFBitMapT && target.diskState === DiskState.Outdated)
-      this.positions.outdatedGivesWay(target.name, source.name);
-    if (repl === ReplicationState.SyncTarget) {
-      const known = this.syncedBy.get(target);
-      if (known?.source !== source) this.syncedBy.set(target, { source, lives: source.host.lives });
-      return false;
-    }
-    const known = this.syncedBy.get(target);
-    if (known?.source !== source) return false;
-    this.syncedBy.delete(target);
-    // What it has written since it was restarted the target has yet to hear of.
-    if (known.lives !== source.host.lives) return false;
-    if (source.isPrimary && this.isAhead) return false;
-    if (source.diskState < DiskState.Inconsistent) return target.diskIsUpToDate && target.hasLinkTo(source);
-    if (this.hasAllOf(target, source) || isSyncedUnnoticed(target, source)) return true;
-    return isSyncedInParting(target, source) && holdsAll(this, target, this.positions.current(source.name));
-  }
-  /**
-   * The source may have got newer blocks from a third host just before, and have marked them: that travels on another stream than the
-   * answer to the target's last ping. They are brought over at once.
-   */
-  private hasAllOf(target: ClusterNode, source: ClusterNode): boolean {
-    if (!hasCaughtUp(target, source)) return false;
-    const marked = source.viewOf(target)?.outOfSyncBits ?? 0;
-    return marked === 0 || holdsAll(this, target, this.positions.current(source.name));
-  }
-  private knowsItsPeers(node: ClusterNode): boolean {
-    return this.peersOf(node).every(
-      (peer) =>
-        node.viewOf(peer)?.cstate !== ConnectionState.Connected ||
-        peer.viewOf(node)?.cstate === ConnectionState.Connected,
-    );
-  }
-  private observeCounters(node: ClusterNode): void {
-    for (const peer of this.nodes) {
-      const view = peer === node ? undefined : node.viewOf(peer);
-      if (view?.repl === ReplicationState.Ahead && !this.wentAhead) {
-        this.wentAhead = true;
-        this.histogram.count('runs in which a node went Ahead');
-      }
-      if (view !== undefined && view.leastUnderWay < 0)
-        throw new Violation(`${node.name} counts ${view.leastUnderWay} under way with ${peer.name}`);
-    }
-  }
-  private observeInvalidated(): void {
-    for (const node of this.invalidating) {
-      if (!node.alive || node.diskState !== DiskState.Inconsistent) continue;
-      this.positions.invalidated(node.name);
-      this.invalidating.delete(node);
-      // Its operator gave up the last disk that was bound to anything.
-      if (this.nodes.every(({ name }) => this.positions.isVoid(name))) this.flushed.giveUp();
-    }
-  }
-  private observeRole(node: ClusterNode): void {
-    const primary = node.isPrimary;
-    if (primary === this.primaries.has(node.name)) return;
-    if (!primary) {
-      this.primaries.delete(node.name);
-      this.rivals.demoted(node.name);
-      this.demoted.add(node.name);
-      return;
-    }
-    this.rivals.promoted(node.name, this.history.now);
-    const absent = this.peersOf(node).filter((peer) => !node.hasLinkTo(peer));
-    this.positions.promoted(
-      node.name,
-      absent.map(({ name }) => name),
-    );
-    this.primaries.add(node.name);
-    this.demoted.delete(node.name);
-  }
-  /** An error of its disk does not wait until the peers have everything, as a plain detach does. */
-  private observeFailure(node: ClusterNode): void {
-    const failed = node.isPrimary && node.diskState === DiskState.Failed;
-    if (failed === this.withFailedDisk.has(node.name)) return;
-    if (!failed) {
-      this.withFailedDisk.delete(node.name);
-      return;
-    }
-    this.withFailedDisk.add(node.name);
-    this.losesDisk(node);
-  }
-  /**
-   * The disks that the Primary takes for UpToDate go on without this one. So does any that it has lost without beginning a generation: it
-   * takes those back when they come (engine.md 4.9, 5.12).
-   */
-  private losesDisk(node: ClusterNode): void {
-    const names = (nodes: readonly ClusterNode[]): readonly string[] => nodes.map(({ name }) => name);
-    const peers = this.peersOf(node);
-    const upToDate = peers.filter((peer) => node.seesUpToDate(peer));
-    const lost = peers.filter((peer) => !upToDate.includes(peer) && node.sharesGenerationWith(peer));
-    this.positions.failedUnderPrimary(node.name, names(upToDate), names(lost));
-  }
-  private observePair(one: ClusterNode, two: ClusterNode): void {
-    if (one.isPrimary && two.isPrimary && seeEachOtherInSync(one, two)) {
-      throw new Violation(`${one.name} and ${two.name} are connected and both Primary`);
-    }
-    if (one.isDiskless || two.isDiskless) return;
-    const isSourceOf = (node: ClusterNode, target: ClusterNode): boolean =>
-      this.syncedBy.get(target)?.source === node;
-    const source = isSourceOf(one, two) ? one : isSourceOf(two, one) ? two : undefined;
-    const oneIsThrough = this.endsResync(one, two);
-    const ended = this.endsResync(two, one) || oneIsThrough;
-    if (!ended && !this.callThemselvesInSync(one, two)) return;
-    const holdBoth = (position: Position): boolean =>
-      [one, two].every((node) => holdsAll(this, node, position));
-    const meeting = this.positions.meet(one.name, two.name, ended, holdBoth, source?.name);
-    if (meeting !== 'same')
-      this.world.trace.line(() => `${one.name} and ${two.name} hold the same: ${meeting}`);
-    if (meeting !== 'split-brain') return;
-    if (!this.wasSolvedByQuorum(one, two))
-      throw new Violation(
-        `${one.name} and ${two.name} hold different acknowledged writes and call it in sync`,
-      );
-    this.histogram.count('split brain that quorum allowed: seen, and solved by the engine');
-  }
-  /** Votes of hosts let each side go on at another time (docs/known-issues.md). That both say so is the least. */
-  private wasSolvedByQuorum(one: ClusterNode, two: ClusterNode): boolean {
-    const saysSo = ({ host }: ClusterNode, peer: ClusterNode): boolean =>
-      host.log.recent.some(({ line }) => line.includes(`${peer.name}: Split-Brain detected, `));
-    return this.settings.quorum && !this.settings.copies && saysSo(one, two) && saysSo(two, one);
-  }
-  /** A Primary has writes done that nobody else may have. */
-  private get isAhead(): boolean {
-    return this.settings.net.protocol !== 'C' && !this.isConfirmed;
-  }
-  /** No Primary waits for a barrier ack. */
-  private get isConfirmed(): boolean {
-    return this.nodes.every(({ door }) => door === undefined || door.transferLogIsEmpty);
-  }
-  /**
-   * When every write was confirmed by a barrier ack, the Secondaries have everything on stable storage (engine.md 10.7),
-   * whoever else is away. Only what an earlier Primary wrote may still be in the cache of a drive.
-   */
-  private observeStable(): void {
-    if (!this.isConfirmed) return;
-    for (const node of this.nodes) {
-      if (node.isPrimary || !node.metadata.medium.isStable) continue;
-      if (this.unflushed.delete(node.name))
-        this.positions.flushed(node.name, this.positions.current(node.name));
-      if (!node.diskIsUpToDate) continue;
-      if (this.nodes.some((primary) => primary.isPrimary && writesTo(primary, node)))
-        this.positions.flushed(node.name, this.positions.current(node.name));
-    }
+  waitFor(what: string, condition: () => boolean, interval = 5): void {
+    if (this.world.runUntil(condition, PATIENCE, interval)) return;
+    const states = this.nodes.map((node) => node.describe()).join('; ');
+    throw new Violation(`still waiting for ${what} after ${PATIENCE / 1000} s: ${states}`);
   }
 }
-
-const seeEachOtherInSync = (one: ClusterNode, two: ClusterNode): boolean =>
-  one.seesInSync(two) && two.seesInSync(one);
-/**
- * Both disks are UpToDate and of one generation: still what is marked may differ. One of both
- * took the data of a crashed Primary, say, and is about to bring them to the other.
- */
-const marksNothing = (one: ClusterNode, two: ClusterNode): boolean =>
-  (one.viewOf(two)?.outOfSyncBits ?? 0) === 0 && (two.viewOf(one)?.outOfSyncBits ?? 0) === 0;
-/** Else a Primary has gone on with one of them, and the other one has not heard of it yet. */
-const haveOneGeneration = (one: ClusterNode, two: ClusterNode): boolean =>
-  sameUuid(one.door?.currentUuid ?? 0n, two.door?.currentUuid ?? 0n);
-/**
- * A target has the source's data when it says so (engine.md 4.7), whether the source lives to hear of it or not, and also
- * when both are Outdated. A source is one only when its target has answered with its own bitmap, so that this resync has begun
- * and ended. A Primary that goes on without both does not change that, nor does the source that meets one and turns Outdated
- * just then. But a target may have taken the data of another one before its source hears of the end.
- */
-const hasCaughtUp = (target: ClusterNode, source: ClusterNode): boolean =>
-  source.viewOf(target)?.repl === ReplicationState.SyncSource &&
-  target.hasLinkTo(source) &&
-  target.diskState >= DiskState.Outdated &&
-  source.diskState >= DiskState.Outdated &&
-  // A Primary may have begun the next generation, and be about to say so.
-  (source.isPrimary || target.isPrimary || haveOneGeneration(source, target));
-/** An invalidated disk takes its blocks from any of its peers, and only one of these is asked to be its source. */
-const isSyncedUnnoticed = (target: ClusterNode, source: ClusterNode): boolean =>
-  source.viewOf(target)?.repl === ReplicationState.Established &&
-  target.diskIsUpToDate &&
-  source.diskIsUpToDate &&
-  haveOneGeneration(source, target);
-/** The source has ended the connection when all was sent, and the target has yet to hear of that. */
-const isSyncedInParting = (target: ClusterNode, source: ClusterNode): boolean =>
-  (source.viewOf(target)?.repl ?? ReplicationState.Off) === ReplicationState.Off &&
-  target.viewOf(source)?.repl === ReplicationState.Established &&
-  target.diskIsUpToDate &&
-  haveOneGeneration(source, target);
-/** With a disk of its own or without one (engine.md 10.3, 10.10). */
-const writesTo = (primary: ClusterNode, node: ClusterNode): boolean =>
-  seeEachOtherInSync(primary, node) ||
-  (primary.diskState === DiskState.Diskless &&
-    primary.hasLinkTo(node) &&
-    node.hasLinkTo(primary) &&
-    primary.seesUpToDate(node) &&
-    node.diskIsUpToDate);

@@ -6,11 +6,11 @@ import { type Host } from '../../engine/host';
 import { type Device, type PeerDevice, type Resource } from '../../engine/model/objects';
 import {
   type DiskClaims,
-  type EngineDoor,
+  type EngineView,
   type EngineFactory,
   type IoPolicy,
   type PeerView,
-} from './engine-door';
+} from './engine-view';
 import { resourceName } from './requests';
 import { hasWritesInLog } from '../../engine/facts/unflushed-writes';
 import { outOfSyncBits } from '../../engine/model/meta-data';
@@ -51,11 +51,11 @@ class DrbdPeerView implements PeerView {
 }
 
 /** The real engine, with the one resource of the simulation. */
-class DrbdEngine implements EngineDoor {
+class DrbdEngine implements EngineView {
   private readonly views: (DrbdPeerView | undefined)[] = [];
   private known: Resource | undefined;
 
-  constructor(private readonly host: Host) {}
+  constructor(readonly host: Host) {}
 
   request(request: ControlRequest, done: (reply: ControlReply) => void): void {
     handleRequest(this.host, request, done);
@@ -76,7 +76,7 @@ class DrbdEngine implements EngineDoor {
   get currentUuid(): bigint | undefined {
     return this.resource?.devices[0]?.backing?.superblock.currentUuid;
   }
-  get unwrittenGeneration(): EngineDoor['unwrittenGeneration'] {
+  get unwrittenGeneration(): EngineView['unwrittenGeneration'] {
     return this.resource?.devices[0]?.unwrittenGeneration;
   }
   peer(nodeId: number): PeerView | undefined {
@@ -97,7 +97,7 @@ class DrbdEngine implements EngineDoor {
       superblock: backing.superblock,
       bases: backing.bases,
       size: device.size,
-      isMarked: (slot, block) => backing.bitmap.anyInRange(slot, block * 8, 8),
+      isSet: (slot, block) => backing.bitmap.anyInRange(slot, block * 8, 8),
       isPartial: (slot) => backing.bitmap.isPartial(slot),
       isUndecided: (block) => isUndecided(device, block),
     };

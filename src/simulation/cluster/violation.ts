@@ -3,7 +3,7 @@ export class Violation extends Error {
   override readonly name = 'Violation';
 }
 
-/** What ended a run: the judge's words, or where the engine broke. */
+/** What ended a run: the checker's finding, or where the engine broke. */
 export function failureOf(error: unknown): string {
   if (!(error instanceof Error)) throw error;
   return error instanceof Violation ? error.message : (error.stack ?? error.message);

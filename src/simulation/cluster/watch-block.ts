@@ -1,4 +1,4 @@
-/** One block in the trace: who has what of it, who has marked it for whom, and of which generation the disks are. */
+/** One block in the trace: who has what of it, where it is out of sync, and the UUIDs of the disks. */
 import {
   connectionStateName,
   diskStateName,
@@ -7,37 +7,41 @@ import {
 } from '../../control/contract/states';
 import { describeContent, recognise, sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
 import { type Cluster } from './cluster';
-import { type ClusterNode } from './cluster-node';
+import { type Node } from './node';
 
 /** Enough to tell generations apart. */
 const shortName = (uuid: bigint): string => (uuid >> 48n).toString(16).padStart(4, '0');
 
-/** To be called after every event: a line for each host of which any of this has changed. */
-export function blockWatcher(cluster: Cluster, block: number): () => void {
-  const last = new Map<ClusterNode, string>();
-  return () => {
+/** After every event, a line for each host of which any of this has changed. */
+export function watchBlock(cluster: Cluster, block: number): void {
+  const { world } = cluster;
+  const check = world.observer;
+  const last = new Map<Node, string>();
+  world.observer = () => {
     for (const node of cluster.nodes) {
-      const line = describeNode(cluster, node, block);
+      const line = describeNode(node, block);
       if (last.get(node) === line) continue;
       last.set(node, line);
-      cluster.world.trace.line(() => `= ${node.name} ${line}`);
+      world.trace.line(() => `= ${node.name} ${line}`);
     }
+    check();
   };
 }
 
-function describeNode(cluster: Cluster, node: ClusterNode, block: number): string {
-  const { door, claims } = node;
-  const role = door === undefined ? 'down' : `${roleName(door.role)} ${diskStateName(door.disk)}`;
+function describeNode(node: Node, block: number): string {
+  const { engine } = node;
+  const { claims } = node.disk;
+  const role = engine === undefined ? 'down' : `${roleName(engine.role)} ${diskStateName(engine.disk)}`;
   const generation = claims === undefined ? '-' : shortName(claims.superblock.currentUuid);
   const history = claims?.superblock.historyUuids.filter((uuid) => uuid !== 0n).map(shortName) ?? [];
-  const peers = cluster.peersOf(node).map((peer) => describePeer(node, peer, block));
+  const peers = node.peers.map((peer) => describePeer(node, peer, block));
   return `${role} | ${contents(node, block)} | ${generation} (${history.slice(0, 3).join(' ')}) | ${peers.join(' | ')}`;
 }
-/** "1 Established UpToDate 4f0a*": the generation in the slot of the bitmap, and a star if the block is marked there. */
-function describePeer(node: ClusterNode, peer: ClusterNode, block: number): string {
-  const { claims } = node;
+/** "1 Established UpToDate 4f0a*": the generation in the slot of the bitmap, and a star if the block's bit is set there. */
+function describePeer(node: Node, peer: Node, block: number): string {
+  const { claims } = node.disk;
   const slot = claims?.superblock.peers[peer.nodeId];
-  const marked = slot !== undefined && slot.bitmapIndex >= 0 && claims?.isMarked(slot.bitmapIndex, block);
+  const isSet = slot !== undefined && slot.bitmapIndex >= 0 && claims?.isSet(slot.bitmapIndex, block);
   const view = node.viewOf(peer);
   const link =
     view === undefined
@@ -45,12 +49,12 @@ function describePeer(node: ClusterNode, peer: ClusterNode, block: number): stri
       : view.repl > 0
         ? `${replicationStateName(view.repl)} ${diskStateName(view.pdsk)}`
         : `${connectionStateName(view.cstate)} ${diskStateName(view.pdsk)}`;
-  return `${peer.nodeId} ${link} ${shortName(slot?.bitmapUuid ?? 0n)}${marked ? '*' : ''}`;
+  return `${peer.nodeId} ${link} ${shortName(slot?.bitmapUuid ?? 0n)}${isSet ? '*' : ''}`;
 }
-export function contents(node: ClusterNode, block: number): string {
-  if (node.isDiskless) return 'no disk';
+export function contents(node: Node, block: number): string {
+  if (node.layout.diskless) return 'no disk';
   const first = block * sectorsPerBlock;
-  const bytes = node.metadata.medium.readNow(first * sectorBytes, sectorsPerBlock * sectorBytes);
+  const bytes = node.disk.medium.readNow(first * sectorBytes, sectorsPerBlock * sectorBytes);
   const found = Array.from({ length: sectorsPerBlock }, (_, i) =>
     describeContent(recognise(bytes, i, first + i)),
   );

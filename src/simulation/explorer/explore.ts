@@ -6,7 +6,7 @@
  */
 import { type Step } from '../history/parse-history';
 import { type Finding, isPassing, worstOf } from '../managed/finding';
-import { type Layout, symmetryClasses } from '../managed/layout';
+import { type Layout, symmetryClasses } from '../cluster/layout';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { possibleFaults, possibleReturns, stepOf } from '../managed/open-faults';
 import { playStep, withCluster } from '../managed/play-managed';

@@ -19,7 +19,7 @@ export class InvolvedFaults {
     const states = this.cluster.nodes.map((node) => [statusHash(node), diskVersion(node)]);
     if (!this.isNew([from.index, to.index, commands, states].join())) return [];
     // A disk shows its failure at the next operation, so one moment between two writes is enough.
-    const fails = !to.layout.diskless && !to.diskFails && this.isNew(`disk ${to.index} ${diskVersion(to)}`);
+    const fails = !to.layout.diskless && !to.disk.fails && this.isNew(`disk ${to.index} ${diskVersion(to)}`);
     // A power failure is noticed long after the commit, a killed daemon before it.
     const votes = commands.includes(PACKETS.P_TWOPC_YES.number);
     return [

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { writeOutput } from '../../control/program/write-output';
 import { parseHistory, printStep } from '../history/parse-history';
 import { playHistory } from '../history/play-history';
-import { layoutOf } from '../managed/layout';
+import { layoutOf } from '../cluster/layout';
 import { explore, type Failure, type Placement } from './explore';
 import { layouts } from './layouts';
 

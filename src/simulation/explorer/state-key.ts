@@ -6,9 +6,8 @@
 import { createHash } from 'node:crypto';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
-import { isCut } from '../managed/managed-steps';
 import { WRITTEN_AREA } from '../managed/write-ledger';
-import { readSuperblock } from '../metadata-tool';
+
 import { type Superblock09 } from '../../metadata/superblock-09';
 
 /** Which side accepted a socket, and whether it is the first one: these tell equal states apart by chance. */
@@ -36,7 +35,7 @@ function describe(
   const stateOf = (object: { readonly now: object }): string =>
     Object.values(object.now).map(Number).join() + (withFlags ? booleansOf(object) : '');
   const { device, application, machine, layout } = node;
-  const read = layout.diskless ? undefined : readSuperblock(node.disk);
+  const read = layout.diskless ? undefined : node.disk.superblock;
   const superblock = read === undefined || 'defect' in read ? undefined : read;
   const area = superblock && node.disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length);
   const own = [
@@ -44,10 +43,10 @@ function describe(
     node.alive,
     // A killed daemon leaves its cache to the machine.
     withFlags && machine.running,
-    node.diskFails,
-    node.diskIsPulled && machine.openDisks > 0,
+    node.disk.fails,
+    node.disk.faults.losesCache === true && machine.openDisks > 0,
     node.pending,
-    cluster.fenceAgent.isBanned(node),
+    cluster.fenceAgent.bans.has(node),
     application.isOpen,
     application.isServing,
     device && stateOf(device.resource) + stateOf(device),
@@ -55,11 +54,11 @@ function describe(
     area && cluster.ledger.missingIn(area).length > 0,
   ].join();
   const towards = cluster.nodes.map((peer) => {
-    const view = node.viewOf(peer);
+    const view = device?.peerDeviceOf(peer.nodeId);
     const live = view && stateOf(view) + stateOf(view.connection) + (node.outOfSyncBits(peer) > 0);
     return peer === node
       ? ''
-      : [isCut(cluster, node, peer), superblock?.peers[peer.nodeId]?.flags, live].join();
+      : [cluster.isCut(node, peer), superblock?.peers[peer.nodeId]?.flags, live].join();
   });
   return { node, superblock, own, towards };
 }

@@ -1,8 +1,8 @@
 /** A history as text (docs/internals/simulation.md): how the cluster is set up, then one step a line. */
-import { type NetOptions, type ResourceOptions } from '../../options/option-values';
-import { type ClusterSettings } from '../cluster/cluster-settings';
+import { type ClusterSettings } from '../cluster/layout';
+import { OPTION_GROUPS, optionValue } from '../cluster/option-groups';
 
-/** What passes after a deed: milliseconds, the time to settle, until a host logs a text, or until a packet is about to arrive. */
+/** What passes after a step: milliseconds, the time to settle, until a host logs a text, or until a packet is about to arrive. */
 export type Pause =
   number | 'settle' | { readonly host: string; readonly text: string } | { readonly packet: number };
 export interface Step {
@@ -16,9 +16,6 @@ export interface History {
   readonly manager?: number;
   readonly steps: readonly Step[];
 }
-
-/** Milliseconds in which hosts connect, sync and calm down. */
-export const USUAL_PAUSE = 4000;
 
 const plain: ClusterSettings = {
   hosts: 2,
@@ -36,62 +33,40 @@ const plain: ClusterSettings = {
   reopens: false,
 };
 
-const netOptions = new Map<string, NetOptions>([
-  ['protocol A', { protocol: 'A' }],
-  ['protocol B', { protocol: 'B' }],
-  ['csums-alg crc32c', { 'csums-alg': 'crc32c' }],
-  ['connect-int 10', { 'connect-int': 10 }],
-  ['rr-conflict retry-connect', { 'rr-conflict': 'retry-connect' }],
-]);
-const resourceOptions = new Map<string, ResourceOptions>([
-  ['quorum majority', { quorum: 'majority' }],
-  ['quorum all', { quorum: 'all' }],
-  ['quorum-minimum-redundancy majority', { 'quorum-minimum-redundancy': 'majority' }],
-  ['quorum-minimum-redundancy 1', { 'quorum-minimum-redundancy': 1 }],
-  ['quorum-minimum-redundancy 2', { 'quorum-minimum-redundancy': 2 }],
-  ['on-suspended-primary-outdated force-secondary', { 'on-suspended-primary-outdated': 'force-secondary' }],
-  ['on-no-quorum io-error', { 'on-no-quorum': 'io-error' }],
-  ['on-no-data-accessible suspend-io', { 'on-no-data-accessible': 'suspend-io' }],
-  ['on-no-data-accessible io-error', { 'on-no-data-accessible': 'io-error' }],
-]);
-
 /** Hosts are a, b, c, ... */
 export const nodeIdOf = (name = ''): number => (/^[a-z]$/.test(name) ? name.charCodeAt(0) - 97 : -1);
 
-/** Undefined: the line is a step. */
+/** `hosts`, `diskless`, or an option of drbd.conf. Undefined: the line is a step. */
 function withSetting(settings: ClusterSettings, line: string): ClusterSettings | undefined {
-  const [name, value] = line.split(' ');
+  const [name = '', value = ''] = line.split(' ');
   if (name === 'hosts') return { ...settings, hosts: Number(value) };
   if (name === 'diskless') return { ...settings, diskless: new Set([...settings.diskless, nodeIdOf(value)]) };
-  if (!netOptions.has(line) && !resourceOptions.has(line)) return undefined;
-  const resource = { ...settings.resource, ...resourceOptions.get(line) };
+  const group = OPTION_GROUPS.find((one) => optionValue(one, name, value) !== undefined);
+  if (group === undefined) return undefined;
+  const changed = { ...settings, [group]: { ...settings[group], [name]: optionValue(group, name, value) } };
   return {
-    ...settings,
-    net: { ...settings.net, ...netOptions.get(line) },
-    resource,
-    quorum: 'quorum' in resource,
-    copies: 'quorum-minimum-redundancy' in resource,
+    ...changed,
+    quorum: 'quorum' in changed.resource,
+    copies: 'quorum-minimum-redundancy' in changed.resource,
   };
 }
-
-export const letterOf = (nodeId: number): string => String.fromCharCode(97 + nodeId);
 
 export function parseStep(line: string): Step {
   const parts = /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+)| until packet (\d+))?)?$/.exec(line);
   if (parts === null)
     throw new Error(`'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT' or 'until packet N'`);
-  const [, deed = '', comma, milliseconds = '0', host, text = '', packet] = parts;
-  const [verb = '', ...words] = deed.split(' ');
+  const [, action = '', comma, milliseconds = '0', host, text = '', packet] = parts;
+  const [verb = '', ...words] = action.split(' ');
   if (host !== undefined) return { verb, words, pause: { host, text } };
   if (packet !== undefined) return { verb, words, pause: { packet: Number(packet) } };
   return { verb, words, pause: comma === undefined && verb !== 'expect' ? 'settle' : Number(milliseconds) };
 }
 
 export function printStep({ verb, words, pause }: Step): string {
-  const deed = [verb, ...words].join(' ');
-  if (pause === 'settle') return deed;
-  if (typeof pause === 'number') return pause === 0 ? `${deed},` : `${deed}, ${pause} ms`;
-  return `${deed}, until ${'packet' in pause ? `packet ${pause.packet}` : `${pause.host}: ${pause.text}`}`;
+  const action = [verb, ...words].join(' ');
+  if (pause === 'settle') return action;
+  if (typeof pause === 'number') return pause === 0 ? `${action},` : `${action}, ${pause} ms`;
+  return `${action}, until ${'packet' in pause ? `packet ${pause.packet}` : `${pause.host}: ${pause.text}`}`;
 }
 
 /** Lines end with a newline or with `;`. */

@@ -1,6 +1,6 @@
 /** What must hold when all faults are over. There are no exceptions for what the kernel module would do. */
 import { DiskState, diskStateName } from '../../control/contract/states';
-import { letterOf } from '../history/parse-history';
+import { letterOf } from '../cluster/layout';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { statusOf } from './node-status';
@@ -30,7 +30,7 @@ export function complaints(cluster: ManagedCluster): string[] {
     node.peers
       .filter((peer) => disks.includes(peer))
       .flatMap((peer) => {
-        const pdsk = node.viewOf(peer)?.now.pdsk ?? DiskState.DUnknown;
+        const pdsk = node.viewOf(peer)?.pdsk ?? DiskState.DUnknown;
         if (pdsk !== DiskState.UpToDate)
           return `${node.letter} takes ${peer.letter} for ${diskStateName(pdsk)}`;
         return node.outOfSyncBits(peer) > 0 ? `${node.letter} keeps out-of-sync bits for ${peer.letter}` : [];

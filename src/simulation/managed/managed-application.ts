@@ -15,10 +15,11 @@ export class ManagedApplication {
   private isCommitting = false;
   private wantsCommit = false;
 
-  constructor(
-    private readonly cluster: ManagedCluster,
-    private readonly node: ManagedNode,
-  ) {}
+  private readonly cluster: ManagedCluster;
+
+  constructor(private readonly node: ManagedNode) {
+    this.cluster = node.cluster;
+  }
 
   get isOpen(): boolean {
     return this.opener !== undefined;

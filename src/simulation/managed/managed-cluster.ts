@@ -1,20 +1,25 @@
 /**
- * A cluster as it runs unattended: a cluster manager, an application that commits, and nobody who looks before he acts.
+ * A cluster as it runs unattended: a cluster manager, an application that commits, and nobody who looks before acting.
  * The application commits at each step, and whenever the status of its node changes.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState } from '../../control/contract/states';
+import { Cluster } from '../cluster/cluster';
+import { drbdEngine } from '../cluster/drbd-engine';
+import { FenceAgent } from '../cluster/fence-agent';
+import { type Node } from '../cluster/node';
 import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
-import { withLetters } from '../history/words';
+import { withLetters } from '../history/arguments';
+import { sectorsPerBlock } from '../model/tagged-sectors';
 import { EvenStream } from '../world/random-stream';
-import { type StopKind } from '../world/simulated-host';
+
 import { World } from '../world/world';
-import { FenceAgent } from './fence-agent';
+
 import { type Finding, type FindingKind } from './finding';
-import { type Layout, longestTimeout } from './layout';
+import { type Layout, longestTimeout } from '../cluster/layout';
 import { ManagedNode } from './managed-node';
 import { statusHash } from './node-status';
 import { Promoter } from './promoter';
-import { UNTOUCHED_BLOCKS, type Write, WriteLedger } from './write-ledger';
+import { DEVICE_BLOCKS, UNTOUCHED_BLOCKS, type Write, WriteLedger } from './write-ledger';
 
 /** Milliseconds, one way, of a link with protocol A or B: these are chosen for distance. */
 const ASYNCHRONOUS_LAG = 10;
@@ -26,12 +31,11 @@ export interface Watcher {
   logged(node: ManagedNode, line: string): void;
 }
 
-export class ManagedCluster {
-  readonly world: World;
+export class ManagedCluster extends Cluster<ManagedNode> {
   readonly nodes: readonly ManagedNode[];
   readonly ledger = new WriteLedger();
   readonly manager = new Promoter(this);
-  readonly fenceAgent = new FenceAgent(this);
+  readonly fenceAgent: FenceAgent;
   /** The first of each kind. */
   readonly findings: Finding[] = [];
   /** Milliseconds without a change after which none is to be expected. */
@@ -42,23 +46,23 @@ export class ManagedCluster {
   lastRefusal = '';
   private readonly hashes: number[] = [];
 
-  constructor(
-    readonly layout: Layout,
-    traceSink?: (line: string) => void,
-  ) {
-    this.world = new World(1, traceSink, new EvenStream());
+  constructor(layout: Layout, traceSink?: (line: string) => void) {
+    super(new World(1, traceSink, new EvenStream()), layout, {
+      makeEngine: drbdEngine,
+      dataSectors: DEVICE_BLOCKS * sectorsPerBlock,
+    });
     this.patience = longestTimeout(layout);
     this.nodes = layout.nodes.map((node, index) => new ManagedNode(this, index, node));
+    this.fenceAgent = new FenceAgent(this.nodes);
     for (const node of this.nodes) {
       node.machine.log.listener = (line) => this.readLog(node, line);
-      node.machine.helperScript = (call) => this.fenceAgent.answer(node, call);
-      for (const { peer, net } of node.layout.connections) {
-        if ((net.protocol ?? 'C') === 'C') continue;
-        const { lag } = this.world.network.link(node.address, this.nodes[peer]?.address ?? '');
-        lag.data = lag.control = ASYNCHRONOUS_LAG;
-      }
+      for (const peer of node.peers) this.heal(node, peer);
     }
     this.world.observer = () => this.observe();
+  }
+
+  protected override usualLag(from: Node, to: Node): number {
+    return (from.connectionTo(to)?.net.protocol ?? 'C') === 'C' ? 0 : ASYNCHRONOUS_LAG;
   }
 
   /** Connected and in sync, with the application on the first Primary. False if it cannot run there. */
@@ -69,8 +73,7 @@ export class ManagedCluster {
     const first = nodes[layout.firstPrimary];
     if (source === undefined || first === undefined) return false;
     const idle = (): boolean => nodes.every(({ pending }) => pending === 0);
-    const linked = (node: ManagedNode): boolean =>
-      node.peers.every((peer) => node.viewOf(peer)?.now.repl === ReplicationState.Established);
+    const linked = (node: ManagedNode): boolean => node.peers.every((peer) => node.isEstablished(peer));
     const until = (condition: () => boolean): boolean =>
       this.world.runUntil(() => idle() && nodes.every(linked) && condition(), 4 * this.patience, 50);
     for (const node of nodes) node.start();
@@ -81,7 +84,7 @@ export class ManagedCluster {
     else {
       const forced = [roleRequest('primary', true), roleRequest('secondary')];
       const quorumOff = resourceOptionsRequest({ quorum: 'off' });
-      source.askAll([
+      source.runAll([
         quorumOff,
         ...forced,
         resourceOptionsRequest({ quorum: 'off', ...source.layout.resource }),
@@ -97,10 +100,6 @@ export class ManagedCluster {
     return true;
   }
 
-  stop(node: ManagedNode, kind: StopKind): void {
-    node.stop(kind);
-    this.observe();
-  }
   commit(): void {
     for (const { application } of this.nodes) application.commit();
   }
@@ -120,7 +119,7 @@ export class ManagedCluster {
     this.findings.push({ kind, text: withLetters(text) });
   }
 
-  private observe(): void {
+  observe(): void {
     for (const node of this.nodes) {
       const hash = statusHash(node);
       if (hash === this.hashes[node.index]) continue;

@@ -5,7 +5,7 @@ import {
   ReplicationState,
   replicationStateName,
 } from '../../control/contract/states';
-import { type PeerDevice } from '../../engine/model/objects';
+import { type PeerView } from '../cluster/engine-view';
 import { type ManagedNode } from './managed-node';
 
 interface PeerStatus {
@@ -22,9 +22,9 @@ export interface NodeStatus {
   readonly peers: readonly PeerStatus[];
 }
 
-function linkOf({ connection, now }: PeerDevice): string {
-  if (now.repl !== ReplicationState.Off) return replicationStateName(now.repl);
-  return connection.now.cstate === ConnectionState.StandAlone ? 'StandAlone' : 'Connecting';
+function linkOf({ cstate, repl }: PeerView): string {
+  if (repl !== ReplicationState.Off) return replicationStateName(repl);
+  return cstate === ConnectionState.StandAlone ? 'StandAlone' : 'Connecting';
 }
 
 export function statusOf(node: ManagedNode): NodeStatus {
@@ -40,7 +40,7 @@ export function statusOf(node: ManagedNode): NodeStatus {
       const view = node.viewOf(peer);
       return view === undefined
         ? []
-        : { peer: peer.index, link: linkOf(view), disk: diskStateName(view.now.pdsk) };
+        : { peer: peer.index, link: linkOf(view), disk: diskStateName(view.pdsk) };
     }),
   };
 }

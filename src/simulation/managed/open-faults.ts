@@ -2,7 +2,6 @@
 import { type Step } from '../history/parse-history';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
-import { isCut } from './managed-steps';
 
 export const stepOf = (verb: string, ...nodes: readonly ManagedNode[]): Step => ({
   verb,
@@ -10,17 +9,14 @@ export const stepOf = (verb: string, ...nodes: readonly ManagedNode[]): Step => 
   pause: 'settle',
 });
 
-const linksOf = ({ nodes }: ManagedCluster): (readonly [ManagedNode, ManagedNode])[] =>
-  nodes.flatMap((one) => one.peers.filter((two) => one.index < two.index).map((two) => [one, two] as const));
-
 /** With `linkByLink` each link comes back in a step of its own. */
 export function possibleReturns(cluster: ManagedCluster, linkByLink = true): Step[] {
   const { nodes, fenceAgent } = cluster;
-  const cut = linksOf(cluster).filter((link) => isCut(cluster, ...link));
+  const cut = cluster.links.filter((link) => cluster.isCut(...link));
   return [
     ...(fenceAgent.brokenAnswer === undefined ? [] : [stepOf('mend-fencing')]),
     ...(linkByLink || cut.length < 2 ? cut.map((link) => stepOf('heal', ...link)) : [stepOf('heal')]),
-    ...nodes.filter((node) => node.diskFails).map((node) => stepOf('mend', node)),
+    ...nodes.filter((node) => node.disk.fails).map((node) => stepOf('mend', node)),
     ...nodes.filter((node) => !node.alive).map((node) => stepOf('up', node)),
   ];
 }
@@ -28,14 +24,12 @@ export function possibleReturns(cluster: ManagedCluster, linkByLink = true): Ste
 export function possibleFaults(cluster: ManagedCluster): Step[] {
   const alive = cluster.nodes.filter((node) => node.alive);
   const openLinks = (node: ManagedNode): number =>
-    node.peers.filter((peer) => !isCut(cluster, node, peer)).length;
+    node.peers.filter((peer) => !cluster.isCut(node, peer)).length;
   return [
     ...alive.map((node) => stepOf('power-off', node)),
     ...alive.map((node) => stepOf('kill', node)),
-    ...linksOf(cluster)
-      .filter((link) => !isCut(cluster, ...link))
-      .map((link) => stepOf('unplug', ...link)),
+    ...cluster.links.filter((link) => !cluster.isCut(...link)).map((link) => stepOf('unplug', ...link)),
     ...alive.filter((node) => openLinks(node) > 1).map((node) => stepOf('isolate', node)),
-    ...alive.filter((node) => !node.layout.diskless && !node.diskFails).map((node) => stepOf('fail', node)),
+    ...alive.filter((node) => !node.layout.diskless && !node.disk.fails).map((node) => stepOf('fail', node)),
   ];
 }

@@ -1,11 +1,12 @@
 /** Plays steps on a managed cluster, and checks the promise whenever it has settled. */
 import { PACKETS } from '../../wire/packet-table';
 import { failureOf, Violation } from '../cluster/violation';
-import { printStep, type Step } from '../history/parse-history';
-import { BadStep, withLetters, Words } from '../history/words';
+import { type Step } from '../history/parse-history';
+import { BadStep } from '../history/arguments';
+import { awaitLine, perform } from '../history/steps';
 import { packetCommands } from '../world/packet-lines';
 import { checkDisks, complaints } from './health';
-import { type Layout } from './layout';
+import { type Layout } from '../cluster/layout';
 import { ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { managedSteps } from './managed-steps';
@@ -38,16 +39,14 @@ interface Interruptions {
 export function playStep(cluster: ManagedCluster, step: Step, interruptions?: Interruptions): void {
   const { world } = cluster;
   const { pause } = step;
-  const words = new Words(cluster, step);
-  world.trace.line(() => `--- ${printStep(step)}`);
-  words.oneOf(managedSteps, step.verb)(words, cluster);
-  cluster.commit();
+  perform(cluster, managedSteps, step);
+  if (step.verb !== 'expect') cluster.commit();
   interruptions?.atOnce();
   if (pause === 'settle') settle(cluster, interruptions?.atPacket);
   else if (typeof pause === 'number') {
     if (pause > 0) world.run(pause);
   } else if ('packet' in pause) runUntilQuiet(cluster, ({ packet }) => packet === pause.packet);
-  else awaitLine(cluster, words.host(pause.host), pause.text);
+  else awaitLine(cluster, step, pause, ROUNDS * cluster.patience);
 }
 
 function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boolean | void): void {
@@ -73,18 +72,6 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
     world.step();
   }
   world.run(Math.max(0, end() - world.now()));
-}
-
-function awaitLine({ world, patience }: ManagedCluster, { machine }: ManagedNode, text: string): void {
-  const { listener } = machine.log;
-  let isLogged = false;
-  machine.log.listener = (line) => {
-    listener?.(line);
-    isLogged ||= withLetters(line).includes(text);
-  };
-  const end = world.now() + ROUNDS * patience;
-  while (!isLogged && world.step(end));
-  machine.log.listener = listener;
 }
 
 /** The manager tries again what was refused, and the application reads and commits. True if that changed a status. */

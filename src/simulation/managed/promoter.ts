@@ -3,6 +3,7 @@
  * DRBD would allow that, and stops the application and demotes after an I/O error. Nothing is ever promoted by force.
  */
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { isDone } from '../cluster/node';
 import { roleRequest } from '../cluster/requests';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
@@ -52,7 +53,7 @@ export class Promoter {
     if (node.isPrimary || application.isOpen) {
       if (application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
     } else if (this.waitsForPeers(node)) this.lookAt(node, 10 * TURN);
-    else if (mayPromote(node) && !this.cluster.fenceAgent.isBanned(node)) this.promote(node);
+    else if (mayPromote(node) && !this.cluster.fenceAgent.bans.has(node)) this.promote(node);
   }
   /** Without quorum a node that has booted waits for its peers first, as `drbdadm wait-connect` with a timeout does. */
   private waitsForPeers({ layout, device, machine }: ManagedNode): boolean {
@@ -70,10 +71,11 @@ export class Promoter {
   }
 
   promote(node: ManagedNode, force = false): void {
-    node.ask(roleRequest('primary', force), (ok) => {
-      if (!ok || node.exported === undefined) return;
+    node.ask(roleRequest('primary', force), (reply) => {
+      const [device] = node.exports;
+      if (!isDone(reply) || device === undefined) return;
       node.pending++;
-      node.application.start(node.exported, () => node.pending--);
+      node.application.start(device, () => node.pending--);
     });
   }
   /** Requests that are suspended are failed by force first. */
@@ -81,7 +83,7 @@ export class Promoter {
     const stop = (): void => {
       if (node.application.isWaiting) return done();
       node.application.stop();
-      node.ask(roleRequest('secondary'), done);
+      node.ask(roleRequest('secondary'), () => done());
     };
     if (node.application.isWaiting) node.ask(roleRequest('secondary', true), () => node.later(1, stop));
     else stop();

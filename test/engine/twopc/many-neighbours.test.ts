@@ -5,17 +5,17 @@
 // - Many nodes connect at once, and their state changes collide. udrbd: they take turns, the lowest node id first.
 //   Kernel module: each retries after 50 ms.
 import { ConnectionState, ReplicationState } from '../../../src/control/contract/states';
-import { Cluster } from '../../../src/simulation/cluster/cluster';
-import { randomSettings } from '../../../src/simulation/cluster/cluster-settings';
+import { CheckedCluster } from '../../../src/simulation/checker/checked-cluster';
+import { randomSettings } from '../../../src/simulation/random/random-settings';
 import { drbdEngine } from '../../../src/simulation/cluster/drbd-engine';
 import { roleRequest } from '../../../src/simulation/cluster/requests';
 import { RandomStream } from '../../../src/simulation/world/random-stream';
 import { World } from '../../../src/simulation/world/world';
 
-function cluster(hosts: number, log: (line: string) => void = () => undefined): Cluster {
+function cluster(hosts: number, log: (line: string) => void = () => undefined): CheckedCluster {
   const random = RandomStream.fromSeed(1);
   const settings = { ...randomSettings(random, hosts, 'basic'), garbage: false };
-  return new Cluster(new World(1, log), settings, drbdEngine);
+  return new CheckedCluster(new World(1, log), settings, drbdEngine);
 }
 
 test('twelve hosts that start together are hardly in the way of each other', () => {
@@ -60,7 +60,7 @@ test('hosts that ask each other in a circle get an answer', () => {
   };
   expect(world.runUntil(() => [...near, ...far].every(isConnected), 20_000, 5)).toBe(true);
   let answered = false;
-  nodes[0]?.run('primary', [roleRequest('primary', true)], () => (answered = true));
+  nodes[0]?.ask(roleRequest('primary', true), () => (answered = true));
   expect(world.runUntil(() => answered, 5000, 5)).toBe(true);
   expect(nodes[0]?.isPrimary).toBe(true);
 });

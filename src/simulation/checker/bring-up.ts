@@ -1,0 +1,36 @@
+import { type CheckedCluster } from './checked-cluster';
+import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
+import { Violation } from '../cluster/violation';
+
+/** All hosts are started, connected and in sync; nobody is Primary. */
+export function bringUp(cluster: CheckedCluster): void {
+  const [first] = cluster.nodes;
+  if (first === undefined) throw new Violation('a cluster without nodes');
+  for (const node of cluster.nodes) node.start();
+  cluster.waitFor('all nodes to be up', () =>
+    cluster.nodes.every((node) => node.pending === 0 && node.engine?.hasDisk === !node.layout.diskless),
+  );
+  if (cluster.settings.quorum || !cluster.settings.garbage)
+    cluster.waitFor('all connections', () =>
+      cluster.nodes.every((node) => node.peers.every((peer) => node.isEstablished(peer))),
+    );
+  if (!cluster.settings.garbage) {
+    // All disks read as zeros: there is nothing to sync.
+    first.run([clearBitmapRequest]);
+    cluster.waitFor('the first UUID', () => cluster.isInSync);
+    return;
+  }
+  // Nobody is UpToDate yet.
+  if (cluster.settings.copies) requireCopies(cluster, 'off');
+  first.run([roleRequest('primary', true)]);
+  cluster.waitFor('the first promotion', () => first.isPrimary && first.pending === 0);
+  cluster.waitFor('the initial sync', () => cluster.isInSync);
+  first.run([roleRequest('secondary')]);
+  cluster.waitFor('the first demotion', () => !first.isPrimary && first.pending === 0);
+  if (cluster.settings.copies) requireCopies(cluster, 'majority');
+}
+function requireCopies(cluster: CheckedCluster, redundancy: 'off' | 'majority'): void {
+  const request = resourceOptionsRequest({ 'quorum-minimum-redundancy': redundancy });
+  for (const node of cluster.nodes) node.run([request]);
+  cluster.waitFor('the rules of quorum', () => cluster.nodes.every((node) => node.pending === 0));
+}

@@ -1,0 +1,172 @@
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { type CheckedCluster } from './checked-cluster';
+import { type CheckedNode } from './checked-node';
+import {
+  attachRequest,
+  connectRequest,
+  deviceRequest,
+  disconnectRequest,
+  peerDeviceRequest,
+  resourceOptionsRequest,
+  roleRequest,
+} from '../cluster/requests';
+
+/** No more faults: everything is healed, started and connected; then it must become quiet by itself. */
+export function converge(cluster: CheckedCluster): void {
+  for (const one of cluster.nodes) {
+    for (const two of one.peers) {
+      one.linkTo(two).jitter = 0.3;
+      cluster.heal(one, two);
+    }
+    if (one.alive) one.machine.crashSoon(Infinity, 'power-lost');
+    one.disk.mend();
+  }
+  cluster.world.run(100);
+  for (const node of cluster.nodes) if (!node.alive) node.start();
+  let demoting = false;
+  const hasConverged = (): boolean => {
+    for (const node of cluster.aliveNodes) {
+      if (demoting && node.isPrimary) demote(cluster, node);
+      else repair(cluster, node, demoting);
+    }
+    // A `down` that was under way when the last fault had ended stops its host in the end.
+    for (const node of cluster.nodes) if (!node.alive) node.start();
+    return cluster.isInSync && cluster.nodes.every((node) => node.pending === 0 && !node.application.isBusy);
+  };
+  // A Primary may be in the way of a resync (engine.md 5.9 step 9): then the operator gives that up.
+  if (!cluster.world.runUntil(hasConverged, 60_000, 5)) {
+    cluster.histogram.count('all demoted in order to converge');
+    giveRoom(cluster);
+    demoting = true;
+    cluster.world.runUntil(hasConverged, 10_000, 5);
+    forceNewest(cluster);
+  }
+  cluster.waitFor('convergence', hasConverged);
+  // Barriers, peer acks and lazy writes of meta-data.
+  cluster.world.run(20_000);
+  if (!cluster.settings.quorum || !cluster.nodes.some(({ isPrimary }) => isPrimary) || !hasBitsSet(cluster))
+    return;
+  // A sync target does not count for quorum meanwhile: under a Primary that may be refused.
+  cluster.histogram.count('demoted so that out-of-sync blocks are resynced');
+  demoting = true;
+  cluster.waitFor('the last resync', () => hasConverged() && !hasBitsSet(cluster));
+  cluster.world.run(20_000);
+}
+const hasBitsSet = (cluster: CheckedCluster): boolean =>
+  cluster.nodes.some((node) => node.peers.some((peer) => node.outOfSyncBits(peer) > 0));
+/** A disk that is smaller than what its peers have agreed on without it is not taken back before it has grown, too. */
+function giveRoom({ nodes }: CheckedCluster): void {
+  const sizes = nodes.filter((node) => !node.layout.diskless).map((node) => node.disk.medium.size);
+  const largest = Math.max(...sizes);
+  for (const node of nodes) {
+    const { size } = node.disk.medium;
+    if (!node.layout.diskless && size < largest) node.disk.grow(largest - size);
+  }
+}
+/** He has time: an attach that fails again and again may come in between. */
+function demote(cluster: CheckedCluster, node: CheckedNode): void {
+  if (node.pending > 0) return;
+  // Without a disk it waits for the data that it lost last (engine.md 9.1, code 150): with its role these are given up.
+  const { hasData } = node;
+  if (!hasData) cluster.positions.diverged = true;
+  // What a Primary without quorum or data will never get done is failed by force.
+  const waitsInVain = !hasData && node.application.waitsToClose;
+  if (waitsInVain || (cluster.settings.quorum && node.application.inFlight > 0)) {
+    node.run([roleRequest('secondary', true)]);
+  } else node.application.close(() => node.run([roleRequest('secondary')]));
+}
+/**
+ * Two disks that were lost at the same moment count each other as the better one and are both Outdated. An operator
+ * who knows which holds everything says so. He takes any if they were synced while Outdated: a crashed Primary that had
+ * given up its disk is the source under protocol A and B (engine.md 5.7 crashed-primary, 11.1 WAS_UP_TO_DATE).
+ */
+function forceNewest(cluster: CheckedCluster): void {
+  if (cluster.nodes.some((node) => node.diskIsUpToDate || node.pending > 0)) return;
+  const newest =
+    cluster.nodes.find(
+      (node) =>
+        cluster.positions.isNewest(node.name) && node.peers.every((peer) => node.knowsGenerationOf(peer)),
+    ) ?? anyOfOneGeneration(cluster);
+  if (newest === undefined) return;
+  cluster.histogram.count('all disks Outdated: one forced');
+  const alone = newest.peers.map((peer) => disconnectRequest(peer));
+  const forced = [roleRequest('primary', true), roleRequest('secondary')];
+  // A number of votes is not to be had alone, not even by force.
+  const { quorum, resource } = cluster.settings;
+  const unbound = quorum
+    ? [resourceOptionsRequest({ quorum: 'off' }), ...forced, resourceOptionsRequest(resource)]
+    : forced;
+  newest.run([...alone, ...unbound]);
+}
+/**
+ * Every disk is connected to every other and of one generation. If bits are set nevertheless, nobody can tell which is right: then any disk is as good
+ * as the next, and what the others hold is given up.
+ */
+function anyOfOneGeneration(cluster: CheckedCluster): CheckedNode | undefined {
+  const withDisks = cluster.nodes.filter((node) => !node.layout.diskless);
+  if (new Set(withDisks.map((node) => node.disk.currentUuid ?? node.name)).size !== 1) return undefined;
+  const views = withDisks.flatMap((node) =>
+    withDisks.filter((peer) => peer !== node).map((peer) => node.viewOf(peer)),
+  );
+  if (!views.every((view) => view?.repl === ReplicationState.Established)) return undefined;
+  if (views.some((view) => (view?.outOfSyncBits ?? 0) > 0)) cluster.positions.diverged = true;
+  return withDisks[0];
+}
+/**
+ * What an operator does who finds his node without a disk or standing alone. He connects first: a Primary may only attach
+ * the data that it has lost last, or older data when a peer has these (engine.md 9.1, code 150).
+ */
+function repair(cluster: CheckedCluster, node: CheckedNode, hasWaited: boolean): void {
+  if (node.pending > 0 || node.engine === undefined) return;
+  const lacksDisk = !node.engine.hasDisk && !node.layout.diskless;
+  if (lacksDisk && !node.peers.some((peer) => node.standsAlone(peer))) {
+    if (hasWaited && isLeftBehind(cluster, node)) giveUpData(cluster, node);
+    else node.attach();
+    return;
+  }
+  if (node.engine.suspendedByUser) {
+    node.run([deviceRequest('resume-io')]);
+    return;
+  }
+  for (const peer of node.peers) {
+    if (node.viewOf(peer)?.isPausedByUser !== true) continue;
+    node.run([peerDeviceRequest('resume-sync', peer)]);
+    return;
+  }
+  for (const peer of node.peers) {
+    if (!node.standsAlone(peer)) continue;
+    node.ask(connectRequest(peer, hasWaited && isRefusedWithoutData(cluster, node)));
+    return;
+  }
+}
+/**
+ * DRBD counts the votes of hosts, not of disks: two have gone on without the only disk that had the last writes (docs/known-issues.md).
+ * That is a split brain, and one side of it has to go.
+ */
+const isLeftBehind = ({ settings }: CheckedCluster, node: CheckedNode): boolean =>
+  settings.quorum && !settings.copies && !node.isPrimary && node.attachAnswer === 150;
+function giveUpData(cluster: CheckedCluster, node: CheckedNode): void {
+  cluster.histogram.count('left behind by a quorum without its disk: given up');
+  cluster.positions.diverged = true;
+  const peers = node.peers;
+  node.attachAnswer = undefined;
+  node.run([
+    ...peers.map((peer) => disconnectRequest(peer)),
+    attachRequest(node.layout.disk),
+    ...peers.map((peer) => connectRequest(peer, true)),
+  ]);
+}
+/**
+ * An invalidated disk may have had the last generation, and another one been promoted since: a split brain without data to lose. A peer
+ * that was connected all along does not sync it either.
+ */
+const isRefusedWithoutData = (cluster: CheckedCluster, node: CheckedNode): boolean =>
+  node.diskState === DiskState.Inconsistent &&
+  cluster.positions.isVoid(node.name) &&
+  node.peers.every((peer) => {
+    const view = node.viewOf(peer);
+    const isConnected = view?.cstate === ConnectionState.Connected;
+    return (
+      !isConnected || view.repl === ReplicationState.Established || peer.diskState === DiskState.Inconsistent
+    );
+  });

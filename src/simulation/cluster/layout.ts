@@ -1,0 +1,110 @@
+/** The nodes of a simulated cluster with their options, from the settings of a history or from a drbd.conf. */
+import {
+  type DiskOptions,
+  netDefaults,
+  type NetOptions,
+  type PeerDeviceOptions,
+  resourceDefaults,
+  type ResourceOptions,
+} from '../../options/option-values';
+
+interface ConnectionLayout {
+  /** Index into `Layout.nodes`. */
+  readonly peer: number;
+  readonly net: NetOptions;
+  readonly peerDevice: PeerDeviceOptions;
+}
+export interface NodeLayout {
+  readonly nodeId: number;
+  readonly diskless: boolean;
+  readonly resource: ResourceOptions;
+  readonly disk: DiskOptions;
+  readonly connections: readonly ConnectionLayout[];
+  readonly hasFenceHandler: boolean;
+}
+export interface Layout {
+  /** In histories these are a, b, c, ... */
+  readonly nodes: readonly NodeLayout[];
+  /** Index of the node on which the application starts. */
+  readonly firstPrimary: number;
+}
+
+export const letterOf = (index: number): string => String.fromCharCode(97 + index);
+
+/** A cluster whose nodes all have the same options, and how it is used. */
+export interface ClusterSettings {
+  readonly hosts: number;
+  /** Sectors of the device. */
+  readonly dataSectors: number;
+  /** The disks hold different garbage at first; else zeros, and the initial sync is skipped. */
+  readonly garbage: boolean;
+  /** Sectors that applications write to; few, so that writes meet. */
+  readonly hotSectors: readonly number[];
+  readonly resource: ResourceOptions;
+  readonly net: NetOptions;
+  readonly disk: DiskOptions;
+  readonly peerDevice: PeerDeviceOptions;
+  /** Node ids of hosts that have no disk on purpose. */
+  readonly diskless: ReadonlySet<number>;
+  /** Quorum decides who may write: operators promote whoever the engine lets, without looking. */
+  readonly quorum: boolean;
+  /** A majority of the disks must be UpToDate (quorum-minimum-redundancy). */
+  readonly copies: boolean;
+  /** Disks grow, and applications write to what is new. */
+  readonly grows: boolean;
+  /** Applications promote and demote by opening and closing alone, and are back at once now and then. */
+  readonly reopens: boolean;
+}
+
+export function layoutOf(settings: ClusterSettings, firstPrimary = 0): Layout {
+  const ids = Array.from({ length: settings.hosts }, (_, id) => id);
+  const connectionTo = (peer: number): ConnectionLayout => ({
+    peer,
+    net: settings.net,
+    peerDevice: { ...settings.peerDevice, ...(settings.diskless.has(peer) && { bitmap: false }) },
+  });
+  const nodes = ids.map((nodeId) => ({
+    nodeId,
+    diskless: settings.diskless.has(nodeId),
+    resource: settings.resource,
+    disk: settings.disk,
+    connections: ids.filter((peer) => peer !== nodeId).map(connectionTo),
+    hasFenceHandler: (settings.net.fencing ?? 'dont-care') !== 'dont-care',
+  }));
+  return { nodes, firstPrimary };
+}
+
+/** Milliseconds after which every timeout of the layout has run out, and every connection has been tried twice. */
+export function longestTimeout({ nodes }: Layout): number {
+  const times = nodes.flatMap(({ resource, connections }) => [
+    { ...resourceDefaults, ...resource }['twopc-timeout'] * 100,
+    ...connections.map((connection) => {
+      const net = { ...netDefaults, ...connection.net };
+      return Math.max(net['ping-int'] * 1000 + net['ping-timeout'] * 200, net['connect-int'] * 2500);
+    }),
+  ]);
+  return Math.max(...times) + 1000;
+}
+
+/** For each node the index of the first one that can take its place: same options, and connected in the same way. */
+export function symmetryClasses({ nodes }: Layout): number[] {
+  const described = (node: NodeLayout, rename: (peer: number) => number): string =>
+    JSON.stringify({
+      ...node,
+      nodeId: 0,
+      connections: node.connections
+        .map((connection) => ({ ...connection, peer: rename(connection.peer) }))
+        .sort((one, two) => one.peer - two.peer),
+    });
+  const canSwap = (one: number, two: number): boolean => {
+    const swap = (index: number): number => (index === one ? two : index === two ? one : index);
+    return nodes.every(
+      (node, index) => described(node, swap) === described(nodes[swap(index)] ?? node, Number),
+    );
+  };
+  return nodes.map((_, index) => nodes.findIndex((_other, first) => canSwap(first, index)));
+}
+
+/** Some link has protocol A or B. */
+export const isAsynchronous = ({ nodes }: Layout): boolean =>
+  nodes.some(({ connections }) => connections.some(({ net }) => (net.protocol ?? 'C') !== 'C'));

@@ -1,0 +1,123 @@
+/** The backing disk of one volume on one node, with internal meta-data, as drbdmeta sees it. */
+import { takeBases } from '../../metadata/bitmap-basis';
+import { bitmapBytePosition } from '../../metadata/bitmap-geometry';
+import { INDEX_INTERNAL } from '../../metadata/layout';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
+import {
+  applyActivityLog,
+  bitmapReader,
+  createMetadata,
+  diskSizeFor,
+  followLastKnownSize,
+  type MetadataPlace,
+  readSuperblock,
+} from '../metadata-tool';
+import { type DiskMedium } from '../world/disk-medium';
+import { type DiskFaults, healthyDisk } from '../world/simulated-disk';
+import { type DiskClaims } from './engine-view';
+import { type Node } from './node';
+import { Violation } from './violation';
+
+type Found = Readonly<Superblock09> | { readonly defect: string };
+
+export class NodeDisk implements MetadataPlace {
+  readonly index = INDEX_INTERNAL;
+  medium!: DiskMedium;
+  faults!: DiskFaults;
+  private lastRead: { readonly version: number; readonly found: Found } | undefined;
+  /** Sizes that it had before, the last one first: there tools look for meta-data that did not follow. */
+  private formerSizes: number[] = [];
+
+  constructor(
+    private readonly node: Node,
+    private readonly path: string,
+  ) {
+    this.replace(diskSizeFor(node.cluster.hardware.dataSectors, this.maxPeers));
+  }
+
+  private get maxPeers(): number {
+    return Math.max(1, this.node.cluster.layout.nodes.length - 1);
+  }
+
+  /** A new disk of so many bytes, after `create-md`. */
+  replace(size = this.medium.size): void {
+    const { machine, cluster } = this.node;
+    this.medium = machine.addDisk(this.path, size, cluster.garbage ? cluster.garbage.u32() | 1 : 0);
+    [this.faults, this.lastRead, this.formerSizes] = [machine.faults(this.path), undefined, []];
+    createMetadata(this, this.maxPeers);
+  }
+
+  get fails(): boolean {
+    return this.faults.writeError > 0;
+  }
+
+  mend(): void {
+    Object.assign(this.faults, { ...healthyDisk(), losesCache: false });
+  }
+
+  grow(bytes: number): void {
+    this.formerSizes.unshift(this.medium.size);
+    this.medium.grow(bytes);
+  }
+
+  /** The superblock on the medium, or what is wrong with it. */
+  get superblock(): Found {
+    const { version } = this.medium;
+    if (this.lastRead?.version !== version)
+      this.lastRead = { version, found: readSuperblock(this, this.sizeOfMetadata) };
+    return this.lastRead.found;
+  }
+
+  /** The current UUID on the medium, without its lowest bit (engine.md 0). */
+  get currentUuid(): bigint | undefined {
+    const { superblock } = this;
+    return 'defect' in superblock ? undefined : superblock.currentUuid & ~1n;
+  }
+
+  /** What its node remembers of the others' disks, or it does itself while detached. Undefined: not to be told now. */
+  get claims(): DiskClaims | undefined {
+    const { engine, layout, machine } = this.node;
+    if (layout.diskless) return undefined;
+    if (engine?.hasDisk) return engine.claims;
+    // Where the disk has grown, tools look elsewhere first.
+    const superblock = readSuperblock(this);
+    if (machine.openDisks > 0 || 'defect' in superblock) return undefined;
+    // What its activity log names is out of sync when it starts: all of so small a disk.
+    if ((superblock.flags & DeviceFlag.PRIMARY_IND) !== 0) return undefined;
+    const read = bitmapReader(this, superblock);
+    // Meta-data that were cut off on their way to another place demand a full sync.
+    const needsFullSync = (index: number): boolean =>
+      superblock.peers.some((slot) => slot.bitmapIndex === index && (slot.flags & PeerFlag.FULL_SYNC) !== 0);
+    return {
+      superblock,
+      bases: takeBases(superblock),
+      size: superblock.effectiveSize,
+      isSet: (slot, block) => {
+        const { byte, mask } = bitmapBytePosition(block, slot, superblock.bmMaxPeers);
+        return (read(byte) & mask) !== 0 || needsFullSync(slot);
+      },
+      isPartial: () => true,
+      isUndecided: () => false,
+    };
+  }
+
+  /** The size at whose end the meta-data lie. */
+  private get sizeOfMetadata(): number {
+    const { medium, formerSizes } = this;
+    if (formerSizes.length === 0) return medium.size;
+    return (
+      [medium.size, ...formerSizes].find((size) => !('defect' in readSuperblock(this, size))) ?? medium.size
+    );
+  }
+
+  /** What drbdadm runs before an attach: `check-resize` and `apply-al`. */
+  prepare(): void {
+    const { histogram } = this.node.cluster;
+    const size = this.sizeOfMetadata;
+    if (size !== this.medium.size && followLastKnownSize(this, size)) histogram.count('meta-data moved');
+    const applied = applyActivityLog(this);
+    if ('defect' in applied) throw new Violation(`meta-data of ${this.node.name}: ${applied.defect}`);
+    if (applied.hotExtents.length > 0) histogram.count('activity log applied');
+  }
+}
