@@ -3,7 +3,7 @@
  * waits for the scratch file unless that falls behind. Beyond that queue it takes one bit for each chunk.
  */
 import { errorText } from '../../control/program/system-error';
-import { giveBack, pooledMemory } from '../../engine/data/disk/buffer-pool';
+import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { type Scratch } from './scratch-file';
 
 /** Bytes. */
