@@ -34,7 +34,7 @@ import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { setLink } from './clients';
 import { decideAlone, peerOf, threeSecondaries } from './inside';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
-import { sendState } from '../../../src/engine/drbd84/announce';
+import { sendState } from '../../../src/engine/send/announce';
 
 const { Established, WFBitMapS, WFBitMapT } = ReplicationState;
 const BLOCK = new Uint8Array(4096).fill(7);

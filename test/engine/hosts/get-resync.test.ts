@@ -7,7 +7,7 @@ import { setBitmapUuid, setCurrentUuid } from '../../../src/engine/uuid/generati
 import { receiveCurrentUuid } from '../../../src/engine/uuid/receive-new-current';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';
-import { sendUuids } from '../../../src/engine/drbd84/announce';
+import { sendUuids } from '../../../src/engine/send/announce';
 
 function inSync(seed: number): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoInSync(seed);

@@ -10,7 +10,7 @@ import { type World } from '../../../src/simulation/world/world';
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import { type TestHost, threeInSync } from './two-hosts';
 import { peerOf } from './inside';
-import { sendUuids } from '../../../src/engine/drbd84/announce';
+import { sendUuids } from '../../../src/engine/send/announce';
 
 /** `a` and `b` are connected, `c` left them without a write since. */
 function withoutThird(seed: number): { world: World; a: TestHost; b: TestHost; c: TestHost } {

@@ -5,7 +5,7 @@ import { type World } from '../../../src/simulation/world/world';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { peerOf } from './inside';
 import { TestHost, twoHosts } from './two-hosts';
-import { sendState } from '../../../src/engine/drbd84/announce';
+import { sendState } from '../../../src/engine/send/announce';
 
 interface Pair {
   readonly world: World;

@@ -20,7 +20,7 @@ import { setBitmapUuid } from '../../../src/engine/uuid/generation';
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import { decideAlone, mark, marks, peerOf, threeSecondaries } from './inside';
 import { DATA_SECTORS, type TestHost } from './two-hosts';
-import { sendUuids } from '../../../src/engine/drbd84/announce';
+import { sendUuids } from '../../../src/engine/send/announce';
 
 type Hosts = ReturnType<typeof threeSecondaries>;
 const [FORMER, LATER] = [0x1230n, 0x4560n];
