@@ -31,6 +31,8 @@ export interface BlockDeviceOwner {
   onLost(loss: Loss): void;
   /** What `describe` says has changed. */
   onChanged(): void;
+  /** Of a step that the device can do without. */
+  onError(error: unknown): void;
 }
 
 /** `aborted`: the kernel has ended the FUSE connection. `detached`: somebody has taken the file from the loop device. */
@@ -183,7 +185,7 @@ export class FuseBlockDevice {
     } finally {
       // Not before: as long as the node shows the old loop device, its number must not become another's.
       if (isOurs && attached !== this.attached)
-        await this.owner.services.detachLoop(attached).catch(() => undefined);
+        await this.owner.services.detachLoop(attached).catch((error: unknown) => this.owner.onError(error));
     }
   }
   async adoptSize(isUsed: () => Promise<boolean>): Promise<void> {

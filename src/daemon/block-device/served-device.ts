@@ -99,6 +99,7 @@ export class ServedDevice {
       kept: context.kept,
       onLost: (loss) => this.onLost(loss),
       onChanged: () => context.onChanged(minor),
+      onError: (error) => this.logError(error),
     });
   }
 

@@ -4,6 +4,7 @@
  * nobody has files open there.
  */
 import fs from 'node:fs';
+import { errorMessage } from '../../control/program/system-error';
 import { mountedLoops } from './mounted-loops';
 import { runProgram } from './run-program';
 
@@ -21,20 +22,20 @@ export class ShutdownUnmounts {
   private trying = false;
   private next = 0;
 
-  /** Call it again and again; does nothing unless the machine is being shut down. */
-  attempt(loops: readonly number[]): void {
-    if (this.trying || performance.now() < this.next) return;
+  /** Call it again and again; does nothing unless the machine is being shut down. Resolves with what `umount` has complained of. */
+  async attempt(loops: readonly number[]): Promise<string[]> {
+    if (this.trying || performance.now() < this.next) return [];
     // The last one mounted may be in the way of the others.
     const points = mountedLoops('/proc/self').filter(({ loop }) => loops.includes(loop));
-    if (points.length === 0) return;
+    if (points.length === 0) return [];
     this.trying = true;
-    void this.unmount(points.map(({ point }) => point).reverse()).then(() => {
-      this.trying = false;
-      this.next = performance.now() + PAUSE;
-    });
-  }
-  private async unmount(points: readonly string[]): Promise<void> {
-    if (!(await isShuttingDown())) return;
-    for (const point of points) await runProgram('umount', ['--', point]).catch(() => undefined);
+    const complaints: string[] = [];
+    for (const { point } of (await isShuttingDown()) ? points.reverse() : [])
+      await runProgram('umount', ['--', point]).catch((error: unknown) =>
+        complaints.push(errorMessage(error)),
+      );
+    this.trying = false;
+    this.next = performance.now() + PAUSE;
+    return complaints;
   }
 }

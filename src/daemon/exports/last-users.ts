@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { ControlError } from '../../control/channel/control-error';
+import { errorMessage } from '../../control/program/system-error';
 import { type ExportedDevice } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { type DeviceUse, usersOf } from '../block-device/device-use';
@@ -53,6 +54,7 @@ export async function afterLastUsers(devices: UsedDevices, parting: Parting): Pr
   const activity = new Activity();
   const { services } = devices;
   let writing: Promise<void> | undefined;
+  const unmount = unmounter(services, log);
   let told = '';
   let reminded = began;
   for (;;) {
@@ -71,7 +73,7 @@ export async function afterLastUsers(devices: UsedDevices, parting: Parting): Pr
       parting.onWaiting(text);
     }
     told = users;
-    services.unmountAtShutdown(uses.map(({ loop }) => loop)).catch(() => undefined);
+    unmount(uses);
     writing ??= writeAll(uses, services).then(() => activity.allWritten());
     const late = now - began >= wait && !activity.isWritingBack;
     if (hurry.aborted || late) break;
@@ -80,6 +82,22 @@ export async function afterLastUsers(devices: UsedDevices, parting: Parting): Pr
   const reason = hurry.aborted ? 'a second stop signal arrived' : `${wait / 1000} s have passed`;
   log.write('error', `drbdd takes devices from their users, since ${reason}: ${told}`);
   await atMost(LAST_WRITE_BACK, writeAll(await devices.blockDevices(), services));
+}
+
+/** It is tried again and again, and each reason for a failure is logged once. */
+function unmounter(services: Services, log: Parting['log']): (uses: readonly DeviceUse[]) => void {
+  const logged = new Set<string>();
+  // The supervisor of an earlier release answers nothing.
+  const complain = (complaints: readonly string[] = []): void => {
+    for (const complaint of complaints.filter((one) => !logged.has(one))) {
+      logged.add(complaint);
+      log.write('warning', `drbdd cannot unmount for the shutdown yet: ${complaint}`);
+    }
+  };
+  return (uses) =>
+    void services
+      .unmountAtShutdown(uses.map(({ loop }) => loop))
+      .then(complain, (error: unknown) => complain([errorMessage(error)]));
 }
 
 function describe(

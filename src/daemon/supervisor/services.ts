@@ -37,7 +37,7 @@ export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.Process
     /** Makes the kernel ask for the size of a FUSE file. */
     lookAtFile: async (file: string): Promise<void> => void (await fs.promises.stat(file)),
     ...{ flushPageCache, writeBack },
-    unmountAtShutdown: (loops: readonly number[]): void => unmounts.attempt(loops),
+    unmountAtShutdown: (loops: readonly number[]) => unmounts.attempt(loops),
     ...openerSearch,
   };
 }
