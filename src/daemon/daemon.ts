@@ -9,6 +9,7 @@ import { createHost } from '../engine/create-host';
 import { type ExportedDevice } from '../engine/application-io';
 import { type Host } from '../engine/host';
 import { type Disk, type Disks } from '../engine/ports';
+import { awaitPeer } from '../engine/restart/await-peer';
 import { belowBackups, withBackups } from './backup/backup-disk';
 import { BackupServer } from './backup/backup-server';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
@@ -231,6 +232,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
         rememberMovedMetaData(directory, log)(minor, disk);
         records()?.updateSoon(nameOf(minor));
       },
+      onPeerClosed: settings.restart.wait > 0 ? awaitPeer : undefined,
       onUuidExposed: (minor) => records()?.updateSoon(nameOf(minor)),
       ...(blockDevices && {
         lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),

@@ -59,6 +59,7 @@ export function resourceOptions(given: GivenResourceOptions, base?: ResourceOpti
   };
 }
 export function givenResourceOptions(options: ResourceOptions): GivenResourceOptions {
+  if (options.configured !== undefined) return givenResourceOptions(options.configured);
   return {
     'cpu-mask': options.cpuMask,
     'on-no-data-accessible': options.onNoDataAccessible,

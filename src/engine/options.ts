@@ -28,6 +28,8 @@ export interface ResourceOptions {
   readonly quorumMinimumRedundancy: QuorumSetting;
   readonly onSuspendedPrimaryOutdated: 'disconnect' | 'force-secondary';
   readonly drbd8ApiCompatibility: boolean;
+  /** What was set, while these options stand in for it (restart/await-peer.ts). */
+  readonly configured?: ResourceOptions;
 }
 
 export type AfterSplitBrain0 =

@@ -7,17 +7,19 @@ import {
   hasPrimaryPeer,
   keepRole,
   leavePeers,
+  rejoinPeers,
   takeDown,
   whyNotNow,
 } from '../../engine/restart/leave-cluster';
 import { whyNotResumable } from '../../engine/restart/resource-record';
-import { connectSteps, runSteps } from '../../engine/restart/set-up';
 import { inEngine, type Parts } from './parts';
-import { type FormerHost, type HostRecord, hostRecordOf } from './records';
+import { type FormerHost, type HostRecord, hostRecordOf, type Records } from './records';
 import { Milestones, stackedOn } from './restore';
 
 /** Milliseconds: for commands to end, for NBD clients to choose an export, for I/O to complete. */
 const [COMMAND_PATIENCE, NEGOTIATION_PATIENCE, IO_PATIENCE] = [10_000, 1_000, 5_000];
+/** Milliseconds that commands wait for a refused reload to connect again. */
+const REJOIN_PATIENCE = 1_000;
 
 export interface Refusal {
   readonly reason: string;
@@ -51,7 +53,10 @@ export class HandOver {
   /** Of the resources that have begun to leave their peers, from before that. */
   private readonly left = new Map<Resource, HostRecord>();
 
-  constructor(private readonly parts: Parts) {}
+  constructor(
+    private readonly parts: Parts,
+    private readonly records: Records | undefined,
+  ) {}
 
   private get resources(): Resource[] {
     return [...this.parts.host.resources.values()];
@@ -78,9 +83,13 @@ export class HandOver {
     const command = await stillBusy(running, COMMAND_PATIENCE);
     if (command !== undefined) return { reason: command, isWorthWaiting: false };
     control.hold();
+    const drainAll = (resources: readonly Resource[]): Promise<string | undefined> =>
+      this.forEach(resources, (resource, done) => drain(resource, IO_PATIENCE, done));
+    const slow = await drainAll(this.resources.filter(hasPrimaryPeer));
+    if (slow !== undefined) return { reason: slow, isWorthWaiting: false };
     const needed = await this.leavePrimaries();
     if (needed !== undefined) return { reason: needed, isWorthWaiting: true };
-    const busy = await this.holdIo();
+    const busy = (await this.holdIo()) ?? (await drainAll(this.resources));
     return busy === undefined ? reloadObstacle(parts) : { reason: busy, isWorthWaiting: false };
   }
   /** No I/O has to pause for that. One goes first: two hosts that reload at once would each get half of them. */
@@ -89,6 +98,7 @@ export class HandOver {
     const leave = (resources: readonly Resource[]): Promise<string | undefined> =>
       this.forEach(resources, (resource, done) => {
         this.left.set(resource, hostRecordOf(this.parts, resource));
+        this.records?.pin(resource.name);
         leavePeers(resource, done);
       });
     return (await leave(all.slice(0, 1))) ?? leave(all.slice(1));
@@ -98,20 +108,23 @@ export class HandOver {
     exports.stopAccepting();
     await stillBusy(() => (exports.isNegotiating ? 'negotiating' : undefined), NEGOTIATION_PATIENCE);
     await exports.hold();
-    const busy = await stillBusy(() => exports.whatIsBusy(), IO_PATIENCE);
-    return busy ?? this.forEach(this.resources, (resource, done) => drain(resource, IO_PATIENCE, done));
+    return stillBusy(() => exports.whatIsBusy(), IO_PATIENCE);
   }
   async undo(): Promise<void> {
-    const { host, exports, control } = this.parts;
+    const { exports, control } = this.parts;
     exports.release();
-    for (const { snapshot } of this.left.values())
-      await inEngine<unknown>(this.parts, (done) => runSteps(host, connectSteps(host, snapshot), done));
+    const rejoined = [...this.left].map(async ([resource, { snapshot }]) => {
+      await inEngine(this.parts, (done) => rejoinPeers(this.parts.host, resource, snapshot, done));
+      this.records?.unpin(snapshot.name);
+    });
+    await Promise.race([Promise.all(rejoined), pause(REJOIN_PATIENCE, undefined, { ref: false })]);
     control.release();
   }
 
   /** After `prepare`. Whether or not a step is refused, what it returns sets everything up again. */
   async takeAllDown(): Promise<{ readonly former: FormerHost; readonly refusal: string | undefined }> {
     const { parts, resources } = this;
+    for (const { name } of this.left.keys()) this.records?.unpin(name);
     const before = resources.map((resource) => this.left.get(resource) ?? hostRecordOf(parts, resource));
     const records = [...before];
     resources.forEach(keepRole);

@@ -88,6 +88,7 @@ export class Records {
   /** Of each recorded resource. */
   private readonly orders = new Map<string, number>();
   private count = 0;
+  private readonly pinned = new Set<string>();
   /** Resources whose record stays as it is: they are being handed over, or are not back yet. */
   isFrozen: (resource: string) => boolean = () => true;
 
@@ -106,8 +107,16 @@ export class Records {
       });
     this.changed.add(resource);
   }
+  /** A resource that has left its peers for a reload stays recorded as connected: after a crash it would remain StandAlone. */
+  pin(name: string): void {
+    this.pinned.add(name);
+  }
+  unpin(name: string): void {
+    this.pinned.delete(name);
+    this.update(name);
+  }
   update(name: string): void {
-    if (this.isFrozen(name)) return;
+    if (this.isFrozen(name) || this.pinned.has(name)) return;
     const { host, blockDevices, supervisor } = this.parts;
     const resource = host.resources.get(name);
     if (resource !== undefined) {

@@ -1,6 +1,7 @@
 /** How a daemon begins where another one has stopped, and hands over to the next (docs/restarts.md). */
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
+import { noteBroughtBack } from '../../control/channel/brought-back';
 import { ControlError } from '../../control/channel/control-error';
 import { ErrorCode } from '../../control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
@@ -95,8 +96,9 @@ export class Restarts {
   }
 
   private async afterCrash(former: FormerHost, left: number): Promise<void> {
-    const { exports, control, log } = this.parts;
+    const { exports, control, log, directory } = this.parts;
     const count = former.records.length;
+    if (count === 0) noteBroughtBack(directory, []);
     exports.inherit(former.exports);
     const restore = this.watch(former, 'crash', left);
     await exports.removeStale();
@@ -167,7 +169,7 @@ export class Restarts {
     const failure = await parts.supervisor.services.whyItDoesNotStart(command).catch(errorMessage);
     if (failure !== undefined) return [`${command.join(' ')} does not start: ${failure}`];
     for (const deadline = performance.now() + TURN_PATIENCE; ; await pause(TRY_AGAIN * Math.random())) {
-      const handOver = new HandOver(parts);
+      const handOver = new HandOver(parts, this.records);
       const refusal = await handOver.prepare();
       if (refusal === undefined && !this.isEnding) return this.handOver(handOver, command);
       await handOver.undo();

@@ -38,6 +38,8 @@ export interface HostSettings {
   readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
   /** The minor works on another current UUID. No event tells of that, and the next daemon has to know it. */
   readonly onUuidExposed?: (minor: number) => void;
+  /** A connected peer has left, or has closed its socket and is about to be lost (restart/await-peer.ts). */
+  readonly onPeerClosed?: ((connection: Connection) => void) | undefined;
   /** `isolate` stops the I/O and the connections of that resource alone. `createHost` makes `throw` the default. */
   readonly onViolation?: 'throw' | 'isolate';
   /** Told of every packet that breaks the protocol: between hosts of this engine, a defect of one of the two. */

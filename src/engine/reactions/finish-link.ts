@@ -32,6 +32,9 @@ export function finishLink(change: StateChange, link: LinkChange): void {
       connection.lastPeerRole = link.old.peerRole;
       connection.leftInOrder = !byAccident;
       askAboutLostPeer(connection);
+      const { onPeerClosed } = connection.resource.host.settings;
+      if (onPeerClosed && to === ConnectionState.TearDown)
+        ports.scheduler.soon({ run: () => onPeerClosed(connection) });
     }
     if (to === ConnectionState.Connected) connection.lastReconnectTime = ports.scheduler.now();
   }

@@ -1,17 +1,22 @@
 /** How a resource leaves its peers for a reload: so that no peer can take over, and no Primary's I/O fails. */
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { disconnect } from '../admin/disconnect';
 import { flushDisks } from '../admin/suspend-io';
 import { DiskBatch } from '../disk/disk-batch';
 import { type Host } from '../host';
+import { resourceOptions } from '../apply-options';
 import { type Connection, type Resource } from '../model/objects';
+import { QUORUM_OFF } from '../options';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
+import { votesNeeded } from '../facts/quorum';
 import { isInUse, recordOf, type ResourceRecord } from './resource-record';
-import { refusalText, requestStep, runSteps } from './set-up';
+import { connectSteps, refusalText, requestStep, runSteps } from './set-up';
 
 /** Milliseconds between two looks whether the peers have all writes. */
 const LOOK = 5;
+/** The same whether a connection has ended. */
+const LOOK_AGAIN = 200;
 
 function isOnlyDataOfPrimary({ devices, connections }: ResourceSnapshot): boolean {
   const isGood = ({ info }: { readonly info: { readonly disk: DiskState } }): boolean =>
@@ -24,9 +29,35 @@ function isOnlyDataOfPrimary({ devices, connections }: ResourceSnapshot): boolea
   );
 }
 
+/**
+ * A Primary without a disk has quorum as long as its peers report it, so it learns only afterwards that it needed a node. Where
+ * that would fail its requests, the node counts the copies that it would leave.
+ */
+function isCopyForDisklessPrimary({ options, devices, connections }: ResourceSnapshot): boolean {
+  const { quorum, quorumMinimumRedundancy, onNoQuorum } = resourceOptions(options);
+  if (quorum === QUORUM_OFF || onNoQuorum !== 'io-error') return false;
+  return devices.some(({ volume, info: own }) => {
+    const peers = connections.flatMap(({ info: { role }, peerDevices }) =>
+      peerDevices.filter((peer) => peer.volume === volume).map(({ info }) => ({ ...info, role })),
+    );
+    if (own.intentionalDiskless) return false;
+    if (!peers.some(({ role, disk }) => role === Role.Primary && disk <= DiskState.Failed)) return false;
+    const voters = peers.filter(({ intentionalDiskless }) => intentionalDiskless !== true);
+    const present = voters.filter(({ replication }) => replication !== ReplicationState.Off);
+    const count = voters.some(({ disk }) => disk === DiskState.DUnknown) ? voters.length + 1 : present.length;
+    const copies = present.filter(({ disk }) => disk === DiskState.UpToDate).length;
+    return (
+      present.length < votesNeeded(quorum, count) || copies < votesNeeded(quorumMinimumRedundancy, count)
+    );
+  });
+}
+
 /** Why it cannot leave at this moment; undefined if it can try. */
 export function whyNotNow(snapshot: ResourceSnapshot): string | undefined {
   if (isOnlyDataOfPrimary(snapshot)) return 'the Primary has no other UpToDate data';
+  if (isCopyForDisklessPrimary(snapshot)) return 'the Primary has no disk, and needs this host for quorum';
+  const ending = snapshot.connections.find(({ info }) => info.connection === ConnectionState.Disconnecting);
+  if (ending !== undefined) return `it is still disconnecting from ${ending.name}`;
   if (!isInUse(snapshot)) return undefined;
   const { suspUser, suspNoData, suspFencing, suspQuorum } = snapshot.info;
   if (suspUser || suspNoData || suspFencing || suspQuorum) return 'its I/O is suspended';
@@ -72,7 +103,7 @@ const inOrderOfLeaving = ({ connections }: Resource): Connection[] =>
       (one, two) => Number(two.now.peerRole === Role.Primary) - Number(one.now.peerRole === Role.Primary),
     );
 
-/** The Secondary side of each connection becomes Outdated. Stops at the first refusal; `connectSteps` undoes it. */
+/** The Secondary side of each connection becomes Outdated. Stops at the first refusal; `rejoinPeers` undoes it. */
 export function leavePeers(resource: Resource, done: (refusal: string | undefined) => void): void {
   const rivals = resource.connections
     .flatMap(({ peerDevices }) => peerDevices)
@@ -94,6 +125,22 @@ export function leavePeers(resource: Resource, done: (refusal: string | undefine
     });
   };
   leave(inOrderOfLeaving(resource));
+}
+
+/** Undoes `leavePeers`. A connection ends only when the disk has completed its writes, which may take until the disk is detached. */
+export function rejoinPeers(
+  host: Host,
+  resource: Resource,
+  snapshot: ResourceSnapshot,
+  done: () => void,
+): void {
+  const { connections } = resource;
+  if (resource.unregistered || resource.downInProgress) return done();
+  const isEnding = connections.some(({ now }) => now.cstate === ConnectionState.Disconnecting);
+  runSteps(host, connectSteps(host, snapshot), () => {
+    if (!isEnding) return done();
+    host.ports.scheduler.after(LOOK_AGAIN, { onTimer: () => rejoinPeers(host, resource, snapshot, done) });
+  });
 }
 
 /** A Primary stays one when its last opener goes: the peers are to be left by a Primary. The record knows why it is one. */

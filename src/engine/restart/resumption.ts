@@ -12,6 +12,8 @@ import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './s
 
 /** Milliseconds that I/O waits for peers which are not needed to go on: with them it is replicated, and needs no resync. */
 const PEER_WAIT = 3_000;
+/** Milliseconds that peers have at least, after a disk has used up the time until it was given up. */
+const AFTER_FAILED_DISK = 10_000;
 /** Milliseconds between two looks when no event comes. */
 const LOOK = 100;
 
@@ -37,6 +39,7 @@ export class Resumption {
   /** Who has made it Primary again. */
   private promoter: 'nobody' | 'us' = 'nobody';
   private timer: TimerHandle | undefined;
+  private hasLostDisk = false;
 
   /** From now on the resource is watched, whoever sets it up. */
   constructor(
@@ -75,6 +78,7 @@ export class Resumption {
   private recall(done: () => void): void {
     const { resource, data } = this;
     this.look();
+    this.hasLostDisk = resource !== undefined && data.doWithoutFailedDisks(resource);
     if (resource === undefined || !this.wasPrimary || data.doubt !== undefined) return done();
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);
     if (this.after === 'crash' || !data.areDisksAttached) return done();
@@ -83,10 +87,11 @@ export class Resumption {
   }
 
   /**
-   * `done` gets undefined when its users may go on, or the reason for which they get errors. After `patience` milliseconds it
+   * `done` gets undefined when its users may go on, or the reason for which they get errors. After `left` milliseconds it
    * waits only for quorum, and only if I/O is to be suspended without that.
    */
-  whenReady(patience: number, done: (failure: string | undefined) => void): void {
+  whenReady(left: number, done: (failure: string | undefined) => void): void {
+    const patience = this.hasLostDisk ? Math.max(left, AFTER_FAILED_DISK) : left;
     const now = this.host.ports.scheduler.now();
     this.stage = {
       kind: 'waiting',

@@ -27,7 +27,7 @@ export class SameData {
   private seen: Resource | undefined;
   /** Each minor whose users saw the data of its own disk, as that was right after the attach. */
   private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
-  private readonly onOwnDisk: readonly DeviceSnapshot[];
+  private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
     this.onOwnDisk = before.snapshot.devices.filter(({ info }) => info.disk === DiskState.UpToDate);
@@ -43,6 +43,25 @@ export class SameData {
   isVerified({ devices, now }: Resource): boolean {
     const isServed = (device: Device): boolean => this.isOnOwnDisk(device) || device.cachedDataAccessible;
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
+  }
+
+  /**
+   * Disks that could not be attached have failed, and are done without if a peer has every completed write: its UUID then has to be
+   * the one that was exposed. Returns whether there was such a disk.
+   */
+  doWithoutFailedDisks({ devices, connections }: Resource): boolean {
+    const isOnPeer = (volume: number): boolean =>
+      this.before.snapshot.connections.some(({ peerDevices }) =>
+        peerDevices.some((peer) => peer.volume === volume && peer.info.disk === DiskState.UpToDate),
+      );
+    const hasFailed = ({ minor, volume }: DeviceSnapshot): boolean =>
+      !this.attached.has(minor) &&
+      devices.some((device) => device.minor === minor && device.backing === undefined) &&
+      isOnPeer(volume) &&
+      connections.every(({ options }) => options.protocol === 'C');
+    const count = this.onOwnDisk.length;
+    this.onOwnDisk = this.onOwnDisk.filter((device) => !hasFailed(device));
+    return this.onOwnDisk.length < count;
   }
 
   look(resource: Resource | undefined): void {

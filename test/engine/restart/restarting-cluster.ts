@@ -2,10 +2,17 @@
 import { type Opener } from '../../../src/engine/application-io';
 import { FormerBitmap } from '../../../src/engine/bitmap/shared-bitmap';
 import { type Resource } from '../../../src/engine/model/objects';
-import { drain, keepRole, leavePeers, takeDown, whyNotNow } from '../../../src/engine/restart/leave-cluster';
+import { awaitPeer } from '../../../src/engine/restart/await-peer';
+import {
+  drain,
+  keepRole,
+  leavePeers,
+  rejoinPeers,
+  takeDown,
+  whyNotNow,
+} from '../../../src/engine/restart/leave-cluster';
 import { recordOf, type ResourceRecord } from '../../../src/engine/restart/resource-record';
 import { Resumption } from '../../../src/engine/restart/resumption';
-import { connectSteps, runSteps } from '../../../src/engine/restart/set-up';
 import { QuorumCluster } from '../hosts/quorum-cluster';
 import { DATA_SECTORS, type TestHost } from '../hosts/two-hosts';
 
@@ -79,7 +86,12 @@ export interface Restart {
 export class RestartingCluster extends QuorumCluster {
   application: Application | undefined;
   writePause = 20;
+  hasBadDisk = false;
 
+  constructor(...layout: ConstructorParameters<typeof QuorumCluster>) {
+    super(...layout);
+    for (const host of this.hosts) host.onPeerClosed = awaitPeer;
+  }
   startWriting(host: TestHost): Application {
     const application = new Application(this, host);
     this.application = application;
@@ -128,7 +140,7 @@ export class RestartingCluster extends QuorumCluster {
     const [restart, resource, users] = [{} as Restart, this.resourceOf(host), this.usersOn(host)];
     const record = recordOf(resource);
     const refuse = (reason: string): void =>
-      runSteps(host.engine, connectSteps(host.engine, record.snapshot), () => {
+      rejoinPeers(host.engine, resource, record.snapshot, () => {
         users?.hold(false);
         restart.ended = `refused: ${reason}`;
       });
@@ -159,7 +171,7 @@ export class RestartingCluster extends QuorumCluster {
     const users = this.usersOn(host);
     const setUp = (resumption: Resumption): void =>
       resumption.attachAndConnect(new Map(former && [[0, former]]), (refusals) => {
-        expect(refusals).toEqual([]);
+        if (!this.hasBadDisk) expect(refusals).toEqual([]);
         resumption.whenReady(PATIENCE, (failure) => {
           const settle = (): void =>
             resumption.settleRole(failure !== undefined, () => {

@@ -108,6 +108,104 @@ describe.each(cases)('%s', (_, layout, primary) => {
   });
 });
 
+const managed = ['three disks that fail I/O', 'two disks and a tiebreaker that fail I/O'] as const;
+
+describe.each(managed)('%s, and one other fault', (name) => {
+  function failDisk(cluster: RestartingCluster, host: TestHost, fails: boolean): void {
+    cluster.hasBadDisk = fails;
+    Object.assign(host.machine.faults('/dev/sda'), { readError: Number(fails), writeError: Number(fails) });
+  }
+
+  test.each([1, 2])('node %i is away, and the other Secondary crashes', (index) => {
+    const [cluster] = writing(layouts[name]);
+    const [away, needed] = [cluster.hosts[index], cluster.hosts[3 - index]] as [TestHost, TestHost];
+    cluster.kill(away);
+    cluster.settle();
+    for (const moment of [0, 7, 1000]) {
+      cluster.world.run(moment);
+      cluster.expectResumed(cluster.crashDaemon(needed)());
+      cluster.expectWrites();
+    }
+    cluster.start(away);
+    cluster.expectAllWritten();
+  });
+
+  test.each([0, 1].flatMap((bad) => [0, 1, 2].map((crashed) => [bad, crashed])))(
+    'the disk of node %i has failed, and node %i crashes',
+    (bad, crashed) => {
+      const [cluster] = writing(layouts[name]);
+      const host = cluster.hosts[bad] as TestHost;
+      failDisk(cluster, host, true);
+      cluster.settle();
+      for (const moment of [0, 7]) {
+        cluster.world.run(moment);
+        cluster.expectResumed(cluster.crashDaemon(cluster.hosts[crashed] as TestHost)());
+        cluster.expectWrites();
+      }
+      failDisk(cluster, host, false);
+      host.reattach();
+      cluster.expectAllWritten();
+    },
+  );
+
+  test.each([0, 3, 11])("the Primary's disk fails while its daemon is dead, after %i ms", (moment) => {
+    const [cluster, host] = writing(layouts[name]);
+    cluster.writePause = 0;
+    cluster.world.run(300 + moment);
+    const start = cluster.crashDaemon(host);
+    failDisk(cluster, host, true);
+    cluster.expectResumed(start());
+    cluster.expectWrites();
+    failDisk(cluster, host, false);
+    host.reattach();
+    cluster.expectAllWritten();
+  });
+
+  test('it does not go on without that disk if another node has written', () => {
+    const [cluster, host] = writing(layouts[name]);
+    const start = cluster.crashDaemon(host);
+    failDisk(cluster, host, true);
+    cluster.settle();
+    cluster.promote(cluster.named[1]);
+    cluster.write(cluster.named[1], 0, 77);
+    cluster.demote(cluster.named[1]);
+    expect(cluster.endOf(start())).toBe('failed: a peer has newer data');
+  });
+});
+
+test.each(
+  [0, 2].flatMap(
+    (index) =>
+      [
+        [index, 'reload'],
+        [index, 'crash'],
+      ] as const,
+  ),
+)('the disk of node %i hangs during the %s of a Secondary', (index, what) => {
+  const [cluster] = writing(layouts['three disks that fail I/O']);
+  const [host, other] = [cluster.hosts[index] as TestHost, cluster.named[1]];
+  host.must({ command: 'disk-options', minor: 0, options: { 'disk-timeout': 120 }, setDefaults: false });
+  host.machine.faults('/dev/sda').slowest = 1e9;
+  cluster.world.run(1500);
+  cluster.expectResumed(what === 'reload' ? cluster.reload(other) : cluster.crashDaemon(other)());
+  cluster.until(() => host.disk === DiskState.Diskless);
+  cluster.expectWrites();
+  expect(cluster.application?.errors).toEqual([]);
+});
+
+test('if the peer that the Primary needs stays dead, I/O fails after five seconds', () => {
+  const [cluster, host] = writing(layouts['three disks that fail I/O']);
+  const [, bravo, charlie] = cluster.named;
+  cluster.kill(charlie);
+  cluster.settle();
+  cluster.kill(bravo);
+  cluster.world.run(4900);
+  expect(cluster.application?.errors).toEqual([]);
+  expect(host.engine.snapshots()[0]?.options['on-no-quorum']).toBe('io-error');
+  cluster.world.run(200);
+  expect(cluster.application?.errors.length).toBeGreaterThanOrEqual(4);
+});
+
 test('a host that the Primary needs for quorum is not reloaded, and stays UpToDate', () => {
   const [cluster] = writing(layouts['three disks that fail I/O']);
   const [, bravo, charlie] = cluster.named;
@@ -116,6 +214,16 @@ test('a host that the Primary needs for quorum is not reloaded, and stays UpToDa
   expect(cluster.endOf(cluster.reload(bravo))).toMatch(/^refused: the Primary alpha cannot do without/);
   expect(bravo.disk).toBe(DiskState.UpToDate);
   cluster.start(charlie);
+  cluster.expectAllWritten();
+});
+
+test('nor is one that a Primary with a failed disk needs', () => {
+  const [cluster, host] = writing(layouts['three disks that fail I/O']);
+  host.machine.faults('/dev/sda').writeError = 1;
+  cluster.settle();
+  expect(cluster.endOf(cluster.reload(cluster.named[1]))).toMatch(/^refused: the Primary has no disk/);
+  host.machine.faults('/dev/sda').writeError = 0;
+  host.reattach();
   cluster.expectAllWritten();
 });
 

@@ -1,0 +1,81 @@
+/**
+ * A peer that ends its connection may only be restarting its daemon. A Primary that needs it for quorum or for
+ * data suspends I/O for that moment, whatever `on-no-quorum` and `on-no-data-accessible` say.
+ */
+import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
+import { type Connection, type Resource } from '../model/objects';
+import { logLine } from '../model/object-log';
+import { changeState } from '../state/transaction';
+
+/** Milliseconds from the close: for the peer to connect, and for its resync to end. */
+const [CONNECT_WAIT, RESYNC_WAIT] = [5_000, 20_000];
+/** Milliseconds: between two looks, and after which a disk counts as hanging. */
+const [LOOK, HANGS] = [50, 1_000];
+
+/** The peers that each resource waits for. */
+const awaited = new WeakMap<Resource, Set<Connection>>();
+
+const canServe = ({ devices }: Resource): boolean =>
+  devices.every(({ now, cachedDataAccessible }) => now.haveQuorum && cachedDataAccessible);
+
+const isBack = ({ now, peerDevices }: Connection): boolean =>
+  now.cstate === ConnectionState.Connected &&
+  peerDevices.every((peer) => peer.now.repl !== ReplicationState.Off);
+
+/** No peer can connect while a disk hangs, here or on another node. The result is to be called at every look. */
+function watchForHang({ devices, host }: Resource): () => boolean {
+  let [work, workedAt] = [-1, 0];
+  return () => {
+    const now = host.ports.scheduler.now();
+    const done = devices.reduce((sum, { io }) => sum + io.answeredUpTo + io.readSectors, 0);
+    if (done !== work || devices.every(({ io }) => io.upperPending === 0)) [work, workedAt] = [done, now];
+    return now - workedAt > HANGS || devices.some(({ io }) => (io.diskWatch?.longestWait ?? 0) > HANGS);
+  };
+}
+
+/** While the resource can still serve. Setting the resource's options ends the wait. */
+export function awaitPeer(connection: Connection): void {
+  const { resource } = connection;
+  const { scheduler } = resource.host.ports;
+  const peers = awaited.get(resource) ?? new Set();
+  if (resource.now.role !== Role.Primary) return;
+  const { onNoQuorum, onNoDataAccessible } = resource.options.configured ?? resource.options;
+  if (![onNoQuorum, onNoDataAccessible].includes('io-error')) return;
+  if (peers.has(connection) || !canServe(resource)) return;
+  awaited.set(resource, peers.add(connection));
+  let since = scheduler.now();
+  const hangs = watchForHang(resource);
+  suspendInsteadOfFailing(resource);
+  const look = (): void => {
+    const isPrimary = resource.now.role === Role.Primary;
+    const isHere = isBack(connection);
+    if (hangs() && canServe(resource)) since = scheduler.now();
+    const isLate = scheduler.now() - since >= (isHere ? RESYNC_WAIT : CONNECT_WAIT);
+    if (isPrimary && !isLate && !(isHere && canServe(resource)))
+      return void scheduler.after(LOOK, { onTimer: look });
+    peers.delete(connection);
+    if (peers.size === 0) failAsConfigured(resource, connection);
+  };
+  scheduler.after(LOOK, { onTimer: look });
+}
+
+function suspendInsteadOfFailing(resource: Resource): void {
+  const configured = resource.options.configured ?? resource.options;
+  resource.options = {
+    ...configured,
+    onNoQuorum: 'suspend-io',
+    onNoDataAccessible: 'suspend-io',
+    configured,
+  };
+}
+
+function failAsConfigured(resource: Resource, connection: Connection): void {
+  const { configured } = resource.options;
+  if (configured === undefined) return;
+  resource.options = configured;
+  if (resource.unregistered || canServe(resource)) return;
+  logLine(connection, 'info', 'Has not returned as after a restart of its daemon');
+  changeState(resource, { tag: 'restart', hard: true, forceRecalc: true }, () => {
+    if (configured.onNoDataAccessible === 'io-error') resource.next.suspNoData = false;
+  });
+}
