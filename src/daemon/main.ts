@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import { Command, Option } from 'commander';
+import { broughtBack } from '../control/channel/brought-back';
 import { connectToDaemon } from '../control/channel/client';
 import { ControlError } from '../control/channel/control-error';
 import { ANOTHER_SERVES, daemonCommand, STARTS_ONLY } from '../control/channel/start-daemon';
@@ -113,6 +114,7 @@ async function serve(options: Options): Promise<void> {
   if (!isTrial && choice.kind === 'on') becomeIoFlusher(command, predecessor.descriptors);
   acceptFrom(predecessor, env);
   enlargeThreadPool();
+  const isInForeground = env.UDRBD_STARTED_BY === undefined && !isSupervised;
   const startedByCommand = env.UDRBD_STARTED_BY === 'command';
   delete env.UDRBD_STARTED_BY;
   const environment = { ...env };
@@ -146,7 +148,7 @@ async function serve(options: Options): Promise<void> {
     fs.writeSync(1, TRIAL_ANSWER);
     process.exit(0);
   }
-  if (daemon === undefined) return yieldTo(directory, log);
+  if (daemon === undefined) return yieldTo(directory, log, isInForeground);
   log.write('info', `drbdd ${release} serves ${nodeName} in ${directory}, pid ${process.pid}`);
   if (blockDevices !== undefined) protectMemory(log);
   const serviceManager = env.NOTIFY_SOCKET ? new ServiceManager(supervisor.services.notify, log) : undefined;
@@ -174,10 +176,10 @@ class StopSignals {
   });
 }
 
-/** Another daemon serves the run directory. A service stands for it. */
-async function yieldTo(directory: string, log: DaemonLog): Promise<void> {
+/** Another daemon serves the run directory. A service stands for it, and so does what is started in place of a worker that was killed. */
+async function yieldTo(directory: string, log: DaemonLog, isInForeground: boolean): Promise<void> {
   const { NOTIFY_SOCKET: socket } = process.env;
-  if (!socket) {
+  if (!socket && !(isInForeground && broughtBack(directory).length > 0)) {
     say(`drbdd: another daemon serves ${directory}`);
     process.exitCode = ANOTHER_SERVES;
     return;
@@ -186,9 +188,9 @@ async function yieldTo(directory: string, log: DaemonLog): Promise<void> {
   say(
     `drbdd: ${other} serves this host already; the service stands for it: it passes a stop request on, and exits with that daemon`,
   );
-  const serviceManager = new ServiceManager(async (text) => notify(socket, text), log);
-  serviceManager.ready();
-  const asked = await standFor(directory, () => serviceManager.stopping(`waits for ${other}`));
+  const serviceManager = socket ? new ServiceManager(async (text) => notify(socket, text), log) : undefined;
+  serviceManager?.ready();
+  const asked = await standFor(directory, () => serviceManager?.stopping(`waits for ${other}`));
   // Else a service manager starts a daemon of its own now.
   process.exit(asked ? 0 : 1);
 }

@@ -7,6 +7,7 @@ import { type LoadOptions, type LoadResult } from '../config/load';
 import { type Config } from '../config/model';
 import { runDirectoryPath } from '../control/channel/run-directory';
 import { type AdjustContext } from './adjust/adjust';
+import { broughtBackOnHost, noteBroughtUp } from './adjust/after-crash';
 import { type ProxySettings } from './adjust/adjust-proxy';
 import { type CallRunner, type InProcessTool, runProgram } from './back-ends/back-ends';
 import { type Diagnostic, shownText } from '../language/diagnostic';
@@ -231,10 +232,12 @@ async function adjustContext(
   const has = (text: string): boolean => line.backEndTexts.some((entry) => entry.text === text);
   const base = { proxies: () => undefined, skipDisk: has('--skip-disk'), skipNet: has('--skip-net') };
   const adjusting = ['adjust', 'adjust-with-progress', 'sh-list-adjustable'].includes(line.command.name);
-  if (!adjusting || config.resources.length === 0) return { ...base, running: undefined };
+  const broughtBack = line.command.name === 'up' ? await broughtBackOnHost(line, config, io) : [];
+  if ((!adjusting && broughtBack.length === 0) || config.resources.length === 0)
+    return { ...base, running: undefined };
   const loaded = await runningState(line, toolName(line, 'drbdsetup'), io);
   if ('exitCode' in loaded) return loaded;
-  return { ...base, running: loaded.config };
+  return { ...base, running: loaded.config, broughtBack };
 }
 
 /** Plans; where DRBD Proxy is configured it has to be asked first, and the plan is made again with its answers. */
@@ -346,6 +349,7 @@ async function runCommand(line: CommandLine, io: DrbdadmIo, nodeName: string): P
   const ownTool = ownTools(io.env.PATH, io.ownDirectory);
   const register = configurationRegistry(directory, config.file);
   if (!line.dryRun) io.beforeRunning?.(wantsOwnProcess(line, plan) || !runsOwnToolsOnly(line, plan, ownTool));
+  if (!line.dryRun && ['up', 'adjust'].includes(line.command.name)) noteBroughtUp(directory, plan);
   return executePlan(plan, {
     dryRun: line.dryRun,
     verbose: line.verbosity > 0,

@@ -1,4 +1,5 @@
 /** Hosts of a lab that crash, freeze, lose their power and come back. */
+import { broughtBack } from '../control/channel/brought-back';
 import { hostState, killPrograms, killSupervisor, markOff, signalHost } from './daemons';
 import { askDaemon, drbdadm, startDaemons } from './in-this-process';
 import { type Lab, LabError, startCommands } from './lab';
@@ -48,7 +49,9 @@ export async function continueHost(host: LabHost): Promise<void> {
 export async function startHost(lab: Lab, host: LabHost): Promise<void> {
   if (hostState(host) === 'stopped')
     throw new LabError(`${host.name} is stopped: 'udrbd lab continue ${host.name}' resumes it.`);
-  if (hostState(host) === 'up' && (await askDaemon(lab, host, 'status')).stdout.includes('role:'))
+  const isUp = hostState(host) === 'up' && (await askDaemon(lab, host, 'status')).stdout.includes('role:');
+  // After a `kill -9` the supervisor may have been faster.
+  if (isUp && broughtBack(host.runDirectory).length === 0)
     throw new LabError(
       `${host.name} is up already: run 'drbdadm adjust all' there to bring up missing resources.`,
     );

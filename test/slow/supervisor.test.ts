@@ -44,6 +44,71 @@ onMachine('workers and supervisors are killed in turn, and the file system notic
   ),
 );
 
+const FAILS = '--option quorum=majority --option on-no-quorum=io-error';
+const crashes = [
+  ['a diskless Primary', `--clients 1 ${FAILS}`, 'gamma', ['gamma', 'alpha']],
+  ['a Primary with fencing', '--option fencing=resource-and-stonith', 'alpha', ['alpha']],
+  ['a Secondary that the Primary needs for quorum', FAILS, 'alpha', ['beta']],
+] as const;
+for (const [name, options, primary, killed] of crashes)
+  onMachine(`${name} crashes under a writer, which gets no error`, () =>
+    DeviceLab.run(
+      `${LAB} ${options}`,
+      async (lab) => {
+        await lab.sh(`A=lab/${primary}/dev/drbd0 && ${MOUNT}`);
+        const writer = lab.attempt(`until [ -e stop ]; do ${WRITE} || exit; sleep 0.05; done`);
+        try {
+          for (const host of killed) {
+            await killWorker(lab, host);
+            await lab.sh('lab wait --for connection=Connected --for replication=Established && sync -f mnt');
+          }
+        } finally {
+          await lab.sh('touch stop');
+        }
+        expect(await writer).toEqual({ failed: false, output: '' });
+        await lab.sh('umount mnt && cmp -n 30M lab/alpha/disk lab/beta/disk');
+        expect(lab.log(primary).split('brings back')[1] ?? '').not.toContain(' fence-peer');
+      },
+      PATIENT,
+    ),
+  );
+
+testWith('NBD clients after a crash', ['qemu-io'])(
+  'an NBD client that reconnects goes on after a crash',
+  () =>
+    DeviceLab.run(
+      LAB,
+      async (lab) => {
+        const server = 'driver=nbd,server.type=unix,server.path=lab/alpha/run/drbd0.sock,reconnect-delay=600';
+        const first = "echo 'write -P 1 0 64k'; until [ -e killed ]; do sleep 0.05; done";
+        const then = "echo 'write -P 2 64k 64k'; echo 'read -P 1 0 64k'";
+        const client = lab.attempt(`{ ${first}; ${then}; } | qemu-io --image-opts ${server} >said 2>&1`);
+        await lab.untilSays('cat said', /wrote/);
+        await lab.sh(`kill -9 ${lab.pid('alpha')} && touch killed`);
+        expect((await client).failed).toBe(false);
+        expect(await lab.sh('cat said')).toMatch(/wrote [^]*wrote [^]*read 65536\/65536/);
+      },
+      PATIENT,
+    ),
+);
+
+onMachine('whoever has killed the worker can bring the host up, once', () =>
+  DeviceLab.run(
+    LAB,
+    async (lab) => {
+      for (const command of [
+        'on alpha drbdadm up r0',
+        'on alpha drbdd --detach && on alpha drbdadm up all',
+        'lab start alpha',
+      ]) {
+        await lab.sh(`kill -9 ${lab.pid('alpha')} && ${command}`);
+        expect(await lab.refused('on alpha drbdadm up r0')).toContain('exists already');
+      }
+    },
+    PATIENT,
+  ),
+);
+
 onMachine('a disk that has grown, or has another name by now, comes back as it was', () =>
   DeviceLab.run(
     LAB,

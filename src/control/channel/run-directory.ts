@@ -51,6 +51,8 @@ export function socketPath(directory: string, name: string): string {
 }
 
 export const controlSocketPath = (directory: string): string => socketPath(directory, 'control.sock');
+export const SUPERVISOR_SOCKET = 'supervisor.sock';
+export const supervisorSocketPath = (directory: string): string => socketPath(directory, SUPERVISOR_SOCKET);
 export const pidFilePath = (directory: string): string => path.join(directory, 'drbdd.pid');
 /** While it is there, a daemon that dies stays dead. The next one removes it. */
 export const noRestartFile = (directory: string): string => path.join(directory, 'no-restart');

@@ -1,10 +1,11 @@
 /** A service or a container ends with the process that was started for it. So that one is the supervisor, and the worker is its child. */
 import fs from 'node:fs';
 import { isServed } from '../../control/channel/host-lock';
+import { supervisorSocketPath } from '../../control/channel/run-directory';
 import { replaceProgram } from '../../system/descriptors';
 import { connectForMessages } from '../../system/message-socket';
 import { supervisorCommand } from '../restart/own-programs';
-import { SUPERVISOR_START, supervisorSocketPath, type SupervisorStart } from '../supervisor/messages';
+import { SUPERVISOR_START, type SupervisorStart } from '../supervisor/messages';
 
 function hasSupervisor(directory: string): boolean {
   try {

@@ -1,7 +1,7 @@
 /** The worker's connection to its supervisor. The worker starts one if there is none, and tells a new one all that is to be kept. */
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { noRestartFile } from '../../control/channel/run-directory';
+import { noRestartFile, supervisorSocketPath } from '../../control/channel/run-directory';
 import { errorMessage } from '../../control/program/system-error';
 import { type Log } from '../../engine/ports';
 import { connectForMessages, listenForMessages } from '../../system/message-socket';
@@ -10,7 +10,6 @@ import { Channel } from '../supervisor/channel';
 import {
   type Kept,
   SUPERVISOR_START,
-  supervisorSocketPath,
   type ToSupervisor,
   type ToWorker,
   type WorkerSettings,

@@ -11,8 +11,9 @@ export class KeptThings {
   descriptor(name: string): number | undefined {
     return this.things.get(name)?.fd;
   }
-  get hasResources(): boolean {
-    return [...this.things.keys()].some((name) => name.startsWith(RESOURCE));
+  get resources(): string[] {
+    const records = [...this.things.keys()].filter((name) => name.startsWith(RESOURCE));
+    return records.map((name) => name.slice(RESOURCE.length));
   }
 
   /** Takes over `fd`. */

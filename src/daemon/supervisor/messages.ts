@@ -1,8 +1,4 @@
 /** What a worker and its supervisor say to each other. A supervisor meets the workers of later releases: fields are only added. */
-import { socketPath } from '../../control/channel/run-directory';
-
-export const supervisorSocketPath = (runDirectory: string): string =>
-  socketPath(runDirectory, 'supervisor.sock');
 
 /** In the environment of a worker that the supervisor has started: the descriptors of lock and control socket, if it has them. */
 export const STARTED_BY_SUPERVISOR = 'UDRBD_SUPERVISED';

@@ -1,8 +1,9 @@
 /** The supervisor of a host: it holds what must outlive a crash of the worker, starts the next worker, and does the worker's errands. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
+import { noteBroughtBack } from '../../control/channel/brought-back';
 import { lockNow } from '../../control/channel/file-lock';
-import { noRestartFile } from '../../control/channel/run-directory';
+import { noRestartFile, supervisorSocketPath } from '../../control/channel/run-directory';
 import { errorMessage } from '../../control/program/system-error';
 import { closeOnExec, memoryFile, readMemoryFile, replaceProgram } from '../../system/descriptors';
 import { acceptForMessages, listenForMessages } from '../../system/message-socket';
@@ -14,7 +15,6 @@ import {
   PLACE,
   STARTED_BY_SUPERVISOR,
   SUPERVISOR_START,
-  supervisorSocketPath,
   type SupervisorStart,
   type SupervisorState,
   type ToSupervisor,
@@ -127,16 +127,25 @@ export class Supervisor {
     if (this.status !== undefined || settings === undefined) return this.exit(this.status ?? 1);
     const staysDead = !fs.existsSync(directory) || fs.existsSync(noRestartFile(directory));
     if (staysDead) kept.dropUnused();
-    const isWanted = kept.hasResources || (this.isMainProcess && !staysDead && settings.wait > 0);
+    const isWanted = kept.resources.length > 0 || (this.isMainProcess && !staysDead && settings.wait > 0);
     if (!isWanted) return this.exit(1);
     this.deadline ??= performance.now() + settings.wait;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => void this.giveUp(), this.deadline - performance.now());
     if (staysDead) return;
+    this.noteBroughtBack();
     const again = (): void => {
       if (this.link === undefined) this.startWorker(settings.command, settings.environment);
     };
     setTimeout(again, this.lastStart + START_AGAIN - performance.now());
+  }
+
+  private noteBroughtBack(): void {
+    try {
+      noteBroughtBack(this.directory, this.kept.resources);
+    } catch (error) {
+      process.stderr.write(`udrbd-supervisor: ${errorMessage(error)}\n`);
+    }
   }
 
   private startWorker([program = '', ...words]: readonly string[], environment: NodeJS.ProcessEnv): void {

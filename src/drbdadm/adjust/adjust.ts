@@ -33,6 +33,8 @@ import { type Scope } from '../planning/scope';
 export interface AdjustContext {
   /** What `drbdsetup show` said; undefined where no command needs it. */
   readonly running: Config | undefined;
+  /** Resources that `up` adjusts, since the daemon has brought them back by itself. */
+  readonly broughtBack?: readonly string[];
   readonly proxies: RunningProxies;
   readonly skipDisk: boolean;
   readonly skipNet: boolean;

@@ -152,7 +152,8 @@ function targetSteps(planner: Planner, target: Target, everything: boolean): rea
   };
   switch (line.command.name) {
     case 'up':
-      scheduleUp(scope, deferred);
+      if (adjust.broughtBack?.includes(resource.name)) scheduleAdjust(scope, adjust, deferred);
+      else scheduleUp(scope, deferred);
       return [];
     case 'adjust':
     case 'adjust-with-progress':
