@@ -52,6 +52,8 @@ function netOptions({ nodes, secret = '', tls }: Cluster): string[] {
     `shared-secret "${secret}";`,
     "# For 'drbdadm verify', which compares the disks.",
     'verify-alg sha256;',
+    '# Connecting takes 0.1 seconds, not 0.5: I/O pauses that long when drbdd is restarted.',
+    'socket-check-timeout 1;',
     ...(nodes.length < 3
       ? []
       : [
