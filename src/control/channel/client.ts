@@ -2,7 +2,7 @@
 import { ControlClient, noDaemon } from './control-client';
 import { ControlError } from './control-error';
 import { isServed } from './host-lock';
-import { logFilePath, runDirectoryPath, runningPid, type Environment } from './run-directory';
+import { logFilePath, runDirectoryPath, runningPid, START_PATIENCE, type Environment } from './run-directory';
 import { logTail, startDaemon, type StartedDaemon } from './start-daemon';
 
 export { ControlClient, type EventReader } from './control-client';
@@ -14,9 +14,6 @@ export interface ConnectOptions {
   /** How long a started daemon may take to listen. Default 2 minutes. */
   readonly startTimeoutMs?: number;
 }
-
-/** Milliseconds. A daemon with block devices starts Node twice, which takes long on an emulated processor. One that ends is noticed at once. */
-const START_PATIENCE = 120_000;
 
 /** Undefined if nobody listens. */
 async function tryOpen(directory: string): Promise<ControlClient | undefined> {

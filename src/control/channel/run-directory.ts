@@ -11,6 +11,9 @@ import { errorCode, errorMessage } from '../program/system-error';
 /** Longest path of a unix socket in bytes; Node cuts longer ones silently. */
 const MAX_SOCKET_PATH = 107;
 
+/** Milliseconds for a daemon to start. With block devices it starts Node twice, which takes long on an emulated processor. */
+export const START_PATIENCE = 120_000;
+
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Each call of a tool asks for it, and taking a path apart is slow. */

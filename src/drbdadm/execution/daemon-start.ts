@@ -5,10 +5,11 @@ import {
   type Environment,
   runDirectoryPath,
   runningPid,
+  START_PATIENCE,
 } from '../../control/channel/run-directory';
 
 /** Milliseconds; the start fails by itself before that. */
-const LONGEST_START = 20_000;
+const LONGEST_START = START_PATIENCE + 5000;
 
 /** No daemon listens yet, or it has begun to after `since`. */
 export function wasDaemonStarting(env: Environment, since: number, waited: number): boolean {
