@@ -1,6 +1,8 @@
 import { type Survey } from '../../src/udrbd/apply/node-messages';
 import { planApply } from '../../src/udrbd/apply/plan-apply';
+import { managerFiles } from '../../src/udrbd/init/manager-files';
 import { changedCluster, newCluster, onSameNodes } from '../../src/udrbd/init/plan-cluster';
+import { withFileSystemType } from '../../src/udrbd/join/pacemaker';
 import { checkReactorVersion } from '../../src/udrbd/join/reactor';
 import { sparseWarning } from '../../src/udrbd/sparse-files';
 
@@ -84,6 +86,15 @@ test('init --from corrects an address, replaces a disk, and lends the nodes to a
   ]);
   expect(() => changedCluster({ ...nothing, tiebreaker: ['b=192.0.2.2'] }, three)).toThrow('gain or lose');
   expect(onSameNodes({ ...nothing, name: 'r1' }, three).node).toEqual(node);
+});
+
+test.each([
+  [['xfs'], 'xfs'],
+  [['btrfs'], 'btrfs'],
+  [[], 'ext4'],
+])('Pacemaker mounts a disk with %j as %s', (kinds, type) => {
+  const resources = managerFiles({ ...three, manager: 'pacemaker', mount: '/srv' })['.crm'] ?? '';
+  expect(withFileSystemType(resources, kinds).match(/fstype=\w+/g)).toEqual([`fstype=${type}`]);
 });
 
 test('drbd-reactor has to be 1.11 or newer', () => {

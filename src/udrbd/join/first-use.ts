@@ -69,7 +69,7 @@ async function takeSteps(joining: Joining, patience: number): Promise<void> {
     await makeFileSystemIfNone(joining, mount, state);
     if (manager === undefined) run('mount', '-o', '_netdev', deviceOf(me), mount);
   }
-  if (manager === 'pacemaker') await loadResources(cluster, patience);
+  if (manager === 'pacemaker') await loadResources(joining, patience);
   if (manager === 'reactor') startReactor(joining);
 }
 

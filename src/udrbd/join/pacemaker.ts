@@ -1,9 +1,11 @@
 /** Corosync and Pacemaker on this node, and the resources in their configuration. */
 import { hkdfSync } from 'node:crypto';
+import fs from 'node:fs';
 import { say } from '../../lab/say';
 import { besides, type Cluster } from '../cluster';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { contentsOf } from './disk-contents';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
 import { ask, enableAndStart, run } from './programs';
@@ -97,8 +99,17 @@ async function waitForCoordinator({ name }: Cluster, ms: number): Promise<void> 
       );
 }
 
-/** On one node, for all. */
-export async function loadResources(cluster: Cluster, patience: number): Promise<void> {
+/** `init` has not seen the disk, whose data may have been kept; the agent mounts only the type that it is told. */
+export function withFileSystemType(resources: string, [kind, another]: readonly string[]): string {
+  return kind === undefined || another !== undefined
+    ? resources
+    : resources.replace(/^( +fstype=)ext4 /m, `$1${kind} `);
+}
+
+/** On one node with an UpToDate disk, for all. */
+export async function loadResources({ cluster, me }: Joining, patience: number): Promise<void> {
+  const [file, kinds] = [resourcesFile(cluster), contentsOf(me.disk ?? '')?.kinds ?? []];
+  putFile(file, withFileSystemType(fs.readFileSync(file, 'utf8'), kinds));
   await waitForCoordinator(cluster, patience);
   if (
     membership(cluster) === 'ours' &&
@@ -109,7 +120,7 @@ export async function loadResources(cluster: Cluster, patience: number): Promise
     // There is no fence device yet, without which Pacemaker starts nothing. DRBD's quorum keeps a lost node from writing.
     run('crm_attribute', '--name=stonith-enabled', '--update=false');
   }
-  run('crm', 'configure', 'load', 'update', resourcesFile(cluster));
+  run('crm', 'configure', 'load', 'update', file);
   if (membership(cluster) !== 'ours') return;
   const known = (ask('crm_node', '--list') ?? '').split('\n').map((line) => line.split(' ')[1]);
   for (const { name } of cluster.removed)
