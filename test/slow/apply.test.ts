@@ -50,6 +50,38 @@ test('nothing changes before all nodes are ready and the user agrees; a cut run 
   await machines.must('a', 'e2fsck', '-n', 'a.img');
 }, 240_000);
 
+test('grown disks are equal, also after a run that was cut short, and no disk is Inconsistent meanwhile', async () => {
+  await machines.init('abc', '--size=16M');
+  await udrbd('apply --yes r0.res');
+  await machines.must('a', 'drbdadm', 'primary', 'r0');
+  const write = [
+    '-f',
+    'raw',
+    '-c',
+    'write -P 7 0 15M',
+    `nbd+unix:///?socket=${machines.file('run-a/drbd0.sock')}`,
+  ];
+  await machines.must('a', 'qemu-io', ...write);
+  // As a logical volume grows into what others have left.
+  fs.appendFileSync(machines.disk('a'), Buffer.alloc(16 << 20, 'a'));
+  fs.appendFileSync(machines.disk('b'), Buffer.alloc(24 << 20, 'b'));
+  await udrbd('init --from r0 --size=32M');
+  fs.writeFileSync(machines.file('c.cut'), 'grow-disk');
+  expect(await refusal('apply --yes r0.res')).toContain('again to continue');
+  fs.rmSync(machines.file('c.cut'));
+  await udrbd('apply --yes r0.res');
+
+  const [, kib] = /size:(32\d\d\d) /.exec(await machines.must('b', 'drbdsetup', 'status', '-vs')) ?? [];
+  const expected = Buffer.alloc(Number(kib) * 1024).fill(7, 0, 15 << 20);
+  for (const host of 'abc') {
+    expect(expected.compare(fs.readFileSync(machines.disk(host)), 0, expected.length)).toBe(0);
+    const log = fs.readFileSync(machines.file(`run-${host}/drbdd.log`), 'utf8');
+    expect(log).not.toContain('UpToDate -> Inconsistent');
+  }
+  expect(fs.statSync(machines.disk('c')).blocks * 512).toBeLessThan(20 << 20);
+  expect(await udrbd('apply r0')).toContain('There is nothing to change.');
+}, 240_000);
+
 test('a node that was off catches up on a larger size', async () => {
   await machines.init('ab', `--tiebreaker=c=${machines.address('c')}`, '--size=16M');
   await udrbd('apply --yes r0.res');

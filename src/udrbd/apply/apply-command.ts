@@ -66,7 +66,7 @@ async function apply(given: string, options: ApplyOptions): Promise<void> {
   const both = allAuthorities(companionsFor(file, leader)[AUTHORITY], surveys);
   const trusting = both === undefined ? [] : members;
   for (const node of trusting) await tell(request(node, 'trust', both));
-  for (const { node, step, peers } of steps) await tell({ ...request(node, step, both), peers });
+  for (const { node, step, ...details } of steps) await tell({ ...request(node, step, both), ...details });
   for (const node of trusting) await tell(request(node, 'trust'));
   const left = all.filter((node) => !members.includes(node));
   if (left.length > 0) say(1, `Left out: ${listed(left)}. Run 'udrbd apply' again when all nodes are back.`);

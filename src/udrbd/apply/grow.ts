@@ -1,10 +1,16 @@
-/** Makes the disk file, the device and its file system larger, while they are in use. */
+/** Makes the disk, the device and its file system larger, while they are in use. */
 import fs from 'node:fs';
+import { errorText } from '../../control/program/system-error';
+import { say } from '../../lab/say';
 import { sizeText } from '../join-notes';
-import { extentOn } from '../join/disk-contents';
+import { contentsOf, extentOn } from '../join/disk-contents';
 import { deviceOf, type Joining, mountsOf } from '../join/joining';
 import { isInstalled, run } from '../join/programs';
+import { resourceState } from '../join/resource-state';
+import { SetupError } from '../setup-error';
+import { roughSize } from '../sparse-files';
 import { type MountedFileSystem } from './node-messages';
+import { zeroRange } from './zero-range';
 
 type CommandLine = readonly [program: string, ...words: string[]];
 
@@ -40,12 +46,34 @@ export function mountedFileSystem({ me }: Joining, backingDevice: string): Mount
   return { kind, folder, obstacle, bytes: bytes ?? Number.MAX_SAFE_INTEGER };
 }
 
-export function growFile({ cluster: { size = 0 }, me: { disk = '' } }: Joining): void {
+/**
+ * Leaves the space that the device is about to get all zeroes: it has held the old meta-data, and whatever a block
+ * device brings. With its size fixed, DRBD moves the meta-data away, and lets nobody use that space yet.
+ */
+export async function growDisk({ cluster, me: { disk = '' } }: Joining, wanted: number): Promise<void> {
+  const { name, size = 0 } = cluster;
+  const deviceBytes = async (): Promise<number> => (await resourceState(name))?.bytes ?? 0;
+  const present = await deviceBytes();
+  if (present === 0) throw new SetupError(`${name} is not up`);
   const status = fs.statSync(disk);
   if (status.isFile() && status.size < size) run('truncate', '-s', sizeText(size), disk);
+  run('drbdadm', 'resize', `--size=${present / 512}s`, name);
+  const { metaData = [], dataEnd = 0 } = contentsOf(disk) ?? {};
+  const start = metaData[0]?.start;
+  if (start === undefined) throw new SetupError(`the meta-data have not moved to the end of ${disk}`);
+  if (dataEnd > present)
+    throw new SetupError(`the data on ${disk} are larger than ${name}; use drbdadm resize`);
+  say(1, `# zero the new ${roughSize(wanted - present)} of ${disk}, where they are not zero already`);
+  try {
+    await zeroRange(disk, [present, Math.min(start, wanted)], async () => {
+      if ((await deviceBytes()) !== present) throw new Error(`another command has resized ${name}`);
+    });
+  } catch (error) {
+    throw new SetupError(`cannot zero the new space of ${disk}: ${errorText(error)}`);
+  }
 }
 
-/** A resync of the new space, which holds no data, would leave one disk UpToDate: too few for quorum. */
+/** The new space is equal on all disks. A resync of it would leave one disk UpToDate: too few for quorum. */
 export const resize = ({ cluster }: Joining): void =>
   run('drbdadm', 'resize', '--assume-clean', cluster.name);
 

@@ -19,7 +19,7 @@ import { clusterOfText, thisNodeName } from '../read-cluster';
 import { leave, release, removeHere, surveyRemoval, unmanage } from '../remove/remove-here';
 import { SetupError } from '../setup-error';
 import { awaitPeers } from './await-peers';
-import { growFile, growFileSystem, resize } from './grow';
+import { growDisk, growFileSystem, resize } from './grow';
 import { FORMAT, type NodeAnswer, type NodeRequest, type NodeStep, type Survey } from './node-messages';
 import { survey } from './survey';
 
@@ -70,7 +70,7 @@ async function carryOut(request: NodeRequest): Promise<Survey | void> {
     'set-up': () => setUp(joining()),
     'await-peers': () => awaitPeers(joining(), peers),
     'begin-use': () => finish(joining()),
-    'grow-file': () => growFile(joining()),
+    'grow-disk': () => growDisk(joining(), request.bytes ?? 0),
     resize: () => resize(joining()),
     'grow-file-system': () => growFileSystem(joining()),
     'survey-removal': () => surveyRemoval(cluster, deleteData),

@@ -11,7 +11,7 @@ export type NodeStep =
   | 'set-up'
   | 'await-peers'
   | 'begin-use'
-  | 'grow-file'
+  | 'grow-disk'
   | 'resize'
   | 'grow-file-system'
   | 'release'
@@ -31,6 +31,8 @@ export interface NodeRequest {
   readonly leader?: string | undefined;
   /** For 'await-peers'. */
   readonly peers?: readonly string[] | undefined;
+  /** For 'grow-disk': the size that the device is to get. */
+  readonly bytes?: number | undefined;
   readonly deleteData?: boolean;
 }
 

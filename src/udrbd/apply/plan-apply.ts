@@ -9,6 +9,7 @@ export interface PlannedStep {
   readonly node: string;
   readonly step: NodeStep;
   readonly peers?: readonly string[];
+  readonly bytes?: number;
 }
 
 export interface ApplyPlan {
@@ -168,7 +169,11 @@ function growth(situation: Situation, leader: Node): Growth {
       ...rest.lines,
     ],
     warnings: rest.warnings,
-    steps: [...each(disks, 'grow-file'), ...each([resizer], 'resize'), ...rest.steps],
+    steps: [
+      ...each(disks, 'grow-disk').map((step) => ({ ...step, bytes: possible })),
+      ...each([resizer], 'resize'),
+      ...rest.steps,
+    ],
   };
 }
 

@@ -33,6 +33,8 @@ export interface ResourceState {
   /** No node out of reach can be Primary. */
   readonly mayWrite: boolean;
   readonly bytes: number;
+  /** By `drbdadm resize --size`. */
+  readonly isSizeFixed: boolean;
   readonly peers: readonly PeerState[];
 }
 
@@ -65,6 +67,7 @@ function stateOf({ info, options, devices: [device], connections }: ResourceSnap
     hasGoodData: [disk, ...peers.map((peer) => peer.disk)].includes(DiskState.UpToDate),
     mayWrite: usesQuorum ? device?.info.hasQuorum === true : peers.every(({ isConnected }) => isConnected),
     bytes: (device?.statistics?.size ?? 0) * 512,
+    isSizeFixed: (device?.disk?.options.size ?? 0) > 0,
     peers,
   };
 }

@@ -28,12 +28,14 @@ export async function planSetUp(joining: Joining): Promise<SetUp> {
   if (state === undefined || isMoved) await checkOwnAddress(joining);
   const disk = planDisk(joining, state, before !== undefined && before.disk === me.disk);
   const startServices = planServices(joining);
+  // A growth was cut short (apply/grow.ts). adjust would finish it by a resync, which can cost quorum.
+  const isGrowing = state?.isSizeFixed === true && !disk.steps.includes('detach');
   const carryOut = (): void => {
     // Corosync cannot change its address while it runs.
     if (isMoved) stopOwnCluster(cluster);
     install(installation);
     prepareDisk(joining, disk);
-    run('drbdadm', 'adjust', cluster.name);
+    run('drbdadm', 'adjust', ...(isGrowing ? ['--skip-disk'] : []), cluster.name);
     // Until then a removed node keeps its vote and its bitmap.
     for (const { id } of me.disk === undefined ? [] : cluster.removed)
       if (!cluster.nodes.some((node) => node.id === id))
