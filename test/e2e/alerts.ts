@@ -27,16 +27,21 @@ export function complaintOfPromtool(
     readonly metrics: string;
     readonly resource: string;
     readonly alerts: readonly string[];
+    readonly freeBytesPerMinute?: number;
   }[],
 ): string {
-  const tests = cases.map(({ metrics, resource, alerts }) => ({
+  const tests = cases.map(({ metrics, resource, alerts, freeBytesPerMinute = 0 }) => ({
     interval: '1m',
     input_series: metrics
       .split('\n')
       .filter((line) => line !== '' && !line.startsWith('#'))
       .map((line) => {
         const end = line.lastIndexOf(' ');
-        return { series: line.slice(0, end), values: `${line.slice(end + 1)}+0x180` };
+        const step = line.startsWith('udrbd_device_filesystem_free_bytes') ? freeBytesPerMinute : 0;
+        return {
+          series: line.slice(0, end),
+          values: `${line.slice(end + 1)}${step < 0 ? '' : '+'}${step}x180`,
+        };
       }),
     promql_expr_test: [
       {

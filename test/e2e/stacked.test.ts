@@ -135,6 +135,8 @@ onMachine('three sites through drbdadm, and the upper resource moves with the lo
     await on(2, 'drbdadm', 'up', 'upper');
     await on(0, 'drbdadm', '-S', 'primary', '--force', 'upper');
     await untilSaid(2, 'upper', 'UpToDate/UpToDate');
+    // Also on beta, where the upper resource has to be down.
+    for (const index of [0, 1, 2]) await on(index, 'drbdadm', 'why', '--check');
     const data = randomBytes(MiB);
     const client = await NbdClient.open(deviceSocket(cluster.host(0), 10));
     await on(0, 'drbdd', '--reload');
@@ -151,7 +153,9 @@ onMachine('three sites through drbdadm, and the upper resource moves with the lo
     await on(0, 'drbdadm', '-S', 'down', 'upper');
     await on(0, 'drbdadm', 'secondary', 'r0');
     await on(1, 'drbdadm', 'primary', 'r0');
-    await on(1, 'drbdadm', '-S', 'up', 'upper');
+    const [, advice = 'false'] =
+      /\$ (drbdadm .*up upper)$/m.exec(await on(1, 'drbdadm', 'why', 'upper')) ?? [];
+    await on(1, 'sh', '-c', advice);
     await untilSaid(2, 'upper', 'UpToDate/UpToDate');
     await on(1, 'drbdadm', '-S', 'primary', 'upper');
     const second = await NbdClient.open(deviceSocket(cluster.host(1), 10));

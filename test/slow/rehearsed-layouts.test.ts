@@ -9,6 +9,7 @@ const LAYOUTS: readonly (readonly [number, number, string, number, boolean, bool
   [1, 0, '', 0, false, false, 1],
   [2, 0, '', 1, true, true, 1],
   [2, 0, QUORUM, 0, false, false, 1],
+  [2, 1, 'options { quorum majority; quorum-minimum-redundancy 1; }', 1, false, false, 0],
   [2, 1, QUORUM, 1, false, false, 0],
   [3, 0, '', 2, true, true, 1],
   [3, 0, QUORUM, 1, false, false, 0],
