@@ -24,7 +24,11 @@ const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/',
   .concat('simulation/(two-nodes|checker)')
   .map((name) => `test/${name}`);
 const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
-const RELEASE_ONLY = ['test/slow/online-grow-cuts', 'test/stock-kernels/linux-6\\.1\\.'];
+const RELEASE_ONLY = [
+  'test/clients/changes',
+  'test/slow/online-grow-cuts',
+  'test/stock-kernels/linux-6\\.1\\.',
+];
 
 function leftOut() {
   if (!suite) return SUITES;
