@@ -1,4 +1,4 @@
-/** A path is in the network namespace from which it was made, unless its address is the daemon's own (docs/security.md). */
+/** A path is in the network namespace from which it was made, unless its address is the daemon's own (docs/internals/differences.md). */
 import os from 'node:os';
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { plainHost } from '../../control/contract/host-address';
