@@ -2,7 +2,7 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { type Host } from '../host';
-import { type Device, type Resource } from '../model/objects';
+import { type Connection, type Device, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
 import { type TimerHandle } from '../ports';
 import { recallRole, recallTiebreaker, recallUpToDate } from './recall-state';
@@ -12,8 +12,10 @@ import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './s
 
 /** Milliseconds that I/O waits for peers which are not needed to go on: with them it is replicated, and needs no resync. */
 const PEER_WAIT = 3_000;
-/** Milliseconds that peers have at least, after a disk has used up the time until it was given up. */
-const AFTER_FAILED_DISK = 10_000;
+/** Milliseconds that peers have at least, after a disk that hung has used up the time. */
+const AFTER_HANG = 10_000;
+/** Milliseconds by which the wait grows at most for a disk that may hang on a peer: more than the `disk-timeout` of `udrbd init`. */
+const LONGEST_HANG = 70_000;
 /** Milliseconds between two looks when no event comes. */
 const LOOK = 100;
 
@@ -22,12 +24,17 @@ type Stage =
   | {
       readonly kind: 'waiting' | 'promoting';
       readonly peersUntil: number;
-      readonly deadline: number;
+      deadline: number;
+      readonly lastDeadline: number;
       readonly done: (failure: string | undefined) => void;
     };
-type Waiting = Extract<Stage, { readonly deadline: number }>;
+type Waiting = Extract<Stage, { readonly peersUntil: number }>;
 
 const canServe = ({ now, cachedDataAccessible }: Device): boolean => now.haveQuorum && cachedDataAccessible;
+
+/** The peer answers, and the cluster has not agreed to the connection: a disk that hangs on any node delays that until it is detached. */
+const isHeldUp = ({ now, link }: Connection): boolean =>
+  now.cstate === ConnectionState.Connecting && link.phase === 'running';
 
 /** Its methods are called in the order in which they stand here, each within an input. */
 export class Resumption {
@@ -91,12 +98,13 @@ export class Resumption {
    * waits only for quorum, and only if I/O is to be suspended without that.
    */
   whenReady(left: number, done: (failure: string | undefined) => void): void {
-    const patience = this.hasLostDisk ? Math.max(left, AFTER_FAILED_DISK) : left;
+    const patience = this.hasLostDisk ? Math.max(left, AFTER_HANG) : left;
     const now = this.host.ports.scheduler.now();
     this.stage = {
       kind: 'waiting',
       peersUntil: now + Math.min(patience, PEER_WAIT),
       deadline: now + patience,
+      lastDeadline: now + patience + LONGEST_HANG,
       done,
     };
     this.decide();
@@ -142,6 +150,8 @@ export class Resumption {
     if (resource !== undefined && missing.length === 0) recallTiebreaker(resource, this.record);
     const now = this.host.ports.scheduler.now();
     this.decideIn(LOOK);
+    if (now >= stage.peersUntil && resource?.connections.some(isHeldUp))
+      stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HANG));
     if (!isInUse(this.record.snapshot)) {
       // Until its peers are back, an open here could promote it beside a Primary.
       if (missing.length === 0 || now >= stage.peersUntil) this.end(stage, undefined);

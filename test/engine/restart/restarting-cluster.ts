@@ -191,7 +191,7 @@ export class RestartingCluster extends QuorumCluster {
     return restart;
   }
   endOf(restart: Restart): Restart['ended'] {
-    this.until(() => restart.ended !== undefined, 60_000);
+    this.until(() => restart.ended !== undefined, 100_000);
     return restart.ended;
   }
   expectResumed(restart: Restart): void {

@@ -173,18 +173,14 @@ describe.each(managed)('%s, and one other fault', (name) => {
   });
 });
 
-test.each(
-  [0, 2].flatMap(
-    (index) =>
-      [
-        [index, 'reload'],
-        [index, 'crash'],
-      ] as const,
-  ),
-)('the disk of node %i hangs during the %s of a Secondary', (index, what) => {
+test.each([
+  [0, 'reload', 1, 120],
+  [2, 'crash', 1, 120],
+  [2, 'crash', 0, 600],
+])('the disk of node %i hangs during the %s of node %i', (index, what, restarted, timeout) => {
   const [cluster] = writing(layouts['three disks that fail I/O']);
-  const [host, other] = [cluster.hosts[index] as TestHost, cluster.named[1]];
-  host.must({ command: 'disk-options', minor: 0, options: { 'disk-timeout': 120 }, setDefaults: false });
+  const [host, other] = [cluster.hosts[index], cluster.hosts[restarted]] as [TestHost, TestHost];
+  host.must({ command: 'disk-options', minor: 0, options: { 'disk-timeout': timeout }, setDefaults: false });
   host.machine.faults('/dev/sda').slowest = 1e9;
   cluster.world.run(1500);
   cluster.expectResumed(what === 'reload' ? cluster.reload(other) : cluster.crashDaemon(other)());
