@@ -1,8 +1,10 @@
 /** Keeps the supervisor's record of each resource up to date, and reads those that a worker which died has left. */
 import fs from 'node:fs';
+import { Role } from '../../control/contract/states';
 import { type FormerBitmap } from '../../engine/bitmap/shared-bitmap';
 import { type Resource } from '../../engine/model/objects';
 import {
+  isInUse,
   recordOf,
   type ResourceRecord,
   whyNotResumable,
@@ -17,6 +19,9 @@ import { diskName, type KeptDisk } from './kept-disks';
 import { type Parts } from './parts';
 import { bitmapName, takeFormerBitmap } from './shared-bitmaps';
 import { type Remains } from './supervisor-link';
+
+/** Milliseconds by which the record of an unused resource may lag: a connect alone changes its state a dozen times. */
+const LAG = 500;
 
 /** The optional fields are missing in the records of a daemon without a supervisor. */
 export interface HostRecord extends ResourceRecord {
@@ -87,6 +92,8 @@ export class Records {
   private readonly changed = new Set<string>();
   /** Of each recorded resource. */
   private readonly orders = new Map<string, number>();
+  private readonly unused = new Set<string>();
+  private readonly lagging = new Set<string>();
   private count = 0;
   private readonly pinned = new Set<string>();
   /** Resources whose record stays as it is: they are being handed over, or are not back yet. */
@@ -94,11 +101,29 @@ export class Records {
 
   constructor(private readonly parts: Parts) {
     parts.host.subscribe((event) => {
-      this.updateSoon(event.resource);
+      if (this.isUnused(event.resource)) this.updateLater(event.resource);
+      else this.updateSoon(event.resource);
       if (event.action === 'rename') this.updateSoon(event.newName);
     });
   }
 
+  /** Now, and in its record: only its configuration matters after a crash, and requests record that at once. */
+  private isUnused(name: string): boolean {
+    const resource = this.parts.host.resources.get(name);
+    return (
+      this.unused.has(name) &&
+      resource?.now.role === Role.Secondary &&
+      resource.devices.every(({ openCount }) => openCount === 0)
+    );
+  }
+  private updateLater(resource: string): void {
+    if (this.lagging.size === 0)
+      setTimeout(() => {
+        for (const name of this.lagging) this.update(name);
+        this.lagging.clear();
+      }, LAG).unref();
+    this.lagging.add(resource);
+  }
   updateSoon(resource: string): void {
     if (this.changed.size === 0)
       process.nextTick(() => {
@@ -122,13 +147,18 @@ export class Records {
     if (resource !== undefined) {
       const devices = resource.devices.flatMap(({ minor }) => blockDevices?.survivor(minor) ?? []);
       this.keep(hostRecordOf(this.parts, resource), devices);
-    } else if (this.orders.delete(name)) supervisor.drop(RESOURCE + name);
+    } else if (this.orders.delete(name)) {
+      this.unused.delete(name);
+      supervisor.drop(RESOURCE + name);
+    }
   }
   /** Of a resource that is not back yet, too: another crash finds it as the last one left it. */
   keep(record: HostRecord, devices: readonly KeptBlockDevice[]): void {
     const { name } = record.snapshot;
     const order = this.orders.get(name) ?? this.count++;
     this.orders.set(name, order);
+    if (isInUse(record.snapshot)) this.unused.delete(name);
+    else this.unused.add(name);
     const whole: CrashRecord =
       whyNotResumable(record.snapshot) === undefined
         ? { ...record, order, blockDevices: devices }
