@@ -105,18 +105,21 @@ class Soak {
   }
 }
 
+/** A round that takes longer is taken from the time of the next layout. */
+let end: number | undefined;
+
 for (const [name, layout] of chosen)
   onMachine(
     `${name}: reloads and kills fail no request`,
     async () => {
       log(`${name}: seed ${UDRBD_SOAK_SEED}, ${SECONDS} seconds`);
+      end = (end ?? Date.now()) + SECONDS * 1000;
       const cluster = await MountedCluster.create(layout);
       const random = RandomStream.fromSeed(Number(UDRBD_SOAK_SEED)).split(name);
       const soak = new Soak(cluster, random);
       try {
         await cluster.mount(random.pick(cluster.withDisks), true);
-        for (const end = Date.now() + SECONDS * 1000; Date.now() < end && cluster.primary !== undefined;)
-          await soak.round(cluster.primary);
+        while (Date.now() < end && cluster.primary !== undefined) await soak.round(cluster.primary);
         await cluster.unmount();
       } catch (error) {
         process.stderr.write(`${cluster.logsSince(soak.since)}\n`);

@@ -113,7 +113,11 @@ export class MountedCluster {
   }
   async unmount(): Promise<void> {
     await run('umount', [this.mountPoint]);
-    if (this.primary !== undefined) await this.must(this.primary, 'drbdadm', 'secondary', 'r0');
+    const { primary } = this;
+    // A mount namespace that was made meanwhile keeps the file system for as long as it lives.
+    const isDemoted = async (): Promise<boolean> =>
+      primary === undefined || (await this.ask(primary, 'drbdadm', 'secondary', 'r0')).exitCode === 0;
+    await until('the demotion', isDemoted);
     this.primary = undefined;
   }
   /** While it is not mounted. */
