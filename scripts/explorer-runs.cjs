@@ -1,28 +1,35 @@
 'use strict';
-// The explorer's runs (npm run test:explore): two faults. Further arguments, such as --pin, go to each run.
+// The explorer's runs (npm run test:explore). Further arguments, such as --all, go to each run.
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 
+const twoFaults = (layout, placement) => `--layout ${layout} --placement ${placement} --quorum-only`;
+const oneStep = (layout) => `--layout ${layout} --placement none --operations 1 --steps 1`;
+
 /** With four nodes, faults at each packet take too long here: `npm run explore` has them. */
 const FOR_RELEASE = [
-  ['three-disks', 'involved'],
-  ['tiebreaker', 'involved'],
-  ['two-disks-client', 'involved'],
-  ['three-disks-client', 'none'],
+  twoFaults('three-disks', 'involved'),
+  twoFaults('tiebreaker', 'involved'),
+  twoFaults('two-disks-client', 'involved'),
+  twoFaults('three-disks-client', 'none'),
 ];
 const FOR_CI = [
-  ['three-disks', 'none'],
-  ['tiebreaker', 'involved'],
-  ['two-disks-client', 'none'],
+  twoFaults('three-disks', 'none'),
+  twoFaults('tiebreaker', 'involved'),
+  twoFaults('two-disks-client', 'none'),
 ];
-const RUNS = process.env.UDRBD_RELEASE === undefined ? FOR_CI : FOR_RELEASE;
+const RUNS = [
+  ...(process.env.UDRBD_RELEASE === undefined ? FOR_CI : FOR_RELEASE),
+  oneStep('tiebreaker'),
+  // docs/internals/simulation.md says how that resize fails.
+  `${oneStep('three-disks-io-error')} --without resize`,
+];
 
 const program = path.join(__dirname, '../dist/explore.cjs');
-const known = path.join(__dirname, '../test/simulation/known-failures.txt');
 
-const failed = RUNS.filter(([layout, placement]) => {
-  const options = ['--layout', layout, '--placement', placement, '--known', known, ...process.argv.slice(2)];
-  return spawnSync(process.execPath, [program, ...options], { stdio: 'inherit' }).status !== 0;
+const failed = RUNS.filter((options) => {
+  const args = [program, ...options.split(' '), ...process.argv.slice(2)];
+  return spawnSync(process.execPath, args, { stdio: 'inherit' }).status !== 0;
 });
-console.log(`${RUNS.length - failed.length} of ${RUNS.length} layouts passed`);
+console.log(`${RUNS.length - failed.length} of ${RUNS.length} runs passed`);
 process.exitCode = failed.length === 0 ? 0 : 1;

@@ -1,5 +1,5 @@
 'use strict';
-// Is the judge awake? Each mutation is one deliberate bug in the engine; the simulation must find it. A mutation whose
+// Is the checker awake? Each mutation is one deliberate bug in the engine; the simulation must find it. A mutation whose
 // text is not found exactly once is an error: the engine has changed and the list has to follow.
 //   node scripts/mutation-check.cjs [NAME...]
 const { spawn } = require('node:child_process');
@@ -93,14 +93,14 @@ const mutations = [
     file: 'facts/quorum.ts',
     find: 'return Math.floor(voters / 2) + 1;',
     replace: 'return Math.floor(voters / 2);',
-    mix: 'quorum',
+    workload: 'quorum',
   },
   {
     name: 'two-coordinators',
     file: 'twopc/participant.ts',
     find: 'if (local?.preparing) {',
     replace: 'if (local?.preparing && local.tid < 0) {',
-    mix: 'quorum',
+    workload: 'quorum',
   },
   {
     name: 'resync-block-acknowledged-twice',
@@ -119,7 +119,7 @@ const mutations = [
     file: 'data/device-export.ts',
     find: 'if (resource.demotions > 0) {',
     replace: 'if (resource.demotions > 1) {',
-    mix: 'reopen',
+    workload: 'reopen',
   },
 ];
 
@@ -167,9 +167,9 @@ async function build(mutation, outfile, asPlayer = false) {
 }
 
 /** The first seed from `from` on that fails, undefined if none does. */
-function firstFailure(program, from, seeds, { mix = 'full', hosts = 2 }) {
+function firstFailure(program, from, seeds, { workload = 'full', hosts = 2 }) {
   const args = [program, '--first', '--from', String(from), '--seeds', String(seeds)];
-  const child = spawn(process.execPath, [...args, '--mix', mix, '--hosts', String(hosts)]);
+  const child = spawn(process.execPath, [...args, '--workload', workload, '--hosts', String(hosts)]);
   let printed = '';
   child.stdout.on('data', (bytes) => (printed += bytes));
   return new Promise((resolve) => {

@@ -1,9 +1,6 @@
 /** The steps of a history as arguments of `udrbd lab`. */
 import { nodeIdOf, type Step } from '../simulation/history/parse-history';
-
-const FAULTS = ['kill', 'power-off', 'fail', 'unplug', 'isolate', 'break-fencing'];
-
-export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
+import { isFault } from '../simulation/managed/choices';
 
 /** A split counts as many faults as its smaller side has nodes. */
 export const faultCount = (steps: readonly Step[]): number =>

@@ -1,9 +1,13 @@
 /** A healthy cluster of two to four hosts, and a seed's worth of faults and careless commands that bring it into a bad state. */
 import { DiskState, ReplicationState, Role } from '../../src/control/contract/states';
+import { Cluster } from '../../src/simulation/cluster/cluster';
+import { drbdEngine } from '../../src/simulation/cluster/drbd-engine';
+import { type Layout, layoutOf } from '../../src/simulation/cluster/layout';
 import { type RandomStream } from '../../src/simulation/world/random-stream';
 import { World } from '../../src/simulation/world/world';
-import { addressOf, BLOCK, BLOCKS, diskPath, type Layout, RESOURCE, SimulatedNode } from './simulated-node';
+import { BLOCK, BLOCKS, type Shape, RESOURCE, SimulatedNode } from './simulated-node';
 import { type } from './simulated-shell';
+import { diskPath } from '../../src/simulation/cluster/requests';
 
 /** Each goes to a block of its own, which it fills with the block's number plus one. */
 export interface Write {
@@ -11,7 +15,7 @@ export interface Write {
   readonly block: number;
 }
 
-function layoutOf(random: RandomStream): Layout {
+function randomShape(random: RandomStream): Shape {
   const hosts = random.between(2, 4);
   const quorum = hosts > 2 && random.chance(0.6);
   const fencing = random.chance(0.3) && random.pick(['resource-only', 'resource-and-stonith'] as const);
@@ -37,9 +41,13 @@ function layoutOf(random: RandomStream): Layout {
   };
 }
 
-export class TroubledCluster {
-  readonly world: World;
-  readonly layout: Layout;
+function layoutFor({ hosts, disks, resource, net, disk = {} }: Shape): Layout {
+  const ids = Array.from({ length: hosts }, (_, id) => id);
+  return layoutOf({ hosts, diskless: new Set(ids.slice(disks)), resource, net, disk, peerDevice: {} });
+}
+
+export class TroubledCluster extends Cluster<SimulatedNode> {
+  readonly shape: Shape;
   readonly nodes: readonly SimulatedNode[];
   readonly flushed: Write[] = [];
   /** All that was done and said, for whoever has to understand a failure. */
@@ -49,20 +57,23 @@ export class TroubledCluster {
 
   constructor(
     readonly seed: number,
-    layout?: Layout,
+    given?: Shape,
   ) {
-    this.world = new World(seed);
-    this.random = this.world.random.split('troubles');
-    this.layout = layout ?? layoutOf(this.random);
-    this.nodes = Array.from(
-      { length: this.layout.hosts },
-      (_, id) => new SimulatedNode(this.world, this.layout, id),
-    );
-    this.story.push(`seed ${seed}: ${JSON.stringify(this.layout)}`);
+    const world = new World(seed);
+    const random = world.random.split('troubles');
+    const shape = given ?? randomShape(random);
+    super(world, layoutFor(shape), {
+      makeEngine: drbdEngine,
+      dataSectors: (BLOCKS * BLOCK) / 512,
+      volumes: shape.volumes.length,
+    });
+    [this.random, this.shape] = [random, shape];
+    this.nodes = this.layout.nodes.map((layout, index) => new SimulatedNode(this, index, layout, shape));
+    this.story.push(`seed ${seed}: ${JSON.stringify(this.shape)}`);
     for (const node of this.nodes) this.start(node);
     this.world.run(5000);
     for (const line of ['new-current-uuid', 'primary']) type(this.node('alpha'), `drbdadm ${line} r0`);
-    if (this.layout.net['allow-two-primaries'] === true) this.type(this.node('beta'), 'drbdadm primary r0');
+    if (this.shape.net['allow-two-primaries'] === true) this.type(this.node('beta'), 'drbdadm primary r0');
     this.write();
     if (!this.isHealthy(this.nodes)) throw new Error(`seed ${seed} does not come up`);
   }
@@ -81,14 +92,14 @@ export class TroubledCluster {
     return (
       node.hasDisk &&
       node
-        .disk(volume)
+        .diskOf(volume)
         .medium.readNow(block * BLOCK, BLOCK)
         .every((byte) => byte === block + 1)
     );
   }
   isHealthy(nodes: readonly SimulatedNode[]): boolean {
     const wanted = (nodeId: number): DiskState =>
-      nodeId < this.layout.disks ? DiskState.UpToDate : DiskState.Diskless;
+      nodeId < this.shape.disks ? DiskState.UpToDate : DiskState.Diskless;
     return nodes.every(({ snapshot, nodeId }) => {
       if (snapshot === undefined) return false;
       const { info, devices, connections } = snapshot;
@@ -115,7 +126,7 @@ export class TroubledCluster {
       Object.assign(node.machine.faults(diskPath(volume)), { writeError: 0, readError: 0 });
   }
   link(one: SimulatedNode, other: SimulatedNode, what: 'blackhole' | 'heal'): void {
-    const ends = [addressOf(one.nodeId), addressOf(other.nodeId)] as const;
+    const ends = [one.address, other.address] as const;
     this.world.network[what](ends[0], ends[1]);
     this.world.network[what](ends[1], ends[0]);
   }
@@ -127,7 +138,7 @@ export class TroubledCluster {
   write(): void {
     for (const node of this.nodes.filter(({ snapshot }) => snapshot?.info.role === Role.Primary)) {
       if (this.written >= BLOCKS) return;
-      const write = { volume: this.random.pick(this.layout.volumes), block: this.written++ };
+      const write = { volume: this.random.pick(this.shape.volumes), block: this.written++ };
       node.write(write.volume, write.block, new Uint8Array(BLOCK).fill(write.block + 1), () => {
         this.flushed.push(write);
         this.story.push(`${node.name} has flushed block ${write.block} of volume ${write.volume}`);
@@ -175,7 +186,7 @@ export class TroubledCluster {
           return;
         stop();
         for (const volume of node.diskVolumes)
-          node.disk(volume).medium.zeroNow(0, node.disk(volume).medium.size);
+          node.diskOf(volume).medium.zeroNow(0, node.diskOf(volume).medium.size);
         this.mendDisks(node);
       },
       'begins with data of its own': () => {
@@ -186,7 +197,7 @@ export class TroubledCluster {
       'has another protocol': () => {
         // A connection that runs with protocol A promises nothing of flushed writes.
         if (command(`disconnect r0:${peer.name}`)() !== 0) return;
-        node.ask({
+        node.request({
           command: 'net-options',
           resource: RESOURCE,
           peerNodeId: peer.nodeId,

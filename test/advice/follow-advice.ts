@@ -65,7 +65,7 @@ class Administrator {
     if (this.gone.length > 0) cluster.story.push(`${lost?.name} is gone for good`);
   }
 
-  private isConsistent(node: SimulatedNode, volumes = this.cluster.layout.volumes): boolean {
+  private isConsistent(node: SimulatedNode, volumes = this.cluster.shape.volumes): boolean {
     return volumes.every((volume) => {
       const generation = node.machine.alive
         ? generationOf(node.state, volume)

@@ -3,11 +3,11 @@ import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
 import { type HostState } from '../../src/control/diagnosis/host-state';
 import { whyText } from '../../src/drbdadm/why/why-text';
 import { TroubledCluster } from './bad-states';
-import { type Layout, type SimulatedNode } from './simulated-node';
+import { type Shape, type SimulatedNode } from './simulated-node';
 
 export const SETTLE = 20_000;
 
-export function clusterOf(hosts: number, more: Partial<Layout> = {}): TroubledCluster {
+export function clusterOf(hosts: number, more: Partial<Shape> = {}): TroubledCluster {
   const net = { 'ping-int': 2, 'connect-int': 2 };
   return new TroubledCluster(1, {
     hosts,

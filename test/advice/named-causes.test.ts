@@ -3,10 +3,9 @@ import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
 import { type PlanStep } from '../../src/control/diagnosis/cluster/cluster-view';
 import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
 import { rowsOf, stateText } from '../../src/drbdadm/top/overview';
-import { createMetadata } from '../../src/simulation/metadata-tool';
 import { type TroubledCluster } from './bad-states';
 import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';
-import { BLOCK, diskPath, RESOURCE, type SimulatedNode } from './simulated-node';
+import { BLOCK, RESOURCE, type SimulatedNode } from './simulated-node';
 
 const MORE = 16 * BLOCK;
 
@@ -38,8 +37,7 @@ function endsWell(cluster: TroubledCluster): void {
 }
 function replaceDisk(cluster: TroubledCluster, node: SimulatedNode, volume: number, size: number): void {
   must(cluster, node, 'drbdadm down r0');
-  node.machine.addDisk(diskPath(volume), size);
-  createMetadata(node.disk(volume), cluster.layout.hosts - 1);
+  node.diskOf(volume).replace(size);
   must(cluster, node, 'drbdadm up r0');
 }
 
@@ -51,7 +49,7 @@ test.each([
 ])('%s: a new disk that is too small is named, until it is large enough', (_, hosts, more, volume) => {
   const cluster = clusterOf(hosts, more);
   const beta = cluster.node('beta');
-  const { size } = beta.disk(volume).medium;
+  const { size } = beta.diskOf(volume).medium;
   replaceDisk(cluster, beta, volume, size - MORE);
   expect(cluster.nodes.map(overview).join()).toContain('disk of beta too small');
   expect(planOf(cluster)[0]?.first).toMatch(/^make the disk of beta larger by at least 64 KiB/);
@@ -70,13 +68,13 @@ test.each([
     const cluster = clusterOf(hosts, more);
     const [alpha, beta] = [cluster.node('alpha'), cluster.node('beta')];
     const resize = (): number =>
-      alpha.ask({ command: 'resize', minor: 0, assumePeerHasSpace: false, assumeClean: false });
+      alpha.request({ command: 'resize', minor: 0, assumePeerHasSpace: false, assumeClean: false });
     if (isAway) must(cluster, beta, 'drbdadm disconnect r0');
-    for (const node of cluster.nodes) if (node.hasDisk && node !== beta) node.disk(0).medium.grow(MORE);
+    for (const node of cluster.nodes) if (node.hasDisk && node !== beta) node.diskOf(0).medium.grow(MORE);
     expect(resize()).toBe(0);
     expect(said(alpha.state)).toMatch(wanted);
     expect(commandsOf(alpha)).toContain('drbdadm resize r0');
-    beta.disk(0).medium.grow(MORE);
+    beta.diskOf(0).medium.grow(MORE);
     must(cluster, beta, 'drbdadm adjust r0');
     expect(resize()).toBe(0);
     cluster.world.run(5000);
@@ -93,8 +91,8 @@ test.each([
   const [source, copy] = [cluster.node(from), cluster.node(to)];
   source.stopPrograms();
   for (const node of [source, copy]) must(cluster, node, 'drbdadm down r0');
-  const { medium } = source.disk(0);
-  copy.disk(0).medium.write(0, medium.size, medium.readNow(0, medium.size), true);
+  const { medium } = source.diskOf(0);
+  copy.diskOf(0).medium.write(0, medium.size, medium.readNow(0, medium.size), true);
   must(cluster, source, 'drbdadm up r0');
   expect(cluster.type(copy, 'drbdadm up r0')).not.toBe(0);
   expect(said(copy.state)).toMatch(/could not be attached.*node.id/s);

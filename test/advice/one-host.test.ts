@@ -4,8 +4,9 @@ import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
 import { type HostState } from '../../src/control/diagnosis/host-state';
 import { type TroubledCluster } from './bad-states';
 import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';
-import { diskPath, RESOURCE, type SimulatedNode } from './simulated-node';
+import { RESOURCE, type SimulatedNode } from './simulated-node';
 import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { diskPath } from '../../src/simulation/cluster/requests';
 
 const FORCES = /primary --force|create-md|--quorum|resume-io|discard-my-data/;
 
@@ -167,7 +168,7 @@ test.each([
     };
   };
   expect(said(state()).includes('$ drbdsetup forget-peer r0 3')).toBe(votes);
-  expect(alpha.ask({ command: 'forget-peer', resource: RESOURCE, peerNodeId: 3 })).toBe(0);
+  expect(alpha.request({ command: 'forget-peer', resource: RESOURCE, peerNodeId: 3 })).toBe(0);
   expect(diagnoseHost(state())).toEqual([]);
 });
 

@@ -3,6 +3,7 @@ import { layouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory, printStep } from '../../src/simulation/history/parse-history';
 import { playHistory } from '../../src/simulation/history/play-history';
 import { layoutOf } from '../../src/simulation/cluster/layout';
+import { playStep, withCluster } from '../../src/simulation/managed/play-managed';
 
 const exploreOneFault = (settings: string): ReturnType<typeof explore> =>
   explore(layoutOf(parseHistory(settings).settings, 0), { faults: 1, placement: 'involved' });
@@ -34,6 +35,41 @@ test('a cluster that stays split up needs an operator', () => {
   expect(playHistory(parseHistory('hosts 3; quorum majority; manager a; isolate a; heal'))).toMatch(
     /a stays StandAlone/,
   );
+});
+
+const play = (layout: string, steps: string, trace?: (line: string) => void): string | undefined =>
+  playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')), trace);
+
+test.each([
+  ['reload a', 'a after the reload: resumed'],
+  ['crash a', 'a after the crash: resumed'],
+  ['down a; up a', 'b info: drbd r0: role( Secondary -> Primary )'],
+  ['detach b; attach b', 'Began resync as SyncTarget'],
+  ['invalidate b', '[1056 bits set]'],
+  ['remove c; add c', 'forget-peer answered 101'],
+  ['fail b, until packet 1; mend b', 'disk( Diskless -> Attaching )'],
+])("'%s' takes effect, and keeps every promise", (steps, effect) => {
+  const trace: string[] = [];
+  expect(play('tiebreaker', steps, (line) => trace.push(line))).toBeUndefined();
+  const afterwards = trace.slice(trace.findIndex((line) => line.includes('---')));
+  expect(afterwards.some((line) => line.includes(effect))).toBe(true);
+});
+
+test('an outage breaks the promise of availability only while a majority is well', () => {
+  expect(play('three-disks-io-error', 'kill b; kill c')).toBeUndefined();
+  expect(play('three-disks-io-error', 'kill b; suspend-io a; resume-io a')).toMatch(
+    /a does not serve although/,
+  );
+});
+
+test('a write that fewer disks have than the options ask for is found', () => {
+  // b's disk keeps nothing, and does not say so.
+  const { settings } = parseHistory('hosts 2; quorum majority; quorum-minimum-redundancy 2');
+  const cluster = withCluster({ ...layoutOf(settings), promisesAvailability: true }, (one) => {
+    for (const { disk } of one.nodes.slice(1)) disk.medium.write = () => undefined;
+    playStep(one, { verb: 'wait', words: [], pause: 100 });
+  });
+  expect(cluster.findings.map(({ kind }) => kind)).toEqual(['too-few-copies']);
 });
 
 test.each(['kill a', 'kill a,', 'wait, 5 ms', 'heal a b, until packet 7', 'up a, until a: Began resync'])(

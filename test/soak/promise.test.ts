@@ -1,7 +1,7 @@
 /**
- * The explorer's layouts on real daemons, with overlapping faults and a cluster manager: no flushed write is lost, the cluster
+ * The explorer's promisedLayouts on real daemons, with overlapping faults and a cluster manager: no flushed write is lost, the cluster
  * gets healthy without an operator, and no disk is synced as a whole.
- * UDRBD_SOAK_SECONDS (240, for all layouts together), UDRBD_SOAK_LAYOUT and UDRBD_SOAK_SEED say how long and which.
+ * UDRBD_SOAK_SECONDS (240, for all promisedLayouts together), UDRBD_SOAK_LAYOUT and UDRBD_SOAK_SEED say how long and which.
  */
 import fs from 'node:fs';
 import { complaints } from '../../src/lab/conditions';
@@ -10,7 +10,7 @@ import { labConfiguration } from '../../src/lab/lab-configuration';
 import { disksOf } from '../../src/lab/lab-host';
 import { labStatus } from '../../src/lab/lab-status';
 import { makeReady } from '../../src/lab/ready-cluster';
-import { layouts } from '../../src/simulation/explorer/layouts';
+import { promisedLayouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../src/simulation/history/parse-history';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { Cluster } from '../e2e/cluster';
@@ -23,7 +23,7 @@ import { BLOCK_BYTES, WrittenBlocks } from './written-blocks';
 const BLOCKS = 1024;
 const TIMEOUTS = ['ping-int=1', 'ping-timeout=15', 'connect-int=2'];
 const { UDRBD_SOAK_SECONDS = 240, UDRBD_SOAK_SEED = Date.now() % 100_000, UDRBD_SOAK_LAYOUT } = process.env;
-const chosen = [...layouts].filter(([name]) => name === (UDRBD_SOAK_LAYOUT ?? name));
+const chosen = [...promisedLayouts].filter(([name]) => name === (UDRBD_SOAK_LAYOUT ?? name));
 const SECONDS = Number(UDRBD_SOAK_SECONDS) / chosen.length;
 
 const log = (line: string): void =>
@@ -70,7 +70,7 @@ test.each(chosen)(
   '%s keeps the promise',
   async (name, lines) => {
     log(`${name}: seed ${UDRBD_SOAK_SEED}, ${SECONDS} seconds`);
-    const { settings, manager } = parseHistory(lines.join('\n'));
+    const { settings, managed } = parseHistory(lines.join('\n'));
     const options = lines
       .filter((line) => !/^(hosts|diskless|manager) /.test(line))
       .map((line) => line.replace(' ', '='));
@@ -88,7 +88,7 @@ test.each(chosen)(
         new Promoter(
           { ...around, random: random.split(host.name) },
           host,
-          index === manager ? 100 : 400 + 100 * index,
+          index === managed?.firstPrimary ? 100 : 400 + 100 * index,
         ),
     );
     const fullSyncs = new Set<string>();

@@ -3,7 +3,7 @@ import { type Step } from '../../simulation/history/parse-history';
 import { symmetryClasses } from '../../simulation/cluster/layout';
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
-import { possibleFaults, stepOf } from '../../simulation/managed/open-faults';
+import { possibleFaults, stepOf } from '../../simulation/managed/choices';
 import { faultCount } from '../lab-words';
 
 /** Exit codes of a fence-peer handler that does not reach the peer: it gives up, or takes the peer for dead. */

@@ -1,12 +1,12 @@
 /** What the threads of a rehearsal can be asked for. Arguments and results are plain data. */
 import { type Step } from '../../simulation/history/parse-history';
 import { type Layout } from '../../simulation/cluster/layout';
-import { stepOf } from '../../simulation/managed/open-faults';
+import { stepOf } from '../../simulation/managed/choices';
 import { playStep, withCluster } from '../../simulation/managed/play-managed';
 import { type ThreadPool } from '../../simulation/thread-pool';
 import { type Outcome, type Stage } from '../outcome';
 import { groupsOf, nextFaults, withoutSymmetric } from './choices';
-import { casesFrom } from './enumerate';
+import { casesFrom } from './cases';
 import { serversOf } from './recorder';
 import { rehearseRun } from './rehearsed-run';
 

@@ -6,9 +6,9 @@ import { isAsynchronous, type Layout } from '../../simulation/cluster/layout';
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
 import { statusOf } from '../../simulation/managed/node-status';
-import { possibleReturns, stepOf } from '../../simulation/managed/open-faults';
+import { isFault, possibleRepairs, stepOf } from '../../simulation/managed/choices';
 import { playStep, withCluster } from '../../simulation/managed/play-managed';
-import { isFault } from '../lab-words';
+
 import { type OperatorCommand, type Outcome, type Service, type Stage } from '../outcome';
 import { nextCommands, type, typeAll } from './operator';
 import { Recorder, serversOf } from './recorder';
@@ -109,7 +109,7 @@ export class RehearsedRun {
   finish(): void {
     const { cluster } = this;
     for (let left = 4 * cluster.nodes.length; left > 0; left--) {
-      const [step] = possibleReturns(cluster, false);
+      const [step] = possibleRepairs(cluster, false);
       if (step !== undefined) this.play(step);
     }
     for (let round = 0; round < OPERATOR_ROUNDS && complaints(cluster).length > 0; round++) {

@@ -132,7 +132,7 @@ export class Application {
     const waiter = {
       onIoDone: (error: ErrnoCode): void => {
         if (!this.writes.delete(record)) throw new Violation(`write ${record.id} completed twice`);
-        // The buffer is ours again: whoever still looks at it gets what he deserves.
+        // The buffer is ours again: an engine that still uses it gets garbage.
         bytes?.fill(0xee);
         this.written(record, error, lives);
       },

@@ -102,7 +102,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     // A write that waited while I/O was suspended may have been sent after a restart. Who was not restarted tells what counts.
     const restarted = candidates.filter((peer) => !isSteady(peer) && holdsWrite(peer, record));
     for (const peer of [...candidates.filter(isSteady), ...restarted]) {
-      // What it lacks is marked, and yet to be brought to it: until then it is bound to nothing. So is who may have lost something with its
+      // What it lacks is out of sync, and yet to be resynced: until then it is bound to nothing. So is who may have lost something with its
       // power since it acknowledged this write.
       const whole = holders.every(
         (holder) => (isSteady(peer) && haveNoBitsSet(holder, peer)) || this.holdTheSame(holder, peer),
@@ -175,8 +175,8 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     // Its superblock says what it is from now on: a resync may have ended without that.
     if ((flags & DeviceFlag.CONSISTENT) === 0) this.positions.inconsistent(node.name);
     // A demotion counts when the disk knows of it.
-    const stillMarked = wasDemoted && (flags & DeviceFlag.CRASHED_PRIMARY) !== 0;
-    if (!node.machine.running) this.positions.powerLost(node.name, wasPrimary || stillMarked);
+    const isStillCrashed = wasDemoted && (flags & DeviceFlag.CRASHED_PRIMARY) !== 0;
+    if (!node.machine.running) this.positions.powerLost(node.name, wasPrimary || isStillCrashed);
     this.lookForLostCaches();
     if (!node.machine.running && (flags & DeviceFlag.CONSISTENT) !== 0)
       checkMedium(this, node, this.positions.durable(node.name), 'after it lost power');
@@ -184,7 +184,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
 
   /**
    * Of two Secondaries that are down one has lost its cache, and only the other one still has what was in it. No Primary's bitmap says
-   * so, and both have marked all that was hot: which of them becomes the source is a matter of chance (docs/known-issues.md).
+   * so, and both have set the bits of all active extents: which of them becomes the source is a matter of chance (docs/known-issues.md).
    */
   private lookForLostCaches(): void {
     const down = this.nodes.filter((node) => !node.alive && !node.layout.diskless);
@@ -264,13 +264,13 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     return isSyncedInParting(target, source) && holdsAll(this, target, this.positions.current(source.name));
   }
   /**
-   * The source may have got newer blocks from a third host just before, and have marked them: that travels on another stream than the
+   * The source may have got newer blocks from a third host just before, and have set their bits: that travels on another stream than the
    * answer to the target's last ping. They are brought over at once.
    */
   private hasAllOf(target: CheckedNode, source: CheckedNode): boolean {
     if (!hasCaughtUp(target, source)) return false;
-    const marked = source.outOfSyncBits(target);
-    return marked === 0 || holdsAll(this, target, this.positions.current(source.name));
+    const bits = source.outOfSyncBits(target);
+    return bits === 0 || holdsAll(this, target, this.positions.current(source.name));
   }
   private knowsItsPeers(node: CheckedNode): boolean {
     return node.peers.every(
@@ -396,7 +396,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
 const seeEachOtherInSync = (one: CheckedNode, two: CheckedNode): boolean =>
   one.seesInSync(two) && two.seesInSync(one);
 /**
- * Both disks are UpToDate and of one generation: still what is marked may differ. One of both
+ * Both disks are UpToDate and of one generation: still out-of-sync blocks may differ. One of both
  * took the data of a crashed Primary, say, and is about to bring them to the other.
  */
 const haveNoBitsSet = (one: CheckedNode, two: CheckedNode): boolean =>

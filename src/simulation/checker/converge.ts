@@ -63,7 +63,7 @@ function giveRoom({ nodes }: CheckedCluster): void {
     if (!node.layout.diskless && size < largest) node.disk.grow(largest - size);
   }
 }
-/** He has time: an attach that fails again and again may come in between. */
+/** The operator has time: an attach that fails again and again may come in between. */
 function demote(cluster: CheckedCluster, node: CheckedNode): void {
   if (node.pending > 0) return;
   // Without a disk it waits for the data that it lost last (engine.md 9.1, code 150): with its role these are given up.
@@ -77,7 +77,7 @@ function demote(cluster: CheckedCluster, node: CheckedNode): void {
 }
 /**
  * Two disks that were lost at the same moment count each other as the better one and are both Outdated. An operator
- * who knows which holds everything says so. He takes any if they were synced while Outdated: a crashed Primary that had
+ * who knows which holds everything says so. Any will do if they were synced while Outdated: a crashed Primary that had
  * given up its disk is the source under protocol A and B (engine.md 5.7 crashed-primary, 11.1 WAS_UP_TO_DATE).
  */
 function forceNewest(cluster: CheckedCluster): void {
@@ -113,7 +113,7 @@ function anyOfOneGeneration(cluster: CheckedCluster): CheckedNode | undefined {
   return withDisks[0];
 }
 /**
- * What an operator does who finds his node without a disk or standing alone. He connects first: a Primary may only attach
+ * What an operator does who finds a node diskless or StandAlone. Connecting comes first: a Primary may only attach
  * the data that it has lost last, or older data when a peer has these (engine.md 9.1, code 150).
  */
 function repair(cluster: CheckedCluster, node: CheckedNode, hasWaited: boolean): void {

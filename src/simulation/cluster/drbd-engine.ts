@@ -131,8 +131,8 @@ function isUndecided({ io, resource }: Device, block: number): boolean {
 }
 
 export const engineSpeaking =
-  (protocolMax: number | undefined): EngineFactory =>
+  (protocolMax: number | undefined, onPeerClosed?: Host['settings']['onPeerClosed']): EngineFactory =>
   (ports, nodeName, exportListener, onPeerFault) =>
-    new DrbdEngine(createHost(ports, { nodeName, protocolMax, exportListener, onPeerFault }));
+    new DrbdEngine(createHost(ports, { nodeName, protocolMax, exportListener, onPeerFault, onPeerClosed }));
 
 export const drbdEngine = engineSpeaking(undefined);

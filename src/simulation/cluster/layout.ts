@@ -7,6 +7,7 @@ import {
   resourceDefaults,
   type ResourceOptions,
 } from '../../options/option-values';
+import { type OptionGroup } from './option-groups';
 
 interface ConnectionLayout {
   /** Index into `Layout.nodes`. */
@@ -27,6 +28,10 @@ export interface Layout {
   readonly nodes: readonly NodeLayout[];
   /** Index of the node on which the application starts. */
   readonly firstPrimary: number;
+  /** A managed cluster is also held to managed/availability.ts. */
+  readonly promisesAvailability?: boolean;
+  /** As in drbdd, a Primary waits a moment for a peer that may only be restarting. */
+  readonly awaitsRestarts?: boolean;
 }
 
 export const letterOf = (index: number): string => String.fromCharCode(97 + index);
@@ -56,7 +61,10 @@ export interface ClusterSettings {
   readonly reopens: boolean;
 }
 
-export function layoutOf(settings: ClusterSettings, firstPrimary = 0): Layout {
+export function layoutOf(
+  settings: Pick<ClusterSettings, 'hosts' | 'diskless' | OptionGroup>,
+  firstPrimary = 0,
+): Layout {
   const ids = Array.from({ length: settings.hosts }, (_, id) => id);
   const connectionTo = (peer: number): ConnectionLayout => ({
     peer,

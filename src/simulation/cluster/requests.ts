@@ -70,10 +70,3 @@ export const clearBitmapRequest: ControlRequest = {
   clearBitmap: true,
   forceResync: false,
 };
-
-export const resizeRequest: ControlRequest = {
-  command: 'resize',
-  minor,
-  assumePeerHasSpace: false,
-  assumeClean: false,
-};

@@ -4,7 +4,7 @@ import { type Step } from '../history/parse-history';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
 import { statusHash } from '../managed/node-status';
-import { stepOf } from '../managed/open-faults';
+import { stepOf } from '../managed/choices';
 import { type Moment } from '../managed/play-managed';
 
 const diskVersion = (node: ManagedNode): number => (node.layout.diskless ? 0 : node.disk.medium.version);
@@ -14,12 +14,16 @@ export class InvolvedFaults {
 
   constructor(private readonly cluster: ManagedCluster) {}
 
-  /** None for a packet that comes once more while no status and no disk has changed, as in a repeated two-phase commit. */
-  at({ from, to, commands }: Moment): Step[] {
+  /** Not a packet that comes once more while no status and no disk has changed, as in a repeated two-phase commit. */
+  isNew({ from, to, commands }: Moment): boolean {
     const states = this.cluster.nodes.map((node) => [statusHash(node), diskVersion(node)]);
-    if (!this.isNew([from.index, to.index, commands, states].join())) return [];
+    return this.isFirst([from.index, to.index, commands, states].join());
+  }
+
+  at({ from, to, commands }: Moment): Step[] {
     // A disk shows its failure at the next operation, so one moment between two writes is enough.
-    const fails = !to.layout.diskless && !to.disk.fails && this.isNew(`disk ${to.index} ${diskVersion(to)}`);
+    const fails =
+      !to.layout.diskless && !to.disk.fails && this.isFirst(`disk ${to.index} ${diskVersion(to)}`);
     // A power failure is noticed long after the commit, a killed daemon before it.
     const votes = commands.includes(PACKETS.P_TWOPC_YES.number);
     return [
@@ -30,7 +34,7 @@ export class InvolvedFaults {
       ...(fails ? [stepOf('fail', to)] : []),
     ];
   }
-  private isNew(key: string): boolean {
+  private isFirst(key: string): boolean {
     return !this.seen.has(key) && this.seen.add(key).size > 0;
   }
 }

@@ -1,5 +1,5 @@
 /** A history as text (docs/internals/simulation.md): how the cluster is set up, then one step a line. */
-import { type ClusterSettings } from '../cluster/layout';
+import { type ClusterSettings, type Layout, layoutOf } from '../cluster/layout';
 import { OPTION_GROUPS, optionValue } from '../cluster/option-groups';
 
 /** What passes after a step: milliseconds, the time to settle, until a host logs a text, or until a packet is about to arrive. */
@@ -12,8 +12,8 @@ export interface Step {
 }
 export interface History {
   readonly settings: ClusterSettings;
-  /** `manager a`: a cluster manager runs an application, at first on the host with this node id. */
-  readonly manager?: number;
+  /** `manager a`: a cluster manager runs an application, at first on that host. */
+  readonly managed: Layout | undefined;
   readonly steps: readonly Step[];
 }
 
@@ -73,6 +73,7 @@ export function printStep({ verb, words, pause }: Step): string {
 export function parseHistory(text: string): History {
   let settings = plain;
   let manager: number | undefined;
+  const flags = { promisesAvailability: false, awaitsRestarts: false };
   const steps: Step[] = [];
   for (const whole of text.replace(/#.*/g, '').split(/[\n;]/)) {
     const line = whole.trim().replace(/\s+/g, ' ');
@@ -80,7 +81,10 @@ export function parseHistory(text: string): History {
     const changed = withSetting(settings, line);
     if (changed !== undefined) settings = changed;
     else if (line.startsWith('manager ')) manager = nodeIdOf(line.split(' ')[1]);
+    else if (line === 'promise availability') flags.promisesAvailability = true;
+    else if (line === 'await-restarts') flags.awaitsRestarts = true;
     else steps.push(parseStep(line));
   }
-  return { settings, steps, ...(manager !== undefined && { manager }) };
+  const managed = manager === undefined ? undefined : { ...layoutOf(settings, manager), ...flags };
+  return { settings, steps, managed };
 }

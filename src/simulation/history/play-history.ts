@@ -8,7 +8,7 @@ import { CheckedCluster } from '../checker/checked-cluster';
 import { checkedSteps } from '../checker/checked-steps';
 import { converge } from '../checker/converge';
 import { drbdEngine } from '../cluster/drbd-engine';
-import { layoutOf } from '../cluster/layout';
+
 import { failureOf } from '../cluster/violation';
 import { worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';
@@ -23,13 +23,12 @@ const USUAL_PAUSE = 4000;
 
 /** What went wrong; undefined: nothing. */
 export function playHistory(
-  { settings, manager, steps }: History,
+  { settings, managed, steps }: History,
   traceSink?: (line: string) => void,
 ): string | undefined {
   const sink = traceSink && ((line: string): void => traceSink(withLetters(line)));
   try {
-    if (manager !== undefined)
-      return worstOf(playManaged(layoutOf(settings, manager), steps, sink).findings)?.text;
+    if (managed !== undefined) return worstOf(playManaged(managed, steps, sink).findings)?.text;
     playChecked(new CheckedCluster(new World(1, sink, new EvenStream()), settings, drbdEngine), steps);
     return undefined;
   } catch (error) {

@@ -37,6 +37,13 @@ export const canReplace = (source: Node, target: Node): boolean =>
 export const canInvalidate = (node: Node): boolean =>
   node.peers.some((peer) => !peer.layout.diskless && canReplace(peer, node));
 
+/** All disks grow first. */
+const resize = (assumeClean: boolean) => (node: Node, args: Arguments) => {
+  const bytes = args.number(GROWTH);
+  if (bytes > 0) for (const { disk } of args.cluster.nodes) disk.grow(bytes);
+  return ask(node, { command: 'resize', minor: 0, assumePeerHasSpace: false, assumeClean });
+};
+
 const commands = onHost({
   up: (node) => !node.alive && node.start(),
   connect: (node, args) => {
@@ -54,11 +61,8 @@ const commands = onHost({
     const isHarmless = (node.isPrimary && node.diskIsUpToDate) || canReplace(node, peer);
     return isHarmless && ask(node, requests.peerDeviceRequest('invalidate-remote', peer));
   },
-  resize: (node, args) => {
-    const bytes = args.number(GROWTH);
-    if (bytes > 0) for (const { disk } of args.cluster.nodes) disk.grow(bytes);
-    return ask(node, requests.resizeRequest);
-  },
+  resize: resize(false),
+  'resize-clean': resize(true),
   verify: (node, args) => ask(node, requests.peerDeviceRequest('verify', args.host())),
   'pause-sync': (node, args) => ask(node, requests.peerDeviceRequest('pause-sync', args.host())),
   'resume-sync': (node, args) => ask(node, requests.peerDeviceRequest('resume-sync', args.host())),

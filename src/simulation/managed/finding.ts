@@ -8,6 +8,10 @@ export type FindingKind =
   /** All faults are over, and the cluster is not healthy. */
   | 'needs-operator'
   | 'full-sync'
+  /** The application stops although it need not (availability.ts). */
+  | 'unavailable'
+  /** A flushed write is on fewer disks than `quorum-minimum-redundancy` asks for. */
+  | 'too-few-copies'
   /** Two UpToDate disks of a healthy cluster differ. */
   | 'disks-differ'
   /** An exception, a failed assertion or a protocol error. */
@@ -20,7 +24,8 @@ export interface Finding {
 }
 
 /** The cluster is sound after it, so worse may follow. */
-export const isPassing = ({ kind }: Finding): boolean => kind === 'stale-read' || kind === 'full-sync';
+export const isPassing = ({ kind }: Finding): boolean =>
+  ['stale-read', 'full-sync', 'unavailable', 'too-few-copies'].includes(kind);
 
 /** The first that is not passing, or else the first. */
 export const worstOf = (findings: readonly Finding[]): Finding | undefined =>

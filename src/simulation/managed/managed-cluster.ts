@@ -3,8 +3,9 @@
  * The application commits at each step, and whenever the status of its node changes.
  */
 import { DiskState } from '../../control/contract/states';
+import { awaitPeer } from '../../engine/restart/await-peer';
 import { Cluster } from '../cluster/cluster';
-import { drbdEngine } from '../cluster/drbd-engine';
+import { engineSpeaking } from '../cluster/drbd-engine';
 import { FenceAgent } from '../cluster/fence-agent';
 import { type Node } from '../cluster/node';
 import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
@@ -14,6 +15,7 @@ import { EvenStream } from '../world/random-stream';
 
 import { World } from '../world/world';
 
+import { Availability } from './availability';
 import { type Finding, type FindingKind } from './finding';
 import { type Layout, longestTimeout } from '../cluster/layout';
 import { ManagedNode } from './managed-node';
@@ -35,6 +37,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   readonly nodes: readonly ManagedNode[];
   readonly ledger = new WriteLedger();
   readonly manager = new Promoter(this);
+  readonly availability = new Availability(this);
   readonly fenceAgent: FenceAgent;
   /** The first of each kind. */
   readonly findings: Finding[] = [];
@@ -48,7 +51,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
 
   constructor(layout: Layout, traceSink?: (line: string) => void) {
     super(new World(1, traceSink, new EvenStream()), layout, {
-      makeEngine: drbdEngine,
+      makeEngine: engineSpeaking(undefined, layout.awaitsRestarts === true ? awaitPeer : undefined),
       dataSectors: DEVICE_BLOCKS * sectorsPerBlock,
     });
     this.patience = longestTimeout(layout);
@@ -95,6 +98,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     this.manager.promote(first);
     if (!until(() => first.application.isServing)) return false;
     this.world.run(1000);
+    this.availability.settled();
     this.findings.length = 0;
     this.manager.isOn = true;
     return true;
@@ -110,6 +114,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     this.watcher?.commitEnded(node, write, ok);
     if (!ok) return;
     this.ledger.flushed(write);
+    this.availability.checkCopies(node, write);
     // A former Primary that has not noticed yet must not serve what is old now.
     for (const other of this.nodes) if (other !== node) other.application.read('stale-read');
   }
@@ -136,7 +141,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     this.watcher?.logged(node, line);
     if (/Split-Brain detected.*unresolved|Unrelated data/.test(line))
       this.report('split-brain', `${node.letter} logs: ${line}`);
-    else if ((resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
+    else if (!node.needsFullSync && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
       this.report('full-sync', `${node.letter} is synced as a whole`);
   }
 }

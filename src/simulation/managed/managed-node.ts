@@ -1,5 +1,7 @@
 /** One host of a managed cluster. */
 import { type ControlRequest } from '../../control/contract/requests';
+import { DiskState } from '../../control/contract/states';
+import { type EnginePorts } from '../../engine/ports';
 import { type Done, isDone, Node } from '../cluster/node';
 import { connectRequest } from '../cluster/requests';
 import { type StopKind } from '../world/simulated-host';
@@ -9,17 +11,40 @@ import { type ManagedCluster } from './managed-cluster';
 export class ManagedNode extends Node {
   declare readonly cluster: ManagedCluster;
   application: ManagedApplication = new ManagedApplication(this);
+  /** What the operator has taken away, and has not brought back yet. */
+  absence: 'detached' | 'removed' | undefined;
+  /** It was invalidated or is new, and the cluster has not been healthy since. */
+  needsFullSync = false;
+  /** Its bitmap in shared memory, which outlives the daemon. */
+  sharedMemory: Uint32Array | undefined;
 
   override get inFlight(): number {
     return Number(this.application.isWaiting);
   }
 
-  /** A disk that fails is left detached, and the node connects all the same. */
+  override get peers(): readonly this[] {
+    return this.absence === 'removed' ? [] : super.peers.filter(({ absence }) => absence !== 'removed');
+  }
+
   override start(): void {
     this.boot();
-    this.runAll(this.configuration(), () =>
-      this.attach(() => this.runAll(this.peers.map((peer) => connectRequest(peer)))),
+    this.runAll(this.configuration(), () => this.adjust());
+  }
+
+  /** As `drbdadm adjust` does. A disk that fails is left detached, and the node connects all the same. */
+  adjust(): void {
+    const missing = this.peers.filter((peer) => this.viewOf(peer) === undefined);
+    const connect = (): void =>
+      this.runAll(this.peers.filter((peer) => this.standsAlone(peer)).map((peer) => connectRequest(peer)));
+    this.runAll(
+      missing.flatMap((peer) => this.newPeer(peer)),
+      () => this.attach(connect),
     );
+  }
+
+  protected override withPorts(ports: EnginePorts): EnginePorts {
+    const allocate = (_: number, words: number): Uint32Array => (this.sharedMemory = new Uint32Array(words));
+    return { ...ports, sharedMemory: { allocate, release: () => (this.sharedMemory = undefined) } };
   }
 
   override stop(kind: StopKind): void {
@@ -29,15 +54,24 @@ export class ManagedNode extends Node {
 
   protected override stopped(): void {
     this.application = new ManagedApplication(this);
+    this.sharedMemory = undefined;
     this.cluster.observe();
   }
 
   override attach(done?: Done): void {
-    if (this.disk.fails) done?.();
+    if (this.disk.fails || this.absence !== undefined) done?.();
     else super.attach(done);
   }
 
+  /** Now, or the moment a disk that is on its way out has gone. */
+  attachSoon(delay = 1): void {
+    const isLeaving = this.diskState === DiskState.Failed || this.diskState === DiskState.Detaching;
+    if (isLeaving) this.later(delay, () => this.attachSoon(Math.min(2 * delay, 1000)));
+    else if (this.isIdle) this.attach();
+  }
+
   override ask(request: ControlRequest, done?: Done): void {
+    if (request.command === 'invalidate') this.needsFullSync = true;
     super.ask(request, (reply) => {
       if (reply !== undefined && !isDone(reply))
         this.cluster.lastRefusal = `${request.command}: ${reply.infoTexts.join(' ') || reply.code}`;

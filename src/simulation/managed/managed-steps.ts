@@ -1,13 +1,80 @@
 /** The steps of a history with `manager`. Roles and writes are the manager's business. */
+import { isDone } from '../cluster/node';
+import { detachRequest, downRequest, resourceOptionsRequest, toPeer } from '../cluster/requests';
 import { commonSteps, onHost, type Steps } from '../history/steps';
 import { type ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+import { crash, reload } from './restart';
+
+/** The application is stopped first. What a refusal leaves half done is adjusted. */
+function down(node: ManagedNode): void {
+  const leave = (): void =>
+    node.ask(downRequest, (reply) => (isDone(reply) ? node.stop('process-killed') : node.adjust()));
+  node.cluster.availability.release(node);
+  if (node.isPrimary || node.application.isOpen) node.cluster.manager.demote(node, leave);
+  else leave();
+}
+
+/** After an edit of drbd.conf that changes an option of each kind, and nothing that matters after a fault. */
+function adjust(node: ManagedNode): void {
+  const change = { setDefaults: false };
+  const ofDisk = { command: 'disk-options', minor: 0, options: { 'al-extents': 127 }, ...change } as const;
+  const ofPeers = node.peers.flatMap((peer) => [
+    { command: 'net-options', ...toPeer(peer), options: { 'max-buffers': 4096 }, ...change } as const,
+    {
+      command: 'peer-device-options',
+      ...toPeer(peer),
+      volume: 0,
+      options: { 'c-max-rate': 200_000 },
+      ...change,
+    } as const,
+  ]);
+  const ofResource = resourceOptionsRequest({ 'peer-ack-delay': 50 });
+  node.runAll([ofResource, ...(node.engine?.hasDisk ? [ofDisk] : []), ...ofPeers], () => node.adjust());
+}
+
+function remove(node: ManagedNode): void {
+  for (const peer of node.peers.filter(({ isIdle }) => isIdle))
+    peer.run([
+      { command: 'del-peer', ...toPeer(node), force: false },
+      { command: 'forget-peer', ...toPeer(node) },
+    ]);
+  node.absence = 'removed';
+  node.ask(downRequest, () => node.stop('process-killed'));
+}
+
+/** With an empty disk. */
+function add(node: ManagedNode): void {
+  node.stop('process-killed');
+  node.disk.replace();
+  [node.absence, node.needsFullSync] = [undefined, true];
+  for (const peer of node.peers.filter(({ alive }) => alive)) peer.adjust();
+  node.start();
+}
+
+const ifIdle = (operation: (node: ManagedNode) => void) => (node: ManagedNode) =>
+  node.isIdle && operation(node);
 
 export const managedSteps: Steps<ManagedCluster> = {
   ...commonSteps,
   ...onHost<ManagedCluster>({
+    reload: ifIdle(reload),
+    crash: ifIdle(crash),
+    down: ifIdle(down),
+    adjust: ifIdle(adjust),
+    remove: ifIdle(remove),
+    add: (node) => node.absence === 'removed' && add(node),
+    detach: ifIdle((node) => {
+      node.absence = 'detached';
+      node.ask(detachRequest());
+    }),
+    attach: (node) => {
+      if (node.absence === 'detached') node.absence = undefined;
+      node.attachSoon();
+    },
     mend: (node) => {
       node.disk.mend();
-      if (node.isIdle) node.attach();
+      node.attachSoon();
     },
   }),
   // Ends when a write has completed and is not durable yet.

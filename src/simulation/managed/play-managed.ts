@@ -10,7 +10,7 @@ import { type Layout } from '../cluster/layout';
 import { ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { managedSteps } from './managed-steps';
-import { possibleReturns } from './open-faults';
+import { possibleRepairs } from './choices';
 
 /** The packets of handshakes, UUID changes and two-phase commits, by command number. */
 const DECISIVE = new Set<number>(
@@ -20,6 +20,8 @@ const DECISIVE = new Set<number>(
 );
 /** A cluster that still changes after so many times its longest timeout will do so for ever. */
 const ROUNDS = 6;
+/** Between two nodes, over the longest timeout. Pings and a full sync stay far below it. */
+const EVENTS_A_SECOND = 100;
 
 /** Such a packet is about to arrive. `packet` counts them from 1 since the last step. */
 export interface Moment {
@@ -33,13 +35,13 @@ export interface Moment {
 /** Told of the moments at which a step that waits for the cluster to settle could be interrupted. */
 interface Interruptions {
   readonly atOnce: () => void;
-  readonly atPacket: (moment: Moment) => void;
+  readonly atPacket: ((moment: Moment) => void) | undefined;
 }
 
 export function playStep(cluster: ManagedCluster, step: Step, interruptions?: Interruptions): void {
   const { world } = cluster;
   const { pause } = step;
-  perform(cluster, managedSteps, step);
+  if (perform(cluster, managedSteps, step)) cluster.availability.note(step);
   if (step.verb !== 'expect') cluster.commit();
   interruptions?.atOnce();
   if (pause === 'settle') settle(cluster, interruptions?.atPacket);
@@ -54,6 +56,8 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
   const began = world.now();
   const end = (): number =>
     Math.min(Math.max(began, cluster.lastChange) + patience, began + ROUNDS * patience);
+  const mostEvents =
+    world.eventCount + (EVENTS_A_SECOND * nodes.length ** 2 * Math.max(patience, 30_000)) / 1000;
   let packet = 0;
   for (let event = world.nextEvent; event !== undefined && event.time <= end(); event = world.nextEvent) {
     const delivery = endsAt && event.delivery;
@@ -70,6 +74,8 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
         return;
     }
     world.step();
+    if (world.eventCount > mostEvents)
+      throw new Violation(`the nodes never fall quiet: ${complaints(cluster).slice(0, 2).join(', ')}`);
   }
   world.run(Math.max(0, end() - world.now()));
 }
@@ -90,14 +96,16 @@ function nudge(cluster: ManagedCluster): boolean {
 export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => void): void {
   runUntilQuiet(cluster, atPacket);
   if (nudge(cluster)) runUntilQuiet(cluster);
-  if (possibleReturns(cluster).length > 0) return;
+  cluster.availability.settled();
+  if (possibleRepairs(cluster).length > 0) return;
   for (let round = 0; round < 2 && complaints(cluster).length > 0; round++) {
     nudge(cluster);
     runUntilQuiet(cluster);
   }
   const wrong = complaints(cluster);
-  if (wrong.length === 0) checkDisks(cluster);
-  else cluster.report('needs-operator', wrong.slice(0, 4).join(', '));
+  if (wrong.length > 0) return cluster.report('needs-operator', wrong.slice(0, 4).join(', '));
+  checkDisks(cluster);
+  for (const node of cluster.nodes) node.needsFullSync = false;
 }
 
 /** Brings a cluster up and hands it to `play`. What the engine throws becomes a finding. */
@@ -127,7 +135,7 @@ export function playManaged(
     for (const step of steps) playStep(cluster, step);
     if (steps.at(-1)?.pause !== 'settle') settle(cluster);
     for (let left = 4 * cluster.nodes.length ** 2; left > 0; left--) {
-      const [step] = possibleReturns(cluster);
+      const [step] = possibleRepairs(cluster);
       if (step !== undefined) playStep(cluster, step);
     }
   };

@@ -27,17 +27,18 @@ function mayPromote({ device, layout }: ManagedNode): boolean {
 export class Promoter {
   /** False while an operator has taken over. */
   isOn = false;
-  /** Applications, one for each life of a node, for which a look is scheduled. */
+  /** Lives of a daemon for which a look is scheduled. */
   private readonly due = new Set<object>();
 
   constructor(private readonly cluster: ManagedCluster) {}
 
   lookAt(node: ManagedNode, delay = this.delayOf(node)): void {
-    const { application } = node;
-    if (!this.isOn || !node.alive || this.due.has(application)) return;
-    this.due.add(application);
+    if (!this.isOn || !node.alive) return;
+    const life = node.machine.currentLife;
+    if (this.due.has(life)) return;
+    this.due.add(life);
     node.later(delay, () => {
-      this.due.delete(application);
+      this.due.delete(life);
       if (!this.isOn) return;
       if (node.pending > 0) this.lookAt(node, 10 * TURN);
       else this.act(node);
@@ -52,7 +53,7 @@ export class Promoter {
     const { application } = node;
     if (node.isPrimary || application.isOpen) {
       if (application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
-    } else if (this.waitsForPeers(node)) this.lookAt(node, 10 * TURN);
+    } else if (this.waitsForPeers(node) || this.waitsForRestart(node)) this.lookAt(node, 10 * TURN);
     else if (mayPromote(node) && !this.cluster.fenceAgent.bans.has(node)) this.promote(node);
   }
   /** Without quorum a node that has booted waits for its peers first, as `drbdadm wait-connect` with a timeout does. */
@@ -70,16 +71,34 @@ export class Promoter {
     );
   }
 
-  promote(node: ManagedNode, force = false): void {
-    node.ask(roleRequest('primary', force), (reply) => {
-      const [device] = node.exports;
-      if (!isDone(reply) || device === undefined) return;
-      node.pending++;
-      node.application.start(device, () => node.pending--);
-    });
+  /** With auto-promote there is no cluster manager, and nobody mounts elsewhere within seconds of a daemon's restart. */
+  private waitsForRestart({ layout, peers }: ManagedNode): boolean {
+    const isRestarting = ({ application, machine }: ManagedNode): boolean =>
+      application.isOpen &&
+      this.cluster.world.now() - machine.currentLife.startedAt < BACK_OFF &&
+      machine.lives > 1;
+    return layout.resource['auto-promote'] !== false && peers.some(isRestarting);
   }
+
+  /** With auto-promote it only mounts. */
+  promote(node: ManagedNode, force = false): void {
+    const { availability } = this.cluster;
+    const start = (): void => {
+      const [device] = node.exports;
+      if (device === undefined) return;
+      node.pending++;
+      node.application.start(device, () => {
+        node.pending--;
+        if (node.isPrimary) availability.promoted(node);
+      });
+    };
+    if (node.layout.resource['auto-promote'] !== false && !force) start();
+    else node.ask(roleRequest('primary', force), (reply) => isDone(reply) && start());
+  }
+
   /** Requests that are suspended are failed by force first. */
   demote(node: ManagedNode, done = (): void => this.lookAt(node, BACK_OFF)): void {
+    this.cluster.availability.check(node, 'is demoted');
     const stop = (): void => {
       if (node.application.isWaiting) return done();
       node.application.stop();

@@ -44,7 +44,7 @@ function giveUpTo(disk: DiskPosition, position: Position): void {
 export class DiskPositions {
   private readonly disks = new Map<string, DiskPosition>();
   private readonly rollBacks: { readonly to: Position; readonly from: Position }[] = [];
-  /** Acknowledged writes were given up by a decision of the operator: contents are no longer judged. */
+  /** Acknowledged writes were given up by a decision of the operator: contents are no longer checked. */
   diverged = false;
 
   constructor(private readonly history: WriteHistory) {}

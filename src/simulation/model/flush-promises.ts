@@ -1,7 +1,7 @@
 import { isAncestor, type Position } from './write-history';
 
 /**
- * What was flushed while two disks counted: whatever becomes of one host or disk, it is there at rest. All that a flush covers is known by
+ * What was flushed while two disks counted: whatever becomes of one host or disk, it is there after convergence. All that a flush covers is known by
  * the last position of each line of writes.
  */
 export class FlushPromises {

@@ -58,10 +58,6 @@ export class SimulatedNetwork implements StreamSurroundings {
   addMachine(machine: NetworkMachine): void {
     for (const address of machine.addresses) this.machines.set(address, machine);
   }
-  /** The machine with that address, if any. */
-  machineOf(address: string): NetworkMachine | undefined {
-    return this.machines.get(address);
-  }
   link(from: string, to: string): NetworkLink {
     const key = `${from}>${to}`;
     let link = this.links.get(key);
@@ -127,10 +123,6 @@ export class SimulatedNetwork implements StreamSurroundings {
   forget(stream: SimulatedStream): void {
     this.streams.delete(stream);
   }
-  get openStreams(): number {
-    return this.streams.size;
-  }
-
   // --- listening and connecting
 
   addListener(listener: OpenListener): ErrnoCode {

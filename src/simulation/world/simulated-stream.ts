@@ -320,11 +320,9 @@ export class SimulatedStream implements ByteStream {
       const received = `${this.life.hostName} stream ${this.number} received ${bytes.length} bytes from ${hostName}`;
       return [received, ...packetLines(bytes)].join('\n                 ');
     });
-    this.life.input(() => {
-      this.receiver?.onBytes(bytes);
-      // Whoever kept a view on it gets what he deserves (ports.ts: only valid during the call).
-    });
+    this.life.input(() => this.receiver?.onBytes(bytes));
   }
+
   receiveEnd(error: ErrnoCode): void {
     if (this.isGone) return;
     const { receiver } = this;

@@ -5,13 +5,8 @@
 export class Trace {
   private one = 0x811c9dc5;
   private two = 0x1000193;
-  private lines = 0;
 
   constructor(private readonly sink?: (line: string) => void) {}
-
-  get verbose(): boolean {
-    return this.sink !== undefined;
-  }
 
   /** Mixes numbers in; nothing is printed. */
   number(value: number): void {
@@ -35,9 +30,7 @@ export class Trace {
   }
   /** `line` is only built if somebody reads. */
   line(line: () => string): void {
-    if (this.sink === undefined) return;
-    this.lines++;
-    this.sink(line());
+    this.sink?.(line());
   }
   /** 16 hexadecimal digits. */
   get hash(): string {

@@ -1,5 +1,5 @@
 /** The shortest histories in which two or three faults once lost a write, read old data, needed an operator or cost a full sync. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
+import { promisedLayouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
@@ -37,5 +37,7 @@ test.each([
   ['three-disks-client', 'isolate a; heal a b,; unplug b d; heal a d'],
   ['two-disks-client-io-error', 'power-off a,; fail b; mend b; up a'],
 ])('%s: %s', (layout, steps) => {
-  expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
+  expect(
+    playHistory(parseHistory([...(promisedLayouts.get(layout) ?? []), steps].join('; '))),
+  ).toBeUndefined();
 });

@@ -5,14 +5,16 @@
 // - A Secondary has out-of-sync bits for the Primary and for a third node, all with the same current UUID. udrbd: the
 //   resync from the Primary comes first, so that only one disk drops out at a time. Kernel module: no resync.
 import { DiskState } from '../../../src/control/contract/states';
-import { layouts } from '../../../src/simulation/explorer/layouts';
+import { promisedLayouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 import { QuorumCluster } from './quorum-cluster';
 
 test('the only disk with a failed write is resynced without costing the next Primary its quorum', () => {
   const steps = 'unplug a d,; unplug b d; heal a d; heal b d';
-  const history = parseHistory([...(layouts.get('three-disks-client-io-error') ?? []), steps].join('; '));
+  const history = parseHistory(
+    [...(promisedLayouts.get('three-disks-client-io-error') ?? []), steps].join('; '),
+  );
   const trace: string[] = [];
   expect(playHistory(history, (line) => trace.push(line))).toBeUndefined();
   expect(trace.flatMap((line) => /\w application: write \d+ failed/.exec(line) ?? [])).toEqual([

@@ -1,0 +1,157 @@
+/**
+ * The promise of availability under `quorum majority`. The Primary's supporters are the nodes that were well and connected
+ * when it was promoted, or when the cluster last settled. Steps take supporters away; a node that returns counts only
+ * once the cluster has settled. The application goes on while the rest are a majority that is linked to each other and
+ * has enough disks. Operations alone never excuse an outage: DRBD has to refuse them.
+ */
+import { type Step } from '../history/parse-history';
+import { isFault } from './choices';
+import { type ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+import { type Write } from './write-ledger';
+
+interface Support {
+  readonly primary: ManagedNode;
+  /** The Primary and its peers. */
+  readonly members: readonly ManagedNode[];
+  readonly disksNeeded: number;
+  nodes: ManagedNode[];
+  disks: ManagedNode[];
+  links: (readonly [ManagedNode, ManagedNode])[];
+  /** The worst that has happened since. A node whose daemon has crashed may be replaced meanwhile. */
+  cause: 'operations' | 'fault' | 'crash of the Primary';
+}
+
+const LEAVES = ['down', 'reload', 'crash', 'remove'];
+
+const subsetsOf = <T>([first, ...rest]: readonly T[]): T[][] =>
+  first === undefined ? [[]] : subsetsOf(rest).flatMap((subset) => [subset, [first, ...subset]]);
+
+/** What `quorum-minimum-redundancy` asks for among these nodes. */
+function disksNeeded({ layout }: ManagedNode, nodes: readonly ManagedNode[]): number {
+  const redundancy = layout.resource['quorum-minimum-redundancy'] ?? 'off';
+  const disks = nodes.filter((node) => !node.layout.diskless).length;
+  return typeof redundancy === 'number'
+    ? redundancy
+    : { off: 1, majority: (disks >> 1) + 1, all: disks }[redundancy];
+}
+
+function isEnough({ primary, members, disksNeeded: needed, nodes, disks, links, cause }: Support): boolean {
+  // A tiebreaker helps to keep quorum, not to gain it.
+  const votes = (group: readonly ManagedNode[]): number =>
+    group.filter(({ layout }) => cause !== 'crash of the Primary' || !layout.diskless).length;
+  const areLinked = (group: readonly ManagedNode[]): boolean =>
+    2 * links.filter((link) => link.every((node) => group.includes(node))).length ===
+    group.length * (group.length - 1);
+  return subsetsOf(nodes).some(
+    (group) =>
+      group.includes(primary) &&
+      2 * votes(group) > votes(members) &&
+      group.filter((node) => disks.includes(node)).length >= needed &&
+      areLinked(group),
+  );
+}
+
+export class Availability {
+  private support: Support | undefined;
+  /** Nodes that were shut down or reloaded, and have not been in sync since. */
+  private readonly left = new Set<ManagedNode>();
+
+  constructor(private readonly cluster: ManagedCluster) {}
+
+  /** A fault may be unnoticed yet. */
+  promoted(primary: ManagedNode): void {
+    if (this.support !== undefined && this.support.primary !== primary)
+      this.check(this.support.primary, 'is replaced');
+    this.renew(primary, 'fault');
+  }
+
+  settled(): void {
+    const primary = this.support?.primary;
+    if (primary?.application.isServing === false) this.check(primary, 'does not serve');
+    const server = this.cluster.nodes.find(({ application }) => application.isServing);
+    for (const node of this.left) if (node === server || server?.seesInSync(node)) this.left.delete(node);
+    if (server === undefined) this.support = undefined;
+    else this.renew(server, 'operations');
+  }
+
+  /** The operator stops the application. */
+  release(node: ManagedNode): void {
+    if (this.support?.primary === node) this.support = undefined;
+  }
+
+  /** After each step. */
+  note(step: Step): void {
+    const { support, cluster } = this;
+    const node = cluster.nodes.find(({ letter }) => letter === step.words[0]);
+    if (node !== undefined && LEAVES.includes(step.verb) && step.verb !== 'crash') this.left.add(node);
+    if (support === undefined) return;
+    const isPrimary = node === support.primary;
+    if (step.verb === 'crash' && isPrimary) support.cause = 'crash of the Primary';
+    else if (support.cause === 'operations' && (isFault(step) || step.verb === 'crash'))
+      support.cause = 'fault';
+    if (LEAVES.includes(step.verb) && !isPrimary) support.nodes = support.nodes.filter((one) => one !== node);
+    if (['detach', 'invalidate'].includes(step.verb))
+      support.disks = support.disks.filter((one) => one !== node);
+    this.dropBroken(support);
+  }
+
+  /** The application on `node` has stopped working. */
+  check(node: ManagedNode, what: string): void {
+    const { support, cluster } = this;
+    if (support?.primary !== node) return;
+    this.support = undefined;
+    this.dropBroken(support);
+    if (support.cause === 'crash of the Primary' && node.peers.some(({ isPrimary }) => isPrimary)) return;
+    if (isEnough(support))
+      cluster.report('unavailable', `${node.letter} ${what} although a majority is well and connected`);
+    else if (support.cause === 'operations')
+      cluster.report('unavailable', `${node.letter} ${what} because of an operation`);
+  }
+
+  /** What `udrbd init` says of `quorum-minimum-redundancy`: a flushed write is on so many disks, not counting nodes that left. */
+  checkCopies(primary: ManagedNode, { id, offset, bytes }: Write): void {
+    const { nodes, layout } = this.cluster;
+    const needed = disksNeeded(
+      primary,
+      nodes.filter((node) => node === primary || !this.left.has(node)),
+    );
+    if (needed < 2 || layout.promisesAvailability !== true) return;
+    const copies = nodes.filter(
+      ({ disk }) => Buffer.compare(disk.medium.readNow(offset, bytes.length), bytes) === 0,
+    ).length;
+    if (copies < needed)
+      this.cluster.report(
+        'too-few-copies',
+        `write ${id} of ${primary.letter} is flushed on ${copies} of the ${needed} disks needed`,
+      );
+  }
+
+  private renew(primary: ManagedNode, cause: Support['cause']): void {
+    if (this.cluster.layout.promisesAvailability !== true) return;
+    const members = [primary, ...primary.peers];
+    const links = this.cluster.links.filter(([one, two]) => one.isEstablished(two) && two.isEstablished(one));
+    const disks = members.filter(
+      (node) => node.diskIsUpToDate && (node === primary || primary.seesUpToDate(node)),
+    );
+    const support = {
+      primary,
+      members,
+      disksNeeded: disksNeeded(primary, members),
+      nodes: members,
+      disks,
+      links,
+      cause,
+    };
+    this.dropBroken(support);
+    this.support = support;
+  }
+
+  private dropBroken(support: Support): void {
+    support.nodes = support.nodes.filter(({ alive }) => alive);
+    support.disks = support.disks.filter(({ disk }) => !disk.fails);
+    support.links = support.links.filter(
+      ([one, two]) => !this.cluster.isCut(one, two) && !this.cluster.isCut(two, one),
+    );
+  }
+}

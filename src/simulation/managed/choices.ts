@@ -1,0 +1,80 @@
+/** What can happen to a managed cluster next: faults, operations, and the repairs that end either. */
+import { DiskState } from '../../control/contract/states';
+import { type Step } from '../history/parse-history';
+import { canInvalidate } from '../history/steps';
+import { type ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+
+const FAULTS = ['kill', 'power-off', 'fail', 'pull', 'unplug', 'isolate', 'break-fencing'];
+const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add'];
+
+export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
+export const isRepair = ({ verb }: Step): boolean => REPAIRS.includes(verb);
+
+export const stepOf = (verb: string, ...nodes: readonly ManagedNode[]): Step => ({
+  verb,
+  words: nodes.map(({ letter }) => letter),
+  pause: 'settle',
+});
+
+const stepsFor = (
+  verb: string,
+  nodes: readonly ManagedNode[],
+  test: (node: ManagedNode) => boolean = () => true,
+): Step[] => nodes.filter(test).map((node) => stepOf(verb, node));
+
+/** With `linkByLink` each link comes back in a step of its own. */
+export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Step[] {
+  const { nodes, fenceAgent } = cluster;
+  const cut = cluster.links.filter((link) => cluster.isCut(...link));
+  return [
+    ...(fenceAgent.brokenAnswer === undefined ? [] : [stepOf('mend-fencing')]),
+    ...(linkByLink || cut.length < 2 ? cut.map((link) => stepOf('heal', ...link)) : [stepOf('heal')]),
+    ...stepsFor('mend', nodes, ({ disk }) => disk.fails),
+    ...stepsFor('up', nodes, ({ alive, absence }) => !alive && absence !== 'removed'),
+    ...stepsFor('attach', nodes, ({ absence }) => absence === 'detached'),
+    ...stepsFor('add', nodes, ({ absence }) => absence === 'removed'),
+  ];
+}
+
+export function possibleFaults(cluster: ManagedCluster): Step[] {
+  const alive = cluster.aliveNodes;
+  return [
+    ...stepsFor('power-off', alive),
+    ...stepsFor('kill', alive),
+    ...cluster.links.filter((link) => !cluster.isCut(...link)).map((link) => stepOf('unplug', ...link)),
+    ...stepsFor(
+      'isolate',
+      alive,
+      (node) => node.peers.filter((peer) => !cluster.isCut(node, peer)).length > 1,
+    ),
+    ...stepsFor('fail', alive, ({ layout, disk }) => !layout.diskless && !disk.fails),
+  ];
+}
+
+/** The operator looks at the status first: no command gives up the last good copy, and nodes leave only a healthy cluster. */
+export function possibleOperations(cluster: ManagedCluster): Step[] {
+  const idle = cluster.nodes.filter((node) => node.isIdle && node.absence === undefined);
+  const isHealthy =
+    idle.length === cluster.nodes.length &&
+    idle.every((node) => node.peers.every((peer) => node.seesInSync(peer)));
+  const canLeave = (node: ManagedNode): boolean =>
+    isHealthy && !node.isPrimary && node.peers.filter(({ layout }) => !layout.diskless).length > 1;
+  const verifiable = cluster.links.filter(
+    ([one, two]) => idle.includes(one) && one.diskIsUpToDate && one.seesUpToDate(two),
+  );
+  return [
+    ...['reload', 'crash', 'down', 'adjust'].flatMap((verb) => stepsFor(verb, idle)),
+    ...stepsFor(
+      'detach',
+      idle,
+      (node) => node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer)),
+    ),
+    ...stepsFor('invalidate', idle, canInvalidate),
+    ...verifiable.map((link) => stepOf('verify', ...link)),
+    ...['resize', 'resize-clean'].flatMap((verb) =>
+      stepsFor(verb, idle, ({ diskState }) => diskState > DiskState.Failed).slice(0, 1),
+    ),
+    ...stepsFor('remove', idle, canLeave),
+  ];
+}

@@ -1,0 +1,93 @@
+/** A reload and a crash of drbdd, after which the application goes on: the daemon's calls into engine/restart, in its order. */
+import { FormerBitmap } from '../../engine/bitmap/shared-bitmap';
+import {
+  drain,
+  keepRole,
+  leavePeers,
+  rejoinPeers,
+  takeDown,
+  whyNotNow,
+} from '../../engine/restart/leave-cluster';
+import {
+  recordOf,
+  type ResourceRecord,
+  whyNotResumable,
+  withoutUsers,
+} from '../../engine/restart/resource-record';
+import { Resumption } from '../../engine/restart/resumption';
+
+import { Violation } from '../cluster/violation';
+import { type ManagedNode } from './managed-node';
+
+/** Milliseconds: for the start of a daemon, that a reload waits for writes in flight, and that I/O waits for the next daemon. */
+const [START, DRAIN, PATIENCE] = [150, 5000, 20_000];
+
+function restart(node: ManagedNode, record: ResourceRecord, after: 'reload' | 'crash'): void {
+  const { application, sharedMemory, machine } = node;
+  const former = sharedMemory && FormerBitmap.take(sharedMemory);
+  const obstacle = whyNotResumable(record.snapshot);
+  application.hold();
+  node.stop('process-killed');
+  node.application = application;
+  node.boot();
+  node.pending++;
+  const resume = (resumption: Resumption, failure: string | undefined): void => {
+    node.cluster.world.trace.line(() => `${node.name} after the ${after}: ${failure ?? 'resumed'}`);
+    const settle = (): void =>
+      machine.input(() => resumption.settleRole(failure !== undefined, () => node.pending--));
+    node.later(0, () => application.resume(failure === undefined ? node.exports[0] : undefined, settle));
+  };
+  const setUp = (host = node.engine?.host): void => {
+    if (host === undefined) return;
+    const resumption = new Resumption(host, obstacle === undefined ? record : withoutUsers(record), after);
+    resumption.createObjects(() =>
+      resumption.attachAndConnect(new Map(former && [[0, former]]), () =>
+        resumption.whenReady(PATIENCE, (failure) => resume(resumption, obstacle ?? failure)),
+      ),
+    );
+  };
+  node.later(START, () => machine.input(setUp));
+}
+
+export function crash(node: ManagedNode): void {
+  if (node.device !== undefined) restart(node, recordOf(node.device.resource), 'crash');
+}
+
+/** A reload that is refused changes nothing. */
+export function reload(node: ManagedNode): void {
+  const { application, machine, device } = node;
+  const host = node.engine?.host;
+  if (device === undefined || host === undefined) return;
+  const { resource } = device;
+  const record = recordOf(resource);
+  const refuse = (reason: string): void => {
+    node.cluster.world.trace.line(() => `${node.name} refuses the reload: ${reason}`);
+    const goOn = (): void => node.later(0, () => (node.pending--, application.release()));
+    rejoinPeers(host, resource, record.snapshot, goOn);
+  };
+  const handOver = (): void => {
+    machine.input(() => keepRole(resource));
+    application.closeDevice();
+    machine.input(() =>
+      takeDown(host, resource, record, (last, refusal) => {
+        if (refusal !== undefined)
+          throw new Violation(`the reload of ${node.name} fails half way: ${refusal}`);
+        node.later(1, () => restart(node, last, 'reload'));
+      }),
+    );
+  };
+  const leave = (): void =>
+    leavePeers(resource, (refusal) => (refusal ? refuse(refusal) : node.later(0, handOver)));
+  const obstacle = whyNotResumable(record.snapshot) ?? whyNotNow(record.snapshot);
+  node.pending++;
+  application.hold();
+  const begin = (waited: number): void => {
+    const isBusy = application.hasRequestsInEngine;
+    if (obstacle === undefined && isBusy && waited < DRAIN) return node.later(5, () => begin(waited + 5));
+    const reason = obstacle ?? (isBusy ? 'requests are still in flight' : undefined);
+    machine.input(() =>
+      reason ? refuse(reason) : drain(resource, DRAIN, (late) => (late ? refuse(late) : leave())),
+    );
+  };
+  begin(0);
+}

@@ -1,0 +1,32 @@
+/** The explorer plays what users get. */
+import { OPTION_GROUPS, optionOf } from '../../src/simulation/cluster/option-groups';
+import { layouts } from '../../src/simulation/explorer/layouts';
+import { parseHistory } from '../../src/simulation/history/parse-history';
+import { resourceFile } from '../../src/udrbd/init/resource-file';
+
+/** DRBD's defaults where those of a history are others. */
+const DEFAULTS = ['connect-int 10', 'auto-promote yes'];
+const isOption = (line: string): boolean =>
+  OPTION_GROUPS.some((group) => optionOf(group, line.split(' ')[0] ?? ''));
+
+const ofInit = [...layouts].filter(([name]) => !/-(linstor|both|two-copies)$/.test(name));
+
+test.each(ofInit)('%s has the options that init writes, and no others', (name, lines) => {
+  const { hosts, diskless } = parseHistory(lines.join('\n')).settings;
+  const nodes = Array.from({ length: hosts }, (_, id) => ({
+    name: `n${id}`,
+    id,
+    address: `10.0.0.${id + 1}`,
+    port: 7788,
+    minor: 0,
+    disk: diskless.has(id) ? undefined : '/dev/sdb',
+  }));
+  const manager = name.endsWith('-io-error') ? 'reactor' : undefined;
+  const notes = { revision: 1, size: undefined, mount: '/mnt', services: [], removed: [] };
+  const text = resourceFile({ name: 'r0', nodes, secret: 'secret', tls: undefined, manager, ...notes });
+  const written = [...text.matchAll(/^ +([a-z].*);$/gm)].map(([, line = '']) => line.replaceAll('"', ''));
+  const played = lines.filter((line) => isOption(line) && !DEFAULTS.includes(line));
+  expect(played.sort()).toEqual(
+    written.filter((line) => !/^(disk|meta-disk|node-id) /.test(line) && isOption(line)).sort(),
+  );
+});
