@@ -79,6 +79,7 @@ const engineOrder = [
   'twopc',
   'uuid',
   'handshake',
+  'reconcile',
   'roles',
   'data',
   'connection',

@@ -59,7 +59,7 @@ const mutations = [
   {
     name: 'mark-cleared-before-the-bitmap',
     file: 'disk/superblock-writer.ts',
-    find: 'const isBitmapFirst = clearsMark || this.waitsForBitmap;',
+    find: 'const isBitmapFirst = clearsPrimaryFlag || this.waitsForBitmap;',
     replace: 'const isBitmapFirst = this.waitsForBitmap;',
   },
   {
@@ -78,7 +78,7 @@ const mutations = [
   {
     name: 'announce-what-is-not-known',
     file: 'out-of-sync/peers-in-sync.ts',
-    find: 'const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.tookOtherData || isAhead(peerDevice);',
+    find: 'const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.data.tookOtherData || isAhead(peerDevice);',
     replace: 'const isElsewhere = (_: PeerDevice): boolean => false;',
     history: history('out-of-sync/target-follows-all-ones'),
   },

@@ -4,9 +4,9 @@ import { handshakeCommitted } from './connection/connect-transaction';
 import { handlerTable } from './connection/handlers';
 import { Receiver } from './connection/receiver';
 import { dataConnectionHandlers, dataVolumeHandlers } from './data/packet-handlers';
-import { beginUnconfirmedGeneration } from './data/writes/confirm-generation';
+import { awaitUuidConfirmation } from './data/writes/confirm-uuid';
+import { goOnSoon, newCurrentUuidSettled, newUuidStored } from './data/writes/resume-requests';
 import { restartAllWrites } from './data/writes/retained-writes';
-import { generationStored, goOnSoon, newCurrentUuidSettled } from './data/writes/write-actions';
 import { drbd84Actions } from './drbd84/drbd84-actions';
 import { handlerTable84 } from './drbd84/handlers';
 import { Host } from './host';
@@ -36,8 +36,8 @@ export function createHost(ports: EnginePorts, settings: HostSettings): Host {
       handshakeCommitted,
       requestsMayGoOn: goOnSoon,
       newCurrentUuidSettled,
-      generationBegan: beginUnconfirmedGeneration,
-      generationStored,
+      newUuidAnnounced: awaitUuidConfirmation,
+      newUuidStored,
       restartAllWrites,
     },
   );

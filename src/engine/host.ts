@@ -1,6 +1,4 @@
-/**
- * One DRBD host: the registry of its resources and minors, and the door for requests (architecture.md section 4).
- */
+/** One DRBD host: the registry of its resources and minors, and the entry point of requests (architecture.md section 4). */
 import { type DeviceOpener } from '../control/contract/openers';
 import { type ResourceFacts } from '../control/contract/refusals';
 import { type ResourceSnapshot } from '../control/contract/snapshot';
@@ -70,6 +68,9 @@ export class Host implements HostState {
     const connection = fault.on instanceof PeerDevice ? fault.on.connection : fault.on;
     if (connection instanceof Connection) noteRefusal(connection, { kind: 'peer-fault', text: fault.text });
     this.settings.onPeerFault?.(fault);
+  }
+  deviceAppeared(device: Device): void {
+    this.settings.exportListener?.onDeviceAppeared(this.exported(device));
   }
   deviceGone(device: Device): void {
     this.settings.exportListener?.onDeviceGone(this.exported(device));

@@ -19,7 +19,7 @@ export const UUID_FLAG = {
   /** Ours alone, a kernel module takes no notice: the disk may lack the last writes of its generation. */
   MAY_LACK_WRITES: 0x1_0000_0000n,
   /** As well: who finds nothing to sync in the handshake keeps what is marked, and brings it over. A kernel module forgets it. */
-  KEEPS_MARKS: 0x2_0000_0000n,
+  KEEPS_BITS: 0x2_0000_0000n,
   /** As well: a verify may ask for digests of many blocks at a time. */
   VERIFIES_PIECES: 0x4_0000_0000n,
   /** As well: no write has completed under the current UUID, and the sender takes it back if the peer does not know it. */
@@ -30,7 +30,7 @@ export const UUID_FLAG = {
 /** What a kernel module does not know of. */
 export const OWN_UUID_FLAGS =
   UUID_FLAG.MAY_LACK_WRITES |
-  UUID_FLAG.KEEPS_MARKS |
+  UUID_FLAG.KEEPS_BITS |
   UUID_FLAG.VERIFIES_PIECES |
   UUID_FLAG.UNUSED_CURRENT |
   UUID_FLAG.KNOWS_HOLES;

@@ -108,7 +108,7 @@ export class ToyMirror implements EngineView {
   /** Without a bitmap there is nothing to be wrong in it. */
   readonly claims = undefined;
   readonly currentUuid = undefined;
-  readonly unwrittenGeneration = undefined;
+  readonly unannouncedUuid = undefined;
   get hasDisk(): boolean {
     return this.disk !== DiskState.Diskless;
   }

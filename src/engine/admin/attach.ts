@@ -7,8 +7,7 @@ import {
   ReplicationState,
   Role,
 } from '../../control/contract/states';
-import { mayLackWrites } from '../../metadata/generation-mark';
-import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
+import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskOptions } from '../apply-options';
 import { type AttachOrder, openBackingFor, trySuspendActivityLog } from '../data/disk/attach-disk';
@@ -27,14 +26,14 @@ import { outOfSyncBits, setAllSlots, setSlot } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource } from '../model/objects';
 import { committedDevice } from '../model/state-change';
-import { whenStateChanges } from '../model/waiters';
+import { whenState } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
 import { QUORUM_OFF } from '../options';
-import { oweNewCurrentUuid } from '../state/arm-new-uuid';
 import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
-import { pushHistory, setCurrentUuid } from '../uuid/generation';
+import { loadLastWrites, reviewCrash } from '../uuid/last-writes';
 import { noteAttached } from '../uuid/note-node-data';
+import { pushHistory, setCurrentUuid } from '../uuid/stored-uuids';
 import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
 import { type Answer, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
@@ -51,6 +50,7 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
     tell(reply);
   };
   device.attaching = true;
+  device.forceDetach = false;
   device.diskOptions = diskOptions(request.options);
   const fail = (failure: AttachFailure): void => {
     device.attaching = false;
@@ -83,7 +83,8 @@ function abandon(
     device.diskOptions = undefined;
     answer(refuse(code, ...(info === undefined ? [] : [info])));
   };
-  if (device.goingDiskless) return afterDisk(device, done);
+  // The meta-data could not be written either, and the disk is detaching already.
+  if (backing.leaving) return whenState(device.resource, () => device.backing === undefined, done);
   changeState(device.resource, { hard: true }, () => {
     device.next.disk = DiskState.Diskless;
   });
@@ -97,16 +98,6 @@ function abandon(
       }),
     ),
   );
-}
-
-/** The meta-data could not be written either: the disk is let go already. */
-function afterDisk(device: Device, done: () => void): void {
-  const isGone = (): boolean => {
-    if (device.backing !== undefined) return false;
-    done();
-    return true;
-  };
-  if (!isGone()) whenStateChanges(device.resource, isGone);
 }
 
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
@@ -129,22 +120,20 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
     return abandon(device, backing, ErrorCode.ImplicitShrink, info, answer);
   }
   takeBackOnAttach(device);
-  takeBackWhole(device, backing);
+  takeBackCurrentDisk(device, backing);
   if (holdsOlderData(committedDevice(device), 'new')) {
     const uuid = device.exposedUuid.toString(16).toUpperCase().padStart(16, '0');
     logLine(device, 'error', `Can only attach to data with current UUID=${uuid}`);
     return abandon(device, backing, ErrorCode.DataNotCurrent, undefined, answer);
   }
-  // Meta-data that were made for a device of this size, with a generation of it, have no bits for what is the same.
+  // Meta-data that were created for a device of this size, with its UUID, need no bits for the part that is the same.
   const known = stored > 0 ? stored : device.size;
   const loaded = new WhenDone((error) => {
-    if (error !== 0 || device.goingDiskless)
-      return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
+    if (error !== 0 || backing.leaving) return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
     growBitmap(device, backing, known, size);
     setSize(device, size);
     afterRecovery(device, backing, (failed) => {
-      if (failed || device.goingDiskless)
-        return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
+      if (failed || backing.leaving) return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
       doubtUnsyncedBlocks(device, backing);
       negotiate(device, tellUnusedDisk(device, backing, answer));
     });
@@ -153,10 +142,10 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
 }
 
 /**
- * Nobody has what this Primary works on, and its lost disk has it: the disk bears the name of the generation that was begun meanwhile. Who
- * has that name as well lacks what is written from now on.
+ * Only the Primary's lost disk has its data, so that disk takes the UUID that was created meanwhile. Peers that have
+ * that UUID too will miss the next writes.
  */
-function takeBackWhole(device: Device, { superblock }: BackingDevice): void {
+function takeBackCurrentDisk(device: Device, { superblock }: BackingDevice): void {
   const { resource, exposedUuid } = device;
   const isServed = device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
   if (resource.now.role !== Role.Primary || isServed || !holdsAllCompleted(device)) return;
@@ -169,7 +158,7 @@ function takeBackWhole(device: Device, { superblock }: BackingDevice): void {
   }
   superblock.flags = (superblock.flags | DeviceFlag.WAS_UP_TO_DATE) >>> 0;
   device.backing?.markDirty();
-  oweNewCurrentUuid(device);
+  device.newUuid.need();
 }
 
 /** Blocks that are new since the size was last agreed count as different, unless they are known to be zeros (9.1). */
@@ -198,14 +187,14 @@ function setSize(device: Device, size: number): void {
   device.resource.host.deviceResized(device);
 }
 
-/** The lowest bit of the generation says whether it is a Primary's, with this disk as with the last. */
+/** The lowest bit of the current UUID says whether the node is Primary. */
 function followRole(superblock: Superblock09, primary: boolean): void {
   if (superblock.currentUuid === UUID_JUST_CREATED) return;
   const bare = withoutPrimaryBit(superblock.currentUuid);
   superblock.currentUuid = primary ? bare | 1n : bare;
 }
 
-/** Our stream of writes goes on from where it was when this disk was used last. */
+/** Our position in the write stream continues from where it was when this disk was last used. */
 function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
   const newest = peers.reduce((most, { bitmapDagtag }) => (bitmapDagtag > most ? bitmapDagtag : most), 0n);
   if (newest <= resource.dagtag) return;
@@ -236,7 +225,7 @@ function adoptMetadata(device: Device, backing: BackingDevice): AttachFailure | 
   followRole(superblock, resource.now.role === Role.Primary);
   const { flags } = superblock;
   if (resource.members !== nodeBit(resource.nodeId)) {
-    // Who came while the disk was away is not in its meta-data.
+    // Nodes that joined while the disk was away are not in its meta-data.
     superblock.members = resource.members;
     superblock.peers.forEach((slot, node) => {
       if (hasNode(resource.members, node)) slot.flags &= ~PeerFlag.OUTDATED;
@@ -247,67 +236,34 @@ function adoptMetadata(device: Device, backing: BackingDevice): AttachFailure | 
   const onlyMember = superblock.members === nodeBit(resource.nodeId);
   device.restoreQuorum =
     onlyMember && (flags & DeviceFlag.HAVE_QUORUM) !== 0 && (flags & DeviceFlag.WAS_UP_TO_DATE) !== 0;
-  const runs = !device.leftCrashed && continuesItsRun(device, backing);
-  device.crashedPrimary = (flags & DeviceFlag.CRASHED_PRIMARY) !== 0 && !runs;
-  device.mayLackWrites = mayLackWrites(superblock) || stoppedUnderPrimary(superblock);
+  loadLastWrites(device, backing);
   forgetFormerConnections(resource);
-  device.primaryLostQuorum = (flags & DeviceFlag.PRIMARY_LOST_QUORUM) !== 0;
+
   noteAttached(device, superblock);
   return undefined;
 }
 
 /**
- * Without notice: what it had not flushed is gone with its power. A Primary that crashed itself is known as such, and wins. Of two with
- * disks and a third host without one nothing is said, as the kernel module does.
- */
-function stoppedUnderPrimary({ flags, peers, nodeId }: Superblock09): boolean {
-  const isAnother = ({ flags: known }: PeerSlot09, node: number): boolean => node !== nodeId && known !== 0;
-  const hasBitmap = ({ flags: known }: PeerSlot09): boolean => (known & PeerFlag.HAVE_BITMAP) !== 0;
-  return (
-    (flags & DeviceFlag.PRIMARY_IND) !== 0 &&
-    (flags & DeviceFlag.CRASHED_PRIMARY) === 0 &&
-    peers.some((slot) => (slot.flags & PeerFlag.CONNECTED) !== 0) &&
-    (peers.filter(hasBitmap).length > 1 || peers.filter(isAnother).every(hasBitmap))
-  );
-}
-
-/**
- * Who was connected when this disk was used last may have been synced and have quorum since: it is a voter again (stricter
- * than engine.md 3.1). Who had left before that is not.
+ * A peer that was connected when this disk was last used may have been synced since, and have quorum: it is a voter
+ * again (stricter than engine.md 3.1). One that had left before is not.
  */
 function doubtOutdatedPeers({ peers }: Superblock09): void {
   for (const slot of peers) if ((slot.flags & PeerFlag.CONNECTED) !== 0) slot.flags &= ~PeerFlag.OUTDATED;
 }
 
-/** Two that reconnect with one generation are taken for in sync: this disk had no part in connections that ended without it. */
+/** Nodes that reconnect with equal UUIDs count as in sync, but this disk had no part in connections that ended without it. */
 function forgetFormerConnections({ connections }: Resource): void {
   for (const connection of connections)
     if (connection.now.cstate !== ConnectionState.Connected) connection.reconnect = false;
 }
 
 /**
- * Whether the Primary that the meta-data tells of still runs and its peers followed it all along (9.1). An exposed
- * generation without a peer that holds it is left over: nobody but this disk may have the last writes. A generation that
- * is owed but not begun tells nothing of a disk that is at the exposed one.
+ * A connected peer with our current UUID served all reads and writes while this disk was away. Blocks in doubt, above
+ * all those of the activity log, are resynced from there: the UUIDs alone would start no resync, and the bits would
+ * stay.
  */
-function continuesItsRun(device: Device, backing: BackingDevice): boolean {
-  const { now } = device.resource;
-  if (now.role === Role.Primary && now.suspNoData) return true;
-  if (device.newCurrentUuidOwed && !sameUuid(device.exposedUuid, backing.superblock.currentUuid)) return true;
-  // A Secondary that has had no disk since it was started knows the generation from its peers.
-  const isFirstDisk = now.role === Role.Secondary && device.lastDiskUuid === 0n;
-  if (device.exposedUuid === 0n || isFirstDisk) return false;
-  if (device.peerDevices.some((peer) => peer.now.pdsk === DiskState.UpToDate)) return true;
-  // Demoted, it works on no generation: whatever it had begun without its disk may have reached nobody.
-  return now.role === Role.Primary && !sameUuid(device.exposedUuid, backing.superblock.currentUuid);
-}
-
-/**
- * A connected peer has the data of this generation and was the one that everybody read and wrote while this disk was
- * away. Blocks in doubt, those of the activity log above all, are taken from there: by the identifiers alone there
- * would be nothing to sync, and the bits would stay.
- */
-function doubtUnsyncedBlocks(device: Device, { superblock }: BackingDevice): void {
+function doubtUnsyncedBlocks(device: Device, backing: BackingDevice): void {
+  const { superblock } = backing;
   const isHeld = device.peerDevices.some(
     (peer) =>
       peer.now.pdsk === DiskState.UpToDate &&
@@ -315,8 +271,8 @@ function doubtUnsyncedBlocks(device: Device, { superblock }: BackingDevice): voi
       sameUuid(peer.uuids.currentUuid, superblock.currentUuid) &&
       outOfSyncBits(peer) > 0,
   );
-  // Who crashed as Primary may be the only one that has them.
-  device.blocksInDoubt = isHeld && !device.crashedPrimary;
+  // A crashed Primary may be the only node that has them.
+  backing.blocksInDoubt = isHeld && !device.crashedPrimary;
 }
 
 /**
@@ -376,8 +332,13 @@ function negotiate(device: Device, answer: Answer): void {
       word: () => changeWord({ disk: DiskState.Negotiating }),
     },
     (code, infoTexts) => {
+      // One disk of a volume negotiates at a time.
       if (code === StateCode.InTransientState && isPeerNegotiating(device))
-        return negotiateLater(device, answer);
+        return whenState(
+          resource,
+          () => !isPeerNegotiating(device),
+          () => negotiate(device, answer),
+        );
       device.attaching = false;
       const { backing } = device;
       if (!isSuccess(code) && backing !== undefined) {
@@ -387,9 +348,7 @@ function negotiate(device: Device, answer: Answer): void {
             : infoTexts[0];
         return abandon(device, backing, code, info, answer);
       }
-      // The peers that held the data may have gone while the cluster was asked.
-      if (wasPrimary && backing !== undefined && !continuesItsRun(device, backing))
-        device.crashedPrimary = true;
+      if (wasPrimary && backing !== undefined) reviewCrash(device, backing);
       whenNegotiated(device, resource, answer);
     },
   );
@@ -397,31 +356,23 @@ function negotiate(device: Device, answer: Answer): void {
 const isPeerNegotiating = ({ peerDevices, now }: Device): boolean =>
   now.disk === DiskState.Attaching && peerDevices.some((peer) => peer.now.pdsk === DiskState.Negotiating);
 
-/** One disk of a volume negotiates at a time. */
-function negotiateLater(device: Device, answer: Answer): void {
-  whenStateChanges(device.resource, () => {
-    if (isPeerNegotiating(device)) return false;
-    negotiate(device, answer);
-    return true;
-  });
-}
-
 const isUndecided = (disk: DiskState): boolean =>
   disk === DiskState.Attaching || disk === DiskState.Negotiating || disk === DiskState.Detaching;
 
 function whenNegotiated(device: Device, resource: Resource, answer: Answer): void {
-  const decide = (): boolean => {
-    const { disk } = device.now;
-    if (isUndecided(disk)) return false;
-    afterDeferred(resource, () => {
-      if (disk > DiskState.Negotiating) {
-        device.options = { ...device.options, intentionalDiskless: false };
-        return answer(OK);
-      }
-      const info = `attach negotiation ended in unexpected state ${diskStateName(disk)}`;
-      answer(refuse(ErrorCode.DataNotCurrent, info));
-    });
-    return true;
-  };
-  if (!decide()) whenStateChanges(resource, decide);
+  whenState(
+    resource,
+    () => !isUndecided(device.now.disk),
+    () => {
+      const { disk } = device.now;
+      afterDeferred(resource, () => {
+        if (disk > DiskState.Negotiating) {
+          device.options = { ...device.options, intentionalDiskless: false };
+          return answer(OK);
+        }
+        const info = `attach negotiation ended in unexpected state ${diskStateName(disk)}`;
+        answer(refuse(ErrorCode.DataNotCurrent, info));
+      });
+    },
+  );
 }

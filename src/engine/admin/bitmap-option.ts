@@ -10,7 +10,7 @@ import { type Answer, OK, refuse } from './answer';
 export const goesWithoutBitmap = ({ diskOptions, resource }: Device): boolean =>
   diskOptions?.bitmap === false && resource.connections.length === 0;
 
-/** Everything is marked: a kernel that had this disk with the same option has kept no record of its writes. */
+/** Everything is out of sync: a kernel that had this disk with the same option has kept no record of its writes. */
 export function beginBitmap(device: Device, answer: Answer): void {
   setAllSlots(device);
   writeBitmap(device, (error) => answer(error === 0 ? OK : refuse(ErrorCode.MetaIo)));

@@ -1,20 +1,18 @@
-/** `connect` behind a `disconnect` that has been answered and is not over: a handler or a peer may take its time. */
+/** `connect` after a `disconnect` that has returned but is not over: a handler or a peer may take its time. */
 import { type Connect } from '../../control/contract/requests';
 import { ConnectionState } from '../../control/contract/states';
-import { type Host } from '../host';
+import { type Connection } from '../model/objects';
 import { whenStateChanges } from '../model/waiters';
-import { type Answer, findConnection, OK } from './answer';
+import { type Answer, OK } from './answer';
 import { forgetWish, rememberWish } from './connect-wishes';
 import { connect } from './peer-requests';
 
 /** Milliseconds that the request itself waits; the connection is made in any case. Tools have five seconds. */
 const PATIENCE = 2000;
 
-export function connectWhenAlone(host: Host, request: Connect, answer: Answer): void {
-  const lookup = findConnection(host, request.resource, request.peerNodeId);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const connection = lookup.found;
-  if (connection.now.cstate !== ConnectionState.Disconnecting) return connect(host, request, answer);
+export function connectWhenAlone(connection: Connection, request: Connect, answer: Answer): void {
+  const { host } = connection.resource;
+  if (connection.now.cstate !== ConnectionState.Disconnecting) return connect(connection, request, answer);
   let answered = false;
   const answerOnce: Answer = (reply) => {
     if (answered) return;
@@ -26,7 +24,7 @@ export function connectWhenAlone(host: Host, request: Connect, answer: Answer): 
     if (connection.now.cstate === ConnectionState.Disconnecting) return false;
     forgetWish(connection);
     timer.cancel();
-    connect(host, request, answerOnce);
+    connect(connection, request, answerOnce);
     return true;
   };
   rememberWish(connection, whenStateChanges(connection.resource, isOver));

@@ -6,8 +6,8 @@ import { openersOf } from '../facts/opener-texts';
 import { changeWord } from '../model/change-words';
 import { type Device } from '../model/objects';
 import { type ChangeDone } from '../model/twopc-state';
-import { whenStateChanges } from '../model/waiters';
-import { makeOwedGeneration } from '../roles/owed-generation';
+import { whenState } from '../model/waiters';
+import { createUuidIfNeeded } from '../roles/uuid-before-leaving';
 import { changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 
@@ -29,9 +29,9 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
     });
     return done(StateCode.Success, []);
   }
-  // What was acknowledged may be on this disk only, above all without protocol C: the peers go on without it.
+  // Completed writes may be on this disk only, above all under protocol A or B: let them reach the peers first.
   const goOn = drainWrites(device, () => {
-    makeOwedGeneration(resource, () => detachGracefully(device, options.tag, ended));
+    createUuidIfNeeded(resource, () => detachGracefully(device, options.tag, ended));
   });
   const ended: ChangeDone = (code, infoTexts) => {
     goOn();
@@ -41,7 +41,8 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
       const held = code === StateCode.NoUpToDateDisk;
       return done(code, held ? [...infoTexts, ...openersOf(device)] : infoTexts);
     }
-    whenDiskless(device, () => done(ErrorCode.NoError, infoTexts));
+    const isClosed = (): boolean => device.now.disk === DiskState.Diskless && device.backing === undefined;
+    whenState(resource, isClosed, () => done(ErrorCode.NoError, infoTexts));
   };
 }
 
@@ -60,15 +61,4 @@ function detachGracefully(device: Device, tag: string, done: ChangeDone): void {
     },
     done,
   );
-}
-
-/** The disk is released, closed and no longer claimed. */
-function whenDiskless(device: Device, done: () => void): void {
-  const gone = (): boolean => device.now.disk === DiskState.Diskless && device.backing === undefined;
-  if (gone()) return done();
-  whenStateChanges(device.resource, () => {
-    if (!gone()) return false;
-    done();
-    return true;
-  });
 }

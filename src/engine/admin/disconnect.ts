@@ -77,7 +77,7 @@ function tryDisconnect(
       edit: (_phase, outcome) => {
         connection.next.cstate = ConnectionState.Disconnecting;
         if (connection.now.cstate !== ConnectionState.Connected) return;
-        // Who leaves a Primary behind will have old data.
+        // A node that leaves a Primary will have old data.
         if (outcome !== undefined) noteFarPrimaries(resource, outcome.primaryNodes, false);
         for (const peerDevice of connection.peerDevices) {
           if (who === 'peer') peerDevice.next.pdsk = atMostOutdated(peerDevice.next.pdsk);

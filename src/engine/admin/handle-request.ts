@@ -1,8 +1,8 @@
-/** The door for control requests: one function per command. */
+/** The entry point of control requests: one function per command. */
 import { type ControlRequest } from '../../control/contract/requests';
-import { type Host } from '../host';
+import { type HostState } from '../model/objects';
 import { refreshDerivedState } from '../state/transaction';
-import { type Answer } from './answer';
+import { type Answer, onMinor, onPeer, onPeerDevice, onResource } from './answer';
 import { connectWhenAlone } from './connect-when-alone';
 import {
   attachMinor,
@@ -35,7 +35,7 @@ import { setRoleRequest } from './role-requests';
 import { suspendIo } from './suspend-io';
 
 /** `answer` is called exactly once, possibly much later. */
-export function handleRequest(host: Host, request: ControlRequest, answer: Answer): void {
+export function handleRequest(host: HostState, request: ControlRequest, answer: Answer): void {
   dispatch(host, request, (reply) => {
     const resource =
       CHANGES_INPUTS.has(request.command) && 'resource' in request
@@ -54,67 +54,67 @@ const CHANGES_INPUTS: ReadonlySet<ControlRequest['command']> = new Set([
   'peer-device-options',
 ]);
 
-function dispatch(host: Host, request: ControlRequest, answer: Answer): void {
+function dispatch(host: HostState, request: ControlRequest, answer: Answer): void {
   switch (request.command) {
     case 'new-resource':
       return newResource(host, request, answer);
     case 'resource-options':
-      return changeResourceOptions(host, request, answer);
+      return onResource(host, request, answer, changeResourceOptions);
     case 'rename-resource':
-      return renameResource(host, request, answer);
+      return onResource(host, request, answer, renameResource);
     case 'del-resource':
-      return deleteResource(host, request, answer);
+      return onResource(host, request, answer, deleteResource);
     case 'down':
-      return down(host, request, answer);
+      return onResource(host, request, answer, down);
     case 'primary':
     case 'secondary':
-      return setRoleRequest(host, request, answer);
+      return onResource(host, request, answer, setRoleRequest);
     case 'new-minor':
-      return newMinor(host, request, answer);
+      return onResource(host, request, answer, newMinor);
     case 'del-minor':
-      return deleteMinor(host, request, answer);
+      return onMinor(host, request, answer, deleteMinor);
     case 'attach':
-      return attachMinor(host, request, answer);
+      return onMinor(host, request, answer, attachMinor);
     case 'disk-options':
-      return changeDiskOptions(host, request, answer);
+      return onMinor(host, request, answer, changeDiskOptions);
     case 'detach':
-      return detachMinor(host, request, answer);
+      return onMinor(host, request, answer, detachMinor);
     case 'resize':
-      return resize(host, request, answer);
+      return onMinor(host, request, answer, resize);
     case 'new-current-uuid':
-      return newCurrentUuidRequest(host, request, answer);
+      return onMinor(host, request, answer, newCurrentUuidRequest);
     case 'invalidate':
-      return invalidate(host, request, answer);
+      return onMinor(host, request, answer, invalidate);
     case 'suspend-io':
-      return suspendIo(host, request, answer);
+      return onMinor(host, request, answer, suspendIo);
     case 'resume-io':
-      return resumeIo(host, request, answer);
+      return onMinor(host, request, answer, resumeIo);
     case 'outdate':
-      return outdate(host, request, answer);
+      return onMinor(host, request, answer, outdate);
     case 'new-peer':
-      return newPeer(host, request, answer);
+      return onResource(host, request, answer, newPeer);
     case 'net-options':
-      return changeNetOptions(host, request, answer);
+      return onPeer(host, request, answer, changeNetOptions);
     case 'del-peer':
     case 'disconnect':
-      return removePeer(host, request, answer);
+      return onPeer(host, request, answer, removePeer);
     case 'new-path':
     case 'del-path':
-      return changePath(host, request, answer);
+      return onPeer(host, request, answer, changePath);
     case 'connect':
-      return connectWhenAlone(host, request, answer);
+      return onPeer(host, request, answer, connectWhenAlone);
     case 'forget-peer':
-      return forgetPeer(host, request, answer);
+      return onResource(host, request, answer, forgetPeer);
     case 'peer-device-options':
-      return changePeerDeviceOptions(host, request, answer);
+      return onPeerDevice(host, request, answer, changePeerDeviceOptions);
     case 'invalidate-remote':
-      return invalidateRemote(host, request, answer);
+      return onPeerDevice(host, request, answer, invalidateRemote);
     case 'pause-sync':
     case 'resume-sync':
-      return pauseOrResumeSync(host, request, answer);
+      return onPeerDevice(host, request, answer, pauseOrResumeSync);
     case 'verify':
-      return verify(host, request, answer);
+      return onPeerDevice(host, request, answer, verify);
     case 'get-timeout-type':
-      return getTimeoutType(host, request, answer);
+      return onPeerDevice(host, request, answer, getTimeoutType);
   }
 }

@@ -17,13 +17,12 @@ import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
-import { type Host } from '../host';
 import { setAllSlots } from '../model/meta-data';
-import { type Device, type PeerDevice } from '../model/objects';
+import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
-import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
-import { type Answer, findMinor, findResource, OK, refuse } from './answer';
+import { createNeededUuids } from '../uuid/create-needed-uuid';
+import { type Answer, OK, refuse } from './answer';
 import { attach } from './attach';
 import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
@@ -32,10 +31,8 @@ import { createDevice, destroyDevice } from './object-tree';
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
 
-export function newMinor(host: Host, request: NewMinor, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const resource = lookup.found;
+export function newMinor(resource: Resource, request: NewMinor, answer: Answer): void {
+  const { host } = resource;
   const { minor, volume } = request;
   if (minor < 0 || minor > MAX_MINOR) {
     return answer(refuse(ErrorCode.InvalidRequest, 'requested minor out of range'));
@@ -49,14 +46,11 @@ export function newMinor(host: Host, request: NewMinor, answer: Answer): void {
   const refused = deviceOptionRefusal(request.options);
   if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
   const device = createDevice(resource, minor, volume, deviceOptions(request.options));
-  host.settings.exportListener?.onDeviceAppeared(host.exported(device));
+  host.deviceAppeared(device);
   answer(OK);
 }
 
-export function deleteMinor(host: Host, request: DeleteMinor, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const device = lookup.found;
+export function deleteMinor(device: Device, _request: DeleteMinor, answer: Answer): void {
   if (device.now.disk !== DiskState.Diskless || device.attaching || device.openCount > 0) {
     return answer(refuse(ErrorCode.MinorConfigured));
   }
@@ -69,25 +63,16 @@ export function deleteMinor(host: Host, request: DeleteMinor, answer: Answer): v
   });
 }
 
-export function attachMinor(host: Host, request: Attach, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  attach(lookup.found, request, answer);
+export function attachMinor(device: Device, request: Attach, answer: Answer): void {
+  attach(device, request, answer);
 }
 
-export function detachMinor(host: Host, request: Detach, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
+export function detachMinor(device: Device, request: Detach, answer: Answer): void {
   const { force, diskless } = request;
-  detach(lookup.found, { force, diskless, tag: 'detach' }, (code, infoTexts) =>
-    answer(refuse(code, ...infoTexts)),
-  );
+  detach(device, { force, diskless, tag: 'detach' }, (code, infoTexts) => answer(refuse(code, ...infoTexts)));
 }
 
-export function changeDiskOptions(host: Host, request: ChangeDiskOptions, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const device = lookup.found;
+export function changeDiskOptions(device: Device, request: ChangeDiskOptions, answer: Answer): void {
   if (device.backing === undefined || device.diskOptions === undefined)
     return answer(refuse(ErrorCode.NoDisk));
   const base = request.setDefaults ? undefined : device.diskOptions;
@@ -105,25 +90,17 @@ export function changeDiskOptions(host: Host, request: ChangeDiskOptions, answer
   else answer(OK);
 }
 
-export function outdate(host: Host, request: Outdate, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const device = lookup.found;
+export function outdate(device: Device, _request: Outdate, answer: Answer): void {
   const code = changeState(device.resource, { tag: 'outdate', verbose: true }, () => {
     device.next.disk = DiskState.Outdated;
   });
   afterDeferred(device.resource, () => answer(refuse(code)));
 }
 
-export function resumeIo(host: Host, request: ResumeIo, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const { resource } = lookup.found;
+export function resumeIo(device: Device, _request: ResumeIo, answer: Answer): void {
+  const { resource } = device;
   resource.violation = undefined;
-  const owing = resource.devices.filter(({ newCurrentUuidOwed }) => newCurrentUuidOwed);
-  let open = owing.length + 1;
-  const settled = (): void => {
-    if (--open > 0) return;
+  createNeededUuids(resource, () => {
     const code = changeState(resource, { tag: 'resume-io' }, () => {
       resource.next.suspUser = false;
       resource.next.suspNoData = false;
@@ -131,16 +108,11 @@ export function resumeIo(host: Host, request: ResumeIo, answer: Answer): void {
       for (const connection of resource.connections) connection.next.suspFencing = false;
     });
     afterDeferred(resource, () => answer(refuse(code)));
-  };
-  for (const device of owing) settleOwedCurrentUuid(device, settled);
-  settled();
+  });
 }
 
 /** Full sync of the own disk from a peer; without any connected peer the disk just becomes Inconsistent (9.4). */
-export function invalidate(host: Host, request: Invalidate, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const device = lookup.found;
+export function invalidate(device: Device, request: Invalidate, answer: Answer): void {
   if (device.backing === undefined) return answer(refuse(ErrorCode.NoDisk));
   const wanted = request.syncFromPeerNodeId ?? -1;
   const candidates = device.resource.connections

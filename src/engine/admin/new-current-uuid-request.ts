@@ -4,7 +4,6 @@ import { type NewCurrentUuid } from '../../control/contract/requests';
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { type Host } from '../host';
 import { syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -13,15 +12,13 @@ import { clearAllSlots } from '../out-of-sync/clear-bits';
 import { sendState, sendUuids } from '../send/announce';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
-import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/generation';
+import { compareAtNextState } from '../twopc/exchange';
 import { newCurrentUuidByAdmin } from '../uuid/new-current-uuid';
+import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
-import { type Answer, findMinor, OK, refuse } from './answer';
+import { type Answer, OK, refuse } from './answer';
 
-export function newCurrentUuidRequest(host: Host, request: NewCurrentUuid, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const device = lookup.found;
+export function newCurrentUuidRequest(device: Device, request: NewCurrentUuid, answer: Answer): void {
   const { superblock } = device.backing ?? {};
   if (superblock === undefined) return answer(refuse(ErrorCode.NoDisk));
   const { clearBitmap, forceResync } = request;
@@ -40,7 +37,7 @@ export function newCurrentUuidRequest(host: Host, request: NewCurrentUuid, answe
   newCurrentUuidByAdmin(device, () => afterRotation(device, request, fresh, diskful, answer));
 }
 
-/** Established peers while we have no generation of our own: they can be told to start from ours. */
+/** Established peers, while our disk is just created: they can be told to take our new UUID. */
 function freshPeers(device: Device, wanted: boolean): PeerDevice[] {
   if (!wanted || device.backing?.superblock.currentUuid !== UUID_JUST_CREATED) return [];
   return device.peerDevices.filter((peer) => peer.now.repl === ReplicationState.Established);
@@ -62,7 +59,7 @@ function afterRotation(
       const resync = diskful.includes(peer);
       if (resync) {
         logLine(peer, 'info', 'Forcing resync');
-        peer.considerResync = true;
+        compareAtNextState(peer);
       }
       sendUuids(peer, resync ? UUID_FLAG.RESYNC : 0n);
       if (resync) sendState(peer);

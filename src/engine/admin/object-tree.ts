@@ -4,16 +4,20 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
 import { announceVolume } from '../connection/added-volume';
 import { releaseRetainedWrites } from '../data/writes/retained-writes';
-import { type Host } from '../host';
 import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../model/io-state';
-import { Connection, Device, PeerDevice, Resource } from '../model/objects';
+import { Connection, Device, type HostState, PeerDevice, Resource } from '../model/objects';
 import { PeerLink } from '../model/peer-link';
 import { TransactionState } from '../model/transaction-state';
 import { ResourceTwopc } from '../model/twopc-state';
 import { type DeviceOptions, type NetOptions, QUORUM_OFF, type ResourceOptions } from '../options';
 import { type Path } from '../ports';
 
-export function createResource(host: Host, name: string, nodeId: number, options: ResourceOptions): Resource {
+export function createResource(
+  host: HostState,
+  name: string,
+  nodeId: number,
+  options: ResourceOptions,
+): Resource {
   const resource = new Resource(
     host,
     name,
@@ -28,9 +32,8 @@ export function createResource(host: Host, name: string, nodeId: number, options
   return resource;
 }
 export function destroyResource(resource: Resource): void {
-  resource.host.resources.delete(resource.name);
   resource.host.notices.resourceDestroyed(resource);
-  resource.unregistered = true;
+  resource.host.resources.delete(resource.name);
 }
 
 export function createDevice(resource: Resource, minor: number, vnr: number, options: DeviceOptions): Device {
@@ -48,7 +51,6 @@ export function destroyDevice(device: Device): void {
   const { resource } = device;
   resource.host.deviceGone(device);
   resource.host.notices.deviceDestroyed(device);
-  device.unregistered = true;
   remove(resource.devices, device);
   resource.host.minors.delete(device.minor);
   for (const connection of resource.connections) {

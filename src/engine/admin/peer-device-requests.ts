@@ -12,7 +12,6 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
 import { trySuspendActivityLog } from '../data/disk/attach-disk';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
-import { type Host } from '../host';
 import { changeWord } from '../model/change-words';
 import { setSlot } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -24,13 +23,14 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, findPeerDevice, OK, refuse } from './answer';
+import { type Answer, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 
-export function changePeerDeviceOptions(host: Host, request: ChangePeerDeviceOptions, answer: Answer): void {
-  const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const peerDevice = lookup.found;
+export function changePeerDeviceOptions(
+  peerDevice: PeerDevice,
+  request: ChangePeerDeviceOptions,
+  answer: Answer,
+): void {
   const base = request.setDefaults ? undefined : peerDevice.options;
   const options = peerDeviceOptions(request.options, base);
   const refusal = changeBitmap(peerDevice, options);
@@ -79,10 +79,7 @@ interface Refusal {
 }
 const invalid = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, info });
 
-export function invalidateRemote(host: Host, request: InvalidateRemote, answer: Answer): void {
-  const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const peerDevice = lookup.found;
+export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemote, answer: Answer): void {
   const { resource, device } = peerDevice;
   if (device.backing === undefined) return answer(refuse(ErrorCode.NoDisk));
   const repl = request.resetBitmap === false ? ReplicationState.WFBitMapS : ReplicationState.StartingSyncS;
@@ -102,10 +99,7 @@ export function invalidateRemote(host: Host, request: InvalidateRemote, answer: 
   });
 }
 
-export function pauseOrResumeSync(host: Host, request: PauseOrResumeSync, answer: Answer): void {
-  const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const peerDevice = lookup.found;
+export function pauseOrResumeSync(peerDevice: PeerDevice, request: PauseOrResumeSync, answer: Answer): void {
   const { now, resource } = peerDevice;
   const pause = request.command === 'pause-sync';
   if (pause && now.resyncSuspUser) return answer(refuse(ErrorCode.PauseIsSet));
@@ -121,10 +115,7 @@ export function pauseOrResumeSync(host: Host, request: PauseOrResumeSync, answer
   afterDeferred(resource, () => answer(isSuccess(code) ? OK : refuse(code)));
 }
 
-export function verify(host: Host, request: Verify, answer: Answer): void {
-  const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const peerDevice = lookup.found;
+export function verify(peerDevice: PeerDevice, request: Verify, answer: Answer): void {
   const { resource, device, connection } = peerDevice;
   if (connection.now.cstate !== ConnectionState.Connected) return answer(refuse(StateCode.NeedConnection));
   const own = connection.options.verifyAlg;
@@ -160,10 +151,7 @@ const TIMEOUT_OUTDATED = 2;
 const wasDegraded = ({ device, resource, peerNodeId }: PeerDevice): boolean =>
   resource.now.role !== Role.Primary && hasNode(device.backing?.absentBeforeAttach ?? NO_NODES, peerNodeId);
 
-export function getTimeoutType(host: Host, request: GetTimeoutType, answer: Answer): void {
-  const lookup = findPeerDevice(host, request.resource, request.peerNodeId, request.volume);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const peerDevice = lookup.found;
+export function getTimeoutType(peerDevice: PeerDevice, _request: GetTimeoutType, answer: Answer): void {
   let timeoutType = TIMEOUT_DEFAULT;
   if (peerDevice.now.pdsk === DiskState.Outdated) timeoutType = TIMEOUT_OUTDATED;
   else if (wasDegraded(peerDevice)) timeoutType = TIMEOUT_DEGRADED;

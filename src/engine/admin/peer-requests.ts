@@ -17,15 +17,14 @@ import { givenNetOptions, netOptions } from '../apply-options';
 import { sendProtocol } from '../connection/agree';
 import { tuneStreams } from '../connection/tune-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
-import { type Host } from '../host';
 import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
-import { type Connection, type Resource } from '../model/objects';
+import { type Connection, type HostState, type Resource } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';
 import { type NetOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { afterDeferred, changeState } from '../state/transaction';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, findConnection, findResource, OK, refuse } from './answer';
+import { type Answer, OK, peerNodeIdRefusal, refuse } from './answer';
 import { goesWithoutBitmap } from './bitmap-option';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { disconnect } from './disconnect';
@@ -47,7 +46,7 @@ function checkName(resource: Resource, name: string): Refusal | undefined {
 }
 
 /** Combinations the kernel refuses, here and in net-options (9.7). */
-function checkNetOptions(host: Host, options: NetOptions, connection?: Connection): Refusal | undefined {
+function checkNetOptions(host: HostState, options: NetOptions, connection?: Connection): Refusal | undefined {
   if (connection !== undefined && !options.allowTwoPrimaries && connection.options.allowTwoPrimaries) {
     const both = connection.resource.now.role === Role.Primary && connection.now.peerRole === Role.Primary;
     if (both) return { code: ErrorCode.NeedAllowTwoPrimaries };
@@ -59,7 +58,7 @@ function checkNetOptions(host: Host, options: NetOptions, connection?: Connectio
   });
   return refused ?? checkEncryption(host, options, connection);
 }
-function checkEncryption(host: Host, options: NetOptions, connection?: Connection): Refusal | undefined {
+function checkEncryption(host: HostState, options: NetOptions, connection?: Connection): Refusal | undefined {
   const refused = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, info });
   const isConnected = connection !== undefined && connection.now.cstate >= ConnectionState.Connecting;
   if (isConnected && options.tls !== connection.options.tls)
@@ -75,17 +74,11 @@ function checkEncryption(host: Host, options: NetOptions, connection?: Connectio
   return reason === undefined ? undefined : refused(reason);
 }
 
-export function newPeer(host: Host, request: NewPeer, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const resource = lookup.found;
+export function newPeer(resource: Resource, request: NewPeer, answer: Answer): void {
+  const { host } = resource;
   const { peerNodeId } = request;
-  if (peerNodeId < 0 || peerNodeId >= 32) {
-    return answer(refuse(ErrorCode.InvalidRequest, 'peer node id out of range'));
-  }
-  if (peerNodeId === resource.nodeId) {
-    return answer(refuse(ErrorCode.InvalidRequest, 'peer node id cannot be my own node id'));
-  }
+  const wrongId = peerNodeIdRefusal(resource, peerNodeId);
+  if (wrongId !== undefined) return answer(wrongId);
   if (resource.connectionTo(peerNodeId)) {
     const text = `Connection for peer node id ${peerNodeId} already exists`;
     return answer(refuse(ErrorCode.InvalidRequest, text));
@@ -104,10 +97,8 @@ export function newPeer(host: Host, request: NewPeer, answer: Answer): void {
   answer(OK);
 }
 
-export function changeNetOptions(host: Host, request: ChangeNetOptions, answer: Answer): void {
-  const lookup = findConnection(host, request.resource, request.peerNodeId);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const connection = lookup.found;
+export function changeNetOptions(connection: Connection, request: ChangeNetOptions, answer: Answer): void {
+  const { host } = connection.resource;
   const base = request.setDefaults ? undefined : connection.options;
   const given: GivenNetOptions = {
     ...request.options,
@@ -145,10 +136,7 @@ function checkRunning(connection: Connection, options: NetOptions): Refusal | un
   return undefined;
 }
 
-export function removePeer(host: Host, request: RemovePeer, answer: Answer): void {
-  const lookup = findConnection(host, request.resource, request.peerNodeId);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const connection = lookup.found;
+export function removePeer(connection: Connection, request: RemovePeer, answer: Answer): void {
   const deleting = request.command === 'del-peer';
   const finish = (): void => {
     if (deleting) destroyConnection(connection);
@@ -172,10 +160,8 @@ const plainAddress = (address: SocketAddress): SocketAddress => {
   return host === address.host ? address : { ...address, host };
 };
 
-export function changePath(host: Host, request: ChangePath, answer: Answer): void {
-  const lookup = findConnection(host, request.resource, request.peerNodeId);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const connection = lookup.found;
+export function changePath(connection: Connection, request: ChangePath, answer: Answer): void {
+  const { host } = connection.resource;
   const [local, remote] = [plainAddress(request.local), plainAddress(request.remote)];
   const existing = connection.paths.find((path) => same(path.local, local) && same(path.remote, remote));
   if (request.command === 'del-path') {
@@ -194,7 +180,7 @@ export function changePath(host: Host, request: ChangePath, answer: Answer): voi
   answer(OK);
 }
 function checkPath(
-  host: Host,
+  host: HostState,
   own: Connection,
   local: SocketAddress,
   remote: SocketAddress,
@@ -211,10 +197,7 @@ function checkPath(
   return undefined;
 }
 
-export function connect(host: Host, request: Connect, answer: Answer): void {
-  const lookup = findConnection(host, request.resource, request.peerNodeId);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const connection = lookup.found;
+export function connect(connection: Connection, request: Connect, answer: Answer): void {
   const { resource } = connection;
   if (connection.now.cstate !== ConnectionState.StandAlone) return answer(refuse(ErrorCode.NetConfigured));
   if (connection.paths.length === 0) {
@@ -238,10 +221,7 @@ export function connect(host: Host, request: Connect, answer: Answer): void {
   afterDeferred(resource, () => answer(isSuccess(code) ? OK : refuse(code)));
 }
 
-export function forgetPeer(host: Host, request: ForgetPeer, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const resource = lookup.found;
+export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
   if (request.peerNodeId < 0 || request.peerNodeId >= 32) return answer(refuse(ErrorCode.InvalidPeerNodeId));
   for (const device of resource.devices) {

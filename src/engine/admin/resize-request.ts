@@ -1,31 +1,29 @@
 /** resize (engine.md 9.9): agreed by everybody who is there. Sizes in sectors. */
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { type ControlReply, type Resize } from '../../control/contract/requests';
-import { ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { DDS } from '../../wire/packets';
 import { type BackingDevice } from '../disk/backing-device';
 import { type DisksFollowed } from '../disk/follow-disks';
 import { determineSize, misses, sizeText } from '../facts/device-size';
-import { type Host } from '../host';
 import { EMPTY_CHANGE } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Device, directlyConnected } from '../model/objects';
-import { NO_NODES, nodeBit } from '../node-mask';
-import { applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import { ALL_NODES, NO_NODES, nodeBit } from '../node-mask';
+import { QUORUM_OFF } from '../options';
+import { reconcile } from '../reconcile/reconcile';
+import { adoptAgreedSize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
-import { type Answer, findMinor, OK, refuse } from './answer';
+import { type Answer, OK, refuse } from './answer';
 
 /** Of the area of an activity log, in KiB. */
 const LARGEST_LOG = 16 * 1024 * 1024;
 const SMALLEST_LOG = 32;
 
-export function resize(host: Host, request: Resize, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const device = lookup.found;
+export function resize(device: Device, request: Resize, answer: Answer): void {
   const { backing } = device;
   if (backing === undefined) return answer(refuse(ErrorCode.NoDisk));
   if (isResyncing(device)) return answer(refuse(ErrorCode.ResizeResync));
@@ -83,6 +81,7 @@ function agree(device: Device, request: Resize, answer: Answer): void {
   const ddsFlags =
     (request.assumePeerHasSpace ? DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE : 0) |
     (request.assumeClean ? DDS.NO_RESYNC : 0);
+  const isInTurns = needsCopiesMeanwhile(device);
   let shrinks = false;
   const before = device.size;
   device.refusal = undefined;
@@ -96,18 +95,23 @@ function agree(device: Device, request: Resize, answer: Answer): void {
       resize: {
         device,
         userSize,
-        ddsFlags,
+        ddsFlags: isInTurns ? ddsFlags | DDS.NO_RESYNC : ddsFlags,
         alone: () => {
           shrinks = !resizeAlone(device, userSize, ddsFlags);
         },
-        agreed: (size, diskfulPrimaries) =>
-          applyAgreedSize(device, {
+        agreed: (size, diskfulPrimaries) => {
+          const agreed = {
             size,
             userSize,
             ddsFlags,
             diskfulPrimaries,
-            isTowardsInitiator: () => false,
-          }),
+            committedBy: NO_NODES,
+            committedTo: ALL_NODES,
+          };
+          if (!isInTurns) return applyAgreedSize(device, agreed);
+          adoptAgreedSize(device, agreed);
+          reconcile(device);
+        },
       },
       edit: () => undefined,
       word: () => EMPTY_CHANGE,
@@ -120,6 +124,20 @@ function agree(device: Device, request: Resize, answer: Answer): void {
       }),
   );
 }
+
+/**
+ * A resync of the new storage to all peers at once would cost a Primary its quorum. So they are told that none is needed, and our
+ * out-of-sync bits go to one after the other (reconcile/due-resyncs.ts).
+ */
+const needsCopiesMeanwhile = ({ resource: { now, options, connections }, peerDevices }: Device): boolean =>
+  options.quorum !== QUORUM_OFF &&
+  options.quorumMinimumRedundancy !== QUORUM_OFF &&
+  (now.role === Role.Primary || connections.some((peer) => peer.now.peerRole === Role.Primary)) &&
+  connections.every(
+    ({ now: { cstate }, capabilities }) =>
+      cstate < ConnectionState.Connected || capabilities.resyncsEqualUuids,
+  ) &&
+  peerDevices.filter((peer) => peer.now.pdsk === DiskState.UpToDate).length > 1;
 
 /** The text for the user, if the bitmap in external meta-data covers less than the disk. */
 function noteSmallMetaDisk(device: Device): string[] {
@@ -146,7 +164,10 @@ function explainLimit(device: Device, before: number): ControlReply {
   return { ...OK, infoTexts: [`The size is unchanged: ${cause}. See 'drbdadm why ${resource.name}'.`] };
 }
 
-/** Nobody is connected: as far as known peers, or the operator's word, allow. False: it would shrink, unasked. */
+/**
+ * No peer is connected: grows as far as the known peers' sizes, or `--assume-peer-has-space`, allow. False: it would
+ * shrink, unasked.
+ */
 function resizeAlone(device: Device, userSize: number, ddsFlags: number): boolean {
   const { diskOptions, resource } = device;
   if (diskOptions === undefined) return true;
@@ -166,7 +187,8 @@ function resizeAlone(device: Device, userSize: number, ddsFlags: number): boolea
     userSize,
     ddsFlags,
     diskfulPrimaries: isDiskfulPrimary(device) ? nodeBit(resource.nodeId) : NO_NODES,
-    isTowardsInitiator: () => false,
+    committedBy: NO_NODES,
+    committedTo: NO_NODES,
   });
   return true;
 }

@@ -12,16 +12,15 @@ import { ConnectionState, DiskState, Role } from '../../control/contract/states'
 import { resourceOptions } from '../apply-options';
 import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
 import { openerTexts } from '../facts/opener-texts';
-import { type Host } from '../host';
-import { type Resource } from '../model/objects';
+import { type HostState, type Resource } from '../model/objects';
 import { setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
-import { type Answer, findResource, OK, refuse } from './answer';
+import { type Answer, OK, refuse } from './answer';
 import { detach } from './detach';
 import { disconnect } from './disconnect';
 import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
 
-export function newResource(host: Host, request: NewResource, answer: Answer): void {
+export function newResource(host: HostState, request: NewResource, answer: Answer): void {
   const { resource: name, nodeId } = request;
   const refused = resourceNameRefusal(name);
   if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
@@ -34,20 +33,18 @@ export function newResource(host: Host, request: NewResource, answer: Answer): v
   answer(OK);
 }
 
-export function deleteResource(host: Host, request: DeleteResource, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const resource = lookup.found;
+export function deleteResource(resource: Resource, _request: DeleteResource, answer: Answer): void {
   if (resource.connections.length > 0) return answer(refuse(ErrorCode.NetConfigured));
   if (resource.devices.length > 0) return answer(refuse(ErrorCode.ResourceInUse));
   destroyResource(resource);
   answer(OK);
 }
 
-export function changeResourceOptions(host: Host, request: ChangeResourceOptions, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const resource = lookup.found;
+export function changeResourceOptions(
+  resource: Resource,
+  request: ChangeResourceOptions,
+  answer: Answer,
+): void {
   const base = request.setDefaults ? undefined : resource.options;
   const options = resourceOptions(request.options, base);
   const limit = peerWith84(resource) && quorumLimit(options);
@@ -57,15 +54,13 @@ export function changeResourceOptions(host: Host, request: ChangeResourceOptions
   answer(OK);
 }
 
-export function renameResource(host: Host, request: RenameResource, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
+export function renameResource(resource: Resource, request: RenameResource, answer: Answer): void {
+  const { host } = resource;
   const { newName } = request;
   if (host.resources.has(newName)) {
     const text = `Cannot rename to ${newName}: a resource with that name already exists\n`;
     return answer(refuse(ErrorCode.AlreadyExists, text));
   }
-  const resource = lookup.found;
   host.notices.resourceRenamed(resource, newName);
   host.resources.delete(resource.name);
   resource.name = newName;
@@ -74,10 +69,7 @@ export function renameResource(host: Host, request: RenameResource, answer: Answ
 }
 
 /** Demote, disconnect and delete every peer, detach and delete every minor, delete the resource. */
-export function down(host: Host, request: Down, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const resource = lookup.found;
+export function down(resource: Resource, _request: Down, answer: Answer): void {
   if (resource.downInProgress) return answer(refuse(ErrorCode.ResourceInUse, 'already going down'));
   resource.downInProgress = true;
   setRole(resource, Role.Secondary, { force: false, tag: 'down' }, (code, infoTexts) => {

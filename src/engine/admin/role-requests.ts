@@ -3,14 +3,11 @@ import { isSuccess, StateCode } from '../../control/contract/codes';
 import { type SetRole } from '../../control/contract/requests';
 import { Role } from '../../control/contract/states';
 import { openerTexts } from '../facts/opener-texts';
-import { type Host } from '../host';
+import { type Resource } from '../model/objects';
 import { setRole } from '../roles/set-role';
-import { type Answer, findResource, refuse } from './answer';
+import { type Answer, refuse } from './answer';
 
-export function setRoleRequest(host: Host, request: SetRole, answer: Answer): void {
-  const lookup = findResource(host, request.resource);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const resource = lookup.found;
+export function setRoleRequest(resource: Resource, request: SetRole, answer: Answer): void {
   const { force, command } = request;
   const role = command === 'primary' ? Role.Primary : Role.Secondary;
   resource.explicitPrimary = role === Role.Primary;

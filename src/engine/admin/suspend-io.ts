@@ -1,22 +1,19 @@
-/** suspend-io (engine.md 10.6): when it is answered, a snapshot of the disks below holds all that was written. */
+/** suspend-io (engine.md 10.6): when it returns, a snapshot of the backing disks holds all that was written. */
 import { type SuspendIo } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
 import { handleFlushError } from '../data/disk/disk-errors';
-import { hasUnansweredWrites } from '../data/writes/lost-peer-writes';
+import { hasIncompleteWrites } from '../data/writes/lost-peer-writes';
 import { DiskBatch, WhenDone } from '../disk/disk-batch';
-import { type Host } from '../host';
 import { type Device, type Resource } from '../model/objects';
 import { type DiskWaiter } from '../ports';
 import { afterDeferred, changeState } from '../state/transaction';
-import { type Answer, findMinor, refuse } from './answer';
+import { type Answer, refuse } from './answer';
 
 /** Milliseconds between looks whether I/O has drained. */
 const DRAIN_LOOK = 5;
 
-export function suspendIo(host: Host, request: SuspendIo, answer: Answer): void {
-  const lookup = findMinor(host, request.minor);
-  if ('reply' in lookup) return answer(lookup.reply);
-  const { resource } = lookup.found;
+export function suspendIo(device: Device, _request: SuspendIo, answer: Answer): void {
+  const { resource } = device;
   const code = changeState(resource, { tag: 'suspend-io' }, () => {
     resource.next.suspUser = true;
   });
@@ -28,9 +25,9 @@ export function suspendIo(host: Host, request: SuspendIo, answer: Answer): void 
   afterDeferred(resource, () => whenDrained(resource, flushAll));
 }
 
-/** Every write that was let in is answered, but for what lost peers owe, or the suspension is over. */
+/** Waits until every admitted write has completed or lacks only a lost peer's ack, or until the suspension ends. */
 function whenDrained(resource: Resource, done: () => void): void {
-  const drained = (): boolean => !resource.now.suspUser || !hasUnansweredWrites(resource);
+  const drained = (): boolean => !resource.now.suspUser || !hasIncompleteWrites(resource);
   if (drained()) return done();
   resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, done) });
 }

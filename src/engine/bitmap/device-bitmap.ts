@@ -1,6 +1,6 @@
 /**
  * The bitmap of one device in memory, all slots. A set bit is a block of 4 KiB out of sync. On disk (metadata.md 5) a
- * bit may stand for a larger one, which is marked if anything in it is. There the 32-bit words of all slots are
+ * bit may stand for a larger one, which is set out of sync if anything in it is. There the 32-bit words of all slots are
  * interleaved, so that a page of 4 KiB holds the same blocks for every peer.
  * Every change makes its page dirty; who writes pages, and when, is bitmap-writer.ts.
  */
@@ -45,9 +45,9 @@ export class DeviceBitmap {
   private readonly surplus: Uint32Array;
   /** Slots of which bits were cleared: by a resync that may have been interrupted. */
   private readonly partial: boolean[];
-  /** Sector from which on the storage is new in this life of the disk: hosts of one generation may differ there. */
+  /** First sector that was added since the attach: disks with equal UUIDs may differ from there on. */
   private grownFrom = Infinity;
-  /** Slots of nodes that were as we were when data of ours was replaced by other data of the same generation. */
+  /** Slots of nodes that were in sync with us when a resync between equal UUIDs replaced blocks of ours. */
   private readonly replaced: boolean[];
   private readonly shared: SharedParts | undefined;
   /** Blocks that were written since their extent of the activity log was last idle; kept only in shared memory. */
@@ -81,24 +81,24 @@ export class DeviceBitmap {
   }
 
   /**
-   * False if the slot is known to tell everything that has changed since the generation that it counts from: only then
-   * may it stand in for the slot of another node that is at this generation.
+   * False if the slot is known to cover every change since its bitmap UUID. Only then may it be copied for another node
+   * that has that UUID.
    */
   isPartial(slot: number): boolean {
     return this.partial[slot] !== false;
   }
-  /** What is marked tells of more than writes, and no identifier does. */
+  /** The slot has bits for blocks that a resync replaced, which no UUID shows. */
   isReplaced(slot: number): boolean {
     return this.replaced[slot] === true && this.count(slot) > 0;
   }
-  /** Other data of our generation comes from the node of slot `source`. */
+  /** A resync between equal UUIDs brings blocks from the node of slot `source`. */
   noteReplaced(source: number): void {
     for (let slot = 0; slot < this.slots; slot++) if (slot !== source) this.replaced[slot] = true;
   }
-  noteMarksOnly(slot: number): void {
+  noteBitsOnly(slot: number): void {
     if (this.count(slot) > 0) this.replaced[slot] = true;
   }
-  /** The slot counts from a new generation. */
+  /** The slot gets a new bitmap UUID. */
   beginGeneration(slot: number): void {
     if (slot < this.slots) this.partial[slot] = false;
   }
@@ -171,15 +171,15 @@ export class DeviceBitmap {
     return { from: this.coveredFrom(sector), end: this.coveredTo(sector, sectors) };
   }
 
-  /** Marks a range out of sync, widened to whole blocks. Returns how many bits are newly set. */
+  /** Sets a range out of sync, widened to whole blocks. Returns how many bits are newly set. */
   setRange(slot: number, sector: number, sectors: number): number {
     return this.setBits(slot, this.bitOfSector(sector), this.endBit(sector, sectors));
   }
-  /** Marks the blocks that a range covers completely in sync. Returns how many bits are newly cleared. */
+  /** Sets the blocks that a range covers completely in sync. Returns how many bits are newly cleared. */
   clearRange(slot: number, sector: number, sectors: number): number {
     return this.clearBits(slot, this.coveredFrom(sector), this.coveredTo(sector, sectors));
   }
-  /** The same, but what is marked in slot `guard` as well stays. */
+  /** The same, but what is out of sync in slot `guard` as well stays. */
   clearRangeWhereClear(slot: number, guard: number, sector: number, sectors: number): number {
     const guarded = guard >= 0 && guard !== slot && this.count(guard) > 0;
     const [from, to] = [this.coveredFrom(sector), this.coveredTo(sector, sectors)];
@@ -291,7 +291,7 @@ export class DeviceBitmap {
 
   // --- dirty pages
 
-  /** The pages that hold marks of sectors `from`..`end`-1, the last one included. */
+  /** The pages that hold bits of sectors `from`..`end`-1, the last one included. */
   pagesOf(from: number, end: number): { readonly first: number; readonly last: number } {
     const sectorsPerBit = this.bytesPerBit / 512;
     const first = bitmapWordIndex(Math.floor(from / sectorsPerBit), 0, this.slots);

@@ -1,6 +1,6 @@
 /** Which pages of a bitmap differ from those on disk, and how. */
 
-/** Marks of a dirty page: bits were set in it; bits were cleared in it. */
+/** Why a page is dirty: bits were set in it; bits were cleared in it. */
 export const PAGE_SET = 1;
 export const PAGE_CLEARED = 2;
 

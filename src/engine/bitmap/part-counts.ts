@@ -34,7 +34,7 @@ export class PartCounts {
   }
 
   /** The first part from `part` on in which a bit is set; the number of parts if there is none. */
-  nextMarked(part: number): number {
+  nextWithBits(part: number): number {
     let at = part;
     while (at < this.parts && this.of(at) === 0)
       at = this.groups[Math.floor(at / GROUP)] === 0 ? nextGroup(at) : at + 1;

@@ -1,6 +1,6 @@
 /**
  * The bits of one slot of a bitmap, in parts of 32768 (128 MiB of a device with blocks of 4 KiB). A part that is all
- * clear or all set is only a number: searches step over it, and it takes no memory. So a bitmap costs what is marked in
+ * clear or all set is only a number: searches step over it, and it takes no memory. So a bitmap costs what is out of sync in
  * it, not what the device could hold.
  */
 import { type DirtyPages, PAGE_CLEARED, PAGE_SET } from './dirty-pages';
@@ -111,8 +111,8 @@ export class SlotBits {
   clear(from: number, end: number, guard?: SlotBits): number {
     const before = this.count;
     const { counts } = this;
-    let part = counts.nextMarked(Math.floor(from / PART_BITS));
-    for (; part * PART_BITS < end; part = counts.nextMarked(part + 1)) {
+    let part = counts.nextWithBits(Math.floor(from / PART_BITS));
+    for (; part * PART_BITS < end; part = counts.nextWithBits(part + 1)) {
       const start = part * PART_BITS;
       if (guard === undefined || guard.counts.of(part) < counts.sizeOf(part))
         this.clearIn(part, Math.max(0, from - start), Math.min(end - start, PART_BITS), guard?.mixed[part]);
@@ -181,7 +181,7 @@ export class SlotBits {
   merge(other: SlotBits): number {
     const before = this.count;
     const { counts } = other;
-    for (let part = counts.nextMarked(0); part < this.counts.parts; part = counts.nextMarked(part + 1)) {
+    for (let part = counts.nextWithBits(0); part < this.counts.parts; part = counts.nextWithBits(part + 1)) {
       if (part === counts.parts) break;
       const words = other.mixed[part];
       const start = part * PART_BITS;
@@ -226,7 +226,7 @@ export class SlotBits {
   /** First set bit of `from`..`end`-1, -1 if there is none. */
   findSet(from: number, end: number): number {
     for (let bit = from; bit < end;) {
-      const part = this.counts.nextMarked(Math.floor(bit / PART_BITS));
+      const part = this.counts.nextWithBits(Math.floor(bit / PART_BITS));
       const start = part * PART_BITS;
       const words = this.mixed[part];
       const first = Math.max(0, bit - start);

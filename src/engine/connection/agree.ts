@@ -25,8 +25,7 @@ const SHARED_FEATURE_NAMES: readonly (readonly [number, string])[] = [
 
 export function sendFeatures(connection: Connection): void {
   const offer = (connection.link.offer = offerTo(connection));
-  for (const peerDevice of connection.peerDevices)
-    peerDevice.replicationNext = peerDevice.peerReplicationNext = true;
+
   connection.link.sendData({
     type: 'P_CONNECTION_FEATURES',
     volume: 0,

@@ -1,6 +1,6 @@
 /** The transaction that makes two nodes neighbours, and what becomes of a failed one (engine.md 5.4). */
 import { isSuccess, StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { primaryCameBack } from '../handshake/lost-primary';
 import { changeWord } from '../model/change-words';
@@ -87,12 +87,16 @@ function afterFailure(connection: Connection, code: number): void {
     noteRefusal(connection, { kind: 'refused-by-peer' });
   if (code === StateCode.HandshakeRetry || (refused && retry)) {
     // A handshake is repeated for many reasons. One that found newer data has demoted us already (state/force-secondary.ts).
-    connectFailed(connection, forceSecondary && refused);
-    return attemptAfter(connection, RETRY_PAUSE);
+    if (forceSecondary && refused) demoteForNewerData(connection);
+    // Most often a resync with a third node has just changed a UUID, and the next try succeeds.
+    const isFirst = code === StateCode.HandshakeRetry && connection.link.repeatedHandshakes++ === 0;
+    return attemptAfter(connection, isFirst ? MIN_PAUSE + ownTurn(resource) : RETRY_PAUSE);
   }
   if (code === StateCode.HandshakeDisconnect || refused) {
     connection.link.sendData({ type: 'P_DISCONNECT', volume: NO_VOLUME });
-    connectFailed(connection, false, true);
+    changeState(resource, { tag: 'connect-failed', hard: true }, () => {
+      connection.next.cstate = ConnectionState.Disconnecting;
+    });
     return;
   }
   noteRefusal(connection, { kind: 'state-refused', code });
@@ -101,24 +105,11 @@ function afterFailure(connection: Connection, code: number): void {
   resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
 }
 
-/** We know that a peer has better data than ours: say so in our own state. */
-function connectFailed(connection: Connection, forceSecondary: boolean, disconnect = false): void {
+function demoteForNewerData(connection: Connection): void {
   const { resource } = connection;
-  const outdates = resource.now.role !== Role.Primary || forceSecondary;
-  if (!outdates && !disconnect) return;
-  const targets: readonly ReplicationState[] = [
-    ReplicationState.WFBitMapT,
-    ReplicationState.SyncTarget,
-    ReplicationState.PausedSyncT,
-  ];
-  if (forceSecondary) logLine(connection, 'warning', 'Remote node has more recent data; force secondary!');
+
+  logLine(connection, 'warning', 'Remote node has more recent data; force secondary!');
   changeState(resource, { tag: 'connect-failed', hard: true }, () => {
-    for (const { staged, device } of connection.peerDevices) {
-      if (!outdates || staged === undefined || !targets.includes(staged.repl)) continue;
-      if (device.next.disk > DiskState.Outdated) device.next.disk = DiskState.Outdated;
-    }
-    if (disconnect) connection.next.cstate = ConnectionState.Disconnecting;
-    if (!forceSecondary) return;
     resource.next.role = Role.Secondary;
     if (resource.devices.some((device) => device.openCount > 0)) resource.next.failIo = true;
   });
@@ -129,11 +120,7 @@ export function handshakeCommitted(connection: Connection): void {
   link.dataReceiveTimer?.cancel();
   link.dataReceiveTimer = undefined;
   link.endTurn();
-  for (const peerDevice of connection.peerDevices) {
-    peerDevice.inHandshake = false;
-    peerDevice.staged = undefined;
-    peerDevice.device.outdateOnTwopcCommit = false;
-  }
+  link.repeatedHandshakes = 0;
   connection.discardMyData = false;
   connection.disconnectExpected = false;
   connection.refusal = undefined;

@@ -24,7 +24,7 @@ export interface EstablishedStreams {
 }
 export interface EstablishWaiter {
   onEstablished(streams: EstablishedStreams): void;
-  /** Nothing to connect to, or an error that no waiting mends: the connection goes StandAlone. */
+  /** Nothing to connect to, or an error that waiting does not fix: the connection goes StandAlone. */
   onCannotEstablish(reason: string): void;
 }
 
@@ -215,7 +215,7 @@ export class EstablishStreams implements ConnectWaiter {
     }
     this.leaveAccept();
   }
-  /** The peer may have thought better of it: who goes on waiting and who connects is left to chance. */
+  /** The peer may have given up this attempt: chance decides which side waits and which connects. */
   private acceptFailed(): void {
     if (!this.warnedAboutStranger) this.logLine('warning', 'Error receiving initial packet: -5');
     this.warnedAboutStranger = true;

@@ -3,7 +3,7 @@ import { ConnectionState, ReplicationState } from '../../control/contract/states
 import { catchUpFromBehind } from '../data/congestion/behind';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { type HandlerResult } from '../model/packet-handler';
+import { type HandlerResult, pauseReading } from '../model/packet-handler';
 
 export function followFromBehind(peerDevice: PeerDevice, peerRepl: number): HandlerResult {
   const { connection, resource } = peerDevice;
@@ -16,13 +16,10 @@ export function followFromBehind(peerDevice: PeerDevice, peerRepl: number): Hand
     return 'handled-drop';
   }
   const { generation } = link;
-  link.pauseData();
+  const readOn = pauseReading(connection);
   resource.host.ports.scheduler.soon({
     run: () => {
-      if (generation !== link.generation) return;
-      catchUpFromBehind(peerDevice, () => {
-        if (generation === link.generation) actions.resumeReading(connection);
-      });
+      if (generation === link.generation) catchUpFromBehind(peerDevice, readOn);
     },
   });
   return 'ok';

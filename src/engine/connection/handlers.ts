@@ -1,9 +1,8 @@
 /** What this side of the engine does with each packet: handshake, transactions, pings. The data path has its own. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
-import { describeFault, type WireFault } from '../../wire/fault';
-import { type PacketName, type Stream } from '../../wire/packet-table';
-import { type Packet, type PacketOf } from '../../wire/packets';
+import { type PacketName } from '../../wire/packet-table';
+import { type PacketOf } from '../../wire/packets';
 import { onPeerDagtag } from '../handshake/lost-primary';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
@@ -11,9 +10,11 @@ import {
   type ConnectionHandler,
   type HandlerResult,
   type HandlerTable,
+  onConnection,
+  onVolume,
   type VolumeHandler,
 } from '../model/packet-handler';
-import { type PeerFault, peerFault } from '../model/peer-fault';
+import { peerFault } from '../model/peer-fault';
 import { noteRefusal } from '../model/refusals';
 import { whenStateChanges } from '../model/waiters';
 import { onPing, onPingAck } from '../send/keep-alive';
@@ -26,43 +27,6 @@ import { receiveSizes } from './receive-sizes';
 import { receiveRole, receiveState } from './receive-state';
 import { onCurrentUuid, onUuids } from './receive-uuids';
 
-const isType = <N extends PacketName>(packet: Packet | WireFault, name: N): packet is PacketOf<N> & Packet =>
-  packet.type === name;
-
-/** The packet is not what the table of handlers was asked for, or cannot be decoded. */
-function undecodable(connection: Connection, packet: Packet | WireFault, stream: Stream): PeerFault {
-  const text = packet.type === 'fault' ? describeFault(packet, stream) : `Unexpected packet ${packet.type}`;
-  return peerFault(connection, 'malformed', text);
-}
-
-export function onConnection<N extends PacketName>(
-  name: N,
-  handle: (connection: Connection, packet: PacketOf<N>) => HandlerResult,
-): [PacketName, ConnectionHandler] {
-  return [
-    name,
-    (connection, reader) => {
-      const packet = reader.packet();
-      return isType(packet, name)
-        ? handle(connection, packet)
-        : undecodable(connection, packet, reader.stream);
-    },
-  ];
-}
-export function onVolume<N extends PacketName>(
-  name: N,
-  handle: (peerDevice: PeerDevice, packet: PacketOf<N>) => HandlerResult,
-): [PacketName, VolumeHandler] {
-  return [
-    name,
-    (peerDevice, reader) => {
-      const packet = reader.packet();
-      return isType(packet, name)
-        ? handle(peerDevice, packet)
-        : undecodable(peerDevice.connection, packet, reader.stream);
-    },
-  ];
-}
 /** A handler that cannot fail. */
 const always =
   <A extends readonly unknown[]>(run: (...args: A) => void) =>
@@ -127,7 +91,7 @@ function receiveReplicationNext(
   peerDevice: PeerDevice,
   packet: PacketOf<'P_ENABLE_REPLICATION_NEXT'>,
 ): HandlerResult {
-  peerDevice.replicationNext = packet.enable !== 0;
+  peerDevice.session.replicationNext = packet.enable !== 0;
   return 'ok';
 }
 
@@ -154,15 +118,10 @@ const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_TWOPC_NO', always(onTwopcReply)),
   onConnection('P_TWOPC_RETRY', always(onTwopcReply)),
   onConnection('P_PEER_DAGTAG', always(onPeerDagtag)),
-  [
-    'P_STATE',
-    (connection, reader) => {
-      const packet = reader.packet();
-      if (!isType(packet, 'P_STATE')) return undecodable(connection, packet, reader.stream);
-      const peerDevice = connection.peerDevice(packet.volume);
-      return peerDevice === undefined ? receiveRole(connection, packet) : receiveState(peerDevice, packet);
-    },
-  ],
+  onConnection('P_STATE', (connection, packet) => {
+    const peerDevice = connection.peerDevice(packet.volume);
+    return peerDevice === undefined ? receiveRole(connection, packet) : receiveState(peerDevice, packet);
+  }),
 ];
 const volumeHandlers: readonly [PacketName, VolumeHandler][] = [
   onVolume('P_SYNC_PARAM89', receiveSyncParameters),

@@ -5,7 +5,7 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { syncNewStorage } from '../data/resync/new-storage';
 import { determineSize, sizeText, tellsItsSize } from '../facts/device-size';
-import { hasThirdNode } from '../facts/marks-within-generation';
+import { hasThirdNode } from '../facts/equal-uuids';
 import { sameUuid } from '../model/lineage';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -14,6 +14,7 @@ import { peerFault } from '../model/peer-fault';
 import { noteRefusal } from '../model/refusals';
 import { sendSizes } from '../send/announce';
 import { persistSize } from '../size/persist-size';
+import { noteHandshakeResult } from '../twopc/exchange';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
   const { sizes, device } = peerDevice;
@@ -23,36 +24,36 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   if ((diskSize > 0 && currentSize > diskSize) || (userSize > 0 && currentSize > userSize)) {
     return refuse(peerDevice, 'Peer sent bogus sizes, disconnecting');
   }
-  const told = peerDevice.haveSizes ? sizes.cSize : 0;
+  const told = peerDevice.session.haveSizes ? sizes.cSize : 0;
   sizes.dSize = diskSize;
   sizes.uSize = userSize;
   sizes.cSize = currentSize;
   if (diskSize > 0) sizes.maxSize = diskSize;
   const blockSize = packet.limits?.logicalBlockSize ?? 0;
   sizes.blockSize = diskSize > 0 && BLOCK_SIZES.includes(blockSize) ? blockSize : 0;
-  peerDevice.haveSizes = true;
+  peerDevice.session.haveSizes = true;
   warnOfDifferences(peerDevice);
   adoptUserSize(peerDevice);
   if (device.backing === undefined) return adoptDiskless(peerDevice);
   if (!claimsMore(peerDevice)) return adoptWithDisk(peerDevice, told);
-  return awaitsUuids(peerDevice) ? 'ok' : judgeClaim(peerDevice, told, peerDevice.uuids?.currentUuid ?? 0n);
+  return awaitsUuids(peerDevice) ? 'ok' : checkClaim(peerDevice, told, peerDevice.uuids?.currentUuid ?? 0n);
 }
 
 /** The peer has a size for which we have room, and other hosts have not as far as we know. */
 const claimsMore = ({ device, sizes }: PeerDevice): boolean =>
   sizes.dSize > 0 && determineSize(device, false, sizes.cSize) > determineSize(device);
-/** Who connects or attaches sends its identifiers after its sizes. */
-const awaitsUuids = ({ inHandshake, uuidsReceived, now }: PeerDevice): boolean =>
-  inHandshake ? !uuidsReceived : now.pdsk <= DiskState.Negotiating || now.pdsk === DiskState.DUnknown;
+/** A peer that connects or attaches sends its UUIDs after its sizes. */
+const awaitsUuids = ({ inHandshake, session, now }: PeerDevice): boolean =>
+  inHandshake ? !session.uuidsReceived : now.pdsk <= DiskState.Negotiating || now.pdsk === DiskState.DUnknown;
 
-/** The peer's identifiers have come, `currentUuid` among them. */
+/** The peer's UUIDs have come, `currentUuid` among them. */
 export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint): HandlerResult {
   const isPostponed = tellsItsSize(peerDevice) && awaitsUuids(peerDevice) && claimsMore(peerDevice);
-  return isPostponed ? judgeClaim(peerDevice, 0, currentUuid) : 'ok';
+  return isPostponed ? checkClaim(peerDevice, 0, currentUuid) : 'ok';
 }
 
 /** A blank disk has agreed on its size with nobody: it is merely that large. */
-function judgeClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
+function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
   if (!sameUuid(currentUuid, UUID_JUST_CREATED)) return adoptWithDisk(peerDevice, told);
   peerDevice.sizes.cSize = determineSize(peerDevice.device);
   const result = adoptWithDisk(peerDevice, told);
@@ -87,7 +88,8 @@ const cutsOffOthers = (peerDevice: PeerDevice, size: number): boolean =>
 function refuse(peerDevice: PeerDevice, text: string): HandlerResult {
   if (peerDevice.inHandshake) {
     logLine(peerDevice, 'error', text);
-    peerDevice.connection.link.sizesError = true;
+    noteRefusal(peerDevice.connection, { kind: 'peer-fault', text });
+    noteHandshakeResult(peerDevice, 'disconnect');
     return 'ok';
   }
   return peerFault(peerDevice, 'sizes', text);
@@ -169,8 +171,8 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   return exchangesBitmaps(peerDevice) ? connectAgain(peerDevice) : 'ok';
 }
 /**
- * A disk that is worse than the peer's gets what is new with all else that it lacks. As its source it would make the peer wait, and three
- * of them each other, in a circle, beside an UpToDate disk that has everything.
+ * A disk that is worse than the peer's gets the new storage with all else that it lacks. As a source it would make the
+ * peer wait, and three such disks could deadlock beside an UpToDate one that has everything.
  */
 const mayLead = ({ device, now }: PeerDevice): boolean => device.now.disk >= now.pdsk;
 
@@ -211,7 +213,7 @@ function connectAgain({ connection }: PeerDevice): HandlerResult {
 function expectNewStorage(peerDevice: PeerDevice, known: number): void {
   const { device, bitmapSlot } = peerDevice;
   if (known === 0 || known >= device.size || bitmapSlot < 0) return;
-  peerDevice.newStorageAtConnect = true;
+  peerDevice.session.newStorageAtConnect = true;
   device.backing?.bitmap.setRange(bitmapSlot, known, device.size - known);
 }
 

@@ -14,18 +14,21 @@ import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { finishResyncAsSource } from '../data/resync/resync-end';
 import { peerFinishedVerify } from '../data/verify/verify-run';
-import { hasGoneOnFrom, hasLetGo, isOtherThanExposed } from '../facts/data-trust';
-import { isStartingSync, isSync, isSyncTarget } from '../facts/derived';
+import { hasNewerUuidThan, isDetached, isOtherThanExposed } from '../facts/data-trust';
+import { isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
 import { afterAbortedHandshake, type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
 import { logLine } from '../model/object-log';
-import { type Connection, type PeerDevice, type StagedPeerState } from '../model/objects';
+import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { noteRefusal, noteVolumeRefusal } from '../model/refusals';
+import { type StagedPeerState } from '../model/session';
 import { wakeStateWaiters } from '../model/waiters';
 import { sendState, sendUuids } from '../send/announce';
 import { yieldToNewerData } from '../state/force-secondary';
+import { noteAttachAnswer, stopAwaitingAttachAnswer } from '../state/sanitize-attach';
 import { changeState, refreshDerivedState } from '../state/transaction';
+import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { answerIfReady } from '../twopc/participant';
 import { asDiskState, asRole } from '../twopc/state-values';
 import { answerNewVolume } from './added-volume';
@@ -80,7 +83,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     return 'handled-drop';
   }
   if (contradictsUs(peerDevice, announced)) {
-    // The identifiers that each side compared had crossed on the way: a new handshake looks at the same ones.
+    // The UUIDs that each side compared had crossed on the way: a new handshake looks at the same ones.
     logLine(peerDevice, 'warning', 'Both sides are at the same end of a resync, connecting again.');
     resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
     return 'handled-drop';
@@ -102,15 +105,15 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     return 'handled-drop';
   }
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
-  peerDevice.peerQuorate = announced.quorum;
+  peerDevice.session.peerQuorate = announced.quorum;
   peerDevice.reportedDisk = announced.disk;
   if (finishedByPeer(peerDevice, state)) return 'ok';
   const staged = decide(peerDevice, announced, state, connecting);
-  if (isStartingSync(peerDevice.lastReplState) && !isStartingSync(announced.conn))
-    peerDevice.startUnanswered = false;
-  peerDevice.lastReplState = announced.conn;
-  peerDevice.considerResync = false;
-  peerDevice.comparesOurDisk = false;
+  if (isStartingSync(peerDevice.session.lastReplState) && !isStartingSync(announced.conn))
+    peerDevice.session.startUnanswered = false;
+  peerDevice.session.lastReplState = announced.conn;
+  noteStateCompared(peerDevice);
+  stopAwaitingAttachAnswer(peerDevice);
   if (connecting) return stage(peerDevice, staged);
   if (staged === 'retry' || staged === 'disconnect' || staged === 'dry-run') {
     resource.host.actions.giveUpConnection(connection);
@@ -128,7 +131,7 @@ const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
 
 /** Sent before the peer got our `new-current-uuid --clear-bitmap`, which makes a fresh disk UpToDate. */
 const crossedSkippedSync = (
-  { now, lastReplState, reportedDisk, reportedUuid }: PeerDevice,
+  { now, session: { lastReplState }, reportedDisk, reportedUuid }: PeerDevice,
   { disk }: PeerState,
 ): boolean =>
   now.repl === ReplicationState.Established &&
@@ -144,8 +147,8 @@ const crossedSkippedSync = (
  */
 function answerAttach(peerDevice: PeerDevice, announced: PeerState): void {
   const { Negotiating } = DiskState;
-  const { now, peerAttaching } = peerDevice;
-  if (announced.disk !== Negotiating || now.pdsk !== Negotiating || peerAttaching) return;
+  const { now } = peerDevice;
+  if (announced.disk !== Negotiating || now.pdsk !== Negotiating || peerDevice.session.peerAttaching) return;
   sendUuids(peerDevice, 0n);
   sendState(peerDevice);
 }
@@ -153,7 +156,7 @@ function answerAttach(peerDevice: PeerDevice, announced: PeerState): void {
 /** A disk that is being attached over there counts as what it will be (5.6 step 2). */
 export function settleNegotiating(peerDevice: PeerDevice, announced: PeerState): PeerState {
   if (announced.disk !== DiskState.Negotiating) return announced;
-  const inconsistent = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.INCONSISTENT) !== 0n;
+  const inconsistent = peerSays(peerDevice, UUID_FLAG.INCONSISTENT);
   const disk = inconsistent ? DiskState.Inconsistent : DiskState.Consistent;
   logLine(peerDevice, 'info', `real peer disk state = ${diskStateName(disk)}`);
   return { ...announced, disk };
@@ -161,7 +164,8 @@ export function settleNegotiating(peerDevice: PeerDevice, announced: PeerState):
 
 /** The peer tells that its resync or verify is over (5.6 steps 3 and 4). */
 function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
-  const { now, lastReplState, device } = peerDevice;
+  const { now, device } = peerDevice;
+  const { lastReplState } = peerDevice.session;
   const wasTarget =
     lastReplState === ReplicationState.SyncTarget || lastReplState === ReplicationState.PausedSyncT;
   const incomplete = now.pdsk === DiskState.Inconsistent || now.pdsk === DiskState.Consistent;
@@ -172,19 +176,20 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
     device.now.disk >= DiskState.Inconsistent &&
     state.conn === ReplicationState.Established
   ) {
-    peerDevice.lastReplState = state.conn;
+    peerDevice.session.lastReplState = state.conn;
     // Our before-resync helper still runs.
     if (now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.StartingSyncS) {
-      peerDevice.resyncFinishedPdsk = state.disk;
+      if (peerDevice.decision) peerDevice.decision.endedAs = state.disk;
       return true;
     }
     finishResyncAsSource(peerDevice, state.disk);
     return true;
   }
   if (now.repl !== ReplicationState.VerifyT || state.conn !== ReplicationState.Established) return false;
-  peerDevice.lastReplState = state.conn;
+  peerDevice.session.lastReplState = state.conn;
   peerFinishedVerify(peerDevice);
-  // Who was not UpToDate or is not any more says more than that. The kernel module, Outdated itself, verifies on for ever.
+  // If either disk was not UpToDate, or no longer is, the state means more than that. An Outdated kernel module
+  // verifies for ever.
   return [device.now.disk, now.pdsk, state.disk].every((disk) => disk === DiskState.UpToDate);
 }
 
@@ -204,29 +209,29 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
   if (announced.conn === ReplicationState.Ahead && device.now.disk >= DiskState.Inconsistent)
     repl = ReplicationState.Behind;
   const bothHaveDisks =
-    peerDevice.uuidsReceived &&
+    peerDevice.session.uuidsReceived &&
     announced.disk >= DiskState.Negotiating &&
     device.now.disk >= DiskState.Negotiating;
   if (connecting && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer has not the data that we work on, connecting again later.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
-    if (hasGoneOnFrom(peerDevice, device.exposedUuid)) yieldToNewerData(peerDevice);
+    if (hasNewerUuidThan(peerDevice, device.exposedUuid)) yieldToNewerData(peerDevice);
     return 'retry';
   }
   if (bothHaveDisks && wantsHandshake(peerDevice, announced, connecting)) {
     const attach =
       !connecting &&
-      (peerDevice.comparesOurDisk ||
+      (peerDevice.session.attachAnswer === 'awaited' ||
         device.now.disk === DiskState.Negotiating ||
         announced.disk === DiskState.Negotiating);
     const result: HandshakeResult = syncHandshake(peerDevice, state.disk, announced.role, attach);
     if (result.kind !== 'go-on') return refusal(peerDevice, announced, result.kind, attach);
     repl = result.repl;
     if (attach && device.now.disk === DiskState.Negotiating) {
-      peerDevice.negotiationResult = result.repl;
+      noteAttachAnswer(peerDevice, result.repl);
       repl = now.repl;
     }
-  } else if (hasLetGo(device.now.disk) && connecting) {
+  } else if (isDetached(device.now.disk) && connecting) {
     const verdict = disklessHandshake(peerDevice, state.disk);
     if (verdict === 'retry' || verdict === 'disconnect') return verdict;
     pdsk = verdict;
@@ -242,14 +247,14 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
 
 function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting: boolean): boolean {
   const { now, device } = peerDevice;
-  if (connecting || peerDevice.considerResync) return true;
+  if (connecting || peerDevice.session.considerResync) return true;
   const established = now.repl === ReplicationState.Established;
   const { conn } = announced;
   // What it says late of a start that we know of may be over for us: another source was faster.
-  if (established && isStartingSync(conn) && !peerDevice.startUnanswered) return true;
+  if (established && isStartingSync(conn) && !peerDevice.session.startUnanswered) return true;
   // The answer to an attach that is over, since we have connected to our source meanwhile.
-  if (established && peerDevice.comparesOurDisk) return true;
-  const crashed = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
+  if (established && peerDevice.session.attachAnswer === 'awaited') return true;
+  const crashed = peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY);
   // A state that was sent before our resync began comes late, or says what both sides decided on in the handshake: what
   // it asks for is under way.
   const underWay = isSync(now.repl) || now.repl === ReplicationState.WFBitMapS;
@@ -267,7 +272,7 @@ function refusal(
   attach: boolean,
 ): Staged {
   if (!attach) return kind;
-  if (peerDevice.device.now.disk === DiskState.Negotiating) peerDevice.negotiationResult = 'no-result';
+  if (peerDevice.device.now.disk === DiskState.Negotiating) noteAttachAnswer(peerDevice, 'no-result');
   const { now } = peerDevice;
   const pdsk = announced.disk === DiskState.Negotiating ? DiskState.Negotiating : announced.disk;
   return {
@@ -281,13 +286,8 @@ function refusal(
 
 /** Inside the connect transaction: kept until its commit (5.4). */
 function stage(peerDevice: PeerDevice, staged: Staged): HandlerResult {
-  const { connection, resource } = peerDevice;
-  const { link } = connection;
-  peerDevice.initialStateReceived = true;
-  if (staged === 'retry') link.handshakeRetry = true;
-  else if (staged === 'disconnect' || staged === 'dry-run') link.handshakeDisconnect = true;
-  else peerDevice.staged = staged;
-  link.handshakeReady = connection.peerDevices.every((peer) => peer.initialStateReceived);
+  const { resource } = peerDevice;
+  noteHandshakeResult(peerDevice, staged === 'dry-run' ? 'disconnect' : staged);
   resource.twopc.local?.onHandshakeProgress();
   if (resource.twopc.remote !== undefined) answerIfReady(resource.twopc.remote);
   return 'ok';
@@ -296,8 +296,8 @@ function stage(peerDevice: PeerDevice, staged: Staged): HandlerResult {
 function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerState): HandlerResult {
   const { connection, resource } = peerDevice;
   const attaching = announced.disk === DiskState.Negotiating;
-  const forceRecalc = peerDevice.peerAttaching !== attaching;
-  peerDevice.peerAttaching = attaching;
+  const forceRecalc = peerDevice.session.peerAttaching !== attaching;
+  peerDevice.session.peerAttaching = attaching;
   const edit = (): void => {
     peerDevice.next.repl = staged.repl;
     peerDevice.next.pdsk = staged.pdsk;

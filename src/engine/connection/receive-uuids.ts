@@ -6,6 +6,7 @@ import { type HandlerResult } from '../model/packet-handler';
 import { peerFault } from '../model/peer-fault';
 import { uuidsOfPacket } from '../model/peer-uuids';
 import { MAX_NODES } from '../node-mask';
+import { reconcile } from '../reconcile/reconcile';
 import { refreshDerivedState } from '../state/transaction';
 import { receiveCurrentUuid } from '../uuid/receive-new-current';
 import { receiveUuids } from '../uuid/receive-uuids';
@@ -26,12 +27,14 @@ export function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>):
   const next = receiveUuids(peerDevice, uuidsOfPacket(packet));
   if (next !== 'nothing') resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
   refreshDerivedState(peerDevice.resource, 'receive-uuids');
+  reconcile(peerDevice.device);
   return 'ok';
 }
 
 export function onCurrentUuid(peerDevice: PeerDevice, packet: PacketOf<'P_CURRENT_UUID'>): HandlerResult {
   receiveCurrentUuid(peerDevice, packet.uuid, packet.weakNodes);
   refreshDerivedState(peerDevice.resource, 'receive-current-uuid');
+  reconcile(peerDevice.device);
   peerDevice.resource.host.notices.peerDeviceChanged(peerDevice);
   return 'ok';
 }

@@ -26,9 +26,9 @@ import { controlActivity, releasePingWaiters, startKeepAlive } from '../send/kee
 import { runHelper } from '../send/run-helper';
 import { lookAtAllDisks } from '../size/look-at-disks';
 import { afterDeferred, changeState } from '../state/transaction';
-import { forgetSession } from '../twopc/exchange';
+import { endSession } from '../twopc/exchange';
 import { twopcConnectionLost } from '../twopc/participant';
-import { writeOwedForLostPeer } from '../uuid/new-current-uuid';
+import { createUuidForLostPeer } from '../uuid/create-needed-uuid';
 import {
   type AgreeStep,
   logUnexpected,
@@ -167,11 +167,12 @@ export class Receiver {
       });
     }
     twopcConnectionLost(connection);
+    endSession(connection);
     const wasUp = phaseBefore !== 'establishing';
-    writeOwedForLostPeer(connection, () => {
+    createUuidForLostPeer(connection, () => {
       drainConnection(connection, () => {
         if (wasUp) logLine(connection, 'info', 'Connection closed');
-        forgetSession(connection);
+
         evaluateFencing(connection);
         runHelper('disconnected', connection, () => this.afterCleanup(connection));
       });
@@ -344,8 +345,8 @@ export class Receiver {
     logLine(connection, 'warning', 'meta connection shut down by peer.');
     if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerClosed?.(connection);
     const fail = (): void => this.fail(connection, ConnectionState.NetworkFailure);
-    // We have refused its size: the word not to try again may be in the data stream.
-    if (connection.link.sizesError)
+    // We have refused it: its request not to try again may be in the data stream.
+    if (connection.refusal !== undefined && connection.now.cstate === ConnectionState.Connecting)
       this.limitDataWait(connection, connection.options.pingTimeout * 100, fail);
     else fail();
   }
@@ -423,8 +424,7 @@ export class Receiver {
   private afterAuthentication(connection: Connection): void {
     const { link } = connection;
     link.phase = 'running';
-    link.handshakeReady = false;
-    link.sizesError = false;
+
     sendProtocol(connection);
     // The hosts of a cluster connect one after the other: the states come when it is this connection's turn.
     const turns = connection.resource.connections.length;

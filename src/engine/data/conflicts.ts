@@ -26,7 +26,7 @@ const NOTED = IntervalKind.ResyncRequest | IntervalKind.Verify;
 /**
  * A write is going to disk where a resync request is on its way: the reply may be older than the write and must not
  * overwrite it. What the source itself sends is in the order of its own writes: a reply that comes after one of `sender`'s has that,
- * and what was only marked since then.
+ * and what was only set out of sync since then.
  */
 export function noteOverwritten(device: Device, { sector, sectors }: SectorRange, sender?: PeerDevice): void {
   // Nearly every write finds none.

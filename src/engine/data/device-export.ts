@@ -11,7 +11,7 @@ import {
 import { configuredGranularity, logicalBlockSize } from '../facts/device-limits';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource } from '../model/objects';
-import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
+import { wakeStateWaiters, whenState, whenStateChanges } from '../model/waiters';
 import { Errno, type ErrnoCode } from '../ports';
 import { setRole } from '../roles/set-role';
 import { checkPeers } from '../send/keep-alive';
@@ -102,12 +102,11 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     if (resource.downInProgress || device.unregistered) return refuse(Errno.EAGAIN);
     if (resource.demotions > 0) {
       // Peers may have agreed to the demotion, which a writer would make fail here. The kernel's lock is open_release.
-      whenStateChanges(resource, () => {
-        if (resource.demotions > 0) return false;
-        this.admit(file, write, nonBlocking, done);
-        return true;
-      });
-      return;
+      return whenState(
+        resource,
+        () => resource.demotions === 0,
+        () => this.admit(file, write, nonBlocking, done),
+      );
     }
     const already = device.io.openFiles.includes(file);
     const first = device.openCount === 0 || (write && !device.writable);
@@ -223,7 +222,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
       stopFailingIo(resource);
   }
 
-  /** Application writes answered, all barriers acknowledged, peers that refused a write no longer UpToDate. */
+  /** Application writes have completed, all barriers are acknowledged, and peers that refused a write are no longer UpToDate. */
   private whenWritesAreDone(done: () => void): void {
     const { device } = this;
     const { resource } = device;

@@ -133,7 +133,7 @@ function inTurn<Request extends { readonly device: Device }>(
   else device.io.depth.wait({ run: () => start(request) });
 }
 
-/** One operation of the application: answered when all of its requests are. */
+/** One operation of the application: it completes when all of its requests have. */
 class AppIo implements IoWaiter, Task {
   private waitingFor = 1;
   private error: ErrnoCode = 0;
@@ -170,11 +170,5 @@ class AppIo implements IoWaiter, Task {
     if (--this.waitingFor > 0) return;
     this.device.io.upperPending--;
     this.waiter.onIoDone(this.error);
-    becameQuiet(this.device);
   }
-}
-
-function becameQuiet({ io }: Device): void {
-  if (io.upperPending > 0 || io.quietWaiters.length === 0) return;
-  for (const waiter of io.quietWaiters.splice(0)) waiter.onIoDone(0);
 }

@@ -11,16 +11,21 @@ import {
   readDataHead,
   readSetSize,
 } from '../../wire/decode-hot';
-import { describeFault, type WireFault } from '../../wire/fault';
 import { LIMIT } from '../../wire/features';
-import { type PacketName, type Stream } from '../../wire/packet-table';
-import { DP, ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID, type Packet } from '../../wire/packets';
-import { type Connection, type PeerDevice } from '../model/objects';
-import { type ConnectionHandler, type HandlerResult, type VolumeHandler } from '../model/packet-handler';
+import { type PacketName } from '../../wire/packet-table';
+import { DP, ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../wire/packets';
+import { type PeerDevice } from '../model/objects';
+import {
+  type ConnectionHandler,
+  type HandlerResult,
+  onConnection,
+  onVolume,
+  type VolumeHandler,
+} from '../model/packet-handler';
 import { type PeerFault, peerFault } from '../model/peer-fault';
 import { positionWentBack } from '../out-of-sync/dagtag-dependency';
 import { peersInSync } from '../out-of-sync/peers-in-sync';
-import { markedByPeer } from '../out-of-sync/set-bits';
+import { setBitsByPeer } from '../out-of-sync/set-bits';
 import { ackFlagsOf, integrityDigest, sendBlockAck } from '../send/packet-sender';
 import { dagtagReached, type ReadPurpose, type RequestedBlock, serveRead } from './reads/peer-read';
 import { readAnswered, readRefused } from './reads/read-request';
@@ -36,48 +41,15 @@ import {
 import { resyncAcked } from './resync/resync-source';
 import { scheduleTick } from './resync/resync-target';
 import { knowsHoles, MOST_HOLE_BLOCKS } from './resync/source-holes';
-import { type VerifyResult, verifyOf } from './verify/verify-run';
+import { verifyOf, type VerifyResult } from './verify/verify-run';
 import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
 import { peerAckArrived, receiveBarrier, receiveWrite } from './writes/receive-writes';
 
-type Of<N extends PacketName> = Extract<Packet, { readonly type: N }>;
-const isOf = <N extends PacketName>(packet: { readonly type: string }, name: N): packet is Of<N> =>
-  packet.type === name;
-
-/** The packet is not what its number says, or holds what no engine sends. */
-function undecodable(on: Connection | PeerDevice, packet: Packet | WireFault, stream: Stream): PeerFault {
-  const text = packet.type === 'fault' ? describeFault(packet, stream) : `Unexpected packet ${packet.type}`;
-  return peerFault(on, 'malformed', text);
-}
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
 
 type VolumeRow = readonly [PacketName, VolumeHandler];
-function onVolume<N extends PacketName>(
-  name: N,
-  handle: (peerDevice: PeerDevice, packet: Of<N>) => HandlerResult,
-): VolumeRow {
-  return [
-    name,
-    (peerDevice, reader) => {
-      const packet = reader.packet();
-      return isOf(packet, name) ? handle(peerDevice, packet) : undecodable(peerDevice, packet, reader.stream);
-    },
-  ];
-}
 type ConnectionRow = readonly [PacketName, ConnectionHandler];
-function onConnection<N extends PacketName>(
-  name: N,
-  handle: (connection: Connection, packet: Of<N>) => HandlerResult,
-): ConnectionRow {
-  return [
-    name,
-    (connection, reader) => {
-      const packet = reader.packet();
-      return isOf(packet, name) ? handle(connection, packet) : undecodable(connection, packet, reader.stream);
-    },
-  ];
-}
 const badNumber = (on: PeerDevice, name: PacketName): PeerFault =>
   peerFault(on, 'malformed', `error receiving ${name}: bad sector`);
 
@@ -385,7 +357,7 @@ const volumeRows: readonly VolumeRow[] = [
   onVolume('P_BITMAP', (peerDevice, packet) => receiveBitmapPiece(peerDevice, packet)),
   onVolume('P_COMPRESSED_BITMAP', (peerDevice, packet) => receiveBitmapPiece(peerDevice, packet)),
   onVolume('P_OUT_OF_SYNC', (peerDevice, { sector, size }) => {
-    markedByPeer(peerDevice, sector, size / 512);
+    setBitsByPeer(peerDevice, sector, size / 512);
     return 'ok';
   }),
   onVolume('P_PEERS_IN_SYNC', (peerDevice, { mask, sector, size, asOf }) => {

@@ -1,4 +1,4 @@
-/** Requests that had to wait at the door are tried again (engine.md 10.1, 10.2). */
+/** Requests that had to wait for admission are tried again (engine.md 10.1, 10.2). */
 import { isBlocked } from '../facts/may-write';
 import { type Device } from '../model/objects';
 import { ReadRequest } from '../model/read-request';

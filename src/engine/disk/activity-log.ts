@@ -3,8 +3,8 @@
  * crash. A write takes references on its extents first; if one of them is not in the log, the write waits until the
  * transaction that puts it there is on stable storage.
  *
- * Before a transaction that evicts extents, dirty bitmap pages of the evicted ones are written and both disks are
- * flushed, unless a flush has covered them already: from then on only the bitmap remembers what is owed for them.
+ * Before a transaction that evicts extents, their dirty bitmap pages are written and both disks are flushed, unless a
+ * flush has covered them already: from then on only the bitmap knows which of their blocks are out of sync.
  *
  * `al-extents` may change at any time. Extents never change their slots, so the ring is valid at every moment: a larger
  * log gets further slots, and a smaller one keeps its slots and frees the surplus by ordinary transactions.
@@ -75,7 +75,7 @@ export class ActivityLog implements Task {
   writes = 0;
   /** Without log writes every extent counts as active (disk option al-updates, engine.md 11.5). */
   updatesDisabled = false;
-  /** Called when requests wait and no slot is free of references: whoever can should let go of some. */
+  /** Called when requests wait and every slot is referenced: those who can should release some. */
   onStarving: () => void = () => undefined;
   /** Called when the last write of an extent has let go of it. */
   onExtentIdle: (extent: number) => void = () => undefined;
@@ -169,7 +169,7 @@ export class ActivityLog implements Task {
   begin(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
     const first = extentOfSector(sector);
     const last = extentOfSector(sector + Math.max(sectors, 1) - 1);
-    if (this.mayOvertake && this.broken === 0 && this.target.isMarkedInUse()) {
+    if (this.mayOvertake && this.broken === 0 && this.target.isPrimaryFlagStored()) {
       if (first === last) {
         const slot = this.byExtent.get(first);
         if (slot !== undefined && !slot.pending) {
@@ -241,12 +241,12 @@ export class ActivityLog implements Task {
     if (this.holder !== undefined) this.checkHeld();
     if (this.writing || this.held) return;
     if (this.broken !== 0) return this.abort(this.broken);
-    if (this.target.isMarkedInUse() || this.queue.length === 0) {
+    if (this.target.isPrimaryFlagStored() || this.queue.length === 0) {
       this.startTransaction();
       return;
     }
     this.writing = true;
-    this.target.markInUse(
+    this.target.storePrimaryFlag(
       new WhenDone((error) => {
         this.writing = false;
         if (error === 0) this.run();
@@ -265,7 +265,7 @@ export class ActivityLog implements Task {
   get slotCount(): number {
     return Math.max(this.limit, this.byExtent.size);
   }
-  /** No transaction begins until `letGo`; `ready` runs when none is under way. */
+  /** No transaction begins until `resumeAt`; `ready` runs when none is under way. */
   hold(ready: Task): void {
     this.held = true;
     this.holder = ready;
@@ -277,8 +277,8 @@ export class ActivityLog implements Task {
     this.holder = undefined;
     holder.run();
   }
-  /** Goes on, in the ring at `place`. */
-  letGo(place: ActivityLogPlace): void {
+  /** Resumes writing, in the ring at `place`. */
+  resumeAt(place: ActivityLogPlace): void {
     this.place = place;
     this.held = false;
     this.resize(this.wanted);

@@ -70,7 +70,13 @@ export class BackingDevice implements MetaDataTarget {
   references = 0;
   /** Set by a forced detach: I/O in flight counts as failed. */
   aborted = false;
+  /** Failed or Detaching was committed. */
+  leaving = false;
   closed = false;
+  /** All bits are set and nobody is connected, so the activity log adds nothing (engine.md 11.5). */
+  alSuspended = false;
+  /** At the attach, a connected peer had out-of-sync blocks that this disk may lack (`isInDoubt`). */
+  blocksInDoubt = false;
   private idleWaiter: DiskWaiter | undefined;
 
   constructor(
@@ -124,11 +130,11 @@ export class BackingDevice implements MetaDataTarget {
    * The superblock says on disk that there is a Primary, if there is one: without that mark apply-al ignores the log
    * after a crash (metadata.md 6.4).
    */
-  isMarkedInUse(): boolean {
+  isPrimaryFlagStored(): boolean {
     const inMemory = this.superblock.flags & DeviceFlag.PRIMARY_IND;
-    return inMemory === 0 || this.superblockWriter.isMarked;
+    return inMemory === 0 || this.superblockWriter.hasPrimaryFlag;
   }
-  markInUse(waiter: DiskWaiter): void {
+  storePrimaryFlag(waiter: DiskWaiter): void {
     this.superblockWriter.markDirty();
     this.superblockWriter.sync(waiter);
   }
@@ -215,7 +221,7 @@ export class BackingDevice implements MetaDataTarget {
     this.markDirty();
     this.syncSuperblock();
   }
-  /** Marks a range out of sync in every slot that `except` is not. */
+  /** Sets a range out of sync in every slot but `except`. */
   setInAllSlots(sector: number, sectors: number, except = -1): void {
     for (let slot = 0; slot < this.bitmap.slots; slot++)
       if (slot !== except) this.bitmap.setRange(slot, sector, sectors);

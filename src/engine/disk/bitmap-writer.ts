@@ -75,13 +75,13 @@ export class BitmapWriter implements Task {
 
   // --- moving (move-meta-data.ts)
 
-  /** Nothing is written until `letGo`; `ready` runs when no write is under way. */
+  /** Nothing is written until `resumeAt`; `ready` runs when no write is under way. */
   hold(ready: Task): void {
     this.holder = ready;
     this.target.scheduler.soon(this);
   }
-  /** Goes on, with the bitmap at `bitmapByte`. */
-  letGo(bitmapByte: number): void {
+  /** Resumes writing, with the bitmap at `bitmapByte`. */
+  resumeAt(bitmapByte: number): void {
     this.bitmapByte = bitmapByte;
     this.held = false;
     this.next();

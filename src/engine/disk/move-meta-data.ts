@@ -89,9 +89,9 @@ class Move {
       backing.onMetaDataError('drbd_md_write', error);
     }
     const { alByte, superblockByte, bitmapByte } = layout;
-    backing.bitmapWriter.letGo(bitmapByte);
-    backing.superblockWriter.letGo(superblockByte);
-    backing.activityLog.letGo({ geometry: superblock, alByte });
+    backing.bitmapWriter.resumeAt(bitmapByte);
+    backing.superblockWriter.resumeAt(superblockByte);
+    backing.activityLog.resumeAt({ geometry: superblock, alByte });
     backing.release();
     this.done(error);
   }
@@ -123,12 +123,12 @@ class Move {
   };
   /** Nothing is trusted; the log need not be looked at. */
   private readonly writeCautious: Step = (next) => {
-    const image = this.backing.superblockWriter.imageWithMark();
+    const image = this.backing.superblockWriter.imageWithPrimaryFlag();
     this.writeBlock(encodeSuperblock09(distrustful(image)), next);
   };
   private readonly writeSuperblock: Step = (next) => {
     const { superblockWriter } = this.backing;
-    const image = superblockWriter.imageWithMark();
+    const image = superblockWriter.imageWithPrimaryFlag();
     const bytes = encodeSuperblock09(image);
     const finish = (error: ErrnoCode): void => {
       if (error === 0) superblockWriter.wrote(image);

@@ -125,12 +125,12 @@ class BackingOpener {
       bytes,
       new WhenDone((error) => {
         if (error !== 0) this.fail({ code: ErrorCode.MetaIo });
-        else this.judge(decodeSuperblock09(bytes), at);
+        else this.check(decodeSuperblock09(bytes), at);
       }),
     );
   }
 
-  private judge(superblock: Superblock09, at: number): void {
+  private check(superblock: Superblock09, at: number): void {
     const { dataDisk, metaDisk, request } = this;
     if (dataDisk === undefined || metaDisk === undefined) return;
     if (superblock.alStripes === 0 && superblock.alStripeSize4k === 0) {

@@ -20,11 +20,11 @@ import { flushBefore, type MetaDataTarget } from './meta-data-target';
 const DIRTY_MILLISECONDS = 5000;
 
 /**
- * The mark PRIMARY_IND makes apply-al look at the activity log after a crash. It may only go when everything that the
- * log stands for is in the bitmap on disk.
+ * The flag PRIMARY_IND makes apply-al look at the activity log after a crash. It may be cleared only when everything
+ * that the log stands for is in the bitmap on disk.
  */
-export interface PrimaryMarkGuard {
-  /** Writes are under way that only the log knows of: the mark has to stay for now. */
+export interface PrimaryFlagGuard {
+  /** Writes are in flight that only the log knows of: the flag has to stay for now. */
   logIsNeeded(): boolean;
   /** Brings the bitmap to disk (not yet flushed). */
   writeBitmap(waiter: DiskWaiter): void;
@@ -49,8 +49,8 @@ export class SuperblockWriter implements Task, TimerWaiter {
   private timer: TimerHandle | undefined;
   /** The flags that are on stable storage. */
   durableFlags: number;
-  /** A write without the mark is on its way: the mark on stable storage is not to be relied on any more. */
-  private clearingMark = false;
+  /** A write without the flag is on its way: the flag on stable storage can no longer be relied on. */
+  private clearingPrimaryFlag = false;
   private scheduled = false;
   /** A sync was asked for during a write: what changed since is written after it. */
   private again = false;
@@ -69,15 +69,15 @@ export class SuperblockWriter implements Task, TimerWaiter {
     /** Absolute byte of the superblock on the meta-data disk. */
     private superblockByte: number,
     private readonly onTimerExpired: () => void,
-    private readonly guard: PrimaryMarkGuard,
+    private readonly guard: PrimaryFlagGuard,
   ) {
     this.durableFlags = superblock.flags;
     this.bases = takeBases(superblock);
   }
 
   /** PRIMARY_IND is on stable storage, and stays there. */
-  get isMarked(): boolean {
-    return (this.durableFlags & DeviceFlag.PRIMARY_IND) !== 0 && !this.clearingMark;
+  get hasPrimaryFlag(): boolean {
+    return (this.durableFlags & DeviceFlag.PRIMARY_IND) !== 0 && !this.clearingPrimaryFlag;
   }
   get idle(): boolean {
     return !this.writing && !this.held && !this.scheduled && !this.again && this.waiters.length === 0;
@@ -114,7 +114,7 @@ export class SuperblockWriter implements Task, TimerWaiter {
 
   // --- moving (move-meta-data.ts)
 
-  /** Nothing is written until `letGo`; `ready` runs when no write is under way. */
+  /** Nothing is written until `resumeAt`; `ready` runs when no write is under way. */
   hold(ready: Task): void {
     this.holder = ready;
     this.target.scheduler.soon({ run: () => this.checkHeld() });
@@ -126,8 +126,8 @@ export class SuperblockWriter implements Task, TimerWaiter {
     this.held = true;
     holder.run();
   }
-  /** Goes on, with the superblock at `superblockByte`. */
-  letGo(superblockByte: number): void {
+  /** Resumes writing, with the superblock at `superblockByte`. */
+  resumeAt(superblockByte: number): void {
     this.superblockByte = superblockByte;
     this.held = false;
     if (!this.again && this.waiters.length === 0) return;
@@ -140,7 +140,7 @@ export class SuperblockWriter implements Task, TimerWaiter {
     this.markDirty();
   }
   /** The superblock as it would be written now, but that a mark of being in use stays. */
-  imageWithMark(): Superblock09 {
+  imageWithPrimaryFlag(): Superblock09 {
     const mark = this.durableFlags & DeviceFlag.PRIMARY_IND;
     const superblock = withBases(this.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | mark }) };
@@ -168,10 +168,10 @@ export class SuperblockWriter implements Task, TimerWaiter {
     this.timer?.cancel();
     this.timer = undefined;
     this.writing = true;
-    const clearsMark =
+    const clearsPrimaryFlag =
       (this.durableFlags & ~this.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
       !this.guard.logIsNeeded();
-    const isBitmapFirst = clearsMark || this.waitsForBitmap;
+    const isBitmapFirst = clearsPrimaryFlag || this.waitsForBitmap;
     this.waitsForBitmap = false;
     if (!isBitmapFirst) this.write(waiters);
     else
@@ -193,9 +193,9 @@ export class SuperblockWriter implements Task, TimerWaiter {
     const trusted = withBases({ ...superblock, flags }, this.bases);
     const image = this.contentsLost ? distrustful(trusted) : trusted;
     const bytes = encodeSuperblock09({ ...image, flags: withGeneration(image) });
-    this.clearingMark = (image.flags & DeviceFlag.PRIMARY_IND) === 0;
+    this.clearingPrimaryFlag = (image.flags & DeviceFlag.PRIMARY_IND) === 0;
     const finish = (error: ErrnoCode): void => {
-      this.clearingMark = false;
+      this.clearingPrimaryFlag = false;
       if (error === 0) this.durableFlags = image.flags;
       this.finish(waiters, error);
     };

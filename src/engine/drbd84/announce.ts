@@ -7,7 +7,7 @@ import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/line
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { announcedFlags, sendSizes, sendSyncParameters, stateWord } from '../send/announce';
-import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { SYNC_UUID_STEP, type UuidSet } from './compare-uuids';
 import { volumeOf } from './session';
 
@@ -84,7 +84,7 @@ export function sendUuids(peerDevice: PeerDevice, extra = 0n, asSource = false):
 export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   const { device, now, uuids } = peerDevice;
   // It is announced when it is stored.
-  if (device.storingCurrentUuid) return;
+  if (device.newUuid.isBeingStored) return;
   const current = device.backing?.superblock.currentUuid ?? 0n;
   const isKnown =
     sameUuid(volumeOf(peerDevice).told?.current ?? 0n, current) ||
@@ -139,7 +139,7 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   const { connection, device, resource, peerNodeId, inHandshake } = peerDevice;
   sendSyncParameters(peerDevice);
   sendSizes(peerDevice, 0);
-  peerDevice.initialStateSent = false;
+  peerDevice.session.initialStateSent = false;
   if (!inHandshake || (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid ?? 0n) === 0n)
     return sendFirstState(peerDevice);
   const { generation } = connection.link;
@@ -151,8 +151,9 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
 }
 
 export function sendFirstState(peerDevice: PeerDevice): void {
-  const { device, peerNodeId, mayHaveReached, initialStateSent } = peerDevice;
-  if (initialStateSent) return;
+  const { device, peerNodeId } = peerDevice;
+  const { mayHaveReached } = peerDevice.data;
+  if (peerDevice.session.initialStateSent) return;
   const { heard } = volumeOf(peerDevice);
   const current = device.backing?.superblock.currentUuid;
   // It ended our last resync unheard, and our bitmap covers all that it lacks since.
@@ -161,5 +162,5 @@ export function sendFirstState(peerDevice: PeerDevice): void {
     setBitmapUuidWithHistory(device, peerNodeId, mayHaveReached);
   sendUuids(peerDevice);
   sendState(peerDevice);
-  peerDevice.initialStateSent = true;
+  peerDevice.session.initialStateSent = true;
 }

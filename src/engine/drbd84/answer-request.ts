@@ -7,7 +7,9 @@ import { changedField, type ChangeWord, inReceiversView } from '../model/change-
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { peerFault } from '../model/peer-fault';
+import { stagedState } from '../model/session';
 import { changeState, refreshDerivedState } from '../state/transaction';
+import { compareAtNextState } from '../twopc/exchange';
 import { outdatedOr } from '../twopc/remote-edit';
 import { asReplicationState, asRole } from '../twopc/state-values';
 import { commitConnect } from './connect';
@@ -22,7 +24,7 @@ export function answerRequest(connection: Connection, packet: RequestPacket): Ha
   const { type, volume, mask } = packet;
   if (
     connection.now.cstate < ConnectionState.Connected &&
-    connection.peerDevices.some(({ staged }) => staged)
+    connection.peerDevices.some(({ session }) => stagedState(session))
   ) {
     const result = commitConnect(connection);
     return result === 'ok' ? 'again' : result;
@@ -79,7 +81,7 @@ function makeChange(connection: Connection, volumes: readonly PeerDevice[], word
     if (!isSuccess(code)) volumeOf(peerDevice).peerRole = former;
     // `primary --force` there: its new UUIDs and its state follow.
     else if (pdsk === DiskState.Inconsistent && peerDevice.now.pdsk === DiskState.UpToDate)
-      peerDevice.considerResync = true;
+      compareAtNextState(peerDevice);
   }
   refreshDerivedState(resource, 'remote');
   return isSuccess(code) ? StateCode.Success : code;
@@ -102,7 +104,7 @@ function refusalOf(peerDevice: PeerDevice, word: ChangeWord): number | undefined
   if (disk !== undefined && disk !== DiskState.Outdated) return StateCode.NotSupported;
   if (conn !== undefined)
     return MAY_BE_REQUESTED.includes(conn) ? whyUnsafe(peerDevice, conn)?.code : StateCode.NotSupported;
-  // Without a disk it takes our Outdated one for UpToDate.
+  // A diskless peer takes our Outdated disk for UpToDate.
   const hasData =
     device.now.disk === DiskState.UpToDate ||
     (changedField(word, 'peerDisk') ?? now.pdsk) === DiskState.UpToDate;

@@ -8,18 +8,19 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isOrBecomesSyncTarget } from '../facts/derived';
 import { hasOwnData } from '../facts/node-data';
 import { superblockOf } from '../model/meta-data';
-import { type Connection, type PeerDevice, type StagedPeerState } from '../model/objects';
+import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { uuidsOfCurrent } from '../model/peer-uuids';
 import { noteRefusal } from '../model/refusals';
+import { type StagedPeerState, stagedState } from '../model/session';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { beginHandshake } from '../twopc/exchange';
-import { isBetweenGenerations } from '../twopc/resource-view';
-import { setCurrentUuid } from '../uuid/generation';
+import { isChangingUuid } from '../twopc/resource-view';
+import { setCurrentUuid } from '../uuid/stored-uuids';
 import { createUuidForDisklessPrimary } from './diskless-primary';
 import { resyncLeftoverBits } from './offer-resync';
-import { beginSession, connectAgain, giveUp, pauseReading, peerRoleOf } from './session';
+import { beginSession, connectAgain, giveUp, pauseUntilTask, peerRoleOf } from './session';
 
 /** Milliseconds between two looks at whether a new current UUID has been stored. */
 const LOOK_AGAIN = 5;
@@ -29,10 +30,10 @@ export function beginConnecting(connection: Connection): void {
   const { resource, link } = connection;
   const { generation } = link;
   beginSession(connection);
-  const readOn = pauseReading(connection);
+  const readOn = pauseUntilTask(connection);
   const announce = (): void => {
     if (generation !== link.generation) return;
-    if (isBetweenGenerations(resource))
+    if (isChangingUuid(resource))
       return void resource.host.ports.scheduler.after(LOOK_AGAIN, { onTimer: announce });
     beginHandshake(connection);
     if (connection.peerDevices.length === 0) commitConnect(connection);
@@ -48,7 +49,10 @@ export function commitConnect(connection: Connection): HandlerResult {
   const code = changeState(resource, { tag: 'connected', verbose: true }, () => {
     connection.next.cstate = ConnectionState.Connected;
     connection.next.peerRole = peerRoleOf(connection);
-    for (const peerDevice of peerDevices) if (peerDevice.staged) applyVolume(peerDevice, peerDevice.staged);
+    for (const peerDevice of peerDevices) {
+      const staged = stagedState(peerDevice.session);
+      if (staged) applyVolume(peerDevice, staged);
+    }
   });
   if (code === StateCode.PrimaryReader) {
     noteRefusal(connection, { kind: 'held-open' });

@@ -1,6 +1,6 @@
 /**
- * A new current UUID for a Primary without a disk. In DRBD 9 that Primary creates it. In 8.4 the Secondary does, when it learns that the
- * Primary has no disk, and the Primary exposes what it is told.
+ * A new current UUID for a diskless Primary. In DRBD 9 that Primary creates it. In 8.4 the Secondary does, when it
+ * learns that the Primary has no disk, and the Primary exposes what it is told.
  */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { hasOwnData, servesData } from '../facts/node-data';
@@ -8,7 +8,7 @@ import { slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { whenStateChanges } from '../model/waiters';
 import { newCurrentUuid } from '../uuid/new-current-uuid';
-import { connectAgain, pauseReading, volumeOf } from './session';
+import { connectAgain, pauseUntilTask, volumeOf } from './session';
 
 /** We are that Secondary. The Primary's next write is not read before the UUID is stored. */
 export function createUuidForDisklessPrimary(peerDevice: PeerDevice): void {
@@ -17,7 +17,7 @@ export function createUuidForDisklessPrimary(peerDevice: PeerDevice): void {
     return;
   if (now.repl === ReplicationState.Off || now.pdsk > DiskState.Failed || !hasOwnData(device)) return;
   if (slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n) return;
-  newCurrentUuid(device, false, pauseReading(connection));
+  newCurrentUuid(device, false, pauseUntilTask(connection));
 }
 
 /** We are that Primary: no write completes before the peer has reported a bitmap UUID for our disk. `done(false)`: it is gone. */

@@ -3,6 +3,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { type Drbd84Actions } from '../model/actions';
 import { logLine } from '../model/object-log';
 import { noteRefusal } from '../model/refusals';
+import { noteStateCompared } from '../twopc/exchange';
 import { sendInitialParameters, sendStateIfNews, sendUuidsIfNews } from './announce';
 import { beginConnecting } from './connect';
 import { awaitUuidOfPeer } from './diskless-primary';
@@ -24,7 +25,7 @@ export const drbd84Actions: Drbd84Actions = {
   sendUuids: (peerDevice, flags) => {
     if ((flags & UUID_FLAG.RESYNC) === 0n) return sendUuidsIfNews(peerDevice, flags);
     // With DRBD 9 this flag makes both sides compare.
-    if ((flags & UUID_FLAG.DISKLESS_PRIMARY) === 0n) peerDevice.considerResync = false;
+    if ((flags & UUID_FLAG.DISKLESS_PRIMARY) === 0n) noteStateCompared(peerDevice);
     resyncByDiskStates(peerDevice);
   },
   sendState: sendStateIfNews,

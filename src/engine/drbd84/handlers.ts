@@ -3,11 +3,11 @@ import { ConnectionState, DiskState, ReplicationState } from '../../control/cont
 import { PROTOCOL_84_MAX } from '../../wire/features';
 import { type PacketName, packetSpec } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
-import { onConnection, onVolume, receiveSyncParameters } from '../connection/handlers';
+import { receiveSyncParameters } from '../connection/handlers';
 import { plainName } from '../connection/plain-name';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { type HandlerResult, type HandlerTable } from '../model/packet-handler';
+import { type HandlerResult, type HandlerTable, onConnection, onVolume } from '../model/packet-handler';
 import { peerFault } from '../model/peer-fault';
 import { noteRefusal } from '../model/refusals';
 import { answerRequest } from './answer-request';

@@ -8,6 +8,7 @@ import { isSplitBrain } from '../handshake/strategy';
 import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
+import { noteAttachAnswer } from '../state/sanitize-attach';
 import { changeState } from '../state/transaction';
 import { sendState, sendUuids } from './announce';
 import { byDiskStates, compareUuids84 } from './compare-uuids';
@@ -17,7 +18,8 @@ import { comparisonWith } from './sync-handshake';
 /** A resync of the out-of-sync bits that no handshake has asked for. */
 export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): number {
   const { resource, connection, now } = peerDevice;
-  if (now.repl !== ReplicationState.Established || peerDevice.considerResync) return StateCode.ResyncRunning;
+  if (now.repl !== ReplicationState.Established || peerDevice.session.considerResync)
+    return StateCode.ResyncRunning;
   const code = changeState(resource, { tag: 'resync', verbose: true }, () => {
     peerDevice.next.repl = repl;
   });
@@ -71,7 +73,7 @@ export function awaitAttachAnswer(peerDevice: PeerDevice): void {
   const giveUp = (): void => {
     if (!isOpen()) return;
     logLine(peerDevice, 'error', 'The peer has not accepted this disk: see its kernel log.');
-    peerDevice.negotiationResult = 'no-result';
+    noteAttachAnswer(peerDevice, 'no-result');
     changeState(resource, { tag: 'attach', hard: true }, () => undefined);
   };
   scheduler.after(PATIENCE.likelyRefused, {

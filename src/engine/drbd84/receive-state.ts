@@ -16,15 +16,18 @@ import { disklessHandshake } from '../handshake/diskless';
 import { type HandshakeResult } from '../handshake/sync-handshake';
 import { syncMetadata } from '../model/meta-data';
 import { logLine } from '../model/object-log';
-import { type PeerDevice, type StagedPeerState } from '../model/objects';
+import { type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { noteRefusal, noteVolumeRefusal } from '../model/refusals';
+import { handshakeOutcome, type StagedPeerState, stagedState } from '../model/session';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { noteAttachAnswer } from '../state/sanitize-attach';
 import { changeState, refreshDerivedState } from '../state/transaction';
+import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { sendFirstState, sendInitialParameters, sendState, sendUuids } from './announce';
 import { applyVolume, commitConnect, noteAcceptedByDisklessPrimary } from './connect';
 import { createUuidForDisklessPrimary } from './diskless-primary';
-import { connectAgain, giveUp, pauseReading, peerRoleOf, volumeOf } from './session';
+import { connectAgain, giveUp, pauseUntilTask, peerRoleOf, volumeOf } from './session';
 import { syncHandshake } from './sync-handshake';
 import { targetReportedEnd } from './sync-uuid';
 
@@ -45,13 +48,13 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     return giveUp(connection);
   }
   if (connection.now.cstate < ConnectionState.Connected) {
-    if (peerDevice.staged === undefined) return firstState(peerDevice, state);
+    if (stagedState(peerDevice.session) === undefined) return firstState(peerDevice, state);
     // A second state of a volume comes after the first of all that the peer has.
     const result = commitConnect(connection);
     return result === 'ok' ? 'again' : result;
   }
-  if (device.storingCurrentUuid && device.now.disk >= DiskState.Negotiating) {
-    syncMetadata(device, pauseReading(connection));
+  if (device.newUuid.isBeingStored && device.now.disk >= DiskState.Negotiating) {
+    syncMetadata(device, pauseUntilTask(connection));
     return 'again';
   }
   return laterState(peerDevice, state);
@@ -61,7 +64,7 @@ function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const { connection } = peerDevice;
   volumeOf(peerDevice).peerRole = state.role;
   sendFirstState(peerDevice);
-  if (connection.link.sizesError) return giveUp(connection);
+  if (handshakeOutcome(connection.peerDevices) === 'disconnect') return giveUp(connection);
   if (state.disk < DiskState.Negotiating) {
     peerDevice.uuids = undefined;
     if (state.role === Role.Primary && state.conn <= Off) return 'ok';
@@ -70,20 +73,17 @@ function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const outcome = decide(peerDevice, state, true);
   if (outcome === 'retry') return connectAgain(connection, 'The handshake has to be repeated');
   if (typeof outcome === 'string') return giveUp(connection);
-  peerDevice.staged = outcome;
-  peerDevice.initialStateReceived = true;
+  noteHandshakeResult(peerDevice, outcome);
   peerDevice.reportedDisk = state.disk;
-  peerDevice.lastReplState = state.conn;
-  return connection.peerDevices.every(({ staged }) => staged !== undefined)
-    ? commitConnect(connection)
-    : 'ok';
+  peerDevice.session.lastReplState = state.conn;
+  return handshakeOutcome(connection.peerDevices) === 'agreed' ? commitConnect(connection) : 'ok';
 }
 
 function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const { connection, device, now } = peerDevice;
   const volume = volumeOf(peerDevice);
   volume.peerRole = state.role;
-  peerDevice.lastReplState = state.conn;
+  peerDevice.session.lastReplState = state.conn;
   if (state.conn === now.repl && (now.repl === WFBitMapS || now.repl === WFBitMapT))
     return connectAgain(connection, 'Both sides are at the same end of a resync');
   const isEnd = state.conn === Established && state.disk >= DiskState.Inconsistent;
@@ -105,7 +105,7 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   )
     peerDevice.uuids.currentUuid = volume.heard.current;
   const outcome = decide(peerDevice, state, compares);
-  peerDevice.considerResync = false;
+  noteStateCompared(peerDevice);
   if (typeof outcome === 'string') return refused(peerDevice, outcome, peerAttaches);
   const result = apply(peerDevice, isAttaching && compares ? negotiated(peerDevice, outcome) : outcome);
   // Before the bitmap, which is a deferred action.
@@ -113,7 +113,10 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   return result;
 }
 
-function wantsComparison({ now, considerResync }: PeerDevice, { conn, disk }: PeerState): boolean {
+function wantsComparison(
+  { now, session: { considerResync } }: PeerDevice,
+  { conn, disk }: PeerState,
+): boolean {
   if (now.repl > Established) return false;
   const getsDisk = now.pdsk < DiskState.Inconsistent && disk >= DiskState.Negotiating;
   const awaitsBitmap = conn === WFBitMapS || conn === WFBitMapT;
@@ -161,14 +164,14 @@ function trustWithoutDisk(peerDevice: PeerDevice): DiskState | 'retry' | 'discon
 
 /** The result of an attach takes effect together with the disk's state (state/sanitize-attach.ts). */
 function negotiated(peerDevice: PeerDevice, outcome: StagedPeerState): StagedPeerState {
-  peerDevice.negotiationResult = outcome.repl;
+  noteAttachAnswer(peerDevice, outcome.repl);
   return { ...outcome, repl: Established };
 }
 
 function refused(peerDevice: PeerDevice, why: string, peerAttaches: boolean): HandlerResult {
   const { connection, device, resource } = peerDevice;
   if (device.now.disk === DiskState.Negotiating) {
-    peerDevice.negotiationResult = 'no-result';
+    noteAttachAnswer(peerDevice, 'no-result');
     changeState(resource, { tag: 'peer-state', hard: true }, () => undefined);
     return 'ok';
   }

@@ -3,7 +3,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { adoptPostponedSizes } from '../connection/receive-sizes';
-import { hasLetGo } from '../facts/data-trust';
+import { isDetached } from '../facts/data-trust';
 import { servesData } from '../facts/node-data';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
@@ -32,7 +32,7 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   // No third node can write to its disk.
   uuids.flags = (packet.flags & 0xfn) | UUID_FLAG.STABLE;
   peerDevice.uuids = uuids;
-  peerDevice.uuidsReceived = true;
+  peerDevice.session.uuidsReceived = true;
   if (hasFinishedUnnoticed(peerDevice, packet.bitmap)) {
     setExposedUuid(device, packet.current, true);
     changeState(resource, { tag: 'receive-uuids', hard: true }, () => {
@@ -57,7 +57,7 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
 
 /** We lost our disk before we believed the end of its resync (sync-uuid.ts). Only an UpToDate disk creates a UUID that follows ours. */
 const hasFinishedUnnoticed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>
-  hasLetGo(device.now.disk) &&
+  isDetached(device.now.disk) &&
   now.repl === ReplicationState.Established &&
   now.pdsk === DiskState.Inconsistent &&
   bitmap !== 0n &&
@@ -65,7 +65,7 @@ const hasFinishedUnnoticed = ({ device, now }: PeerDevice, bitmap: bigint): bool
 
 /** A peer that has just connected counts as Consistent until its next state, which may come after the UUID that it creates for us. */
 const followsExposed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>
-  hasLetGo(device.now.disk) &&
+  isDetached(device.now.disk) &&
   now.pdsk === DiskState.Consistent &&
   bitmap !== 0n &&
   sameUuid(bitmap, device.exposedUuid);

@@ -17,7 +17,7 @@ import { adoptAgreedSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
 import { changeState } from '../state/transaction';
 import { sendUuids } from './announce';
-import { connectAgain, giveUp, pauseReading, volumeOf } from './session';
+import { connectAgain, giveUp, pauseUntilTask, volumeOf } from './session';
 import { awaitSyncUuid, storeSyncUuid } from './sync-uuid';
 
 /** A current size of 0 makes the peer answer in any case. */
@@ -58,7 +58,7 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   }
   const { generation } = connection.link;
   const room = device.backing?.maxSectors;
-  const readOn = pauseReading(connection);
+  const readOn = pauseUntilTask(connection);
   const goOn = (): void => {
     if (generation === connection.link.generation) followSizes(peerDevice, packet, room);
     readOn();

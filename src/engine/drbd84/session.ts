@@ -2,7 +2,7 @@
 import { ConnectionState, Role } from '../../control/contract/states';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
-import { type HandlerResult } from '../model/packet-handler';
+import { type HandlerResult, pauseReading } from '../model/packet-handler';
 import { whenStateChanges } from '../model/waiters';
 import { type UuidSet } from './compare-uuids';
 
@@ -20,21 +20,21 @@ class VolumeSession {
   onSizes: (() => void) | undefined;
 }
 
-class Session {
+class Session84 {
   /** Waits for the reply to our state change request. Replies carry no id, so there is one at a time. */
   onReply: ((code: number) => void) | undefined;
   readonly volumes = new WeakMap<PeerDevice, VolumeSession>();
 }
 
-const sessions = new WeakMap<Connection, Session>();
+const sessions = new WeakMap<Connection, Session84>();
 
-export function beginSession(connection: Connection): Session {
-  const session = new Session();
+export function beginSession(connection: Connection): Session84 {
+  const session = new Session84();
   sessions.set(connection, session);
   return session;
 }
 
-export const sessionOf = (connection: Connection): Session =>
+export const sessionOf = (connection: Connection): Session84 =>
   sessions.get(connection) ?? beginSession(connection);
 
 export function volumeOf(peerDevice: PeerDevice): VolumeSession {
@@ -63,23 +63,16 @@ export function giveUp(connection: Connection): HandlerResult {
   return 'handled-drop';
 }
 
-/** No further packet of the data stream is handled until the returned function is called. */
-export function pauseReading(connection: Connection): () => void {
-  const { link, resource } = connection;
-  const { generation } = link;
-  link.pauseData();
-  return () =>
-    resource.host.ports.scheduler.soon({
-      run: () => {
-        if (generation === link.generation) resource.host.actions.resumeReading(connection);
-      },
-    });
+/** As `pauseReading`, but the next packet is handled in a task of its own. */
+export function pauseUntilTask(connection: Connection): () => void {
+  const run = pauseReading(connection);
+  return () => connection.resource.host.ports.scheduler.soon({ run });
 }
 
 /** The packet is handled again once `isReady`. */
 export function handleWhen(connection: Connection, isReady: () => boolean): HandlerResult {
   const { generation } = connection.link;
-  const readOn = pauseReading(connection);
+  const readOn = pauseUntilTask(connection);
   whenStateChanges(connection.resource, () => {
     if (generation === connection.link.generation && !isReady()) return false;
     readOn();

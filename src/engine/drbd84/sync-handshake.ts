@@ -1,4 +1,4 @@
-/** Who is synced from whom (engine.md 18.1): DRBD 8.4's comparison, then the policies that both versions share. */
+/** Which node is the sync source (engine.md 18.1): DRBD 8.4's comparison, then the policies that both versions share. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { announcementOutdated, makeView, type View } from '../handshake/handshake-view';
@@ -8,7 +8,7 @@ import { refuseTargetAsPrimary, solveSplitBrain } from '../handshake/sync-polici
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteDivergence, noteRefusal } from '../model/refusals';
-import { setBitmapUuid } from '../uuid/generation';
+import { setBitmapUuid } from '../uuid/stored-uuids';
 import { logOwnUuids, uuidFields } from '../uuid/uuid-log';
 import {
   byDiskStates,

@@ -21,11 +21,11 @@ import {
   setBitmapUuid,
   setBitmapUuidWithHistory,
   setCurrentUuid,
-} from '../uuid/generation';
+} from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { sendUuids } from './announce';
 import { SYNC_UUID_STEP } from './compare-uuids';
-import { connectAgain, handleWhen, pauseReading, sessionOf, volumeOf } from './session';
+import { connectAgain, handleWhen, pauseUntilTask, sessionOf, volumeOf } from './session';
 
 const { Established, WFSyncUUID, Behind } = ReplicationState;
 
@@ -73,7 +73,7 @@ export function targetReportedEnd(peerDevice: PeerDevice, disk: DiskState): void
     const failed = run?.failed ?? 0;
     if (bits === 0 && disk === DiskState.UpToDate) return finishAsSource(peerDevice);
     if (failed > 0 && bits <= failed) return finishResyncAsSource(peerDevice, DiskState.Inconsistent);
-    if (disk !== DiskState.UpToDate || peerDevice.lastReplState !== Established) return;
+    if (disk !== DiskState.UpToDate || peerDevice.session.lastReplState !== Established) return;
     if (idle >= IDLE_LOOKS) return void connectAgain(connection, 'The peer has ended the resync too early');
     ports.scheduler.after(LOOK_AGAIN, { onTimer: () => look(bits, bits === before ? idle + 1 : 0) });
   };
@@ -118,8 +118,8 @@ export function receiveSyncUuid(peerDevice: PeerDevice, { uuid }: PacketOf<'P_SY
   }
   if (now.repl !== WFSyncUUID && now.repl !== Behind)
     return connectAgain(connection, 'The peer has begun a resync that was not agreed on');
-  peerDevice.lastReplState = ReplicationState.SyncSource;
-  catchUpFromBehind(peerDevice, pauseReading(connection), () => adoptSyncUuid(peerDevice, uuid));
+  peerDevice.session.lastReplState = ReplicationState.SyncSource;
+  catchUpFromBehind(peerDevice, pauseUntilTask(connection), () => adoptSyncUuid(peerDevice, uuid));
   return 'ok';
 }
 

@@ -11,28 +11,28 @@ import { MAX_NODES } from '../node-mask';
 import { missesOnePrimary } from './far-primaries';
 
 /** Its own data are out of reach, or will be as soon as the last request has left the disk. */
-export const hasLetGo = (disk: DiskState): boolean =>
+export const isDetached = (disk: DiskState): boolean =>
   disk === DiskState.Diskless || disk === DiskState.Detaching || disk === DiskState.Failed;
 
 /** The device's current UUID: of the meta-data, or 0 without a disk. */
 export const currentUuidOf = (device: Device): bigint => device.backing?.superblock.currentUuid ?? 0n;
 
 /**
- * False if a Primary peer without UpToDate data of its own works on other data than ours. Stricter than engine.md 2.3: what
- * a diskless one worked on still counts when it attaches a disk, which has to be synced first; and a Secondary without
- * its disk counts as well if it has seen a generation that this disk knows nothing of. And false if we are a Primary ourselves, that has
- * written elsewhere what this disk lacks.
+ * False if a Primary peer without UpToDate data of its own works on other data than ours, or if we are a Primary that
+ * has written to peers what this disk lacks. Stricter than engine.md 2.3: a diskless Primary's exposed UUID still
+ * counts when it attaches a disk, which has to be synced first; and so does that of a diskless Secondary, if this disk
+ * does not know it.
  */
 export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
   if (holdsOlderData(node, side) || missesOnePrimary(node.device.resource)) return false;
   if (hasSeenNewerData(node, side)) return false;
   return !node.peers.some((peer) => {
     const { pdsk } = peer[side];
-    const { uuids, primaryWorksOn } = peer.peerDevice;
+    const { uuids, session } = peer.peerDevice;
     const primary = peer.link[side].peerRole === Role.Primary;
     const leaving = pdsk === DiskState.Detaching || pdsk === DiskState.Failed;
     if (pdsk !== DiskState.Diskless && !(leaving && primary))
-      return primary && pdsk !== DiskState.UpToDate && isOther(node.device, primaryWorksOn);
+      return primary && pdsk !== DiskState.UpToDate && isOther(node.device, session.primaryWorksOn);
     if (uuids === undefined) return false;
     return primary ? isOther(node.device, uuids.currentUuid) : isUnknownTo(node.device, uuids.currentUuid);
   });
@@ -48,7 +48,7 @@ export const hasSeenNewerData = ({ device, peers }: DeviceChange, side: Side): b
       wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
   );
 
-/** A generation that a disk was never at. */
+/** A UUID that this disk has never had. */
 export function isUnknownTo({ backing }: Device, uuid: bigint): boolean {
   if (backing === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
   const { currentUuid } = backing.superblock;
@@ -59,8 +59,8 @@ export function isUnknownTo({ backing }: Device, uuid: bigint): boolean {
 /** A reconciliation after a lost Primary is not settled yet (engine.md 5.13). */
 export function hasReconcileHold(device: Device): boolean {
   return (
-    device.peerDevices.some((peer) => peer.reconcilePending || peer.reconciliationResync) ||
-    device.resource.connections.some((connection) => connection.notifyPeersLostPrimary)
+    device.peerDevices.some((peer) => peer.reconciliation !== undefined) ||
+    device.resource.connections.some((connection) => connection.lostPrimary?.stage === 'untold')
   );
 }
 
@@ -99,15 +99,15 @@ export function mayBeUpToDate(node: DeviceChange, side: Side): boolean {
   return true;
 }
 
-/** The exposed data under the name of a generation that no peer got. */
-export function isUnwritten({ unwrittenGeneration, exposedUuid }: Device, uuid: bigint): boolean {
-  if (unwrittenGeneration === undefined) return false;
-  return sameUuid(unwrittenGeneration.uuid, uuid) && sameUuid(unwrittenGeneration.predecessor, exposedUuid);
+/** The exposed data, under a UUID that no peer has received. */
+export function isUnwritten({ unannouncedUuid, exposedUuid }: Device, uuid: bigint): boolean {
+  if (unannouncedUuid === undefined) return false;
+  return sameUuid(unannouncedUuid.uuid, uuid) && sameUuid(unannouncedUuid.predecessor, exposedUuid);
 }
 
 /**
- * The disk of a Primary that went on without it, and now without any UpToDate disk: what was written in between is
- * not on it (engine.md 9.1, code 150).
+ * The Primary has written without this disk, and has no other UpToDate disk now: this one lacks those writes (engine.md
+ * 9.1, code 150).
  */
 export function holdsOlderData({ device, peers }: DeviceChange, side: Side): boolean {
   const { resource, exposedUuid, backing } = device;
@@ -119,15 +119,15 @@ export function holdsOlderData({ device, peers }: DeviceChange, side: Side): boo
 
 /**
  * Without UpToDate data of its own a Primary works on what it has exposed. A peer that has something else, older mostly,
- * must not become the source of our disk, nor pass for the data that the application has seen.
+ * must not become the source of our disk, nor be treated as the data that the application has seen.
  */
 export function isOtherThanExposed(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, uuids } = peerDevice;
   const { disk } = device.now;
-  if (resource.now.role !== Role.Primary || hasLetGo(disk) || disk >= DiskState.Consistent) return false;
+  if (resource.now.role !== Role.Primary || isDetached(disk) || disk >= DiskState.Consistent) return false;
   if (device.exposedUuid === 0n || uuids === undefined) return false;
   // An Outdated disk with newer data would be our source, too.
-  const isAhead = peerDisk === DiskState.Outdated && hasGoneOnFrom(peerDevice, device.exposedUuid);
+  const isAhead = peerDisk === DiskState.Outdated && hasNewerUuidThan(peerDevice, device.exposedUuid);
   if (peerDisk < DiskState.Consistent && !isAhead) return false;
   return !sameUuid(uuids.currentUuid, device.exposedUuid) && !isUnwritten(device, uuids.currentUuid);
 }
@@ -137,9 +137,9 @@ export function isOtherThanExposed(peerDevice: PeerDevice, peerDisk: DiskState):
  * before anything is decided, and nobody else may have them.
  */
 export const isInDoubt = ({ device, peers }: DeviceChange, side: Side): boolean =>
-  device.blocksInDoubt && hasUpToDatePeer(peers, side);
+  device.backing?.blocksInDoubt === true && hasUpToDatePeer(peers, side);
 
-/** A peer that is being lost still bears the state of its disk when ours is decided. */
+/** A peer that is being lost still has the state of its disk when ours is decided. */
 const hasUpToDatePeer = (peers: readonly PeerDeviceChange[], side: Side): boolean =>
   peers.some((peer) => peer[side].pdsk === DiskState.UpToDate && peer[side].repl !== ReplicationState.Off);
 
@@ -151,7 +151,7 @@ export function diskStateFromMetadata(node: DeviceChange, side: Side): DiskState
   return mayBeUpToDate(node, side) ? DiskState.UpToDate : DiskState.Consistent;
 }
 
-/** The peer had this generation once, and has a later one now. */
-export function hasGoneOnFrom({ uuids }: PeerDevice, generation: bigint | undefined): boolean {
+/** The peer had this UUID once, and has a later one now. */
+export function hasNewerUuidThan({ uuids }: PeerDevice, generation: bigint | undefined): boolean {
   return uuids !== undefined && generation !== undefined && relationTo(uuids, generation) === 'former';
 }

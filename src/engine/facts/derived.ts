@@ -1,7 +1,7 @@
 /** Values derived from state (engine.md 1.5). `side` picks the old or the new half of a change. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { sameUuid } from '../model/lineage';
-import { type Connection, type DeviceState, type PeerDeviceState } from '../model/objects';
+import { type Connection, type DeviceState, type PeerDevice, type PeerDeviceState } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { awaitsPrecedence } from './far-primaries';
@@ -27,8 +27,8 @@ export function hasAccessibleData(node: DeviceChange, side: Side): boolean {
 }
 
 /**
- * A peer has come back with the data that this device, without a disk, works on, and is about to say that it is UpToDate: quorum, which it
- * brings, comes a moment before that.
+ * A peer has returned with the data that this diskless device exposes, and is about to report UpToDate. The quorum that
+ * it brings comes a moment earlier.
  */
 const awaitsData = (node: DeviceChange, side: Side): boolean =>
   !hasAccessibleData(node, side) &&
@@ -62,7 +62,7 @@ export function isUnstableForIo(node: DeviceChange, side: Side): boolean {
   if (awaitsPrecedence(node.device.resource)) return true;
   return node.peers.some((peer) => {
     const { repl, pdsk } = peer[side];
-    const attaching = pdsk === DiskState.Negotiating || peer.peerDevice.peerAttaching;
+    const attaching = pdsk === DiskState.Negotiating || peer.peerDevice.session.peerAttaching;
     if (attaching && repl === ReplicationState.Established) return true;
     return (
       repl === ReplicationState.WFBitMapT ||
@@ -165,3 +165,7 @@ export function shouldReplicate(state: Readonly<PeerDeviceState>): boolean {
 
 export const isConnected = (connection: Connection): boolean =>
   connection.now.cstate === ConnectionState.Connected && connection.link.up;
+
+/** A flag of the UUIDs that the peer sent last. */
+export const peerSays = ({ uuids }: PeerDevice, flag: bigint): boolean =>
+  ((uuids?.flags ?? 0n) & flag) !== 0n;

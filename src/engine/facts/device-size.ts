@@ -13,9 +13,9 @@ const smallest = (sizes: readonly number[]): number => {
 
 /** Its sizes count while it is there, also when it has lost its disk meanwhile; what it once had does not bind it. */
 export const tellsItsSize = (peer: PeerDevice): boolean =>
-  peer.haveSizes && (peer.inHandshake || peer.connection.now.cstate >= ConnectionState.Connected);
+  peer.session.haveSizes && (peer.inHandshake || peer.connection.now.cstate >= ConnectionState.Connected);
 
-/** What the disks can hold that peers have let go of and may attach again, as they told of it last; Infinity = there are none. */
+/** What the disks can hold that peers have detached and may attach again, as they told of it last; Infinity = there are none. */
 export const roomOnDetachedDisks = ({ peerDevices }: Device): number =>
   peerDevices
     .filter((peer) => peer.now.pdsk <= DiskState.Diskless && wantsBitmap(peer) && tellsItsSize(peer))
@@ -27,7 +27,7 @@ export function misses(device: Device, { superblock }: BackingDevice, reached: N
     if (nodeId === superblock.nodeId || hasNode(reached, nodeId)) return false;
     const peer = device.peerDevices.find((candidate) => candidate.peerNodeId === nodeId);
     if (peer !== undefined && !wantsBitmap(peer)) return false;
-    // Who has no disk at the moment may get it back; unless it has ever told its size, that is not known.
+    // A node that is diskless at the moment may attach again; unless it has ever told its size, that is not known.
     if (peer !== undefined && tellsItsSize(peer) && peer.sizes.maxSize > 0) return false;
     return (flags & PeerFlag.DEVICE_SEEN) !== 0;
   });

@@ -32,7 +32,7 @@ export function settleFarPrimaries(change: OpenChange): void {
     if (node.new.disk > DiskState.Outdated) node.new.disk = DiskState.Outdated;
 }
 
-/** We are Primary and have lost another Primary: which of both goes on is being asked. */
+/** We are Primary and have lost another Primary: the cluster is being asked which of both keeps quorum. */
 export const awaitsPrecedence = ({ now, options, twopc, connections }: Resource): boolean =>
   now.role === Role.Primary &&
   options.quorum !== QUORUM_OFF &&

@@ -11,6 +11,7 @@ import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../model/obj
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { complement, hasNode, nodesIn } from '../node-mask';
 import { currentUuidOf, isUnwritten } from './data-trust';
+import { hasYetToConfirmUuid } from './unflushed-writes';
 import { skippedUuids } from './unused-uuid';
 
 export type NodeData =
@@ -129,8 +130,7 @@ function isNeededWithoutDisk(device: Device): boolean {
   if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
   const servers = peerDevices.filter(servesData);
   // Until a server has confirmed the exposed UUID, its report is of the one before, and no absent node can have got it from there.
-  const isUnconfirmed =
-    device.exposedGenerationUnconfirmed && servers.every((peer) => peer.currentUuidUnconfirmed);
+  const isUnconfirmed = device.io.unconfirmedUuid !== undefined && servers.every(hasYetToConfirmUuid);
   if (isUnconfirmed && resource.options.onNoQuorum === 'suspend-io') return false;
   const reports = servers.flatMap(({ uuids }) => uuids ?? []);
   const data = peerDevices.map((peer) => dataByReports(peer, reports));
@@ -167,7 +167,7 @@ function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolea
   const { exposedUuid, lastDiskUuid, resource } = device;
   const reported = bitmapUuids[resource.nodeId] ?? 0n;
   if (readBitmapUuid(reported) !== 'behind') return true;
-  // The end of a resync did not get to the peer: its bitmap counts from before what our disk holds.
+  // The peer missed the end of a resync: its bitmap UUID is older than what our disk holds.
   const isCurrent =
     lastDiskUuid !== 0n && (sameUuid(lastDiskUuid, exposedUuid) || isUnwritten(device, lastDiskUuid));
   return isCurrent && !sameUuid(reported, exposedUuid);
@@ -183,7 +183,7 @@ export const isLostDiskCurrent = ({ lostDiskUuid, exposedUuid }: Device): boolea
 export const holdsAllCompleted = (device: Device): boolean =>
   device.lostDiskUuid !== 0n && sameUuid(device.lostDiskUuid, currentUuidOf(device));
 
-/** Only real generation, nothing else ever: no history, no bitmap UUID. */
+/** The first real UUID that this disk has had: no history, no bitmap UUID. */
 export function isDay0(superblock: Superblock09): boolean {
   return (
     superblock.currentUuid !== UUID_JUST_CREATED &&

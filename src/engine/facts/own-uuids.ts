@@ -1,11 +1,12 @@
-/** What we say of ourselves when generations are compared (engine.md 5.4). */
+/** What we say of ourselves when UUIDs are compared (engine.md 5.4). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 
 /**
- * Our current UUID, or that of the third node we are being synced from: what we will be. A source that waits for its turn may never
- * get it, but a Primary reads and writes there already: who has the old data of its disk must not take itself for in sync.
+ * Our current UUID, or that of the third node that we are being synced from: the one that we will have. A source that
+ * waits for its turn may never resync us, but a Primary already reads and writes there, so a peer with our disk's old
+ * data must not take itself for in sync.
  */
 export function resolvedCurrent(
   device: Device,

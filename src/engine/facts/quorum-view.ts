@@ -4,7 +4,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
-import { hasGoneOnFrom } from './data-trust';
+import { hasNewerUuidThan } from './data-trust';
 import { mayHaveBecomeUpToDate } from './lost-target';
 import { decideQuorum, type QuorumDecision, type QuorumPeer } from './quorum';
 
@@ -21,7 +21,7 @@ function configuredPeer(peer: PeerDeviceChange, side: Side, slotFlags: number, l
     slotOutdated: (slotFlags & PeerFlag.OUTDATED) !== 0 && !mayHaveBecomeUpToDate(peer),
     lost: hasNode(lost, peerDevice.peerNodeId),
     leftLast: hasNode(peerDevice.resource.leftTogether, peerDevice.peerNodeId),
-    quorate: peerDevice.peerQuorate,
+    quorate: peerDevice.session.peerQuorate,
     knowsNoUuid: (peerDevice.uuids?.currentUuid ?? 0n) === 0n,
   };
 }
@@ -60,12 +60,12 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
 }
 
 /**
- * Without a disk we hold two peers together that may not see each other: one of them may be behind, and call itself UpToDate because it
- * does not know.
+ * A diskless node may link two peers that do not see each other: one of them may be behind, and call itself UpToDate
+ * because it does not know.
  */
 function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: PeerDeviceChange): QuorumPeer {
   const { uuids } = peerDevice;
-  const isBehind = node.peers.some((other) => hasGoneOnFrom(other.peerDevice, uuids?.currentUuid));
+  const isBehind = node.peers.some((other) => hasNewerUuidThan(other.peerDevice, uuids?.currentUuid));
   return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
 }
 
@@ -95,7 +95,7 @@ export function computeQuorum(
     intentionalDiskless: device.options.intentionalDiskless,
     quorumNow: hadQuorum,
     countedDisks: device.now.countedDisks,
-    hadTiebreaker: device.tiebreakerQuorum,
+    hadTiebreaker: device.now.byTiebreaker,
     peers:
       disk > DiskState.Attaching
         ? peersByMetadata(node, side, lost)

@@ -135,8 +135,8 @@ export function votesNeeded(setting: QuorumSetting, voters: number): number {
 }
 
 /**
- * The cluster fell into halves, and a host without a disk went with the other one: that half keeps its quorum (stricter than engine.md 3.2,
- * where both do).
+ * The cluster split into halves, and a diskless node went with the other one: that half keeps its quorum (stricter than
+ * engine.md 3.2, where both do).
  */
 function mayHaveTiebreaker({ peers }: QuorumInput, absent: number, visible: number): boolean {
   if (absent !== visible) return false;

@@ -4,7 +4,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../model/lineage';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { hasNode } from '../node-mask';
-import { isSyncTarget } from './derived';
+import { isSyncTarget, peerSays } from './derived';
 
 function isEstablishedOrSyncs(repl: ReplicationState): boolean {
   return (
@@ -26,8 +26,8 @@ export function hasStableSource(node: DeviceChange, peer: PeerDeviceChange, side
     if (hasNode(authoritative, peerDevice.peerNodeId)) return true;
     if (other.link[side].peerRole === Role.Primary && !peerDevice.connection.options.allowTwoPrimaries)
       return true;
-    const stable = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.STABLE) !== 0n;
-    // Who was left behind by that Primary has nothing that would help.
+    const stable = peerSays(peerDevice, UUID_FLAG.STABLE);
+    // A node that this Primary has left behind has nothing that would help.
     if (unstable && peerDevice.uuids && !sameUuid(peerDevice.uuids.currentUuid, unstable.currentUuid))
       return false;
     // One that is a target itself sees no Primary either, but what it has comes from a node that may see one.

@@ -7,7 +7,7 @@ import { type WriteRequest } from '../model/write-request';
 import { bitOf } from '../node-mask';
 import { isConnected } from './derived';
 
-export function hasUndurable({ connection, device }: PeerDevice, isResent = true): boolean {
+export function hasUnflushed({ connection, device }: PeerDevice, isResent = true): boolean {
   const bit = bitOf(connection.peerNodeId);
   const comesAgain = (request: WriteRequest): boolean =>
     isResent ? !request.completed || request.keeps : request.keeps && !isElsewhere(device, connection);
@@ -18,8 +18,8 @@ export function hasUndurable({ connection, device }: PeerDevice, isResent = true
     );
 }
 /**
- * Writes are under way that this peer, which is connecting, was never sent. A suspended resource may keep them for long, and a third node may
- * have brought the peer to our generation meanwhile: nothing is marked yet.
+ * Writes in flight that this connecting peer was never sent. A suspended resource may hold them for long, and a third
+ * node may have resynced the peer to our UUID meanwhile: no bit is set for them yet.
  */
 export function hasUnsent({ connection, device }: PeerDevice): boolean {
   const bit = bitOf(connection.peerNodeId);
@@ -32,19 +32,20 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
   return false;
 }
 /** A peer that is not there had acknowledged some of the writes up to this position, and would lose them with its power. */
-export const hasLeftUndurable = (device: Device, upTo: number): boolean =>
+export const hasLeftUnflushed = (device: Device, upTo: number): boolean =>
   device.peerDevices.some(({ connection, io }) => {
     if (isConnected(connection)) return false;
     const oldest = connection.io.sentWrites.first();
     if (oldest !== undefined && oldest.dagtag <= upTo) return true;
-    return io.undurableOf !== 0n && sameUuid(io.undurableOf, device.exposedUuid);
+    return io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid);
   });
 
-/** Another UpToDate disk has all that was answered. */
+/** Another UpToDate disk has all completed writes. */
 export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boolean =>
   now.disk === DiskState.UpToDate ||
   peerDevices.some(
-    (peer) => peer.connection !== lost && peer.now.pdsk === DiskState.UpToDate && !peer.gotNegAck,
+    (peer) =>
+      peer.connection !== lost && peer.now.pdsk === DiskState.UpToDate && peer.refusedWrite === undefined,
   );
 
 /** Is any write of the resource on its way? */
@@ -53,12 +54,15 @@ export const hasWritesInLog = (resource: Resource): boolean => resource.io.logHe
 const wasRestarted = ({ uuids }: PeerDevice): boolean =>
   uuids !== undefined && (uuids.flags & UUID_FLAG.RECONNECT) === 0n;
 
-/**
- * The peer that is connecting was restarted, and had not made durable all that it acknowledged of the kept writes. This
- * side cannot send them again.
- */
+/** The connecting peer was restarted before it had flushed all retained writes that it acknowledged, and we cannot resend them. */
 export function mayLackAcknowledged(peerDevice: PeerDevice): boolean {
   const { device, io } = peerDevice;
   if (!wasRestarted(peerDevice)) return false;
-  return hasUndurable(peerDevice) || (io.undurableOf !== 0n && sameUuid(io.undurableOf, device.exposedUuid));
+  return (
+    hasUnflushed(peerDevice) || (io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid))
+  );
 }
+
+/** It has not said that it has stored the new current UUID of this diskless Primary. */
+export const hasYetToConfirmUuid = ({ device, peerNodeId }: PeerDevice): boolean =>
+  ((device.io.unconfirmedUuid?.awaited ?? 0) & bitOf(peerNodeId)) !== 0;

@@ -1,7 +1,7 @@
 /**
- * What a lost quorum leaves behind: writes that failed for the application because no peer acknowledged them, but are on
- * this disk. Stricter than engine.md 2.6 step 9, where the flag falls as soon as there is quorum again: a peer that was
- * away meanwhile has the same generation and would be taken for in sync.
+ * What a lost quorum leaves behind: writes that failed for the application because no peer acknowledged them, but are
+ * on this disk. In engine.md 2.6 step 9 the flag is cleared as soon as quorum returns. We keep it: a peer that was away
+ * meanwhile has the same current UUID and would count as in sync.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
@@ -9,7 +9,7 @@ import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type DeviceChange } from '../model/state-change';
 
-/** Its slot says that it has our generation, and the bitmap that it lacks some of it. */
+/** By its bitmap UUID it has our current UUID, but blocks are out of sync. */
 export function lacksOurWrites(peerDevice: PeerDevice): boolean {
   const { device, peerNodeId } = peerDevice;
   const slot = device.backing?.superblock.peers[peerNodeId];
@@ -17,8 +17,8 @@ export function lacksOurWrites(peerDevice: PeerDevice): boolean {
 }
 
 /**
- * Does some peer lack writes of ours, because it is away, without its disk, or is only getting them? Another may bring
- * it to our generation without them, or it comes back in the middle of the resync.
+ * Does some peer lack writes of ours, because it is away, diskless, or still being resynced? A third node may resync it
+ * to our UUID without them, or it may return in the middle of the resync.
  */
 export function hasUnsharedWrites({ device, peers }: DeviceChange): boolean {
   const hasAll = (nodeId: number): boolean =>

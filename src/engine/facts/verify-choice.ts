@@ -2,7 +2,7 @@
 import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../model/objects';
-import { hasThirdNode } from './marks-within-generation';
+import { hasThirdNode } from './equal-uuids';
 
 export const differingBlocks = ({ device, peerNodeId }: PeerDevice): number =>
   device.backing?.differing.count(peerNodeId) ?? 0;

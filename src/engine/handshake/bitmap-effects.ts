@@ -13,8 +13,8 @@ import {
 } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/generation';
 import { slotsOfGeneration } from '../uuid/slots-of-generation';
+import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { type Strategy } from './strategy';
 
 export function prepareBitmap(
@@ -34,7 +34,7 @@ export function prepareBitmap(
       break;
     case 'copy-other-bitmap': {
       const own = device.backing?.slotOf(strategy.node) ?? -1;
-      // Nodes without a slot of their own count from day 0, as all slots that nobody has.
+      // For nodes without a slot of their own an unused slot stands in: it has all changes since day 0.
       const slot = own < 0 && device.backing ? unusedBitmapIndex(device.backing.superblock) : own;
       const alike = slotsOfGeneration(device, strategy.node, peerDevice.peerNodeId);
       if (own >= 0 && alike.some((other) => isPartialSlot(device, other))) {
@@ -44,7 +44,7 @@ export function prepareBitmap(
       } else if (slot >= 0) {
         const text = `Copying bitmap of peer node_id=${strategy.node} (bitmap_index=${slot})`;
         logLine(peerDevice, 'info', text);
-        // What is marked for the peer itself stays: last writes on their way to it, or to the node that it got its data from.
+        // What is out of sync for the peer itself stays: last writes on their way to it, or to the node that it got its data from.
         mergeSlot(device, slot, bitmapSlot);
         for (const other of alike) mergeSlot(device, other, bitmapSlot);
       } else {
@@ -61,7 +61,7 @@ export function prepareBitmap(
       break;
     }
     case 'clear-bitmap':
-      // What we have marked for the source stays: the last writes of that node may be here, or those of a third that we were
+      // What we have set out of sync for the source stays: the last writes of that node may be here, or those of a third that we were
       // synced from, and the source, which never got them, knows nothing of them.
       logLine(peerDevice, 'info', `Resync source provides bitmap (node_id=${strategy.node})`);
       break;

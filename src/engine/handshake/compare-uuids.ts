@@ -1,4 +1,4 @@
-/** The comparison of two nodes' generation identifiers (engine.md 5.7). Pure; the first matching rule decides. */
+/** The comparison of two nodes' UUIDs (engine.md 5.7). Pure; the first matching rule decides. */
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
@@ -121,7 +121,7 @@ function compareDifferent(comparison: Comparison): Decision {
   const common = upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history)));
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
 }
-/** If the source's bitmap counts from a data generation that the target has been through, it covers all that has changed since. */
+/** If the target once had the source's bitmap UUID, that bitmap covers all that has changed since. */
 function resyncOfAncestor(bitmapUuid: bigint, older: ComparedNode): SyncHow {
   const isCommon =
     readBitmapUuid(bitmapUuid) === 'behind' && inHistory(bitmapUuid, [...older.history, ...older.bitmap]);

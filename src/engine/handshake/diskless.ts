@@ -1,7 +1,7 @@
-/** The handshake of a node without a disk: is the peer's data the generation we have shown? (engine.md 5.12) */
+/** The handshake of a diskless node: does the peer have the UUID that we have exposed? (engine.md 5.12) */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { hasLetGo } from '../facts/data-trust';
+import { isDetached } from '../facts/data-trust';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { equivalentUuids, skippedUuids } from '../facts/unused-uuid';
 import { remembers, sameUuid } from '../model/lineage';
@@ -75,8 +75,8 @@ const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
   !sameUuid(peer, device.exposedUuid) && equivalentUuids(device).some((uuid) => sameUuid(uuid, peer));
 
 /** It has every completed write, unless it refused one or was lost with some in its cache. Beside a disk that is here we only go forward. */
-function servesForExposed({ device, io, lacksCompleted }: PeerDevice, peer: bigint): boolean {
-  if (lacksCompleted || io.undurableOf !== 0n) return false;
+function servesForExposed({ device, io, refusedWrite }: PeerDevice, peer: bigint): boolean {
+  if (refusedWrite === 'completed' || io.unflushedUuid !== 0n) return false;
   return !device.cachedDataAccessible || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
 }
 
@@ -84,7 +84,7 @@ function servesForExposed({ device, io, lacksCompleted }: PeerDevice, peer: bigi
 export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, now, uuids } = peerDevice;
   if (
-    !hasLetGo(device.now.disk) ||
+    !isDetached(device.now.disk) ||
     now.pdsk > DiskState.Negotiating ||
     peerDisk < DiskState.Outdated ||
     uuids === undefined
@@ -96,7 +96,7 @@ export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskSta
 /** A Primary without any data meets a disk with a newer current UUID. That disk cannot become UpToDate while we are Primary. */
 export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, uuids } = peerDevice;
-  if (resource.now.role !== Role.Primary || !hasLetGo(device.now.disk) || device.cachedDataAccessible)
+  if (resource.now.role !== Role.Primary || !isDetached(device.now.disk) || device.cachedDataAccessible)
     return false;
   if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
   const ours = equivalentUuids(device);
@@ -105,7 +105,7 @@ export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): bool
   );
 }
 
-/** Who is still at `former` need not see the peer that has gone on from there: it hears of that from us, and turns Outdated. */
+/** A node that is still at `former` may not be connected to the peer with newer data: we tell it, and it turns Outdated. */
 function tellLeftBehind({ device, peerNodeId }: PeerDevice, former: bigint, uuid: bigint): void {
   for (const other of device.peerDevices) {
     const { now, uuids } = other;
@@ -115,7 +115,7 @@ function tellLeftBehind({ device, peerNodeId }: PeerDevice, former: bigint, uuid
   }
 }
 
-/** It has the generation that we work on, or will be taken for that, and not all that it has acknowledged. */
+/** It has our exposed UUID, or will be taken to have it, but not all writes that it has acknowledged. */
 function lacksOurs(peerDevice: PeerDevice, peer: bigint): boolean {
   const { device, resource } = peerDevice;
   const lostDisk = resource.now.role === Role.Primary && !device.options.intentionalDiskless;
@@ -127,7 +127,7 @@ function lacksOurs(peerDevice: PeerDevice, peer: bigint): boolean {
   );
 }
 
-/** Another node that we have met marks what this generation lacks. */
+/** Another node that we have met has this UUID as a bitmap UUID. */
 const isAncestor = (peerDevice: PeerDevice, uuid: bigint): boolean =>
   peerDevice.device.peerDevices.some(
     (other) =>
@@ -135,14 +135,14 @@ const isAncestor = (peerDevice: PeerDevice, uuid: bigint): boolean =>
   );
 
 /**
- * The peer goes on calling its disk UpToDate after the handshake, or does so when a host that is as old has synced it: it has
- * not heard of what we have seen. Taken at its word, its older data would become the source of another generation. What a host has
- * on its own disk alone, and has let that go, nobody else knows of.
+ * The peer still calls its disk UpToDate after the handshake, or does so again when an equally old node has synced it:
+ * it has not heard of the newer data. If we believed it, its older data would become the base of a new UUID. Nobody
+ * else knows of writes that a node has only on its own detached disk.
  */
 export function staysOlder(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, now, uuids, resource } = peerDevice;
   const { exposedUuid } = device;
-  if (!hasLetGo(device.now.disk) || now.pdsk === DiskState.UpToDate) return false;
+  if (!isDetached(device.now.disk) || now.pdsk === DiskState.UpToDate) return false;
   if (peerDisk <= DiskState.Outdated || uuids === undefined || exposedUuid === 0n) return false;
   if (sameUuid(uuids.currentUuid, exposedUuid)) return false;
   const hadIt = resource.now.role === Role.Primary || sameUuid(device.lastDiskUuid, exposedUuid);

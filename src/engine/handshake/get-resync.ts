@@ -1,8 +1,8 @@
-/** A disk that is behind a diskless Primary looks for a peer with the Primary's generation (engine.md 5.12). */
+/** A disk that is behind a diskless Primary looks for a peer with the Primary's UUID (engine.md 5.12). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { mayReturnToUpToDate } from '../facts/data-trust';
-import { isOrBecomesSyncTarget } from '../facts/derived';
+import { isOrBecomesSyncTarget, isSyncTarget } from '../facts/derived';
 import { type Device, type PeerDevice } from '../model/objects';
 import { committedDevice } from '../model/state-change';
 import { sendUuids } from '../send/announce';
@@ -47,7 +47,10 @@ export function tryToGetResync(device: Device): void {
     changeState(resource, { tag: 'get-resync', verbose: true }, () => {
       raiseDisk(device, 'equal-peer');
     });
-  } else if (!isOrBecomesSyncTarget(peer.now.repl) || peer.unstableResync) {
+  } else if (
+    !isOrBecomesSyncTarget(peer.now.repl) ||
+    (isSyncTarget(peer.now.repl) && peer.io.resync?.isSourceUnstable === true)
+  ) {
     sendUuids(peer, UUID_FLAG.RESYNC | UUID_FLAG.DISKLESS_PRIMARY);
     resyncAfterUnstable(peer, true);
   }

@@ -1,6 +1,6 @@
 /**
  * What two hosts compare: what each last told the other (engine.md 5.7). That is the current, bitmap and former UUIDs with their
- * flags, the states of the disks, the roles, and how many blocks each has marked for the other.
+ * flags, the states of the disks, the roles, and how many blocks each has set out of sync for the other.
  */
 import { ConnectionState, DiskState, type Role } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
@@ -48,7 +48,7 @@ export function makeView(
   const { superblock } = device.backing ?? {};
   if (superblock === undefined || uuids === undefined) return undefined;
   const node = committedDevice(device);
-  const disk = peerDevice.initialStateSent ? peerDevice.announced.disk : device.now.disk;
+  const disk = peerDevice.session.initialStateSent ? peerDevice.announced.disk : device.now.disk;
   const fromMetadata = diskStateFromMetadata(node, 'old');
   const negotiating = disk === DiskState.Negotiating;
   const ownFlags = ownUuidFlags(peerDevice, attach);
@@ -84,7 +84,7 @@ export function makeView(
  */
 export function announcementOutdated(view: View): boolean {
   const { peerDevice, self } = view;
-  if (!peerDevice.initialStateSent) {
+  if (!peerDevice.session.initialStateSent) {
     logLine(peerDevice, 'info', 'Initial UUIDs and state not sent yet. Not verifying');
     return false;
   }

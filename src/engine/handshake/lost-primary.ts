@@ -2,20 +2,25 @@
  * After the loss of a Primary: those that remain may have received different last writes of it. Who got further brings
  * the other up to date (engine.md 5.13).
  */
-import { isSuccess } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { hasReconcileHold } from '../facts/data-trust';
-import { isStable, weakNodes } from '../facts/derived';
+import { isStable, isSyncSource, weakNodes } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
-import { writeBitmap } from '../model/meta-data';
+import { outOfSyncBits, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
-import { committedDevice, committedState } from '../model/state-change';
-import { whenStateChanges } from '../model/waiters';
-import { hasNode } from '../node-mask';
+import {
+  type Connection,
+  type Device,
+  type LostPrimary,
+  type PeerDevice,
+  type Resource,
+} from '../model/objects';
+import { committedDevice, committedState, type PeerDeviceChange } from '../model/state-change';
+import { whenState } from '../model/waiters';
+import { hasNode, type NodeMask } from '../node-mask';
 import { clearSlot } from '../out-of-sync/clear-bits';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
@@ -23,30 +28,52 @@ import { changeState } from '../state/transaction';
 import { askCluster } from '../twopc/ask-cluster';
 import { expectBitmap } from './expect-bitmap';
 
+/** *In commit.* The others are told when the connection is cleaned up, since its last writes may still be on their way to the disk. */
+export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void {
+  const peers = lost.resource.devices.flatMap(({ peerDevices }) => peerDevices);
+  lost.lostPrimary = {
+    stage: 'untold',
+    lostBeforeBy,
+    inSync: peers.filter((peer) => outOfSyncBits(peer) === 0),
+  };
+}
+
+/** *In commit.* True if that ends a reconciliation. */
+export function endReconciliation({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
+  const isOver = old.repl > ReplicationState.Established && now.repl <= ReplicationState.Established;
+  const isSource =
+    isSyncSource(now.repl) && !isSyncSource(old.repl) && peerDevice.reconciliation === 'awaiting-peer';
+  if (peerDevice.reconciliation === undefined || !(isOver || isSource)) return false;
+  peerDevice.reconciliation = undefined;
+  return true;
+}
+
 /** A connection is cleaned up: with whom nothing is settled yet? */
 export function afterLoss(lost: Connection): void {
-  const { notifyPeersLostPrimary } = lost;
-  if (notifyPeersLostPrimary) tellOthersOfLostPrimary(lost);
-  // Who leaves himself is owed nothing any more.
-  if (forgetPending(lost.peerDevices) || notifyPeersLostPrimary) settled(lost.resource);
+  const { lostPrimary } = lost;
+  const isUntold = lostPrimary?.stage === 'untold';
+  if (isUntold) tellOthersOfLostPrimary(lost, lostPrimary);
+  // A node that is leaving needs no report any more.
+  if (forgetPending(lost.peerDevices) || isUntold) settled(lost.resource);
 }
 
 /** The connection was to a Primary: tell everybody who has a disk how far we had come in its stream. */
-function tellOthersOfLostPrimary(lost: Connection): void {
-  lost.notifyPeersLostPrimary = false;
-  lost.lostAsPrimary = true;
+function tellOthersOfLostPrimary(lost: Connection, primary: LostPrimary): void {
+  primary.stage = 'told';
   for (const other of lost.resource.connections) {
     if (other === lost || other.now.cstate !== ConnectionState.Connected) continue;
     const diskful = other.peerDevices.filter(
       (peer) => peer.now.pdsk >= DiskState.Inconsistent && peer.now.pdsk !== DiskState.DUnknown,
     );
     if (diskful.length === 0) continue;
-    const hasToldBefore = hasNode(lost.lostBeforeBy, other.peerNodeId);
+    const hasToldBefore = hasNode(primary.lostBeforeBy, other.peerNodeId);
     for (const peerDevice of diskful) {
       const { device } = peerDevice;
       const uuid = device.backing?.superblock.currentUuid ?? device.exposedUuid;
       sendCurrentUuid(peerDevice, uuid, weakNodes(committedDevice(device), 'old'));
-      peerDevice.reconcilePending = device.backing !== undefined && !hasToldBefore;
+      if (peerDevice.reconciliation !== 'resync')
+        peerDevice.reconciliation =
+          device.backing !== undefined && !hasToldBefore ? 'awaiting-peer' : undefined;
     }
     other.link.sendData({
       type: 'P_PEER_DAGTAG',
@@ -59,9 +86,9 @@ function tellOthersOfLostPrimary(lost: Connection): void {
 
 /** A Primary brings everybody up to date itself; with one that has lost its role the handshake has settled it. */
 export function primaryCameBack(connection: Connection): void {
-  const { resource, lostAsPrimary } = connection;
-  connection.lostAsPrimary = false;
-  if (!lostAsPrimary && connection.now.peerRole !== Role.Primary) return;
+  const { resource, lostPrimary } = connection;
+  connection.lostPrimary = undefined;
+  if (lostPrimary === undefined && connection.now.peerRole !== Role.Primary) return;
   const pending = resource.connections.filter(({ peerDevices }) => forgetPending(peerDevices));
   if (pending.length > 0) settled(resource);
 }
@@ -75,9 +102,9 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
   link.pauseData();
   const goOn = (): void => {
     if (link.attempt === attempt && link.up) {
-      reconcile(connection, lost, packet.dagtag);
+      comparePositions(connection, lost, packet.dagtag);
       // We were not connected with that Primary, and the peer waits for our position in its stream.
-      if (!lost.lostAsPrimary) letPeerCompare(connection);
+      if (lost.lostPrimary?.stage !== 'told') letPeerCompare(connection);
       resource.host.actions.resumeReading(connection);
     }
   };
@@ -86,25 +113,20 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
     lost.now.cstate < ConnectionState.Connected &&
     (lost.link.phase !== 'cleanup' || resource.now.role === Role.Primary);
   const isOver = (): boolean => link.attempt !== attempt || !link.up;
-  const look = (): boolean => {
-    if (!isGone() && !isOver()) return false;
-    goOn();
-    return true;
-  };
-  if (lost.now.cstate === ConnectionState.Connected) {
-    // Is it really gone? An answer means that only the others have lost it.
-    requestPing(lost, () => {
-      if (lost.now.cstate === ConnectionState.Connected) {
-        letPeerCompare(connection);
-        resource.host.actions.resumeReading(connection);
-      } else if (!look()) whenStateChanges(resource, look);
-    });
-    return;
-  }
-  if (!look()) whenStateChanges(resource, look);
+  const awaitLoss = (): void => whenState(resource, () => isGone() || isOver(), goOn);
+  if (lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
+  // Is it really gone? An answer means that only the others have lost it.
+  requestPing(lost, () => {
+    if (lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
+    letPeerCompare(connection);
+    resource.host.actions.resumeReading(connection);
+  });
 }
 
-/** Only the peer has lost that node, or had it; if nobody goes on without us our data tells it whether it owes anything. */
+/**
+ * Only the peer has lost that node, or was connected to it. Unless somebody has newer data, our position tells the peer
+ * whether we lack any write.
+ */
 function letPeerCompare({ peerDevices, resource }: Connection): void {
   const state = committedState(resource);
   for (const peerDevice of peerDevices) {
@@ -116,7 +138,7 @@ function letPeerCompare({ peerDevices, resource }: Connection): void {
 
 type Direction = 'source' | 'target' | 'equal' | 'incomparable';
 
-function byIdentifiers(peerDevice: PeerDevice): Direction {
+function byUuids(peerDevice: PeerDevice): Direction {
   const { device, uuids, resource } = peerDevice;
   const superblock = device.backing?.superblock;
   if (superblock === undefined || uuids === undefined) return 'incomparable';
@@ -133,14 +155,14 @@ const isComparable = ({ now, device }: PeerDevice): boolean =>
 
 /** Directions of all volumes as one; undefined if they contradict each other or nothing can be said. */
 function commonDirection(peerDevices: readonly PeerDevice[]): Direction | undefined {
-  const directions = new Set(peerDevices.map(byIdentifiers));
+  const directions = new Set(peerDevices.map(byUuids));
   if (directions.has('incomparable')) return undefined;
   directions.delete('equal');
   if (directions.size > 1) return undefined;
   return [...directions][0] ?? 'equal';
 }
 
-function reconcile(connection: Connection, lost: Connection, dagtag: number): void {
+function comparePositions(connection: Connection, lost: Connection, dagtag: number): void {
   const offset = lost.lastDagtag - dagtag;
   const { peerDevices } = connection;
   const withDisks = peerDevices.filter(
@@ -171,17 +193,15 @@ function resync(
   offset: number,
 ): void {
   logLine(connection, 'info', `Reconciliation resync because '${lost.name}' disappeared. (o=${offset})`);
-  for (const peerDevice of peerDevices) peerDevice.reconciliationResync = true;
+  for (const peerDevice of peerDevices) peerDevice.reconciliation = 'resync';
   const repl = direction === 'source' ? ReplicationState.WFBitMapS : ReplicationState.WFBitMapT;
-  const code = changeState(connection.resource, { tag: 'receive-peer-dagtag', verbose: true }, () => {
+  changeState(connection.resource, { tag: 'receive-peer-dagtag', verbose: true }, () => {
     for (const peerDevice of peerDevices) peerDevice.next.repl = repl;
   });
-  if (isSuccess(code)) {
-    expectBitmap(connection, peerDevices);
-    return;
-  }
-  for (const peerDevice of peerDevices) peerDevice.reconciliationResync = false;
-  settle(connection);
+  const refused = peerDevices.filter(({ now }) => now.repl !== repl);
+  for (const peerDevice of refused) peerDevice.reconciliation = 'awaiting-peer';
+  if (refused.length < peerDevices.length) expectBitmap(connection, peerDevices);
+  if (refused.length > 0) settle(connection);
 }
 
 function withoutResync(
@@ -192,9 +212,10 @@ function withoutResync(
 ): void {
   const text = `No reconciliation resync even though '${lost.name}' disappeared. (o=${offset})`;
   logLine(connection, 'info', text);
-  for (const { device, bitmapSlot, marksCount } of peerDevices) {
-    // What was marked when both met is older than anything of this Primary, and is yet to be brought over.
-    if (bitmapSlot < 0 || marksCount !== 'not') continue;
+  for (const peerDevice of peerDevices) {
+    const { device, bitmapSlot } = peerDevice;
+    // Bits that are older than the Primary's last writes are yet to be resynced.
+    if (bitmapSlot < 0 || lost.lostPrimary?.inSync.includes(peerDevice) !== true) continue;
     clearSlot(device, bitmapSlot);
     writeBitmap(device);
   }
@@ -206,12 +227,9 @@ function settle(connection: Connection): void {
   if (forgetPending(connection.peerDevices)) settled(connection.resource);
 }
 function forgetPending(peerDevices: readonly PeerDevice[]): boolean {
-  let pending = false;
-  for (const peerDevice of peerDevices) {
-    pending ||= peerDevice.reconcilePending;
-    peerDevice.reconcilePending = false;
-  }
-  return pending;
+  const pending = peerDevices.filter(({ reconciliation }) => reconciliation === 'awaiting-peer');
+  for (const peerDevice of pending) peerDevice.reconciliation = undefined;
+  return pending.length > 0;
 }
 /** If nothing else holds a disk back it may become UpToDate again. */
 function settled(resource: Resource): void {
@@ -220,7 +238,7 @@ function settled(resource: Resource): void {
   askCluster(resource, 'lost-peer');
 }
 
-/** There was nothing to resync with an UpToDate peer: we hold the current generation and owe nothing to anyone. */
+/** There was nothing to resync with an UpToDate peer: we have the current data, and no resync is pending. */
 export function settledByUpToDatePeer({ peerDevices, resource }: Device): void {
   if (forgetPending(peerDevices)) settled(resource);
 }

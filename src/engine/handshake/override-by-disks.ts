@@ -1,4 +1,4 @@
-/** Where the disk states know better than the generation identifiers (engine.md 5.8). Pure. */
+/** Where the disk states know better than the UUIDs (engine.md 5.8). Pure. */
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';

@@ -1,4 +1,4 @@
-/** A second look at the generation identifiers while connected (engine.md 5.11 "resync after unstable"). */
+/** A second look at the UUIDs while connected (engine.md 5.11 "resync after unstable"). */
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import {
   DiskState,
@@ -38,19 +38,19 @@ export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boo
     peerDevice.next.repl = repl;
   });
   if (code === StateCode.ResyncRunning || code === StateCode.NothingToDo) {
-    peerDevice.resyncAgain++;
+    peerDevice.session.resyncAgain++;
     logLine(peerDevice, 'info', '...postponing this until current resync finished');
   } else if (isSuccess(code)) expectBitmap(peerDevice.connection, [peerDevice]);
 }
 
 /**
- * The source comes to the same result with the identifiers that it has just told, and sends no bitmap. We had compared older ones, which
+ * The source comes to the same result with the UUIDs that it has just told, and sends no bitmap. We had compared older ones, which
  * crossed with ours.
  */
 function waitNoLonger(peerDevice: PeerDevice): void {
-  const { now, io, lastReplState, resource } = peerDevice;
+  const { now, io, session, resource } = peerDevice;
   if (now.repl !== ReplicationState.WFBitMapT || io.bitmapReceived) return;
-  if (lastReplState === ReplicationState.WFBitMapS) return;
+  if (session.lastReplState === ReplicationState.WFBitMapS) return;
   changeState(resource, { tag: 'after-unstable', verbose: true }, () => {
     peerDevice.next.repl = ReplicationState.Established;
   });
@@ -62,8 +62,13 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
   if (device.now.disk === DiskState.Consistent && now.pdsk === DiskState.UpToDate)
     settledByUpToDatePeer(device);
   if (device.now.disk !== DiskState.Outdated || now.pdsk < DiskState.Consistent) return;
-  // It comes with what is marked.
-  if (peerDevice.marksCount === 'theirs' && outOfSyncBits(peerDevice) > 0) return;
+  // The resync of these blocks raises it.
+  if (
+    now.pdsk === DiskState.UpToDate &&
+    peerDevice.connection.capabilities.resyncsEqualUuids &&
+    outOfSyncBits(peerDevice) > 0
+  )
+    return;
   const name = diskStateName(now.pdsk);
   logLine(peerDevice, 'info', `Upgrading local disk to ${name} after unstable/weak (and no resync).`);
   changeState(resource, { tag: 'after-unstable', verbose: true }, () => {

@@ -1,4 +1,4 @@
-/** Who gives up its changes after a split brain (engine.md 5.9 step 5 and the after-sb tables). Pure. */
+/** Which side discards its changes after a split brain (engine.md 5.9 step 5 and the after-sb tables). Pure. */
 import { type AfterSplitBrain0, type AfterSplitBrain1, type AfterSplitBrain2 } from '../options';
 
 /** `undecided`: the connection is dropped. */

@@ -10,8 +10,9 @@ import { superblockOf } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
+import { wantPeersBits } from '../out-of-sync/peer-data';
 import { afterDeferred, changeState } from '../state/transaction';
-import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { takeBackOnDisk } from '../uuid/unused-uuids';
 import { avoidFullSync } from './avoid-full-sync';
 import { prepareBitmap } from './bitmap-effects';
@@ -51,8 +52,8 @@ export function syncHandshake(
   }
   const decision = attach ? compared : withoutFullSync(view, compared);
   const strategy = applyPolicies(view, decision);
-  if (strategy.kind === 'no-sync' && !attach && wouldLoseMarks(view, decision)) {
-    askForMarks(view);
+  if (strategy.kind === 'no-sync' && !attach && wouldClearItsBits(view, decision)) {
+    askForPeersBits(view);
     return { kind: 'retry' };
   }
   return conclude(view, strategy);
@@ -110,8 +111,8 @@ function compare(view: View): Decision {
     protocol: connection.agreedProtocol,
     wireProtocol: connection.options.protocol,
     resolveConflicts: connection.resolveConflicts,
-    sourceMissedEnd: peerDevice.rsSourceMissedEnd,
-    peerMissedEnd: peerDevice.rsPeerMissedEnd,
+    sourceMissedEnd: peerDevice.session.missedEnd === 'we',
+    peerMissedEnd: peerDevice.session.missedEnd === 'peer',
   });
 }
 
@@ -133,7 +134,7 @@ export function afterAbortedHandshake(peerDevice: PeerDevice, peerDisk: DiskStat
   if (view !== undefined && divergesByUnusedUuid(view, compare(view))) takeBackOnDisk(peerDevice.device);
 }
 
-/** Should the connection break once more, the target is still at the generation that it has now. */
+/** Should the connection break once more, the target still has its present UUID. */
 function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): Decision {
   const strategy = afterUnheardEnd(peerDevice, compared, self, peer);
   if (strategy === undefined) return compared;
@@ -142,24 +143,24 @@ function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): 
   if (isSource(strategy)) setBitmapUuidWithHistory(peerDevice.device, peerDevice.peerNodeId, peer.current);
   return { rule: compared.rule, strategy };
 }
-/** The peer takes both of us for the same, and forgets then what it has marked for us. */
-function wouldLoseMarks(
+/** The peer takes both of us for the same, and forgets then what it has set out of sync for us. */
+function wouldClearItsBits(
   { peerDevice, peer, peerBits, peerDisk, peerRole, ownDisk }: View,
   { rule }: Decision,
 ): boolean {
-  if (peerBits === 0 || peerDevice.wantsPeersMarks || rule === 'just-created-both') return false;
+  if (peerBits === 0 || peerDevice.data.wantsPeersBits || rule === 'just-created-both') return false;
   if (ownDisk < DiskState.Outdated || peerDisk < DiskState.Outdated) return false;
-  return (peer.flags & UUID_FLAG.KEEPS_MARKS) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);
+  return (peer.flags & UUID_FLAG.KEEPS_BITS) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);
 }
 
 /**
- * We lack what it has marked, and say so in the next attempt: by our disk, unless we are Primary and bring over what is marked
+ * We lack what it has set out of sync, and say so in the next attempt: by our disk, unless we are Primary and bring over what is out of sync
  * ourselves, or the peer is known to be behind.
  */
-function askForMarks({ peerDevice, peerBits, peerDisk }: View): void {
+function askForPeersBits({ peerDevice, peerBits, peerDisk }: View): void {
   const { device, resource } = peerDevice;
   logLine(peerDevice, 'info', `Peer has marked ${peerBits} blocks for us, connecting again to sync them.`);
-  peerDevice.wantsPeersMarks = true;
+  wantPeersBits(peerDevice);
   if (resource.now.role === Role.Primary || peerDisk !== DiskState.UpToDate || peerDiscards(peerDevice))
     return;
   afterDeferred(resource, () => {

@@ -9,7 +9,7 @@ import { QUORUM_OFF } from '../options';
 import { runHelper } from '../send/run-helper';
 import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
-import { setBitmapUuidWithHistory } from '../uuid/generation';
+import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { avoidFullSync } from './avoid-full-sync';
 import { type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
@@ -55,8 +55,8 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
 }
 
 /**
- * A disk that is attached beside a Primary of another generation. It is not stable, because of that Primary, and never will be: with nothing
- * to sync it would count as UpToDate. One that is Inconsistent has nothing to lose.
+ * A disk is attached beside a Primary with another UUID. Because of that Primary it never becomes stable, and with
+ * nothing to sync it would count as UpToDate. An Inconsistent one has nothing to lose.
  */
 function replaceInconsistent({ self, peer }: View): Strategy | undefined {
   const isGood = ({ flags }: ComparedNode): boolean =>
@@ -123,7 +123,7 @@ function automatically(view: View, ambiguous: boolean): Strategy | undefined {
   const selfPrimary = resource.now.role === Role.Primary;
   const peerPrimary = view.peerRole === Role.Primary;
   const primaries = Number(selfPrimary) + Number(peerPrimary);
-  const quorate = { self: device.now.haveQuorum, peer: peerDevice.peerQuorate };
+  const quorate = { self: device.now.haveQuorum, peer: peerDevice.session.peerQuorate };
   let side: 'source' | 'target' | 'undecided';
   if (resource.options.quorum !== QUORUM_OFF && quorate.self !== quorate.peer && !view.attach) {
     side = quorate.self ? 'source' : 'target';
@@ -231,7 +231,7 @@ function refused(
   return { kind };
 }
 
-/** Missed ends of a resync are only mended from a good source (5.9 step 10). */
+/** A missed end of a resync is repaired only from a good source (5.9 step 10). */
 function skipWithoutGoodSource(view: View, decision: Decision, strategy: Strategy): Strategy {
   const { peerDevice } = view;
   const missed =

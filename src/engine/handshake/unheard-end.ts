@@ -1,7 +1,7 @@
 /**
- * The target of a resync has reached the source's generation, and the connection was lost before the source heard of that. The source's
- * marks for it still count from the generation before, and tell all that it lacks: no full sync is needed, although neither side finds the
- * target's generation among the source's bitmap identifiers.
+ * A sync target has taken the source's current UUID, and the connection was lost before the source heard of that. The
+ * source still has the earlier UUID as its bitmap UUID, and its bits cover all that the target lacks. So no full sync
+ * is needed, although the target's UUID is none of the source's bitmap UUIDs.
  */
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
@@ -15,7 +15,8 @@ export function afterUnheardEnd(
   self: ComparedNode,
   peer: ComparedNode,
 ): Strategy | undefined {
-  const { mayHaveReached, rsStartUuid } = peerDevice;
+  const { rsStartUuid } = peerDevice;
+  const { mayHaveReached } = peerDevice.data;
   if (rule === 'history-self' && mayHaveReached !== 0n && sameUuid(peer.current, mayHaveReached))
     return { kind: 'source', how: 'use-bitmap' };
   const countsFrom = peer.bitmap[self.nodeId] ?? 0n;

@@ -37,8 +37,8 @@ export interface Actions {
   requestsMayGoOn(device: Device): void;
   newCurrentUuidSettled(device: Device): void;
   /** A diskless Primary has created a new current UUID (engine.md 4.5), and that peer has stored it. */
-  generationBegan(device: Device): void;
-  generationStored(peerDevice: PeerDevice): void;
+  newUuidAnnounced(device: Device): void;
+  newUuidStored(peerDevice: PeerDevice): void;
   /** Writes that have not completed, or are durable nowhere, start afresh. */
   restartAllWrites(resource: Resource): void;
 }

@@ -1,11 +1,11 @@
 /**
- * Ranges of one device that are being worked on: application writes, writes of peers, resync and verify
- * (engine.md 10.13). Ranges carry a serial number: whoever overlaps an *earlier* one of a kind that it minds waits,
- * so overlapping work runs in order of arrival and nobody waits in a circle.
+ * Ranges of one device that are being worked on: application writes, writes of peers, resync and verify (engine.md
+ * 10.13). Each has a serial number. A range waits only for *earlier* overlapping ones of a kind that it conflicts with,
+ * so overlapping work runs in order of arrival and cannot deadlock.
  *
- * Held in buckets of 128 KiB: a usual request touches one or two of them. Buckets far from each other share a list,
- * which stays when it is empty: nothing is allocated for a request. Large discards and holes, which would be in every list,
- * have one of their own.
+ * Ranges are held in buckets of 128 KiB: a usual request touches one or two. Buckets far from each other share a list,
+ * which stays when it is empty, so nothing is allocated for a request. Large discards and holes, which would be in
+ * every list, have one of their own.
  */
 export const IntervalKind = {
   /** Its local disk does not have it yet. */

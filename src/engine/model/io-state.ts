@@ -1,12 +1,12 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
 import { type BitmapReceiver } from '../../wire/bitmap-transfer';
-import { type IoWaiter, type OpenerIdentity } from '../application-io';
+import { type OpenerIdentity } from '../application-io';
 import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
 import { type TimerHandle } from '../ports';
 import { IntervalSet } from './interval-set';
 import { type Connection, type PeerDevice } from './objects';
 import { type ReadRequest } from './read-request';
-import { RecentMarks } from './recent-writes';
+import { RecentWrites } from './recent-writes';
 import { RequestDepth } from './request-depth';
 import { Fifo, RequestTable } from './request-lists';
 import { type ResyncRun } from './resync-run';
@@ -23,11 +23,11 @@ export class ResourceIo {
   epoch = 0;
   epochWrites = 0;
   barrierTimer: TimerHandle | undefined;
-  /** Scheduler time at which owed barriers are to be sent. */
+  /** Scheduler time at which pending barriers are to be sent. */
   barrierDue = 0;
   readonly writes = new RequestTable<WriteRequest>();
-  /** Of answered writes that no stable storage has yet (unsafe-writes.ts). */
-  keptBytes = 0;
+  /** Of completed writes that are not on stable storage yet (retained-data.ts). */
+  retainedBytes = 0;
   readonly reads = new RequestTable<ReadRequest>();
 
   // --- peer acks (engine.md 10.5): the newest done write whose ack is not sent
@@ -45,7 +45,7 @@ export class ResourceIo {
   readonly flushExpected = new Map<number, number>();
   /** Peers' requests to us as Primary, oldest first. */
   readonly flushRequests: FlushRequest[] = [];
-  /** Of the application, not answered yet (app-flush.ts). */
+  /** Of the application, not completed yet (app-flush.ts). */
   readonly flushes: WaitingFlush[] = [];
   /** Writes since the last flush was asked for, and whether that one followed a single write. */
   sinceFlush = 0;
@@ -111,6 +111,16 @@ export interface ConflictWaiter {
   retryAfterConflict(): void;
 }
 
+/** A new current UUID that is not yet known to be durable on the peers. */
+export interface UnconfirmedUuid {
+  /** Writes from this epoch on do not complete. */
+  readonly firstEpoch: number;
+  /** A peer that makes this epoch durable has stored the UUID. */
+  readonly announcedInEpoch: number;
+  /** Node ids, as bits. */
+  awaited: number;
+}
+
 export class DeviceIo {
   readonly intervals = new IntervalSet();
   /** Requests that may not start now (engine.md 10.1 step 3), oldest first. */
@@ -128,15 +138,15 @@ export class DeviceIo {
   /** Of the last attach, from its first request on. */
   diskWatch: DiskWatch | undefined;
   readonly depth = new RequestDepth();
-  /** Position in the stream of writes of the last one that was answered, and of the last one that was sent again. */
-  answeredUpTo = 0;
+  /** Position in the write stream of the last write that completed, and of the last one that was resent. */
+  completedUpTo = 0;
   repeatedUpTo = 0;
   /** The disk that took the last completed write, and its `flushMark` then (writes/own-cache.ts). */
   cachedOn: WatchedDisk | undefined;
   cachedMark = 0;
   failsNextFlush = false;
-  /** Answered writes that are to be sent again when a peer is back, oldest first (unsafe-writes.ts). */
-  readonly unsafe: WriteRequest[] = [];
+  /** Completed writes that are to be resent when a peer returns, oldest first (retained-data.ts). */
+  readonly toResend: WriteRequest[] = [];
   /** Their number, and that of those which were sent again and are not durable yet. New requests wait. */
   repeating = 0;
   /** Sectors since attach. */
@@ -146,12 +156,8 @@ export class DeviceIo {
   resyncWrittenSectors = 0;
   /** Number of the next activity log transaction of this minor. */
   nextTransaction = 0;
-  /** First epoch whose writes wait for a generation that not all peers have confirmed (confirm-generation.ts). */
-  generationEpoch = 0;
-  /** First epoch after that generation was announced: who makes it durable has stored the generation. */
-  announcedInEpoch = 0;
-  /** The new current UUID was asked for. */
-  uuidRotationAsked = false;
+  /** Of a diskless Primary (data/writes/confirm-uuid.ts). */
+  unconfirmedUuid: UnconfirmedUuid | undefined;
   /** Round robin over peers for reads. */
   lastReadPeer = -1;
   readLocallyNext = false;
@@ -161,14 +167,13 @@ export class DeviceIo {
   readonly openFiles: OpenedBy[] = [];
   /** Its last user has gone, and is still counted until what he wrote is safe. */
   lastIsClosing = false;
-  /** Called when no application write is in flight any more. */
-  quietWaiters: IoWaiter[] = [];
+
   lazyBitmapTimer: TimerHandle | undefined;
   /** Writes wait for room in a send buffer. */
   sendBufferTimer: TimerHandle | undefined;
   /** By activity log extent: peers to speak of when no write holds the extent (wire-protocol.md 10.6). */
   readonly announcementsDue = new Map<number, Set<PeerDevice>>();
-  readonly recentMarks = new RecentMarks();
+  readonly recentWrites = new RecentWrites();
 }
 
 export class PeerDeviceIo {
@@ -186,10 +191,10 @@ export class PeerDeviceIo {
   /** The bitmap was received while entering the resync: a second one is ignored. */
   bitmapReceived = false;
   resync: ResyncRun | undefined;
-  /** The generation of writes that the peer had acknowledged, and not made durable, when it was lost; 0: there were none. */
-  undurableOf = 0n;
+  /** The UUID of writes that the peer had acknowledged, but not flushed, when it was lost; 0: there were none. */
+  unflushedUuid = 0n;
   /** The peer has told us of blocks out of sync, which may not be on disk yet. */
-  newMarks = false;
+  hasNewBits = false;
   /** Position in the stream of writes when replication last stopped: a write before it may yet clear bits on both sides. */
   replicatedUpTo = -1;
   /** Our current UUID when it was decided that we are the target. */
@@ -237,8 +242,8 @@ export interface PeerWrite extends SectorRange {
   release(): void;
   cancel(): void;
   revokeIfLost(): void;
-  markForOthers(): void;
-  markFor(target: PeerDevice): void;
+  setBitsForOthers(): void;
+  setBitsFor(target: PeerDevice): void;
   applyPeerAck(mask: number): void;
 }
 

@@ -1,4 +1,4 @@
-/** How generations of data relate, as far as their identifiers tell. */
+/** How data generations relate, as far as their UUIDs tell. */
 import { type Superblock09 } from '../../metadata/superblock-09';
 
 const PRIMARY_BIT = 1n;
@@ -21,7 +21,7 @@ export const lineageOf = ({ currentUuid, historyUuids, peers }: Superblock09): L
   bitmapUuids: peers.map(({ bitmapUuid }) => bitmapUuid),
 });
 
-/** It remembers this generation, be it at another one now or not. */
+/** It has this UUID, as its current one or as a former one. */
 export function remembers(
   { historyUuids, bitmapUuids }: Omit<Lineage, 'currentUuid'>,
   uuid: bigint,
@@ -29,7 +29,7 @@ export function remembers(
   const isIt = (former: bigint): boolean => former !== 0n && sameUuid(former, uuid);
   return historyUuids.some(isIt) || bitmapUuids.some(isIt);
 }
-/** Is this the generation of these data, one that they have left, or one that they were never at? */
+/** Is this the current UUID of these data, a former one, or one that they never had? */
 export function relationTo(lineage: Lineage, uuid: bigint): 'same' | 'former' | 'unknown' {
   if (sameUuid(lineage.currentUuid, uuid)) return 'same';
   return remembers(lineage, uuid) ? 'former' : 'unknown';

@@ -27,6 +27,6 @@ export function logLine(object: LoggedObject, level: LogLevel, text: string): vo
   resourceOf(object).host.ports.log.write(level, logPrefix(object) + text);
 }
 
-/** A 64-bit identifier as log lines print it: 16 upper-case hexadecimal digits. */
+/** A UUID as log lines print it: 16 upper-case hexadecimal digits. */
 export const hex16 = (value: bigint): string =>
   BigInt.asUintN(64, value).toString(16).toUpperCase().padStart(16, '0');

@@ -20,9 +20,11 @@ import { type Disk, type EnginePorts, type Path, type TimerHandle } from '../por
 import { type Actions, type Notices } from './actions';
 import { type Endpoints } from './endpoints';
 import { type ConnectionIo, type DeviceIo, type PeerDeviceIo, type ResourceIo } from './io-state';
+import { NewUuid } from './new-uuid';
 import { type PeerFault } from './peer-fault';
 import { type PeerLink } from './peer-link';
 import { type PeerUuids } from './peer-uuids';
+import { Session } from './session';
 import { type TransactionState } from './transaction-state';
 import { type ResourceTwopc } from './twopc-state';
 
@@ -59,6 +61,7 @@ export interface HostState {
   readonly resyncLimit: { most: number; timer: TimerHandle | undefined };
   reportPeerFault(fault: PeerFault): void;
   deviceResized(device: Device): void;
+  deviceAppeared(device: Device): void;
   deviceGone(device: Device): void;
 }
 
@@ -69,7 +72,7 @@ export interface ResourceState {
   suspQuorum: boolean;
   suspUuid: boolean;
   failIo: boolean;
-  /** Primaries that go on without this Primary, which has no quorum meanwhile (facts/far-primaries.ts). */
+  /** Other Primaries that keep quorum while this one, cut off from them, gives it up (facts/far-primaries.ts). */
   yieldsTo: NodeMask;
   /** Primaries with access to data that only other nodes reach, as of the last two-phase commit. */
   farPrimaries: NodeMask;
@@ -85,6 +88,8 @@ export interface DeviceState {
   quorum: boolean;
   /** The voters with a disk, but for those that have returned and are not UpToDate yet (facts/quorum.ts). */
   countedDisks: number;
+  /** We need the tiebreaker's vote, and have it. */
+  byTiebreaker: boolean;
 }
 export interface PeerDeviceState {
   repl: ReplicationState;
@@ -113,21 +118,19 @@ export class Resource {
   /** Sectors written through this node, ever (wire-protocol.md 12). */
   dagtag = 0;
 
-  // hidden flags, engine.md 1.4
+  /** By command, not by an open. */
   explicitPrimary = false;
   downInProgress = false;
   /** Demotions of this node under way. */
   demotions = 0;
-  tryBecomeUpToDatePending = false;
+  /** A Primary has data again, and stays suspended until nodes that it does not see are Outdated. */
   resumeHeldForOutdate = false;
-  /** Who left the members at one moment: they may be together. */
+  /** Nodes that left the members at the same moment: they may be connected to each other. */
   leftTogether: NodeMask = NO_NODES;
   /** Told to be reachable through others when we had no quorum, and so no say in who the members are. */
   reachedByOthers: NodeMask = NO_NODES;
   /** The invariant that was last found violated, until `resume-io`. */
   violation: string | undefined;
-
-  unregistered = false;
 
   // derived, recomputed at each commit (engine.md 1.5, 2.2 step 9)
   cachedSuspended = false;
@@ -159,12 +162,25 @@ export class Resource {
     this.members = nodeBit(nodeId);
   }
 
+  get unregistered(): boolean {
+    return this.host.resources.get(this.name) !== this;
+  }
   connectionTo(peerNodeId: number): Connection | undefined {
     return this.connections.find((connection) => connection.peerNodeId === peerNodeId);
   }
   volume(vnr: number): Device | undefined {
     return this.devices.find((device) => device.vnr === vnr);
   }
+}
+
+/** The remaining nodes compare how far they got in a lost Primary's writes (handshake/lost-primary.ts). */
+export interface LostPrimary {
+  /** Whether they have been told our position. */
+  stage: 'untold' | 'told';
+  /** Nodes that had lost it before we did, and have told theirs already. */
+  readonly lostBeforeBy: NodeMask;
+  /** Peers for which no block was out of sync until then. */
+  readonly inSync: readonly PeerDevice[];
 }
 
 export class Connection {
@@ -192,11 +208,8 @@ export class Connection {
   reconnect = false;
   /** One side closed the last connection on purpose. */
   leftInOrder = false;
-  notifyPeersLostPrimary = false;
-  /** Nodes that had lost this Primary before we did: they have told their position in its stream already. */
-  lostBeforeBy: NodeMask = NO_NODES;
-  /** It was lost as a Primary, and others were told, since it was last connected. */
-  lostAsPrimary = false;
+  /** From its loss as a Primary until it connects again. */
+  lostPrimary: LostPrimary | undefined;
   /** Its role when the last connection ended. */
   lastPeerRole: Role = Role.Unknown;
 
@@ -249,10 +262,10 @@ export class Device {
   /** Of the UpToDate disk that a Primary has lost, until a write completes without it; 0 = none. */
   lostDiskUuid = 0n;
   /**
-   * A generation that only our disk may hold, and of which no write was answered: its superblock could not be written, or the disk was
-   * let go before a peer had it.
+   * A UUID that only our disk may have, and under which no write has completed: its superblock could not be written, or
+   * the disk was detached before a peer had it.
    */
-  unwrittenGeneration: { readonly uuid: bigint; readonly predecessor: bigint } | undefined;
+  unannouncedUuid: { readonly uuid: bigint; readonly predecessor: bigint } | undefined;
 
   // hidden flags, engine.md 1.4
   crashedPrimary = false;
@@ -262,49 +275,34 @@ export class Device {
   /** As Primary, since it was promoted. */
   hasWritten = false;
   /**
-   * Nodes that may have reached our generation although their slot still counts from an older one: connected when
-   * this host stopped, so that the end of a resync may not have got to the meta-data, gone before they said that they have stored it,
-   * or Primary without data of their own.
+   * Nodes that may have our current UUID although their bitmap UUID is older. They were connected when this host
+   * stopped, so the end of a resync may be missing from the meta-data; or they left before they confirmed the UUID; or
+   * they are Primary without data of their own.
    */
   mayBeOnCurrent: NodeMask = NO_NODES;
   /** Nodes that get blocks of a later UUID than their bitmap's basis, and may not have taken that UUID (out-of-sync/bitmap-basis.ts). */
   servedAsTarget: NodeMask = NO_NODES;
   /**
-   * Nodes that may have met others, which got writes all the time, since their slot's generation began: being in sync with one of these
-   * does not mean that they got all that it has.
+   * Nodes that may have met third nodes since their bitmap UUID was set. If such a node is in sync with a third node
+   * that got all our writes, it need not have them all.
    */
   mayHaveMetOthers: NodeMask = complement(NO_NODES);
   /**
-   * Our disk has the name of its generation, and perhaps not all of the last writes: its host stopped under a Primary, with what was in its cache,
-   * or it was synced from such a disk. One that is not marked so has at least as much.
+   * Our disk may lack the last writes under its current UUID: its host lost its cache while a Primary was writing, or
+   * it was synced from such a disk. A disk with the same UUID and without this flag has at least as much.
    */
   mayLackWrites = false;
-  /** Nodes for which blocks are marked, as these or others were told. */
-  announcedAsMarked: NodeMask = NO_NODES;
-  newCurrentUuidOwed = false;
-  /** How often it became owed: a generation does not settle what happened after it had begun. */
-  newCurrentUuidReasons = 0;
-  newCurrentUuidArmed = false;
-  writingNewCurrentUuid = false;
-  /** Our current UUID is on its way to the disk: if that fails nobody must have heard of it. */
-  storingCurrentUuid = false;
-  alSuspended = false;
+  /** Nodes for which blocks are out of sync, as these or others were told. */
+  announcedOutOfSync: NodeMask = NO_NODES;
+  readonly newUuid = new NewUuid();
   forceDetach = false;
-  tiebreakerQuorum = false;
+  /** It had quorum alone when its disk was last used. */
   restoreQuorum = false;
-  restoringQuorum = false;
-  tryToGetResync = false;
   /** The last resync has ended with blocks that could not be read or written: only an operator can help. */
   resyncFailed = false;
-  /** A look for another source is due. */
-  seeksSource = false;
-  /** A peer that is connecting has gone on from our generation without us. */
-  outdateOnTwopcCommit = false;
+
   /** Several peers are our sources: one has ended that was stable, and no data came from another one that is not. */
   stableResync = false;
-  goingDiskless = false;
-  exposedGenerationUnconfirmed = false;
-  unregistered = false;
 
   // derived, recomputed at each commit (engine.md 1.5, 2.2 step 9)
   /** New application requests fail at once. */
@@ -315,10 +313,8 @@ export class Device {
 
   /** An attach command is under way. */
   attaching = false;
-  /** A Secondary let the disk go before anybody was compared with its last writes as Primary. */
+  /** A Secondary detached the disk before anybody was compared with its last writes as Primary. */
   leftCrashed = false;
-  /** What is marked here a connected peer has, and this disk may not: see `isInDoubt`. */
-  blocksInDoubt = false;
 
   openCount = 0;
   /** A write opener is or was among the current openers. */
@@ -333,10 +329,13 @@ export class Device {
     /** Owned by data/. */
     readonly io: DeviceIo,
   ) {
-    this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0 };
+    this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0, byTiebreaker: false };
     this.next = { ...this.now };
   }
 
+  get unregistered(): boolean {
+    return this.resource.host.minors.get(this.minor) !== this;
+  }
   peerDeviceOf(peerNodeId: number): PeerDevice | undefined {
     return this.peerDevices.find((peerDevice) => peerDevice.connection.peerNodeId === peerNodeId);
   }
@@ -350,22 +349,6 @@ export interface PeerSizes {
   maxSize: number;
   /** Bytes: the logical block size of its disk, 0 = not known. */
   blockSize: number;
-}
-
-/** A Primary went on from one generation to the next, without these nodes. */
-export interface BegunGeneration {
-  readonly from: bigint;
-  readonly uuid: bigint;
-  readonly weak: NodeMask;
-}
-
-/** The outcome of the per-volume handshake, applied when the connect commits (engine.md 5.4). */
-export interface StagedPeerState {
-  repl: ReplicationState;
-  pdsk: DiskState;
-
-  resyncSuspPeer: boolean;
-  peerRole: Role;
 }
 
 /** What the peer was last told of a volume (engine.md 1.4): it compares with that, whatever has become of us since. */
@@ -387,6 +370,27 @@ const NOTHING_ANNOUNCED: Announced = {
   disk: DiskState.Diskless,
 };
 
+/** What our out-of-sync bits for a peer do not tell of its disk. It outlasts the connection (out-of-sync/peer-data.ts). */
+export interface PeerData {
+  /** It has taken data from a third node: only its own bits tell how it differs from us. */
+  tookOtherData: boolean;
+  /** We have set bits for a lost Primary's writes. Whether it has those, only a handshake between us can tell. */
+  hasWritesInDoubt: boolean;
+  /** It has bits for us and would clear them, as the kernel module does: the next handshake must lead to a resync. */
+  wantsPeersBits: boolean;
+  /** The UUID that we were resyncing it to when the connection was lost; else 0. */
+  mayHaveReached: bigint;
+}
+
+export interface ResyncDecision {
+  /** An Inconsistent disk may have had blocks of a UUID that we do not know. */
+  readonly peerDisk: DiskState;
+  /** Nodes that the peer was in sync with, under our current UUID. */
+  readonly peerInSyncWith: NodeMask;
+  /** The target's disk, if the target was done before our before-resync-source handler. */
+  endedAs: DiskState | undefined;
+}
+
 export class PeerDevice {
   readonly now: PeerDeviceState = {
     repl: ReplicationState.Off,
@@ -404,88 +408,36 @@ export class PeerDevice {
 
   /** Slot in the device's bitmap, -1 = none. */
   bitmapSlot = -1;
-  /** The peer's generation identifiers as last received. */
+  /** The peer's UUIDs as last received. */
   uuids: PeerUuids | undefined;
   readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0, blockSize: 0 };
-  staged: StagedPeerState | undefined;
-  /** The peer's last announced combined connection state. */
-  lastReplState: number = ReplicationState.Off;
-  /** Both sides started a full sync by one decision, and the peer has not said that it is through with that. */
-  startUnanswered = false;
-  /** Counts the resyncs that were decided on. */
-  resyncsDecided = 0;
-  resyncAgain = 0;
+  session = new Session();
+  /** The resync that was decided on last. Code that waits on the way into it continues only if this is still the same object. */
+  decision: ResyncDecision | undefined;
+  /** With this peer, after the loss of a Primary (engine.md 5.13). */
+  reconciliation: 'awaiting-peer' | 'resync' | undefined;
   /** Our current UUID when the running resync (we being target) began. */
   rsStartUuid = 0n;
-  /** The generation that it was being synced to by us when the connection was lost; 0 when there is no such doubt. */
-  mayHaveReached = 0n;
+  readonly data: PeerData = {
+    tookOtherData: false,
+    hasWritesInDoubt: false,
+    wantsPeersBits: false,
+    mayHaveReached: 0n,
+  };
   /** The current UUID that it last reported for its disk, and the one before. */
   reportedUuid = { uuid: 0n, former: 0n, since: 0 };
   /** It was lost when we `assumed` a UUID that it may not have stored (uuid/unstored-uuid.ts). */
   unstoredUuid: { readonly assumed: bigint; readonly stored: bigint } | undefined;
-  resyncFinishedPdsk: DiskState = DiskState.DUnknown;
 
   /** Replaced whole, and by nobody but send/announce.ts. */
   announced: Announced = NOTHING_ANNOUNCED;
 
-  // hidden flags, engine.md 1.4
-  initialStateSent = false;
-  initialStateReceived = false;
-  uuidsReceived = false;
-
-  /** What the peer, Primary without UpToDate data of its own, works on; 0 when that is not known. */
-  primaryWorksOn = 0n;
-  /** What it began, Primary without a disk, while our disk was being synced. */
-  begunDuringSync: BegunGeneration[] = [];
-  haveSizes = false;
-  /** Attach handshake (engine.md 2.3 S4): undefined = no result yet, `no-result` = NEG_NO_RESULT. */
-  negotiationResult: ReplicationState | 'no-result' | undefined;
-  /** It was asked to compare itself with the disk that we attach, and another peer's answer may come first. */
-  comparesOurDisk = false;
-  /** The peer attaches its disk and has not said what became of it. */
-  peerAttaching = false;
-  /** "In handshake": HOLDING_UUID_READ_LOCK. */
-  inHandshake = false;
-  considerResync = false;
+  /** One of our writes that it has refused since it was last UpToDate, and whether such a write has completed without it. */
+  refusedWrite: 'in-flight' | 'completed' | undefined;
+  /** Growth that came with an attach is to be resynced when the disks have negotiated. */
   resyncAfterNegotiation = false;
-  /** One side has storage, since before the handshake, that the other side does not know: it has to be synced. */
-  newStorageAtConnect = false;
-
-  reconciliationResync = false;
-  reconcilePending = false;
-  unstableResync = false;
-  syncSourceCrashedPrimary = false;
-  /** Connected, it took data from somebody else: our bits do not tell how it differs from us, only its own do. */
-  tookOtherData = false;
-  /** Marked since a Primary was lost: whether it has those writes only the two of us can tell. */
-  hasWritesInDoubt = false;
-  /** Its disk was Inconsistent before the last resync between us: it may have had blocks of a generation that we do not know. */
-  wasMixture = false;
-  /** Nodes that the peer was in sync with, at our generation, when the last resync between us began. */
-  wasEqualTo: NodeMask = NO_NODES;
-  /** No handshake shows that the marked blocks may differ: they are to be synced, and this side's count. */
-  marksCount: 'not' | 'ours' | 'theirs' = 'not';
-  /** That resync was refused, and the peer does not know of the difference. */
-  isResyncRefused = false;
-  /** Timers that run before what is marked for this peer is resynced (uuid/pass-on.ts). */
-  passOnTimers = 0;
-  /** The peer has blocks marked for us, and would forget them: the next handshake must lead to a resync. */
-  wantsPeersMarks = false;
-  gotNegAck = false;
-  /** It has refused a write since it was UpToDate last. */
-  lacksRefused = false;
-  /** One of those has completed without it. */
-  lacksCompleted = false;
-  beforeResyncHandlerDone = false;
-  rsSourceMissedEnd = false;
-  rsPeerMissedEnd = false;
   /** What the peer last said of its disk; `pdsk` may be less. */
   reportedDisk: DiskState = DiskState.DUnknown;
-  /** The peer announced quorum in its last state word. */
-  peerQuorate = false;
-  replicationNext = true;
-  peerReplicationNext = true;
-  currentUuidUnconfirmed = false;
 
   constructor(
     readonly device: Device,
@@ -497,6 +449,9 @@ export class PeerDevice {
 
   get resource(): Resource {
     return this.device.resource;
+  }
+  get inHandshake(): boolean {
+    return this.session.handshake !== undefined;
   }
   get peerNodeId(): number {
     return this.connection.peerNodeId;

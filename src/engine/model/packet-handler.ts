@@ -1,7 +1,9 @@
-import { type PacketName } from '../../wire/packet-table';
+import { describeFault, type WireFault } from '../../wire/fault';
+import { type PacketName, type Stream } from '../../wire/packet-table';
+import { type Packet, type PacketOf } from '../../wire/packets';
 import { type PacketReader } from '../../wire/reader';
 import { type Connection, type PeerDevice } from './objects';
-import { type PeerFault } from './peer-fault';
+import { type PeerFault, peerFault } from './peer-fault';
 
 /**
  * `again`: the packet has come before the state it depends on; the handler has paused the data stream and gets the same
@@ -22,4 +24,53 @@ export interface HandlerTable {
 export interface HandlerTables {
   readonly drbd9: HandlerTable;
   readonly drbd84: HandlerTable;
+}
+
+const isType = <N extends PacketName>(packet: Packet | WireFault, name: N): packet is PacketOf<N> & Packet =>
+  packet.type === name;
+
+/** The packet is not what the table of handlers was asked for, or cannot be decoded. */
+function undecodable(connection: Connection, packet: Packet | WireFault, stream: Stream): PeerFault {
+  const text = packet.type === 'fault' ? describeFault(packet, stream) : `Unexpected packet ${packet.type}`;
+  return peerFault(connection, 'malformed', text);
+}
+
+export function onConnection<N extends PacketName>(
+  name: N,
+  handle: (connection: Connection, packet: PacketOf<N>) => HandlerResult,
+): [PacketName, ConnectionHandler] {
+  return [
+    name,
+    (connection, reader) => {
+      const packet = reader.packet();
+      return isType(packet, name)
+        ? handle(connection, packet)
+        : undecodable(connection, packet, reader.stream);
+    },
+  ];
+}
+
+export function onVolume<N extends PacketName>(
+  name: N,
+  handle: (peerDevice: PeerDevice, packet: PacketOf<N>) => HandlerResult,
+): [PacketName, VolumeHandler] {
+  return [
+    name,
+    (peerDevice, reader) => {
+      const packet = reader.packet();
+      return isType(packet, name)
+        ? handle(peerDevice, packet)
+        : undecodable(peerDevice.connection, packet, reader.stream);
+    },
+  ];
+}
+
+/** No further packet of the data stream is handled until the returned function is called. After the connection's end that does nothing. */
+export function pauseReading(connection: Connection): () => void {
+  const { link, resource } = connection;
+  const { generation } = link;
+  link.pauseData();
+  return () => {
+    if (generation === link.generation) resource.host.actions.resumeReading(connection);
+  };
 }

@@ -59,15 +59,14 @@ export class PeerLink {
   // handshake, engine.md 5.3-5.4
   offer: ProtocolOffer = OFFER;
   myChallenge: Uint8Array | undefined;
-  handshakeReady = false;
-  handshakeRetry = false;
-  handshakeDisconnect = false;
-  sizesError = false;
+
   /** DRBD 8.4 was asked to disconnect: the end of its data stream may overtake its reply. */
   awaitsFarewell = false;
 
   /** The next attempt waits a second: this one failed in a way that may repeat itself. */
   pauseBeforeRetry = false;
+  /** Since it was last Connected. */
+  repeatedHandshakes = 0;
   connectTimer: TimerHandle | undefined;
   retryTimer: TimerHandle | undefined;
   /** From the peer's P_SYNC_PARAM89. */

@@ -1,7 +1,7 @@
 import { unallocatedNode, UUID_NOT_IN_SYNC, uuidLists } from '../../wire/uuids110';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 
-/** A peer's generation identifiers as last received (engine.md 1.4, wire-protocol.md p_uuids110). */
+/** A peer's UUIDs as last received (engine.md 1.4, wire-protocol.md p_uuids110). */
 export interface PeerUuids {
   currentUuid: bigint;
   /** By node id, 32 entries; -1 (64 bits) = the peer said nothing of this node, or is not in sync with it. */
@@ -56,8 +56,8 @@ export function uuidsOfCurrent(current: bigint, nodeMask: NodeMask): PeerUuids {
 }
 
 /**
- * What a bitmap UUID says of its node. 0: it has the sender's current UUID and data. All ones: nothing shows that it has another current
- * UUID, but blocks may differ. Else it is behind, and the bitmap counts from that UUID.
+ * What a bitmap UUID says of its node. 0: it has the sender's current UUID and data. All ones: nothing shows that it
+ * has another current UUID, but blocks may differ. Else it is behind, and the bitmap has the changes since that UUID.
  */
 export function readBitmapUuid(uuid: bigint | undefined): 'in-sync' | 'differs' | 'behind' {
   if (uuid === undefined || uuid === 0n) return 'in-sync';

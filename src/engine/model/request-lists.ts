@@ -1,6 +1,6 @@
 /** The two containers of the data path, which allocate nothing per request. */
 
-/** Requests by block id: slot numbers are reused, a generation tells old answers from new ones. */
+/** Requests by block id: slot numbers are reused, and a serial number tells old replies from new ones. */
 export class RequestTable<T extends { idLow: number; idHigh: number }> {
   private readonly entries: (T | undefined)[] = [];
   private readonly free: number[] = [];

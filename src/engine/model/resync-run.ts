@@ -1,4 +1,5 @@
 /** One resync of a peer device, as source or target: its counters (engine.md 12.2, 12.8) and outstanding requests. */
+import { UUID_FLAG } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
 import { type DiskWaiter, type TimerHandle } from '../ports';
 import { type Interval, IntervalKind } from './interval-set';
@@ -17,8 +18,8 @@ export abstract class ResyncInterval implements Interval {
   abstract readonly source: PeerDevice;
   abstract readonly sector: number;
   abstract readonly sectors: number;
-  /** Marked again since they were asked for: written, but not in sync. */
-  abstract readonly marked: SectorRange[];
+  /** Set out of sync again since they were requested: written, but not in sync. */
+  abstract readonly setAgain: SectorRange[];
 }
 
 /** A request of a target on its way to the source. */
@@ -31,7 +32,7 @@ export class ResyncRequest extends ResyncInterval {
   askedAt = 0;
   /** Newer writes went to these places since: what the reply says of them is not to be written. */
   readonly overwritten: SectorRange[] = [];
-  readonly marked: SectorRange[] = [];
+  readonly setAgain: SectorRange[] = [];
   /** Of a resync that is over: the source answers it all the same. */
   abandoned = false;
   constructor(
@@ -64,7 +65,7 @@ export interface ProgressMark {
 const MARKS = 8;
 const MARK_MILLISECONDS = 3000;
 
-/** Eight marks in a ring, a new one every 3 s: the rates that `status` shows come from them. */
+/** Eight samples in a ring, a new one every 3 s: the rates that `status` shows come from them. */
 export class ProgressMarks {
   private marks: ProgressMark[];
   private last = 0;
@@ -83,7 +84,7 @@ export class ProgressMarks {
     this.marks[this.last] = { time, left };
     return true;
   }
-  /** The mark that rates are told against: the oldest (offset 2) or the one before the newest (offset 7). */
+  /** The sample that rates are computed against: the oldest (offset 2) or the one before the newest (offset 7). */
   at(offset: number): ProgressMark {
     return this.marks[(this.last + offset) % MARKS] ?? { time: 0, left: 0 };
   }
@@ -142,7 +143,11 @@ export class ResyncRun {
   timer: TimerHandle | undefined;
   useChecksums = false;
   /** The source was looked at, before the first block was asked for. */
-  judged = false;
+  isSourceChecked = false;
+  /** It follows a Primary that we do not see, and may be overtaken (engine.md 5.11). */
+  isSourceUnstable = false;
+  /** As it said when the resync began. */
+  readonly isSourceCrashedPrimary: boolean;
   finishing = false;
   /** Passes that came to their end. */
   passes = 0;
@@ -158,6 +163,7 @@ export class ResyncRun {
     former?: ResyncRun,
   ) {
     this.requests = former?.requests ?? new RequestTable();
+    this.isSourceCrashedPrimary = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
     this.total = bits;
     this.lastPassBits = bits;
     this.startTime = now;

@@ -65,22 +65,24 @@ export interface OpenPeerDeviceChange extends PeerDeviceChange {
 }
 
 /** The change of the open transaction: no copies. */
-export function openChange(resource: Resource, tag: string): OpenChange {
+export const openChange = (resource: Resource, tag: string): OpenChange => changeTo('next', resource, tag);
+
+function changeTo(side: 'now' | 'next', resource: Resource, tag: string): OpenChange {
   const links = resource.connections.map((connection) => ({
     connection,
     old: connection.now,
-    new: connection.next,
+    new: connection[side],
   }));
   const linkOf = new Map(links.map((link) => [link.connection, link]));
   const devices = resource.devices.map((device) => {
     const peers: OpenPeerDeviceChange[] = [];
     for (const peerDevice of device.peerDevices) {
       const link = linkOf.get(peerDevice.connection);
-      if (link) peers.push({ peerDevice, old: peerDevice.now, new: peerDevice.next, link });
+      if (link) peers.push({ peerDevice, old: peerDevice.now, new: peerDevice[side], link });
     }
-    return { device, old: device.now, new: device.next, peers };
+    return { device, old: device.now, new: device[side], peers };
   });
-  return { resource, old: resource.now, new: resource.next, links, devices, tag };
+  return { resource, old: resource.now, new: resource[side], links, devices, tag };
 }
 
 /** A copy that stays as it is when the objects move on. */
@@ -112,24 +114,8 @@ export function copyChange(change: StateChange): StateChange {
   };
 }
 
-/** The committed state as a change from itself to itself, for the functions that judge one side of a change. */
-export function committedState(resource: Resource): StateChange {
-  const links = resource.connections.map((connection) => ({
-    connection,
-    old: connection.now,
-    new: connection.now,
-  }));
-  const linkOf = new Map(links.map((link) => [link.connection, link]));
-  const devices = resource.devices.map((device) => {
-    const peers: PeerDeviceChange[] = [];
-    for (const peerDevice of device.peerDevices) {
-      const link = linkOf.get(peerDevice.connection);
-      if (link) peers.push({ peerDevice, old: peerDevice.now, new: peerDevice.now, link });
-    }
-    return { device, old: device.now, new: device.now, peers };
-  });
-  return { resource, old: resource.now, new: resource.now, links, devices, tag: '' };
-}
+/** The committed state as a change from itself to itself, for the functions that look at one side of a change. */
+export const committedState = (resource: Resource): StateChange => changeTo('now', resource, '');
 
 /** The committed state of one device as a `DeviceChange`. */
 export function committedDevice(device: Device): DeviceChange {

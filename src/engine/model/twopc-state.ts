@@ -6,6 +6,7 @@ import { type TimerHandle } from '../ports';
 import { type ChangeOptions } from './change-options';
 import { changedField, type ChangeWord, inReceiversView } from './change-words';
 import { type Connection, type Device, type Resource } from './objects';
+import { handshakeOutcome } from './session';
 
 /** What the nodes of a transaction know together (engine.md 7.2 step 5). */
 export interface ClusterOutcome {
@@ -58,6 +59,13 @@ export class ResourceTwopc {
   /** We have lost a peer and not yet heard from the cluster what became of it (engine.md 6.4). */
   get asksAboutLostPeer(): boolean {
     return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === 'empty');
+  }
+  /** The same, or whether a suspended Primary may go on. */
+  get asksCluster(): boolean {
+    return (
+      this.asksAboutLostPeer ||
+      [this.local, ...this.queue].some((transaction) => transaction?.change.kind === 'primary-resume')
+    );
   }
   remoteEnded(): void {
     this.remote = undefined;
@@ -159,18 +167,21 @@ export class RemoteTransaction {
     if (this.own === 'pending') return false;
     if (this.own === 'retry' || anyVote(this.votes, 'retry')) return true;
     if (this.isConnect && this.affected !== undefined && this.own === 'yes') {
-      const { link } = this.affected;
-      if (link.handshakeRetry || link.handshakeDisconnect || link.sizesError) return true;
-      if (anyVote(this.votes, 'no')) return true;
-      return link.handshakeReady && !anyVote(this.votes, 'pending');
+      const { handshake } = this;
+      if (handshake === 'retry' || handshake === 'disconnect' || anyVote(this.votes, 'no')) return true;
+      if (handshake === 'pending') return false;
     }
     return !anyVote(this.votes, 'pending');
   }
+  private get handshake(): ReturnType<typeof handshakeOutcome> | undefined {
+    return this.isConnect && this.affected ? handshakeOutcome(this.affected.peerDevices) : undefined;
+  }
+
   get verdict(): ReplyType {
-    const link = this.isConnect ? this.affected?.link : undefined;
-    if (this.own === 'retry' || anyVote(this.votes, 'retry') || link?.handshakeRetry) return 'P_TWOPC_RETRY';
+    if (this.own === 'retry' || anyVote(this.votes, 'retry') || this.handshake === 'retry')
+      return 'P_TWOPC_RETRY';
     if (this.own === 'no' || anyVote(this.votes, 'no')) return 'P_TWOPC_NO';
-    return link?.handshakeDisconnect || link?.sizesError ? 'P_TWOPC_NO' : 'P_TWOPC_YES';
+    return this.handshake === 'disconnect' ? 'P_TWOPC_NO' : 'P_TWOPC_YES';
   }
 }
 

@@ -37,3 +37,13 @@ export function wakeStateWaiters(resource: Resource): void {
     },
   });
 }
+
+/** Calls `then` once, as soon as `holds`: at once, or after a later change of state. */
+export function whenState(resource: Resource, holds: () => boolean, then: () => void): void {
+  const check = (): boolean => {
+    if (!holds()) return false;
+    then();
+    return true;
+  };
+  if (!check()) whenStateChanges(resource, check);
+}

@@ -44,7 +44,7 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   /** Position in the stream of writes after this one, sectors. */
   dagtag = 0;
   epoch = 0;
-  /** Block id on the wire: slot number and generation. */
+  /** Block id on the wire: slot number and serial number. */
   idLow = 0;
   idHigh = 0;
   submittedAt = 0;
@@ -60,7 +60,10 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   okMask = 0;
   /** Sent to a disk that is not UpToDate: what it acknowledges nobody can read there. */
   partialMask = 0;
-  /** Had it, and was lost while I/O was suspended and the write was kept for others: it may have got older blocks from them. */
+  /**
+   * Peers that had it, and were lost while I/O was suspended and the write was retained for others: they may have got
+   * older blocks from these.
+   */
   leftMask = 0;
   /** Has the write, and both sides may clear their bits. */
   inSyncMask = 0;
@@ -71,16 +74,16 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   holdsExtents = false;
   localPending = false;
   localOk = false;
-  /** The application was answered. */
+  /** It has completed for the application. */
   completed = false;
   /** Given up to be started afresh when the suspension ends. */
   postponed = false;
   /** To be postponed whatever its outcome: a peer that was to get it never will (retained-writes.ts). */
   restarts = false;
   error: ErrnoCode = 0;
-  /** `data` is kept for a peer that may come back without it (unsafe-writes.ts). */
+  /** `data` is retained for a peer that may return without it (retained-data.ts). */
   keeps = false;
-  /** It was answered before, and is sent again. */
+  /** It has completed before, and is being resent. */
   repeats = false;
 
   // the transfer log

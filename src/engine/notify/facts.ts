@@ -10,10 +10,11 @@ import {
 import { fromHex64, toHex64 } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { owedSince } from '../data/writes/request-timer';
+import { awaitedSince } from '../data/writes/request-timer';
 import { logicalBlockSize } from '../facts/device-limits';
 import { differingBlocks } from '../facts/verify-choice';
 import { type Connection, type Device, type Resource } from '../model/objects';
+import { dueResyncs } from '../reconcile/due-resyncs';
 
 const VOTER = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -68,7 +69,9 @@ function volumeFacts(device: Device): VolumeFacts {
     unconfiguredNodes: slots.flatMap(({ flags }, node) =>
       (flags & VOTER) !== 0 && isUnconfigured(node) ? [node] : [],
     ),
-    isResyncDue: device.peerDevices.some(({ passOnTimers }) => passOnTimers > 0),
+    isResyncDue: dueResyncs(device).some(
+      ({ kind }) => kind === 'bits-as-source' || kind === 'bits-as-target',
+    ),
     ...(differingNodes.length > 0 && { differingNodes }),
     ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
     diskWait: Math.floor(device.io.diskWatch?.longestWait ?? 0),
@@ -83,7 +86,7 @@ function attemptOf({ peerNodeId, now, dryRun, discardMyData }: Connection): read
 function peerWaitOf(connection: Connection): NonNullable<ResourceFacts['peerWaits']> {
   const { peerNodeId, now, resource } = connection;
   if (now.cstate !== ConnectionState.Connected) return [];
-  const milliseconds = Math.floor(resource.host.ports.scheduler.now() - owedSince(connection));
+  const milliseconds = Math.floor(resource.host.ports.scheduler.now() - awaitedSince(connection));
   return milliseconds > 0 ? [{ peerNodeId, milliseconds }] : [];
 }
 

@@ -97,7 +97,7 @@ export function deviceStatistics(device: Device): DeviceStatistics {
     lowerPending: device.backing?.references ?? 0,
     upperBlocked: blocked,
     lowerBlocked: false,
-    alSuspended: device.alSuspended,
+    alSuspended: device.backing?.alSuspended ?? false,
     exposedUuid: toHex64(device.exposedUuid),
     currentUuid: toHex64(backing?.superblock.currentUuid ?? 0n),
     diskFlags: (backing?.superblock.flags ?? 0) >>> 0,

@@ -1,5 +1,5 @@
 /**
- * The one door by which marks go. A block is marked for everyone who may lack what we hold; the mark goes when that disk is known to hold
+ * The only place where out-of-sync bits are cleared. A block is out of sync for everyone who may lack what we hold; the bit goes when that disk is known to hold
  * what we hold now. One function for each kind of evidence, with what has to be looked at before it is believed. Whole slots are
  * cleared or copied here too.
  */
@@ -10,7 +10,7 @@ import { type ResyncRequest } from '../model/resync-run';
 import { type SectorRange, without } from '../model/sector-range';
 import { noteCaughtUp } from './bitmap-basis';
 import { isToBeReplaced } from './set-bits';
-import { identifiersAreTrue } from './third-node-reports';
+import { uuidsAreTrue } from './third-node-reports';
 
 // --- one of the two has it from the other
 
@@ -29,14 +29,14 @@ export function clearBroughtBySource(
   bitmap: DeviceBitmap,
   request: ResyncRequest,
 ): boolean {
-  // The last answers of a resync that was given up for another one: a mark that is set anew with its block may reach the disk after that.
+  // The last answers of a resync that was given up for another one: a bit that is set anew with its block may reach the disk after that.
   if (
     peerDevice.now.repl !== ReplicationState.SyncTarget &&
     isToBeReplaced(peerDevice, bitmap, request.sector, request.sectors)
   )
     return false;
   // What somebody else has written there meanwhile the source may never get: the peer ack tells, or the next pass asks again.
-  for (const part of without(request, [...request.overwritten, ...request.marked]))
+  for (const part of without(request, [...request.overwritten, ...request.setAgain]))
     bitmap.clearRange(peerDevice.bitmapSlot, part.sector, part.sectors);
   return true;
 }
@@ -49,28 +49,28 @@ export function clearWritten(bitmap: DeviceBitmap, slot: number, { sector, secto
 // --- a third host says so (third-node-reports.ts)
 
 /**
- * `witness` says that the node of `slot` holds the same as itself: true of us as far as nothing is marked for the witness. Returns how many
- * marks went.
+ * `reporter` says that the node of `slot` holds the same as itself: true of us as far as nothing is out of sync for the reporter. Returns how many
+ * bits went.
  */
-export function clearByWitness(
+export function clearByReport(
   bitmap: DeviceBitmap,
   slot: number,
-  witness: PeerDevice,
+  reporter: PeerDevice,
   { sector, sectors }: SectorRange,
 ): number {
-  return bitmap.clearRangeWhereClear(slot, witness.bitmapSlot, sector, sectors);
+  return bitmap.clearRangeWhereClear(slot, reporter.bitmapSlot, sector, sectors);
 }
 
-/** `witness` is at our generation, and has no bitmap UUID for that node. */
-export function clearByIdentifiers(witness: PeerDevice, node: number): void {
-  const { backing } = witness.device;
-  if (backing === undefined || !identifiersAreTrue(witness, node)) return;
+/** `reporter` has our current UUID, and no bitmap UUID for that node. */
+export function clearByUuids(reporter: PeerDevice, node: number): void {
+  const { backing } = reporter.device;
+  if (backing === undefined || !uuidsAreTrue(reporter, node)) return;
   const all = { sector: 0, sectors: backing.bitmap.sectors };
-  if (clearByWitness(backing.bitmap, backing.slotOf(node), witness, all) > 0)
-    noteCaughtUp(witness.device, node);
+  if (clearByReport(backing.bitmap, backing.slotOf(node), reporter, all) > 0)
+    noteCaughtUp(reporter.device, node);
 }
 
-// --- the identifiers say so
+// --- the UUIDs say so
 
 export function clearSlot({ backing }: Device, slot: number): void {
   backing?.bitmap.clearAll(slot);

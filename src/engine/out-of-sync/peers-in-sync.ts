@@ -13,7 +13,7 @@ import { sendUuids } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
 import { flushPeerAck } from '../send/transfer-log';
 import { noteHeldBlocks } from './bitmap-basis';
-import { clearByWitness } from './clear-bits';
+import { clearByReport } from './clear-bits';
 import { verifiedPosition } from './dagtag-dependency';
 import { writeBitmapLazily } from './lazy-bitmap';
 import { MOST_SECTORS } from './set-bits';
@@ -31,14 +31,14 @@ function isComparable(peerDevice: PeerDevice): boolean {
   if (device.now.disk !== DiskState.UpToDate) return false;
   return now.repl === Established && now.pdsk === DiskState.UpToDate && !isElsewhere(peerDevice);
 }
-const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.tookOtherData || isAhead(peerDevice);
+const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.data.tookOtherData || isAhead(peerDevice);
 
 /**
- * It went in our generation, in which `about` is now as well: what any of us has that another one lacks is marked, by who wrote on, or by
- * its activity log if it has crashed.
+ * It left with our current UUID, which `about` has too. Whatever one of us has and another lacks is out of sync on the
+ * node that wrote it, or in its activity log if it has crashed.
  */
 function hasParted(
-  { device, connection, bitmapSlot, peerNodeId, hasWritesInDoubt, tookOtherData }: PeerDevice,
+  { device, connection, bitmapSlot, peerNodeId, data }: PeerDevice,
   about: PeerDevice,
 ): boolean {
   const { superblock } = device.backing ?? {};
@@ -47,18 +47,23 @@ function hasParted(
     isConnected(connection) ||
     !connection.leftInOrder ||
     bitmapSlot < 0 ||
-    hasWritesInDoubt ||
-    tookOtherData
+    data.hasWritesInDoubt ||
+    data.tookOtherData
   )
     return false;
-  if (device.now.disk !== DiskState.UpToDate || about.wasMixture || about.uuids === undefined) return false;
+  if (
+    device.now.disk !== DiskState.UpToDate ||
+    about.decision?.peerDisk === DiskState.Inconsistent ||
+    about.uuids === undefined
+  )
+    return false;
   if (!sameUuid(about.uuids.currentUuid, superblock.currentUuid)) return false;
   // Both had the same when the resync of `about` began: what that has got from us the other one may lack.
-  if (hasNode(about.wasEqualTo, peerNodeId)) return false;
+  if (hasNode(about.decision?.peerInSyncWith ?? NO_NODES, peerNodeId)) return false;
   return superblock.peers[peerNodeId]?.bitmapUuid === 0n;
 }
 
-/** It holds a generation that we have never heard of: its bits count from that, ours do not. */
+/** It has a UUID that we have never heard of: its bits are relative to that, and ours are not. */
 function isAhead({ device, uuids }: PeerDevice): boolean {
   const { superblock } = device.backing ?? {};
   if (superblock === undefined || uuids === undefined) return false;
@@ -72,7 +77,7 @@ function isAhead({ device, uuids }: PeerDevice): boolean {
 export function announceInSync(about: PeerDevice, sector: number, sectors: number): void {
   const { device } = about;
   // Between two nodes there is nobody to tell, or to tell of. A kernel module expects it all the same.
-  if (device.peerDevices.length < 2 && ((about.uuids?.flags ?? 0n) & UUID_FLAG.KEEPS_MARKS) !== 0n) return;
+  if (device.peerDevices.length < 2 && ((about.uuids?.flags ?? 0n) & UUID_FLAG.KEEPS_BITS) !== 0n) return;
   // A peer that has crashed since we last heard of it may have lost what we take it to have.
   const others = device.peerDevices.filter((peer) => peer !== about && isComparable(peer));
   let silent = others.length;
@@ -103,7 +108,7 @@ function announceRange(about: PeerDevice, sector: number, sectors: number): void
   let left = MOST_ANNOUNCED;
   for (let at = sector; at < end;) {
     if (left-- === 0) {
-      // Large disks: others have their turn. Who is in sync by then is asked again.
+      // On large disks other work gets its turn. Which nodes are in sync is asked again afterwards.
       const rest = at;
       resource.host.ports.scheduler.after(0, {
         onTimer: () => announceInSync(about, rest, end - rest),
@@ -111,15 +116,15 @@ function announceRange(about: PeerDevice, sector: number, sectors: number): void
       return;
     }
     const far = Math.min(end, (Math.floor(at / MOST_SECTORS) + 1) * MOST_SECTORS);
-    const next = isAtRest(device, at, far - at)
+    const next = isQuiescent(device, at, far - at)
       ? far
       : Math.min(end, (extentOfSector(at) + 1) * AL_EXTENT_SECTORS);
     announceExtent(about, at, next - at);
     at = next;
   }
 }
-/** Nobody writes there, and nothing is marked for anybody: one word is enough for all of it. */
-function isAtRest({ backing, io, peerDevices }: Device, sector: number, sectors: number): boolean {
+/** Nobody writes there, and nothing is out of sync for anybody: one report covers all of it. */
+function isQuiescent({ backing, io, peerDevices }: Device, sector: number, sectors: number): boolean {
   return (
     backing !== undefined &&
     !backing.activityLog.inUse(sector, sectors) &&
@@ -184,7 +189,7 @@ export function announceDue(device: Device, extent: number): void {
 
 /**
  * The nodes of the mask hold the same in this range, we too if we are among those told: as far as the sender knows. Where
- * we have a mark for the sender itself it does not know us. `asOf`: it had the Primary's writes up to there (0: it does not say).
+ * we have a bit for the sender itself it does not know us. `asOf`: it had the Primary's writes up to there (0: it does not say).
  */
 export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: SectorRange, asOf: number): void {
   const { device } = peerDevice;
@@ -195,26 +200,26 @@ export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: Secto
     if (bitmapIndex < 0 || !hasNode(mask, nodeId)) return;
     const before = cleared;
     for (const part of stillTrue(peerDevice, nodeId, range, asOf))
-      cleared += clearByWitness(backing.bitmap, bitmapIndex, peerDevice, part);
+      cleared += clearByReport(backing.bitmap, bitmapIndex, peerDevice, part);
     if (cleared > before) noteHeldBlocks(device, nodeId);
   });
   if (cleared > 0) {
-    // A mark that a power cut brings back looks like a difference.
+    // A bit that a power cut brings back looks like a difference.
     writeBitmapLazily(device);
-    announceUnmarked(device);
+    announceClearedSlots(device);
   }
   // A source passes on what its target says; without news it would go round for ever.
   if (cleared > 0 || peerDevice.now.repl === ReplicationState.SyncSource)
     announceInSync(peerDevice, range.sector, range.sectors);
 }
 
-/** The last mark for a node has gone, which kept others from taking it for in sync with us. */
-export function announceUnmarked(device: Device): void {
-  const { backing, announcedAsMarked } = device;
-  if (backing === undefined || announcedAsMarked === NO_NODES) return;
-  for (const node of nodesIn(announcedAsMarked))
-    if (backing.bitmap.count(backing.slotOf(node)) === 0) device.announcedAsMarked &= ~nodeBit(node);
-  if (device.announcedAsMarked === announcedAsMarked) return;
+/** The last bit for a node is cleared, so others may take it for in sync with us again. */
+export function announceClearedSlots(device: Device): void {
+  const { backing, announcedOutOfSync } = device;
+  if (backing === undefined || announcedOutOfSync === NO_NODES) return;
+  for (const node of nodesIn(announcedOutOfSync))
+    if (backing.bitmap.count(backing.slotOf(node)) === 0) device.announcedOutOfSync &= ~nodeBit(node);
+  if (device.announcedOutOfSync === announcedOutOfSync) return;
   for (const peer of device.peerDevices)
     if (peer.now.repl >= ReplicationState.Established) sendUuids(peer, 0n);
 }

@@ -1,7 +1,7 @@
 /**
- * A write that a peer was not sent is marked for it when it retires, behind all older ones (engine.md 10.4): a mark made
+ * A write that a peer was not sent is set out of sync for it when it retires, behind all older ones (engine.md 10.4): a bit made
  * before could be wiped by an older write of the same blocks. A resync may have brought it to the peer by then; what it
- * brought is not marked once more.
+ * brought is not set out of sync once more.
  */
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type Device } from '../model/objects';
@@ -24,8 +24,8 @@ export function noteResynced(device: Device, slot: number, range: SectorRange): 
   }
 }
 
-/** Marks the blocks of a write that the peer of the slot lacks. */
-export function markLacking(bitmap: DeviceBitmap, slot: number, request: WriteRequest): void {
+/** Sets the bits of a write that the peer of the slot lacks. */
+export function setLackingBits(bitmap: DeviceBitmap, slot: number, request: WriteRequest): void {
   const { resynced, sector, sectors } = request;
   if (resynced === undefined) {
     bitmap.setRange(slot, sector, sectors);

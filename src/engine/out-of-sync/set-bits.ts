@@ -10,8 +10,8 @@ import { sendOutOfSync } from '../send/packet-sender';
 
 const ANSWERS = IntervalKind.ResyncRequest | IntervalKind.ResyncWrite;
 
-export function markedByPeer(peerDevice: PeerDevice, sector: number, sectors: number): void {
-  markFor(peerDevice, sector, sectors);
+export function setBitsByPeer(peerDevice: PeerDevice, sector: number, sectors: number): void {
+  setBitsFor(peerDevice, sector, sectors);
   // The peer has other data there than a verify has seen.
   const { backing } = peerDevice.device;
   if (backing?.differing.remove(peerDevice.peerNodeId, backing.bitmap.coveredBits(sector, sectors)))
@@ -20,11 +20,11 @@ export function markedByPeer(peerDevice: PeerDevice, sector: number, sectors: nu
   // end before the resync with this peer begins.
   if (peerDevice.connection.now.peerRole !== Role.Primary) return;
   for (const other of peerDevice.device.peerDevices)
-    if (other !== peerDevice && isOrBecomesSyncTarget(other.now.repl)) markFor(other, sector, sectors);
+    if (other !== peerDevice && isOrBecomesSyncTarget(other.now.repl)) setBitsFor(other, sector, sectors);
 }
 
 /** No bitmaps are exchanged before the resync that ends Ahead: the peer is told of the bits that were set before. */
-export function announceAllMarks(peerDevice: PeerDevice): void {
+export function announceAllBits(peerDevice: PeerDevice): void {
   const { bitmapSlot, device } = peerDevice;
   const bitmap = device.backing?.bitmap;
   if (bitmap === undefined) return;
@@ -37,7 +37,7 @@ export function announceAllMarks(peerDevice: PeerDevice): void {
 }
 
 /** The peer has our bitmap, or says itself that it waits to be synced by us: a bit that we set now it would never hear of. */
-export const takesOurMarks = ({ now, connection, lastReplState }: PeerDevice): boolean =>
+export const takesOurBits = ({ now, connection, session: { lastReplState } }: PeerDevice): boolean =>
   isOrBecomesSyncSource(now.repl) || (isConnected(connection) && isSyncTarget(lastReplState));
 
 /** We are to get these blocks from somebody else: what the peer has of us now will not be what we have then. */
@@ -55,15 +55,15 @@ export const isToBeReplaced = (
       bitmap.anyInRange(other.bitmapSlot, sector, sectors),
   );
 
-function markFor(peerDevice: PeerDevice, sector: number, sectors: number): void {
+function setBitsFor(peerDevice: PeerDevice, sector: number, sectors: number): void {
   const { device, bitmapSlot, now, io } = peerDevice;
   if (bitmapSlot >= 0 && device.backing && device.backing.bitmap.setRange(bitmapSlot, sector, sectors) > 0)
-    io.newMarks = true;
-  // What was asked for before may be answered with what was there before: the mark stays.
+    io.hasNewBits = true;
+  // What was asked for before may be answered with what was there before: the bit stays.
   if (io.resync)
     device.io.intervals.forEach(sector, sectors, ANSWERS, (interval) => {
       if (interval instanceof ResyncInterval && interval.source === peerDevice)
-        interval.marked.push({ sector, sectors });
+        interval.setAgain.push({ sector, sectors });
     });
   // A running scan may have passed the place already. Without replication that is for the next pass, or this one would never end.
   if (io.resync && now.repl === ReplicationState.SyncTarget && now.peerReplication)
@@ -71,15 +71,15 @@ function markFor(peerDevice: PeerDevice, sector: number, sectors: number): void 
 }
 
 /**
- * What is marked towards the source will be replaced: every other node may differ from us there. Returns how many bits are
+ * What is out of sync towards the source will be replaced: every other node may differ from us there. Returns how many bits are
  * newly set.
  */
-export function markAllForOthers(source: PeerDevice, bitmap: DeviceBitmap): number {
+export function setAllBitsForOthers(source: PeerDevice, bitmap: DeviceBitmap): number {
   const { bitmapSlot, device } = source;
   for (const other of device.peerDevices) {
     if (other !== source) other.connection.io.replacements++;
     if (other === source || !waitsForItsTurn(other)) continue;
-    for (const { from, end } of newlyMarked(bitmap, bitmapSlot, other.bitmapSlot)) {
+    for (const { from, end } of newlySet(bitmap, bitmapSlot, other.bitmapSlot)) {
       const sector = bitmap.sectorOfBit(from);
       sendOutOfSync(other, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
     }
@@ -88,10 +88,10 @@ export function markAllForOthers(source: PeerDevice, bitmap: DeviceBitmap): numb
 }
 /**
  * Our data changes here: every node but the source may now differ from us. The source's P_PEERS_IN_SYNC, or equal
- * identifiers in the end, say otherwise. The bits are in the same page as those of the source, so both reach the disk
+ * UUIDs in the end, say otherwise. The bits are in the same page as those of the source, so both reach the disk
  * together.
  */
-export function markForOthers(
+export function setBitsForOthers(
   source: PeerDevice,
   backing: BackingDevice,
   sector: number,
@@ -100,14 +100,14 @@ export function markForOthers(
   for (const other of source.device.peerDevices) {
     if (other === source || !isConnected(other.connection)) continue;
     const isNews = waitsForItsTurn(other) && backing.bitmap.setRange(other.bitmapSlot, sector, sectors) > 0;
-    if (isNews || takesOurMarks(other)) sendOutOfSync(other, sector, sectors);
+    if (isNews || takesOurBits(other)) sendOutOfSync(other, sector, sectors);
   }
   backing.setInAllSlots(sector, sectors, source.bitmapSlot);
   source.device.io.resyncWrites++;
 }
 
 /**
- * A second source. It would tell third nodes that we still have what it brought us, or wrote here as Primary. What was marked when
+ * A second source. It would tell third nodes that we still have what it brought us, or wrote here as Primary. What was out of sync when
  * both compared their bitmaps it knows of.
  */
 const waitsForItsTurn = ({ now, bitmapSlot, connection, io }: PeerDevice): boolean =>
@@ -116,14 +116,14 @@ const waitsForItsTurn = ({ now, bitmapSlot, connection, io }: PeerDevice): boole
   (isSyncTarget(now.repl) || (now.repl === ReplicationState.WFBitMapT && io.bitmapReceived));
 
 /** Bits that are set in slot `from` and not in slot `to`. */
-function* newlyMarked(bitmap: DeviceBitmap, from: number, to: number): Generator<BitRange> {
+function* newlySet(bitmap: DeviceBitmap, from: number, to: number): Generator<BitRange> {
   const mostBits = MOST_SECTORS / bitmap.blockSectors;
   for (let bit = bitmap.findNext(from, 0); bit >= 0;) {
     const end = bitmap.findNextClear(from, bit);
     let next = bitmap.findNextClear(to, bit);
     while (next < end) {
-      const marked = bitmap.findNext(to, next);
-      const stop = Math.min(marked < 0 ? end : marked, end, next + mostBits);
+      const set = bitmap.findNext(to, next);
+      const stop = Math.min(set < 0 ? end : set, end, next + mostBits);
       yield { from: next, end: stop };
       next = bitmap.findNextClear(to, stop);
     }

@@ -1,7 +1,8 @@
 /**
- * When a witness is believed, a peer that says that a third host holds the same as itself. It says so of one write (P_PEER_ACK), of a range
- * (P_PEERS_IN_SYNC), or of all (no bitmap UUID for that host). The word counts where we hold what the witness holds (`clearByWitness`),
- * unless we know something newer of the third host. A peer ack comes in the order of the writes, so that only resync data can be newer.
+ * When a reporter is trusted: a peer that says that a third node holds the same data as itself. It says so of one write
+ * (P_PEER_ACK), of a range (P_PEERS_IN_SYNC), or of everything (no bitmap UUID for that node). The report counts where
+ * we hold what the reporter holds (`clearByReport`), unless we know something newer of the third node. A peer ack comes
+ * in the order of the writes, so only resync data can be newer.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -11,52 +12,57 @@ import { type PeerDevice } from '../model/objects';
 import { type SectorRange, without } from '../model/sector-range';
 import { verifiedPosition } from './dagtag-dependency';
 
-/** The parts of a range of which P_PEERS_IN_SYNC is still true. `asOf`: the witness had the Primary's writes up to there. */
+/** The parts of a range of which P_PEERS_IN_SYNC is still true. `asOf`: the reporter had the Primary's writes up to there. */
 export function stillTrue(
-  witness: PeerDevice,
+  reporter: PeerDevice,
   node: number,
   range: SectorRange,
   asOf: number,
 ): readonly SectorRange[] {
-  const { device } = witness;
+  const { device } = reporter;
   const third = device.peerDeviceOf(node);
-  if (third !== undefined && (isForBothToSettle(third) || isSourceAhead(third, witness))) return [];
-  const seen = verifiedPosition(witness);
+  if (third !== undefined && (isForBothToSettle(third) || isSourceAhead(third, reporter))) return [];
+  const seen = verifiedPosition(reporter);
   const replaced = third && isSync(third.now.repl) ? (third.io.resync?.outdatedReplies ?? []) : [];
-  return device.io.recentMarks
-    .unmarkedSince(asOf, seen.dagtag === 0 ? undefined : seen.nodeId, node, range)
+  return device.io.recentWrites
+    .unwrittenSince(asOf, seen.dagtag === 0 ? undefined : seen.nodeId, node, range)
     .flatMap((part) => without(part, replaced));
 }
 
-/** Identifiers speak of a generation, not of blocks: ours and the witness's must both stand for what the disks hold. */
-export function identifiersAreTrue(witness: PeerDevice, node: number): boolean {
-  if (hasOwnWrites(witness) || takesUsForDifferent(witness) || isHalfSynced(witness) || isAttaching(witness))
+/** UUIDs say nothing of single blocks: ours and the reporter's must both be true of the whole disk. */
+export function uuidsAreTrue(reporter: PeerDevice, node: number): boolean {
+  if (
+    hasOwnWrites(reporter) ||
+    takesUsForDifferent(reporter) ||
+    isHalfSynced(reporter) ||
+    isAttaching(reporter)
+  )
     return false;
-  const third = witness.device.peerDeviceOf(node);
-  return third === undefined || third.now.repl < ReplicationState.Established || !haveParted(third, witness);
+  const third = reporter.device.peerDeviceOf(node);
+  return third === undefined || third.now.repl < ReplicationState.Established || !haveParted(third, reporter);
 }
 
 // --- we know more of the third host
 
 /** What they had in common is of the past. */
-const haveParted = (third: PeerDevice, witness: PeerDevice): boolean =>
+const haveParted = (third: PeerDevice, reporter: PeerDevice): boolean =>
   third.uuids !== undefined &&
-  witness.uuids !== undefined &&
-  !sameUuid(third.uuids.currentUuid, witness.uuids.currentUuid);
-/** Of a range only this is asked: the target of a resync has another generation than its source, and the same blocks one by one. */
-const isSourceAhead = (third: PeerDevice, witness: PeerDevice): boolean =>
-  isSyncTarget(third.now.repl) && haveParted(third, witness);
-/** The witness takes both for the same, by their current UUID or on the third host's word: that is what we are in doubt about. */
-const isForBothToSettle = ({ hasWritesInDoubt, isResyncRefused, now }: PeerDevice): boolean =>
-  isResyncRefused || (hasWritesInDoubt && now.repl === ReplicationState.Off);
+  reporter.uuids !== undefined &&
+  !sameUuid(third.uuids.currentUuid, reporter.uuids.currentUuid);
+/** For a range this is the only condition: a sync target has another UUID than its source, but equal blocks where it is done. */
+const isSourceAhead = (third: PeerDevice, reporter: PeerDevice): boolean =>
+  isSyncTarget(third.now.repl) && haveParted(third, reporter);
+/** The reporter takes both for equal, by their current UUID or on the third node's report: that is just what we doubt. */
+const isForBothToSettle = ({ data, session, now }: PeerDevice): boolean =>
+  session.isResyncRefused || (data.hasWritesInDoubt && now.repl === ReplicationState.Off);
 
-// --- the witness need not hold what we hold
+// --- the reporter need not hold what we hold
 
-/** One of us has only a part of the generation whose name it bears, and what else it has nobody knows. */
+/** One of us has only a part of the data of its current UUID, and nobody knows what the rest is. */
 const isHalfSynced = ({ device, uuids }: PeerDevice): boolean =>
   device.now.disk <= DiskState.Inconsistent || ((uuids?.flags ?? 0n) & UUID_FLAG.INCONSISTENT) !== 0n;
 
-/** Until its disk has settled it does not say for which nodes it has blocks marked. */
+/** Until its disk has negotiated, it does not say for which nodes it has out-of-sync bits. */
 const isAttaching = ({ now }: PeerDevice): boolean =>
   now.repl === ReplicationState.Established &&
   (now.pdsk === DiskState.Negotiating || now.pdsk === DiskState.Consistent);
@@ -67,5 +73,5 @@ const hasOwnWrites = ({ device, uuids }: PeerDevice): boolean =>
   device.primaryLostQuorum ||
   ((uuids?.flags ?? 0n) & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM)) !== 0n;
 
-/** It has marked blocks for us, which it took from others: what it has in common with a third node we need not have. */
+/** It has out-of-sync bits for us, for blocks that it took from others: we need not have what it shares with a third node. */
 const takesUsForDifferent = ({ uuids }: PeerDevice): boolean => (uuids?.dirtyBits ?? 0) > 0;

@@ -2,14 +2,15 @@
 import { DiskState, Role } from '../../control/contract/states';
 import { goDiskless } from '../data/disk/attach-disk';
 import { tryToGetResync } from '../handshake/get-resync';
-import { seekSource } from '../handshake/seek-source';
 import { holdDeferred } from '../model/deferred-queue';
 import { syncMetadata, writeBitmap } from '../model/meta-data';
 import { type DeviceChange, type StateChange } from '../model/state-change';
+import { reconcile } from '../reconcile/reconcile';
 import { runHelper } from '../send/run-helper';
 import { followBlockSize } from '../size/follow-block-size';
 import { persistSize } from '../size/persist-size';
-import { settleOwedCurrentUuid } from '../uuid/new-current-uuid';
+import { meetsDisklessPrimary } from '../state/sanitize-disk';
+import { createNeededUuid } from '../uuid/create-needed-uuid';
 import { sendStateToAll } from './deferred-peer';
 
 export function deferDevice(change: StateChange, node: DeviceChange): void {
@@ -28,12 +29,9 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
     sendStateToAll(node);
   }
   if (from === DiskState.UpToDate && to === DiskState.Inconsistent) sendStateToAll(node);
-  if (device.tryToGetResync) {
-    device.tryToGetResync = false;
-    tryToGetResync(device);
-  }
-  if (to >= DiskState.Inconsistent && to < DiskState.UpToDate) seekSource(device);
-  makeOwedGeneration(change, node);
+  if (node.peers.some((peer) => meetsDisklessPrimary(node, peer) === 'other-data')) tryToGetResync(device);
+  reconcile(device);
+  createUuidIfNeeded(change, node);
   syncMetadata(device);
   if (change.new.role === Role.Primary && node.old.haveQuorum && !node.new.haveQuorum) {
     runHelper('quorum-lost', device);
@@ -41,18 +39,18 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
 }
 
 /**
- * A peer that is away must not share the generation of writes that failed for want of quorum, nor of writes on a disk that
- * failed before the generation was stored and is back under its Primary: no other write may come and make it.
+ * An absent peer must not share the UUID of writes that failed for lack of quorum, nor of writes on a disk that failed
+ * before the UUID was stored and is back under its Primary. No further write may come that would create one.
  */
-function makeOwedGeneration(change: StateChange, { device, old, new: now, peers }: DeviceChange): void {
-  if (change.new.role !== Role.Primary || !device.newCurrentUuidOwed) return;
+function createUuidIfNeeded(change: StateChange, { device, old, new: now, peers }: DeviceChange): void {
+  if (change.new.role !== Role.Primary || !device.newUuid.isNeeded) return;
   const regained = !old.haveQuorum && now.haveQuorum && device.primaryLostQuorum;
   const cameBack = old.disk < DiskState.Inconsistent && now.disk === DiskState.UpToDate;
-  // The failed disk may bear the name all the same: a peer that follows from now on must hear of it.
+  // The failed disk may have that UUID all the same: a peer that follows from now on must hear of it.
   const hasFollower =
-    device.unwrittenGeneration !== undefined &&
+    device.unannouncedUuid !== undefined &&
     peers.some((peer) => peer.old.pdsk !== DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate);
-  if (regained || cameBack || hasFollower) settleOwedCurrentUuid(device);
+  if (regained || cameBack || hasFollower) createNeededUuid(device);
 }
 
 /** A size counts as agreed once some disk is UpToDate. */

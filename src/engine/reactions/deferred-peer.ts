@@ -2,13 +2,13 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sendBitmap, startFullSync } from '../data/resync/bitmap-exchange';
+import { resyncStopped, startVerify } from '../data/resync/follow-state';
 import { resyncGrownArea, syncNewStorage } from '../data/resync/new-storage';
-import { resyncStopped, startVerify } from '../data/resync/resync-actions';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { beginResync } from '../data/resync/resync-start';
 import { announcePeerReplication } from '../data/resync/without-replication';
 import { settleDifferences } from '../data/verify/settle-differences';
-import { markUnackedOutOfSync } from '../data/writes/lost-peer-writes';
+import { setUnflushedOutOfSync } from '../data/writes/lost-peer-writes';
 import { currentUuidOf } from '../facts/data-trust';
 import {
   combinedDependency,
@@ -20,7 +20,6 @@ import {
   isSyncTarget,
   isVerify,
 } from '../facts/derived';
-import { isOutdatedBesideAttached, whoLacksWrites } from '../facts/marks-within-generation';
 import { announcedUuidsChanged } from '../facts/own-uuids';
 import { hasWritesInLog } from '../facts/unflushed-writes';
 import { sameUuid } from '../model/lineage';
@@ -29,11 +28,12 @@ import { type PeerDevice } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { nodeBit } from '../node-mask';
 import { writeBitmapLazily } from '../out-of-sync/lazy-bitmap';
+import { notePeersBits } from '../out-of-sync/peer-data';
+import { announceNeighbour } from '../out-of-sync/peers-in-sync';
 import { sendSizes, sendState, sendUuids } from '../send/announce';
 import { runHelper } from '../send/run-helper';
-import { setBitmapUuidWithHistory } from '../uuid/generation';
-import { hasRefusedWrites, settleOwedCurrentUuid } from '../uuid/new-current-uuid';
-import { announceNeighbourAndPassOn, passOnLater } from '../uuid/pass-on';
+import { createNeededUuid, hasRefusedWrites } from '../uuid/create-needed-uuid';
+import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 
 const { Off, Established } = ReplicationState;
@@ -56,38 +56,17 @@ export function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDev
     peer.new.repl === Established &&
     peer.old.pdsk === DiskState.Diskless &&
     peer.new.pdsk > DiskState.Diskless;
-  if ((!connected && !attached) || peerDevice.newStorageAtConnect) return;
+  if ((!connected && !attached) || peerDevice.session.newStorageAtConnect) return;
   if (node.new.disk < DiskState.Outdated || peer.new.pdsk < DiskState.Outdated) return;
   const slot = device.backing?.superblock.peers[peerDevice.peerNodeId];
   if (slot === undefined || peerDevice.uuids === undefined) return;
   if (!sameUuid(currentUuidOf(device), peerDevice.uuids.currentUuid)) return;
   setBitmapUuidWithHistory(device, peerDevice.peerNodeId, 0n);
   logOwnUuids(peerDevice, 'cleared bm UUID and bitmap');
-  if (peerDevice.bitmapSlot >= 0) settleMarks(node, peer);
-}
-
-/**
- * Nothing tells us to resync, and yet blocks are marked: after a crash, or with a third node in play for the last writes of a
- * Primary that one of us did not get (engine.md 5.8). A Primary among us knows no better: we may have got them from a third.
- */
-function settleMarks(node: DeviceChange, peer: PeerDeviceChange): void {
-  const { peerDevice } = peer;
-  const { device, uuids } = peerDevice;
-  if (outOfSyncBits(peerDevice) > 0) {
-    peerDevice.marksCount = isBehind(node, peer) ? 'theirs' : 'ours';
-    device.announcedAsMarked |= nodeBit(peerDevice.peerNodeId);
-  }
-  if (!isInSync(node, peer, 'new')) passOnLater(peerDevice);
-  // Ours alone do not tell then what differs.
-  if ((uuids?.dirtyBits ?? 0) > 0) peerDevice.tookOtherData = true;
-}
-
-/** We are known not to have everything. */
-function isBehind(node: DeviceChange, { peerDevice, new: { pdsk } }: PeerDeviceChange): boolean {
-  const { disk } = node.new;
-  const { Outdated } = DiskState;
-  if (disk !== pdsk && (disk === Outdated || pdsk === Outdated)) return disk < pdsk;
-  return whoLacksWrites(peerDevice) === 'we';
+  if (peerDevice.bitmapSlot < 0) return;
+  // The kernel module clears the bits here. We resync them (reconcile/due-resyncs.ts).
+  if (outOfSyncBits(peerDevice) > 0) device.announcedOutOfSync |= nodeBit(peerDevice.peerNodeId);
+  if (peerDevice.uuids.dirtyBits > 0) notePeersBits(peerDevice);
 }
 
 /** Step 4. */
@@ -103,7 +82,7 @@ export function deferPeerDevice(
   if (outlook.lostData) runHelper('pri-on-incon-degr', peerDevice);
   const { WFBitMapS } = ReplicationState;
   if (peer.old.repl !== WFBitMapS && peer.new.repl === WFBitMapS && peerDevice.now.repl === WFBitMapS) {
-    markUnackedOutOfSync(peerDevice);
+    setUnflushedOutOfSync(peerDevice);
     sendBitmap(peerDevice);
   }
   const attached = node.old.disk === DiskState.Attaching && node.new.disk >= DiskState.Negotiating;
@@ -124,8 +103,8 @@ export function deferPeerDevice(
     // A resync takes the new blocks with it.
     if (peer.new.repl === Established) resyncGrownArea(peerDevice);
   }
-  if (peerDevice.newStorageAtConnect && peer.new.repl >= Established) {
-    peerDevice.newStorageAtConnect = false;
+  if (peerDevice.session.newStorageAtConnect && peer.new.repl >= Established) {
+    peerDevice.session.newStorageAtConnect = false;
     if (peer.new.repl === Established) syncNewStorage(peerDevice);
   }
   followPauses(node, peer);
@@ -138,21 +117,21 @@ export function deferPeerDevice(
   }
   rotateAfterDiskLoss(change, node, peer);
   startRunning(peer);
-  if (isInSync(node, peer, 'new') && !isInSync(node, peer, 'old')) announceNeighbourAndPassOn(peerDevice);
-  if (isOutdatedBesideAttached(node, peer)) passOnLater(peerDevice);
-  if (isDemotedOutdated(node, peer) && connected()) {
-    const isOfOurs = sameUuid(currentUuidOf(node.device), peerDevice.uuids?.currentUuid ?? 0n);
-    if (isOfOurs) passOnLater(peerDevice);
-    else sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
-  }
+  if (isInSync(node, peer, 'new') && !isInSync(node, peer, 'old')) announceNeighbour(peerDevice);
+
+  if (isDemotedOutdated(node, peer) && connected()) sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
 }
 
 /** While it was Primary it could get nothing from us. */
-const isDemotedOutdated = (node: DeviceChange, { link, new: now }: PeerDeviceChange): boolean =>
+const isDemotedOutdated = (node: DeviceChange, { peerDevice, link, new: now }: PeerDeviceChange): boolean =>
   link.old.peerRole === Role.Primary &&
   link.new.peerRole === Role.Secondary &&
   now.pdsk === DiskState.Outdated &&
-  node.new.disk === DiskState.UpToDate;
+  node.new.disk === DiskState.UpToDate &&
+  // Those are resynced (reconcile/due-resyncs.ts).
+  !(
+    outOfSyncBits(peerDevice) > 0 && sameUuid(currentUuidOf(node.device), peerDevice.uuids?.currentUuid ?? 0n)
+  );
 
 const isInSync = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
   node[side].disk === DiskState.UpToDate &&
@@ -167,7 +146,7 @@ const becameUnstable = (change: StateChange, node: DeviceChange): boolean =>
 /** a. */
 function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   if (peer.new.repl <= Off) return false;
-  // All peers learn that we are on the source's generation now.
+  // All peers learn that we have the source's UUID now.
   if (node.peers.some(resyncFinished)) return true;
   if (peer.old.repl === Off && announcedUuidsChanged(peer.peerDevice)) return true;
   // We have taken back an unused UUID (uuid/unused-uuids.ts): it would keep the peer's disk from being UpToDate.
@@ -281,7 +260,7 @@ function wasPassedBy({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
 /** n, without the relabelling of engine.md 4.5. */
 function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): void {
   const { device } = node;
-  if (!device.newCurrentUuidOwed) return;
+  if (!device.newUuid.isNeeded) return;
   const peerFailed =
     peer.old.pdsk === DiskState.UpToDate &&
     (peer.new.pdsk === DiskState.Failed || peer.new.pdsk === DiskState.Inconsistent);
@@ -289,14 +268,14 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
     node.old.disk > DiskState.Failed &&
     node.new.disk === DiskState.Failed &&
     change.new.role === Role.Primary;
-  // Writes that the peer no longer gets complete without another write that would make the generation.
+  // Writes that the peer no longer gets would complete, and no further write may come that creates the UUID.
   const { Detaching, Diskless, UpToDate } = DiskState;
   const peerLeft =
     (peer.old.pdsk === UpToDate || peer.old.pdsk === Detaching) &&
     (peer.new.pdsk === Detaching || peer.new.pdsk === Diskless) &&
     (hasWritesInLog(device.resource) || hasRefusedWrites(peer.peerDevice));
   const lost = peerFailed || ownFailed || peerLeft;
-  if (lost) settleOwedCurrentUuid(device);
+  if (lost) createNeededUuid(device);
 }
 
 /** o. */

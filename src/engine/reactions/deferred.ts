@@ -11,12 +11,13 @@ import {
 } from '../model/state-change';
 import { sendRole } from '../send/announce';
 import { runHelper } from '../send/run-helper';
+import { changeState } from '../state/transaction';
 import { askCluster } from '../twopc/ask-cluster';
+import { createNeededUuids } from '../uuid/create-needed-uuid';
 import { outdateBehindDisklessPeer } from './behind-diskless-peer';
 import { deferDevice } from './deferred-device';
 import { clearAfterConnectWithoutResync, deferPeerDevice, type PeerOutlook } from './deferred-peer';
 import { resumeAfterFencing } from './fencing-resume';
-import { resumeAfterUuid } from './suspended-uuid';
 
 export function runDeferred(change: StateChange): void {
   const { resource } = change;
@@ -30,14 +31,17 @@ export function runDeferred(change: StateChange): void {
   deferRoles(change);
   followFlushes(change);
   for (const link of change.links) deferLink(change, link);
-  if (change.new.suspUuid && !change.old.suspUuid) resumeAfterUuid(resource);
+  if (change.new.suspUuid && !change.old.suspUuid)
+    createNeededUuids(resource, () =>
+      changeState(resource, { tag: 'susp-uuid', hard: true }, () => void (resource.next.suspUuid = false)),
+    );
   scheduleReturn(change, outlook.healed);
 }
 
 /** Steps 2 and 3. */
 function firstPass(change: StateChange): PeerOutlook {
   const outlook: PeerOutlook = { tellOthers: new Set(), healed: false, lostData: false };
-  // Who skipped the initial sync: the others are told, and so is everybody about the volumes that follow.
+  // The peer that skipped the initial sync: the others are told, and so is everybody about the volumes that follow.
   let skipped: PeerDeviceChange | undefined;
   for (const node of change.devices) {
     for (const peer of node.peers) {

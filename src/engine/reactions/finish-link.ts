@@ -1,10 +1,12 @@
 /** Finish actions of connections and their requests (engine.md 2.6 step 10). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { markUnackedForSource, markUnackedForTarget } from '../data/writes/receive-writes';
+import { setUnackedBitsForSource, setUnackedBitsForTarget } from '../data/writes/receive-writes';
 import { isDisconnectReason, isSuspended, isSyncTarget } from '../facts/derived';
+import { noteLostPrimary } from '../handshake/lost-primary';
 import { type LinkChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
+import { endSession } from '../twopc/exchange';
 
 const peersOf = (change: StateChange, link: LinkChange): PeerDeviceChange[] =>
   change.devices.flatMap((node) =>
@@ -19,15 +21,14 @@ export function finishLink(change: StateChange, link: LinkChange): void {
   const connectionLost = from === ConnectionState.Connected && to < ConnectionState.Connected;
   const byAccident = isDisconnectReason(to) && to !== ConnectionState.TearDown;
   const isCutOff = connectionLost && (byAccident || isLeftInDoubt(change));
-  if (isCutOff && link.old.peerRole === Role.Primary && hasOtherPeer(change, link)) {
-    connection.notifyPeersLostPrimary = true;
-    connection.lostBeforeBy = leftBehindNodes(change, link);
-  }
+  if (isCutOff && link.old.peerRole === Role.Primary && hasOtherPeer(change, link))
+    noteLostPrimary(connection, leftBehindNodes(change, link));
   if (from !== to) {
     const isGivenUp = to === ConnectionState.Disconnecting || to === ConnectionState.StandAlone;
     if (isGivenUp || (from >= ConnectionState.Connecting && isDisconnectReason(to)))
       connection.resource.host.actions.endAttempt(connection);
     if (connectionLost) {
+      endSession(connection);
       connection.reconnect = true;
       connection.lastPeerRole = link.old.peerRole;
       connection.leftInOrder = !byAccident;
@@ -38,11 +39,11 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     }
     if (to === ConnectionState.Connected) connection.lastReconnectTime = ports.scheduler.now();
   }
-  finishKeptRequests(change, link);
+  finishRetainedRequests(change, link);
   for (const { peerDevice, old, new: now } of peersOf(change, link)) {
     if (now.repl === old.repl) continue;
-    if (now.repl === ReplicationState.WFBitMapS) markUnackedForTarget(peerDevice);
-    if (now.repl === ReplicationState.WFBitMapT) markUnackedForSource(peerDevice);
+    if (now.repl === ReplicationState.WFBitMapS) setUnackedBitsForTarget(peerDevice);
+    if (now.repl === ReplicationState.WFBitMapT) setUnackedBitsForSource(peerDevice);
   }
 }
 
@@ -54,7 +55,7 @@ const isLeftInDoubt = ({ devices }: StateChange): boolean =>
 const hasOtherPeer = (change: StateChange, link: LinkChange): boolean =>
   change.links.some((other) => other !== link && other.new.cstate === ConnectionState.Connected);
 
-/** A node that a Primary goes on without is Outdated. */
+/** A node without which a Primary keeps writing is Outdated. */
 function leftBehindNodes(change: StateChange, link: LinkChange): NodeMask {
   let nodes = NO_NODES;
   for (const other of change.links) {
@@ -65,8 +66,8 @@ function leftBehindNodes(change: StateChange, link: LinkChange): NodeMask {
   return nodes;
 }
 
-/** Requests that were kept for this peer while I/O was suspended. */
-function finishKeptRequests(change: StateChange, link: LinkChange): void {
+/** Requests that were retained for this peer while I/O was suspended. */
+function finishRetainedRequests(change: StateChange, link: LinkChange): void {
   if (!isSuspended(change, 'old')) return;
   const { connection } = link;
 
@@ -79,6 +80,6 @@ function finishKeptRequests(change: StateChange, link: LinkChange): void {
   }
 }
 
-/** What it lacks is marked. A source never had it, and we may have lost it with our disk since: it is sent again. */
+/** What it lacks is set out of sync. A source never had it, and we may have lost it with our disk since: it is sent again. */
 const getsByResync = (repl: ReplicationState): boolean =>
   repl > ReplicationState.Established && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);

@@ -12,8 +12,8 @@ const withFlag = (flags: number, flag: number, on: boolean): number =>
   (on ? flags | flag : flags & ~flag) >>> 0;
 
 /**
- * The disk goes, its node stays and votes for others without it: they may go on, and after a restart this disk would
- * not know. Whether it may have quorum alone is not in its meta-data then (stricter than engine.md 2.6 step 6 and 11.1).
+ * The disk is detached while its node stays and votes: the others may keep writing, and after a restart this disk would
+ * not know. So its meta-data do not say that it may have quorum alone (stricter than engine.md 2.6 step 6 and 11.1).
  */
 const leavesCluster = ({ device: { resource }, new: { disk } }: DeviceChange): boolean =>
   (disk === DiskState.Detaching || disk === DiskState.Failed) &&
@@ -91,7 +91,7 @@ const hasPrimary = (change: StateChange): boolean =>
 function slotFlags(peer: PeerDeviceChange, old: number): number {
   const { pdsk, repl } = peer.new;
   const { device, peerNodeId } = peer.peerDevice;
-  // Who may have reached our generation as the last connection broke may have done so after another restart, too.
+  // A node that may have taken our UUID as the last connection broke may still have it after another restart.
   const stillMay = hasNode(device.mayBeOnCurrent, peerNodeId);
   let flags = withFlag(old, PeerFlag.CONNECTED, repl > ReplicationState.Off || stillMay);
   const outdated = pdsk === DiskState.Inconsistent || pdsk === DiskState.Outdated;

@@ -27,7 +27,7 @@ function watchForHang({ devices, host }: Resource): () => boolean {
   let [work, workedAt] = [-1, 0];
   return () => {
     const now = host.ports.scheduler.now();
-    const done = devices.reduce((sum, { io }) => sum + io.answeredUpTo + io.readSectors, 0);
+    const done = devices.reduce((sum, { io }) => sum + io.completedUpTo + io.readSectors, 0);
     if (done !== work || devices.every(({ io }) => io.upperPending === 0)) [work, workedAt] = [done, now];
     return now - workedAt > HANGS || devices.some(({ io }) => (io.diskWatch?.longestWait ?? 0) > HANGS);
   };

@@ -30,8 +30,8 @@ function isOnlyDataOfPrimary({ devices, connections }: ResourceSnapshot): boolea
 }
 
 /**
- * A Primary without a disk has quorum as long as its peers report it, so it learns only afterwards that it needed a node. Where
- * that would fail its requests, the node counts the copies that it would leave.
+ * A diskless Primary has quorum as long as its peers report it, so it learns only afterwards that it needed a node.
+ * Where that would fail its requests, the leaving node counts the copies that would remain.
  */
 function isCopyForDisklessPrimary({ options, devices, connections }: ResourceSnapshot): boolean {
   const { quorum, quorumMinimumRedundancy, onNoQuorum } = resourceOptions(options);
@@ -95,7 +95,7 @@ export function drain(
   look();
 }
 
-/** A Primary comes first: it refuses to let a node go that it needs for quorum, and then nothing has changed. */
+/** A Primary comes first: it refuses the disconnect of a node that it needs for quorum, and then nothing has changed. */
 const inOrderOfLeaving = ({ connections }: Resource): Connection[] =>
   connections
     .filter(({ now }) => now.cstate !== ConnectionState.StandAlone)

@@ -15,7 +15,7 @@ import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { afterPromotion, tellPeers } from './after-role-change';
 import { fenceAll } from './fencing';
-import { makeOwedGeneration } from './owed-generation';
+import { createUuidIfNeeded } from './uuid-before-leaving';
 
 export interface RoleOptions {
   readonly force: boolean;
@@ -49,7 +49,7 @@ export function setRole(
     done(code, infoTexts);
     wakeStateWaiters(resource);
   });
-  makeOwedGeneration(resource, () => demotion.attempt());
+  createUuidIfNeeded(resource, () => demotion.attempt());
 }
 
 class RoleChange {
@@ -208,7 +208,7 @@ function forceUpToDate(device: Device): void {
 }
 
 function isSettled(resource: Resource): boolean {
-  if (resource.tryBecomeUpToDatePending) return false;
+  if (resource.twopc.asksCluster) return false;
   return !resource.devices.some(
     (device) =>
       device.now.disk === DiskState.Consistent ||

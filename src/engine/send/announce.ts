@@ -1,4 +1,4 @@
-/** What we tell a peer of ourselves: parameters, sizes, generation identifiers, state (wire-protocol.md 7.4-7.8). */
+/** What we tell a peer of ourselves: parameters, sizes, UUIDs, state (wire-protocol.md 7.4-7.8). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
@@ -11,7 +11,7 @@ import { isBlindVoter } from '../facts/blind-voter';
 import { isInDoubt } from '../facts/data-trust';
 import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { largestRequest, logicalBlockSize } from '../facts/device-limits';
-import { hasMoreThanIdentifiersSay } from '../facts/marks-within-generation';
+import { hasMoreThanUuidsSay } from '../facts/equal-uuids';
 import { resolvedCurrent } from '../facts/own-uuids';
 import { hasUnsent } from '../facts/unflushed-writes';
 import { lacksOurWrites } from '../facts/unshared-writes';
@@ -91,16 +91,16 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;
   if (device.crashedPrimary && device.keptAllWrites) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (device.mayLackWrites) flags |= UUID_FLAG.MAY_LACK_WRITES;
-  if (peerDevice.inHandshake) flags |= UUID_FLAG.KEEPS_MARKS;
+  if (peerDevice.inHandshake) flags |= UUID_FLAG.KEEPS_BITS;
   if (peerDevice.inHandshake && predecessorOfUnused(device) !== undefined) flags |= UUID_FLAG.UNUSED_CURRENT;
   const inDoubt = device.now.disk <= DiskState.Negotiating && isInDoubt(committedDevice(device), 'old');
   if ((metaFlags & DeviceFlag.CONSISTENT) === 0 || inDoubt) flags |= UUID_FLAG.INCONSISTENT;
-  // Two that reconnect with one generation are taken for in sync; what only we have must be brought over.
+  // Nodes that reconnect with equal UUIDs count as in sync; what only we have must be resynced.
   const unsent = peerDevice.inHandshake && hasUnsharedBlocks(peerDevice);
   const unshared = unsent || (device.primaryLostQuorum && lacksOurWrites(peerDevice));
-  // Whoever connected since a crash without a disk has settled nothing about the last writes before it.
+  // A peer that connected while we were diskless after a crash has settled nothing about the last writes before it.
   if (connection.reconnect && !unshared && !device.crashedPrimary) flags |= UUID_FLAG.RECONNECT;
-  // Quorum is back, and the mark is kept for another peer.
+  // Quorum is back, and the bit is kept for another peer.
   const kept = device.now.haveQuorum && outOfSyncBits(peerDevice) === 0;
   if (unsent || (device.primaryLostQuorum && !kept)) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (syncTarget) flags |= UUID_FLAG.SYNC_TARGET;
@@ -109,24 +109,24 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   return flags;
 }
 
-/** One of both has something that the other one lacks, whatever their identifiers say. */
+/** One of both has something that the other one lacks, whatever their UUIDs say. */
 const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
   hasUnsent(peerDevice) ||
-  peerDevice.wantsPeersMarks ||
+  peerDevice.data.wantsPeersBits ||
   chosenAtConnect(peerDevice) !== undefined ||
-  hasMoreThanIdentifiersSay(peerDevice);
+  hasMoreThanUuidsSay(peerDevice);
 
 /**
- * A connected third node of our generation for which blocks are marked: they are yet to be brought to it, or from it. Others would take
- * "no bitmap UUID" for "in sync", and forget what they have marked for it.
+ * A connected third node that has our current UUID, and blocks that are yet to be resynced to it or from it. Others
+ * would read "no bitmap UUID" as "in sync", and clear their bits for it.
  */
-function isMarkedOnly({ device, peerNodeId }: PeerDevice, slot: PeerSlot09, node: number): boolean {
+function differsByBitsOnly({ device, peerNodeId }: PeerDevice, slot: PeerSlot09, node: number): boolean {
   // A crashed Primary is known to have last writes of its own.
   if (node === peerNodeId || device.crashedPrimary || device.now.disk < DiskState.Outdated) return false;
   // Which of the last writes a node that is away has got is for those to settle who meet it: so recorded kernels.
   const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
   const isNews =
-    !hasNode(device.announcedAsMarked, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
+    !hasNode(device.announcedOutOfSync, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
   if (isAway && isNews) return false;
   return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
 }
@@ -146,9 +146,9 @@ function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
         (node !== peerDevice.peerNodeId && peer.now.repl === ReplicationState.WFBitMapT)) &&
       peer.uuids !== undefined &&
       !sameUuid(peer.uuids.currentUuid, superblock.currentUuid);
-    const marked = slot.bitmapUuid === 0n && isMarkedOnly(peerDevice, slot, node);
-    if (marked) device.announcedAsMarked |= nodeBit(node);
-    uuids.set(node, slot.bitmapUuid === 0n && (pulling || marked) ? UUID_NOT_IN_SYNC : slot.bitmapUuid);
+    const differs = slot.bitmapUuid === 0n && differsByBitsOnly(peerDevice, slot, node);
+    if (differs) device.announcedOutOfSync |= nodeBit(node);
+    uuids.set(node, slot.bitmapUuid === 0n && (pulling || differs) ? UUID_NOT_IN_SYNC : slot.bitmapUuid);
   });
   return uuids;
 }
@@ -244,12 +244,12 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   sendSyncParameters(peerDevice);
   if (connection.agreedFeatures & FEATURE.RESYNC_WITHOUT_REPLICATION) {
     const enable = peerDevice.options.resyncWithoutReplication ? 0 : 1;
-    peerDevice.peerReplicationNext = enable === 1;
+    peerDevice.session.peerReplicationNext = enable === 1;
     connection.link.sendData({ type: 'P_ENABLE_REPLICATION_NEXT', volume: device.vnr, enable });
   }
   sendSizes(peerDevice, 0);
   const primary = device.resource.now.role === Role.Primary;
   sendUuids(peerDevice, 0n, primary ? weakNodes(committedDevice(device), 'old') : undefined);
   sendState(peerDevice);
-  peerDevice.initialStateSent = true;
+  peerDevice.session.initialStateSent = true;
 }

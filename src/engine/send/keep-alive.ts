@@ -52,7 +52,7 @@ export function onPingAck(connection: Connection): void {
   if (ping !== undefined) link.answeredPingSentAt = ping.sentAt;
   if (connection.peerDevices.some(({ device }) => device.io.leaseWaiters.length > 0))
     wakeStateWaiters(connection.resource);
-  // Who asked for a ping behind a probe relies on one that follows what he has sent.
+  // A caller that asked for a ping behind a probe relies on one that follows what it has sent.
   if (ping?.isProbe === true && link.pingPending) return sendPing(connection);
   link.controlDeadline = now(connection) + pingInterval(connection);
   arm(connection);

@@ -113,13 +113,12 @@ export const ackFlagsOf = (protocol: 'A' | 'B' | 'C'): number =>
   protocol === 'C' ? DP.SEND_WRITE_ACK : protocol === 'B' ? DP.SEND_RECEIVE_ACK : 0;
 
 /** Flags of a write (wire-protocol.md 8.1, 8.4). */
-export function writeFlags(peerDevice: PeerDevice, request: WriteRequest, settlesMarks = false): number {
+export function writeFlags(peerDevice: PeerDevice, request: WriteRequest, clearsBits = false): number {
   const { repl } = peerDevice.now;
   const { options, capabilities } = peerDevice.connection;
   const { protocol } = options;
   let flags = DP.RW_SYNC | (request.fua ? DP.FUA : 0);
-  const syncing =
-    settlesMarks || (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT);
+  const syncing = clearsBits || (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT);
   if (!capabilities.asksForAcks)
     return flags | ackFlagsOf(protocol) | (syncing && protocol === 'C' ? DP.MAY_SET_IN_SYNC : 0);
   if (syncing) flags |= DP.MAY_SET_IN_SYNC | DP.SEND_WRITE_ACK;

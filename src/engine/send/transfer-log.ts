@@ -5,7 +5,7 @@
 import { isConnected } from '../facts/derived';
 import { type ResourceIo } from '../model/io-state';
 import { type Connection, type Device, type Resource } from '../model/objects';
-import { type MarkedWrite } from '../model/recent-writes';
+import { type PartialWrite } from '../model/recent-writes';
 import { type WriteRequest } from '../model/write-request';
 import { bitOf } from '../node-mask';
 import { type TimerWaiter } from '../ports';
@@ -31,7 +31,7 @@ export function appendToLog(resource: Resource, request: WriteRequest): void {
 /** Writes from now on belong to another epoch; peers that got writes of the old one get its barrier. */
 export function startNewEpoch(resource: Resource): void {
   advanceEpoch(resource.io);
-  sendOwedBarriers(resource);
+  sendPendingBarriers(resource);
 }
 /**
  * The same, but the barrier may leave together with the next write: one packet and one wake-up less for whoever writes
@@ -52,7 +52,7 @@ function advanceEpoch(io: ResourceIo): void {
   io.epochWrites = 0;
 }
 /** Barriers of epochs that are over. */
-export function sendOwedBarriers(resource: Resource): void {
+export function sendPendingBarriers(resource: Resource): void {
   for (const connection of resource.connections)
     if (connection.io.openEpoch !== resource.io.epoch) closeSentEpoch(connection);
 }
@@ -62,7 +62,7 @@ class BarrierTimer implements TimerWaiter {
     const { io, host } = this.resource;
     const left = io.barrierDue - host.ports.scheduler.now();
     io.barrierTimer = left > 0 ? host.ports.scheduler.after(left, this) : undefined;
-    if (left <= 0) sendOwedBarriers(this.resource);
+    if (left <= 0) sendPendingBarriers(this.resource);
   }
 }
 
@@ -112,7 +112,7 @@ export function notePeerAck(request: WriteRequest): void {
   const { io } = resource;
   if (request.sentMask === 0) return;
   const mask = request.okMask | (request.localOk ? bitOf(resource.nodeId) : 0);
-  noteRecentMark(request.device, resource.nodeId, request, mask);
+  noteRecentWrite(request.device, resource.nodeId, request, mask);
   if (io.ackPending && (io.ackMask !== mask || io.ackSentTo !== request.sentMask)) flushPeerAck(resource);
   io.ackPending = true;
   io.ackMask = mask;
@@ -157,10 +157,10 @@ export function flushPeerAck(resource: Resource): void {
 }
 
 /** The nodes of `mask` have this write of `writer`. Between two nodes there is nobody to say anything of a third one. */
-export function noteRecentMark(
+export function noteRecentWrite(
   device: Device,
   writer: number,
-  { sector, sectors, dagtag }: Omit<MarkedWrite, 'mask'>,
+  { sector, sectors, dagtag }: Omit<PartialWrite, 'mask'>,
   mask: number,
 ): void {
   const { peerDevices, resource, io } = device;
@@ -169,5 +169,5 @@ export function noteRecentMark(
     ({ peerNodeId }) => peerNodeId !== writer && (mask & bitOf(peerNodeId)) === 0,
   );
   if (lacks && (mask & bitOf(resource.nodeId)) !== 0)
-    io.recentMarks.note(writer, { sector, sectors, dagtag, mask });
+    io.recentWrites.note(writer, { sector, sectors, dagtag, mask });
 }

@@ -5,7 +5,7 @@ import { sizeText } from '../facts/device-size';
 import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
-import { hasNode, type NodeMask } from '../node-mask';
+import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
 import { changeState } from '../state/transaction';
 import { persistSize } from './persist-size';
 
@@ -18,8 +18,9 @@ export interface AgreedSize {
   readonly userSize: number;
   readonly ddsFlags: number;
   readonly diskfulPrimaries: NodeMask;
-  /** Is this peer on the way to the one who asked for it? Undecided cases go by that (wire-protocol.md 13.5). */
-  isTowardsInitiator(peerDevice: PeerDevice): boolean;
+  /** Without a diskful Primary: the node that the commit came from is our source, and those that we pass it on to are our targets. */
+  readonly committedBy: NodeMask;
+  readonly committedTo: NodeMask;
 }
 
 /** The largest size this node can have. */
@@ -28,7 +29,7 @@ export const isDiskfulPrimary = (device: Device): boolean =>
   device.resource.now.role === Role.Primary && device.now.disk > DiskState.Diskless;
 
 /**
- * New storage is synced from a Primary, or from who asks, and all that is marked comes with it. A kernel module knows no other direction: where
+ * New storage is synced from a Primary, or from who asks, and all that is out of sync comes with it. A kernel module knows no other direction: where
  * that one would bring older data the resize is refused.
  */
 export function agreesToResize(device: Device, ddsFlags: number, askedBy: readonly Connection[]): boolean {
@@ -87,17 +88,23 @@ function resyncNewStorage(peerDevice: PeerDevice, agreed: AgreedSize): void {
   const { device, now, resource } = peerDevice;
   const bothHaveDisks = device.now.disk >= DiskState.Inconsistent && now.pdsk >= DiskState.Inconsistent;
   if (now.repl !== ReplicationState.Established || !bothHaveDisks || peerDevice.bitmapSlot < 0) return;
-  const source = isSource(peerDevice, agreed);
+  const repl = sideInResync(peerDevice, agreed);
+  if (repl === undefined) return;
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');
   changeState(resource, { tag: 'resize', hard: true, verbose: true }, () => {
-    peerDevice.next.repl = source ? ReplicationState.SyncSource : ReplicationState.SyncTarget;
+    peerDevice.next.repl = repl;
   });
 }
-function isSource(peerDevice: PeerDevice, agreed: AgreedSize): boolean {
-  const { resource, peerNodeId } = peerDevice;
+/** Two targets of one source need no resync between them. */
+function sideInResync(
+  { resource, peerNodeId }: PeerDevice,
+  agreed: AgreedSize,
+): ReplicationState | undefined {
+  const { SyncSource, SyncTarget } = ReplicationState;
   const self = hasNode(agreed.diskfulPrimaries, resource.nodeId);
   const peer = hasNode(agreed.diskfulPrimaries, peerNodeId);
-  if (self && peer) return resource.nodeId < peerNodeId;
-  if (self || peer) return self;
-  return !agreed.isTowardsInitiator(peerDevice);
+  if (self || peer) return self && (!peer || resource.nodeId < peerNodeId) ? SyncSource : SyncTarget;
+  if (agreed.diskfulPrimaries !== NO_NODES) return undefined;
+  if (hasNode(agreed.committedBy, peerNodeId)) return SyncTarget;
+  return hasNode(agreed.committedTo, peerNodeId) ? SyncSource : undefined;
 }

@@ -1,4 +1,4 @@
-/** The generation this device shows to the world after a commit (engine.md 4.9). */
+/** The exposed data UUID after a commit (engine.md 4.9). */
 import { DiskState, Role } from '../../control/contract/states';
 import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { hex16, logLine } from '../model/object-log';
@@ -30,13 +30,13 @@ function commonUuidOfPeers(node: DeviceChange): bigint {
     common = current;
     isHeld ||= sameUuid(current, exposedUuid);
   }
-  // One of them may not have followed into the generation that a Primary works on.
+  // One of them may not have taken the UUID that a Primary works on.
   return isHeld && resource.now.role === Role.Primary ? exposedUuid : common;
 }
 
 /**
- * A Primary lets its disk go that holds a generation which no peer has confirmed: it goes on from the one before, and the disk is to
- * find its own among the ancestors of what comes then.
+ * A Primary detaches a disk whose UUID no peer has confirmed. It continues from the UUID before, and the disk must
+ * later find its own among the ancestors.
  */
 function rememberUnconfirmed({ device, old }: DeviceChange, uuid: bigint): void {
   const { exposedUuid, backing, resource } = device;
@@ -44,7 +44,7 @@ function rememberUnconfirmed({ device, old }: DeviceChange, uuid: bigint): void 
   const { currentUuid, peers } = backing.superblock;
   if (!sameUuid(exposedUuid, currentUuid) || sameUuid(exposedUuid, uuid)) return;
   if (peers.some(({ bitmapUuid }) => sameUuid(bitmapUuid, uuid))) {
-    device.unwrittenGeneration = { uuid: currentUuid, predecessor: uuid };
+    device.unannouncedUuid = { uuid: currentUuid, predecessor: uuid };
     // A peer may have stored it after all.
     device.unusedUuids = [uuid, currentUuid];
   }

@@ -47,7 +47,7 @@ const ofDevices: readonly Invariant<DeviceChange>[] = [
         io.suspendCount,
         io.upperPending,
         io.repeating,
-        resource.io.keptBytes,
+        resource.io.retainedBytes,
         resource.io.logLength,
       ) >= 0,
   ],

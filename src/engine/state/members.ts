@@ -56,7 +56,7 @@ export function adoptMembers(resource: Resource, reachable: NodeMask): void {
       hasNode(reachable, connection.peerNodeId) &&
       connection.now.cstate === ConnectionState.Connected &&
       connection.peerDevices.length > 0 &&
-      connection.peerDevices.every((peerDevice) => peerDevice.peerQuorate),
+      connection.peerDevices.every((peerDevice) => peerDevice.session.peerQuorate),
   );
   if (quorate || quorateNeighbour) setMembers(resource, reachable);
   resource.reachedByOthers = reachable & complement(resource.members);

@@ -16,7 +16,7 @@ export type Evidence =
   | 'diskless-primary'
   /** An UpToDate peer has our current UUID, and there is nothing to resync. */
   | 'equal-peer'
-  /** A two-phase commit has found no Primary that went on without us. */
+  /** A two-phase commit has found no Primary that writes without us. */
   | 'cluster'
   /** It was a Primary's UpToDate disk when the daemon was restarted, and its meta-data still say so. */
   | 'restart'

@@ -1,11 +1,25 @@
 /** Sanitize, rule S4: the outcome of the attach negotiation with the connected peers (engine.md 2.3). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { diskStateFromMetadata, holdsOlderData } from '../facts/data-trust';
+import { type PeerDevice } from '../model/objects';
 import { type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 import { raiseDisk } from './raise-disk';
 import { type TransactionNotes } from './transaction-notes';
 
 type Result = ReplicationState | 'no-result' | undefined;
+
+export const attachResult = ({ session: { attachAnswer } }: PeerDevice): Result =>
+  attachAnswer === 'awaited' ? undefined : attachAnswer;
+
+/** It takes effect with the next change of state. */
+export function noteAttachAnswer({ session }: PeerDevice, answer: Exclude<Result, undefined>): void {
+  session.attachAnswer = answer;
+}
+
+/** The peer's state has come, and another peer's answer may have ended the attach already. */
+export function stopAwaitingAttachAnswer({ session }: PeerDevice): void {
+  if (session.attachAnswer === 'awaited') session.attachAnswer = undefined;
+}
 
 export function settleAttachNegotiation(node: OpenDeviceChange, notes: TransactionNotes): void {
   if (node.new.disk !== DiskState.Negotiating) return;
@@ -13,13 +27,13 @@ export function settleAttachNegotiation(node: OpenDeviceChange, notes: Transacti
   if (entering) {
     notes.atCommit(() => {
       for (const { peerDevice, new: next } of node.peers) {
-        peerDevice.negotiationResult = undefined;
-        peerDevice.comparesOurDisk = next.pdsk >= DiskState.Negotiating && next.repl !== ReplicationState.Off;
+        const isAsked = next.pdsk >= DiskState.Negotiating && next.repl !== ReplicationState.Off;
+        peerDevice.session.attachAnswer = isAsked ? 'awaited' : undefined;
       }
     });
   }
   const resultOf = (peer: OpenPeerDeviceChange): Result =>
-    entering ? undefined : peer.peerDevice.negotiationResult;
+    entering ? undefined : attachResult(peer.peerDevice);
   const partners = node.peers.filter(
     (peer) => peer.new.pdsk >= DiskState.Negotiating && peer.new.repl !== ReplicationState.Off,
   );
@@ -41,10 +55,10 @@ function negotiatedDisk(
   resultOf: (peer: OpenPeerDeviceChange) => Result,
 ): DiskState {
   if (partners.some((peer) => resultOf(peer) === ReplicationState.WFBitMapT))
-    // Who had the data that this Primary works on was lost meanwhile, and the source that remains is behind it.
+    // The peer with this Primary's data was lost meanwhile, and the source that remains is older.
     return holdsOlderData(node, 'new') ? DiskState.Detaching : DiskState.Inconsistent;
-  // One is enough, other than for the kernel module: that peer has what we do not, and waits for a bitmap maybe. Others, of an
-  // older generation, would make this disk the one that counts.
+  // One is enough, unlike in the kernel module: that peer has what we lack, and may wait for a bitmap. Peers with an
+  // older UUID would make this disk the one that counts.
   if (partners.some((peer) => resultOf(peer) === 'no-result')) return DiskState.Detaching;
   if (partners.some((peer) => peer.new.pdsk === DiskState.UpToDate)) return DiskState.UpToDate;
   return diskStateWithoutPartner(node);

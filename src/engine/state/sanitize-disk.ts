@@ -4,23 +4,29 @@ import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import {
   currentUuidOf,
-  hasLetGo,
   hasReconcileHold,
   hasSeenNewerData,
+  isDetached,
   mayReturnToUpToDate,
 } from '../facts/data-trust';
 import { isOrBecomesSyncTarget } from '../facts/derived';
-import { waitsForMarks } from '../facts/marks-within-generation';
+import { waitsForBitmapResync } from '../facts/equal-uuids';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
-import { type OpenChange, type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
+import {
+  type DeviceChange,
+  type OpenChange,
+  type OpenDeviceChange,
+  type OpenPeerDeviceChange,
+  type PeerDeviceChange,
+} from '../model/state-change';
 import { adoptDiskState, raiseDisk } from './raise-disk';
 import { type TransactionNotes } from './transaction-notes';
 
 const flagsOf = (peer: OpenPeerDeviceChange): bigint => peer.peerDevice.uuids?.flags ?? 0n;
 const isPeerStable = (peer: OpenPeerDeviceChange): boolean => (flagsOf(peer) & UUID_FLAG.STABLE) !== 0n;
 const hasGotStable = (peer: OpenPeerDeviceChange): boolean => (flagsOf(peer) & UUID_FLAG.GOT_STABLE) !== 0n;
-const hasPeersCurrentUuid = (node: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean =>
+const hasPeersCurrentUuid = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
   peer.peerDevice.uuids !== undefined &&
   sameUuid(peer.peerDevice.uuids.currentUuid, currentUuidOf(node.device));
 /** Some peer has data that we lack, whatever another one says. */
@@ -28,15 +34,15 @@ const awaitsResync = ({ peers }: OpenDeviceChange): boolean =>
   peers.some((peer) => isOrBecomesSyncTarget(peer.new.repl));
 
 /**
- * S18. A peer at another generation does not make our data good: a comparison follows (engine.md 5.11). Nor does a peer
- * that has not heard of a diskless Primary which works on a later one.
+ * S18. A peer with another UUID does not make our data current: a comparison follows (engine.md 5.11). Nor does a peer
+ * that has not heard of a diskless Primary with a later UUID.
  */
 export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   if (
     peer.new.repl === ReplicationState.Established &&
     node.new.disk === DiskState.Outdated &&
     peer.new.pdsk >= DiskState.Consistent &&
-    peer.peerDevice.uuidsReceived &&
+    peer.peerDevice.session.uuidsReceived &&
     isPeerStable(peer) &&
     hasPeersCurrentUuid(node, peer) &&
     (peer.old.repl < ReplicationState.Established ||
@@ -44,7 +50,7 @@ export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDevice
       peer.old.pdsk === DiskState.Outdated ||
       hasAttachedEqual(peer)) &&
     !awaitsResync(node) &&
-    !waitsForMarks(peer) &&
+    !waitsForBitmapResync(peer) &&
     mayReturnToUpToDate(node, 'new')
   ) {
     adoptDiskState(node.device, peer.new.pdsk, 'equal-peer');
@@ -89,8 +95,8 @@ function endsDoubt(node: OpenDeviceChange, { link, new: { pdsk } }: OpenPeerDevi
 }
 
 /**
- * With fencing a disk stays Consistent while a third host is away that may have gone on. A Primary of our generation has settled that, and
- * would write without us under the same name.
+ * With fencing a disk stays Consistent while a third node is away that may have newer data. A Primary with our UUID has
+ * ruled that out, and would otherwise write without us under the same UUID.
  */
 export function upgradeBesidePrimary(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   if (node.new.disk !== DiskState.Consistent || peer.new.repl !== ReplicationState.Established) return;
@@ -100,19 +106,30 @@ export function upgradeBesidePrimary(node: OpenDeviceChange, peer: OpenPeerDevic
   raiseDisk(node.device, 'equal-peer');
 }
 
-/** S22: the peer is a Primary that has just connected without a disk, or with one that it is letting go. */
+/** The peer is a Primary that has just connected without a disk, or with one that it is detaching: what does it work on? */
+export function meetsDisklessPrimary(
+  node: DeviceChange,
+  peer: PeerDeviceChange,
+): 'our-data' | 'other-data' | undefined {
+  const connects = peer.link.old.peerRole === Role.Unknown && peer.link.new.peerRole === Role.Primary;
+  if (!connects || !isDetached(peer.new.pdsk) || node.new.disk < DiskState.Negotiating) return undefined;
+  const isTargetElsewhere = node.peers.some(
+    (other) => other !== peer && isOrBecomesSyncTarget(other.new.repl),
+  );
+  return hasPeersCurrentUuid(node, peer) && !isTargetElsewhere ? 'our-data' : 'other-data';
+}
+
+/** S22. */
 export function compareWithDisklessPrimary(
   node: OpenDeviceChange,
   peer: OpenPeerDeviceChange,
   notes: TransactionNotes,
 ): void {
-  const connectedPrimary = peer.link.old.peerRole === Role.Unknown && peer.link.new.peerRole === Role.Primary;
-  if (!connectedPrimary || !hasLetGo(peer.new.pdsk)) return;
-  if (node.new.disk < DiskState.Negotiating) return;
+  const met = meetsDisklessPrimary(node, peer);
+  if (met === undefined) return;
   const { device } = node;
-  const targetElsewhere = node.peers.some((other) => other !== peer && isOrBecomesSyncTarget(other.new.repl));
-  if (hasPeersCurrentUuid(node, peer) && !targetElsewhere) {
-    // Half a resync, or a disk that was invalidated, bears the name of its generation, too.
+  if (met === 'our-data') {
+    // A disk that is half resynced, or was invalidated, can have an equal UUID too.
     if (
       node.old.disk < DiskState.UpToDate &&
       node.new.disk !== DiskState.Inconsistent &&
@@ -122,9 +139,7 @@ export function compareWithDisklessPrimary(
     }
     return;
   }
-  notes.atCommit(() => {
-    device.tryToGetResync = true;
-  });
+
   if (node.new.disk === DiskState.UpToDate) {
     node.new.disk = DiskState.Consistent;
     notes.log(device, 'info', 'Downgrading local disk to D_CONSISTENT since current UUID differs.');
@@ -142,7 +157,7 @@ export function distrustPeerDisk(
   goodPeer: boolean,
 ): void {
   const { peerDevice } = peer;
-  if (!hasLetGo(node.new.disk) || peer.new.pdsk !== DiskState.UpToDate) return;
+  if (!isDetached(node.new.disk) || peer.new.pdsk !== DiskState.UpToDate) return;
 
   const peerCurrent = peerDevice.uuids?.currentUuid ?? 0n;
   const { exposedUuid } = node.device;
@@ -170,7 +185,7 @@ export function distrustOlderPeer(
   if (isPrimary || !reliesOnPeer(node, peer) || peer.new.pdsk !== DiskState.UpToDate) return;
   const { uuids, peerNodeId } = peer.peerDevice;
   if (uuids === undefined || uuids.currentUuid === 0n) return;
-  // One that has marked blocks for it in their common generation has not gone on.
+  // A peer with the same UUID and out-of-sync bits for it has no newer data.
   const isLeftBy = ({ new: { pdsk }, peerDevice: { uuids: others } }: OpenPeerDeviceChange): boolean =>
     pdsk === DiskState.UpToDate &&
     others !== undefined &&
@@ -181,7 +196,7 @@ export function distrustOlderPeer(
 
 /** A disk that is not UpToDate is as good as none. A resync that runs with this peer has compared the UUIDs itself. */
 const reliesOnPeer = ({ new: { disk } }: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean =>
-  hasLetGo(disk) || (isBehindPeers(disk) && peer.new.repl === ReplicationState.Established);
+  isDetached(disk) || (isBehindPeers(disk) && peer.new.repl === ReplicationState.Established);
 const isBehindPeers = (disk: DiskState): boolean =>
   disk === DiskState.Inconsistent || disk === DiskState.Outdated;
 

@@ -93,10 +93,10 @@ export function settleReplication(
   const peerIs = (side: Side): boolean => peer[side].pdsk === DiskState.Inconsistent && connected(side);
   const { peerDevice } = peer;
   if ((weAre('new') && !weAre('old')) || (isSyncTarget(peer.new.repl) && !isSyncTarget(peer.old.repl))) {
-    peer.new.peerReplication = peerDevice.peerReplicationNext;
+    peer.new.peerReplication = peerDevice.session.peerReplicationNext;
   }
   if ((peerIs('new') && !peerIs('old')) || (isSyncSource(peer.new.repl) && !isSyncSource(peer.old.repl))) {
-    peer.new.replication = peerDevice.replicationNext;
+    peer.new.replication = peerDevice.session.replicationNext;
   }
   // The target asks a Secondary for no flush: it may be about to finish, and would miss the first writes.
   const promotes =

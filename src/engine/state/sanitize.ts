@@ -76,7 +76,7 @@ function sanitizeDevice(
   options: ChangeOptions,
   notes: TransactionNotes,
 ): void {
-  // What is not there is neither let go nor outdated.
+  // What is not there is neither detached nor outdated.
   if (node.old.disk === DiskState.Diskless && node.new.disk === DiskState.Detaching) {
     node.new.disk = DiskState.Diskless;
   }
@@ -91,7 +91,7 @@ function sanitizeDevice(
   let goodPeer = false;
   for (const peer of node.peers) {
     if (isGoodPeer(node, peer)) goodPeer = true;
-    sanitizeLink(change, node, peer, notes);
+    sanitizeLink(change, node, peer);
   }
   selectSyncTarget(node);
   for (const peer of node.peers) {
@@ -99,7 +99,7 @@ function sanitizeDevice(
     pauseOtherPeers(node, peer);
 
     clampByReplication(node, peer);
-    // A peer without a disk has none to lose.
+    // A diskless peer has no disk to lose.
     if (
       peer.old.pdsk === DiskState.Diskless &&
       (peer.new.pdsk === DiskState.Failed || peer.new.pdsk === DiskState.Detaching)
@@ -129,12 +129,7 @@ function isGoodPeer(node: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean
 }
 
 /** What ends with a connection or a disk, S6 to S10. */
-function sanitizeLink(
-  change: OpenChange,
-  node: OpenDeviceChange,
-  peer: OpenPeerDeviceChange,
-  notes: TransactionNotes,
-): void {
+function sanitizeLink(change: OpenChange, node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   const state = peer.new;
   if (state.repl < ReplicationState.Established) {
     state.resyncSuspPeer = false;
@@ -158,9 +153,6 @@ function sanitizeLink(
     if (peer.old.repl >= ReplicationState.Established || peer.link.new.cstate === ConnectionState.Connected)
       state.repl = ReplicationState.Established;
     state.resyncActive = false;
-    notes.atCommit(() => {
-      peer.peerDevice.reconciliationResync = false;
-    });
   }
   if (
     peer.peerDevice.connection.options.fencing === 'resource-and-stonith' &&
@@ -173,19 +165,15 @@ function sanitizeLink(
   }
 }
 
-/** May this node go on? What it says where nobody asks for quorum. */
+/** May this node keep writing? This is what it reports when quorum is off. */
 function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: ChangeOptions): void {
   const { device } = node;
   const decision = computeQuorum(node, 'new', options.hadQuorum);
   node.new.quorum = decision.have;
   node.new.countedDisks = decision.countedDisks;
-  if (decision.byTiebreaker && decision.have && !(device.tiebreakerQuorum && node.old.quorum))
+  if (decision.byTiebreaker && decision.have && !(node.old.byTiebreaker && node.old.quorum))
     notes.log(device, 'info', 'Would lose quorum, but using tiebreaker logic to keep');
-  if (decision.byTiebreaker !== device.tiebreakerQuorum) {
-    notes.atCommit(() => {
-      device.tiebreakerQuorum = decision.byTiebreaker;
-    });
-  }
+  node.new.byTiebreaker = decision.byTiebreaker;
   if (device.resource.options.quorum === QUORUM_OFF) {
     if (node.old.quorum && !decision.have) {
       notes.log(device, 'info', 'Would have lost quorum (not enforced, quorum disabled)');
@@ -197,15 +185,14 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: 
   if (!decision.have) forgetOutdated(node);
   if (!decision.have && node.new.disk === DiskState.UpToDate && device.restoreQuorum) {
     node.new.haveQuorum = true;
-    notes.atCommit(() => {
-      device.restoringQuorum = true;
-    });
+    notes.log(device, 'info', 'Restored quorum from before reboot');
   }
 }
 
 /**
- * Others may have quorum meanwhile, and bring a disk up to date that left as Outdated: it is a voter again, else a node that loses the
- * last peer, or gains one without quorum, would take itself for the only one left. Where all have to agree nobody goes on.
+ * Others may have quorum meanwhile, and resync a disk that left as Outdated, so that disk is a voter again. Else a node
+ * that loses its last peer, or gains one without quorum, would take itself for the only one left. Under `quorum all`
+ * nobody can have continued.
  */
 function forgetOutdated(node: OpenDeviceChange): void {
   const { disk } = node.new;
@@ -279,7 +266,7 @@ function sanitizeResource(change: OpenChange, options: ChangeOptions, notes: Tra
     !change.old.suspUuid &&
     isSuspended(change, 'old') &&
     !isSuspended(change, 'new') &&
-    change.devices.some((node) => node.device.newCurrentUuidOwed)
+    change.devices.some((node) => node.device.newUuid.isNeeded)
   ) {
     state.suspUuid = true;
   }

@@ -6,12 +6,13 @@ import { type ChangeOptions } from '../model/change-options';
 import { queueDeferred } from '../model/deferred-queue';
 import { type PeerDevice, type Resource } from '../model/objects';
 import { copyChange, openChange, type OpenChange } from '../model/state-change';
-import { oweUuidToAbsentDisks } from './arm-new-uuid';
 import { staleDerivedValue, updateCaches } from './caches';
 import { checkHardRules } from './hard-rules';
 import { checkInvariants } from './invariants';
 import { adoptMembers, updateMembers } from './members';
+import { needUuidForAbsentDisks } from './need-new-uuid';
 import { sanitize } from './sanitize';
+import { attachResult } from './sanitize-attach';
 import { checkSoftRules } from './soft-rules';
 import { logChange, logRefusal } from './state-log';
 
@@ -42,7 +43,7 @@ export function changeState(
  * changed one calls this; it commits a change only if a derived value is out of date.
  */
 export function refreshDerivedState(resource: Resource, tag: string): void {
-  oweUuidToAbsentDisks(resource);
+  needUuidForAbsentDisks(resource);
   if (!resource.unregistered && staleDerivedValue(resource) !== undefined)
     changeState(resource, { tag, hard: true, forceRecalc: true }, () => undefined);
 }
@@ -96,8 +97,7 @@ function hasPendingResult(change: OpenChange): boolean {
   return change.devices.some(({ new: { disk }, peers }) =>
     peers.some(
       ({ peerDevice }) =>
-        gotStable(peerDevice) ||
-        (disk === DiskState.Negotiating && peerDevice.negotiationResult !== undefined),
+        gotStable(peerDevice) || (disk === DiskState.Negotiating && attachResult(peerDevice) !== undefined),
     ),
   );
 }

@@ -1,9 +1,10 @@
 /** A resync that no handshake has decided on: `invalidate`, new storage, out-of-sync bits between two UpToDate disks. */
 import { isSuccess } from '../../control/contract/codes';
 import { ReplicationState } from '../../control/contract/states';
+import { isStartingSync } from '../facts/derived';
 import { changeWord } from '../model/change-words';
 import { type PeerDevice } from '../model/objects';
-import { whenStateChanges } from '../model/waiters';
+import { whenState } from '../model/waiters';
 import { changeClusterWide } from './coordinator';
 
 /**
@@ -34,12 +35,11 @@ export function agreeOnResync(
     },
     (code, infoTexts) => {
       if (!isSuccess(code)) return done(code, infoTexts);
-      const left = (): boolean => {
-        if (peerDevice.now.repl === repl && repl <= ReplicationState.StartingSyncT) return false;
-        done(code, infoTexts);
-        return true;
-      };
-      if (!left()) whenStateChanges(resource, left);
+      whenState(
+        resource,
+        () => peerDevice.now.repl !== repl || !isStartingSync(repl),
+        () => done(code, infoTexts),
+      );
     },
   );
 }

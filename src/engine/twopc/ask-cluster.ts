@@ -1,4 +1,4 @@
-/** The empty two-phase commit: who is still there, and has a Primary gone on without us (engine.md 6.4)? */
+/** The empty two-phase commit: who is still there, and does a Primary write without us (engine.md 6.4)? */
 import { ConnectionState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { EMPTY_CHANGE } from '../model/change-words';
@@ -13,7 +13,6 @@ import { changeClusterWide } from './coordinator';
 import { becomeUpToDate } from './remote-edit';
 
 export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resume'): void {
-  resource.tryBecomeUpToDatePending = true;
   changeClusterWide(
     resource,
     {
@@ -29,7 +28,6 @@ export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resu
       word: () => EMPTY_CHANGE,
     },
     () => {
-      resource.tryBecomeUpToDatePending = false;
       if (kind === 'primary-resume') resume(resource);
       refreshDerivedState(resource, kind);
       wakeStateWaiters(resource);

@@ -6,6 +6,7 @@ import { lostSincePrepare } from '../facts/far-primaries';
 import { changedField, type ChangeWord, describeChange, EMPTY_CHANGE } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../model/objects';
+import { handshakeOutcome } from '../model/session';
 import {
   anyVote,
   arePrimariesIncapable,
@@ -19,7 +20,7 @@ import {
   type Vote,
   type Votes,
 } from '../model/twopc-state';
-import { whenStateChanges } from '../model/waiters';
+import { whenState } from '../model/waiters';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type TimerHandle } from '../ports';
 import { requestPing } from '../send/keep-alive';
@@ -28,9 +29,9 @@ import { changeState } from '../state/transaction';
 import { checkPrimaries } from './check-primaries';
 import { isClusterWide, localLast } from './cluster-change';
 import { ownTurn, restAfterConnect } from './connect-turns';
-import { beginHandshake, endHandshake } from './exchange';
+import { beginHandshake, endSession } from './exchange';
 import { largestSize } from './largest-size';
-import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
+import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 
 const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
@@ -98,7 +99,7 @@ class Coordinator implements LocalTransaction {
     if (code === StateCode.NothingToDo && !clusterWide) return this.finish(code);
     if (!clusterWide) return this.commitLocally();
     if (twopc.remote !== undefined) return this.waitForRemote();
-    if (this.change.kind === 'connect' && isBetweenGenerations(this.resource))
+    if (this.change.kind === 'connect' && isChangingUuid(this.resource))
       return this.retryOrFinish(StateCode.ConcurrentStateChange, false);
     this.prepare();
   }
@@ -127,11 +128,11 @@ class Coordinator implements LocalTransaction {
   }
 
   private waitForHandshake(): void {
-    whenStateChanges(this.resource, () => {
-      if (this.resource.connections.some(isComparing84)) return false;
-      this.begin();
-      return true;
-    });
+    whenState(
+      this.resource,
+      () => !this.resource.connections.some(isComparing84),
+      () => this.begin(),
+    );
   }
 
   private askDrbd84(peer: Connection, reachable: NodeMask): void {
@@ -171,12 +172,7 @@ class Coordinator implements LocalTransaction {
     if (peers[0]?.capabilities.speaks84) return this.askDrbd84(peers[0], this.outcome.reachable);
     this.logPreparing();
     this.preparing = true;
-    if (target !== undefined) {
-      target.link.handshakeReady = target.peerDevices.length === 0;
-      target.link.handshakeRetry = false;
-      target.link.handshakeDisconnect = false;
-      target.link.sizesError = false;
-    }
+
     for (const peer of peers) {
       this.votes.set(peer, 'pending');
       this.sendPrepare(peer, complement(reach));
@@ -255,7 +251,7 @@ class Coordinator implements LocalTransaction {
     if (this.change.resize === undefined) this.outcome.weakNodes |= reply.weakNodes;
     else if (reply.weakNodes < this.outcome.weakNodes) this.outcome.weakNodes = reply.weakNodes;
   }
-  /** A neighbour is gone that owed an answer, or is to be connected (engine.md 7.4). */
+  /** A neighbour is gone that had yet to reply, or that is to be connected (engine.md 7.4). */
   onConnectionLost(connection: Connection): void {
     if (!this.preparing) return;
     const isNeeded = this.change.kind === 'connect' && connection === this.change.target;
@@ -278,11 +274,11 @@ class Coordinator implements LocalTransaction {
     if (!this.preparing) return;
     if (anyVote(votes, 'retry')) return this.conclude(StateCode.ConcurrentStateChange);
     if (change.kind === 'connect' && change.target !== undefined) {
-      const { link } = change.target;
-      if (link.handshakeRetry) return this.conclude(StateCode.HandshakeRetry);
-      if (link.handshakeDisconnect || link.sizesError) return this.conclude(StateCode.HandshakeDisconnect);
+      const handshake = handshakeOutcome(change.target.peerDevices);
+      if (handshake === 'retry') return this.conclude(StateCode.HandshakeRetry);
+      if (handshake === 'disconnect') return this.conclude(StateCode.HandshakeDisconnect);
       if (anyVote(votes, 'no')) return this.conclude(StateCode.RefusedByPeer);
-      if (anyVote(votes, 'pending') || !link.handshakeReady) return;
+      if (anyVote(votes, 'pending') || handshake === 'pending') return;
       return this.conclude(StateCode.ClusterWideSuccess);
     }
     if (anyVote(votes, 'pending')) return;
@@ -411,7 +407,7 @@ class Coordinator implements LocalTransaction {
           type === 'P_TWOPC_ABORT' ? NO_NODES : toTarget ? outcome.targetReachable : outcome.reachable,
       });
     }
-    if (type === 'P_TWOPC_ABORT') endHandshake(this.change.target);
+    if (type === 'P_TWOPC_ABORT' && this.change.kind === 'connect') endSession(this.change.target);
   }
 
   /** `reachable`: nobody else is; this node is alone from now on (engine.md 7.6). */

@@ -1,46 +1,45 @@
-/** Begin and end of the exchange of sizes, UUIDs and states inside a connect transaction (engine.md 5.4). */
-import { type Connection } from '../model/objects';
+/** The begin and the end of a session, and the handshake with which it begins (engine.md 5.4). */
+import { type Connection, type PeerDevice } from '../model/objects';
+import { type Handshake, Session } from '../model/session';
 import { wakeStateWaiters } from '../model/waiters';
 import { sendInitialParameters } from '../send/announce';
 
-export function beginHandshake(connection: Connection): void {
-  for (const peerDevice of connection.peerDevices) {
-    peerDevice.inHandshake = true;
-    peerDevice.staged = undefined;
-    peerDevice.initialStateReceived = false;
-    peerDevice.uuidsReceived = false;
-    peerDevice.primaryWorksOn = 0n;
-    peerDevice.begunDuringSync = [];
-    peerDevice.haveSizes = false;
-    peerDevice.newStorageAtConnect = false;
+/** Sends sizes, UUIDs and state of every volume. */
+export function beginHandshake({ peerDevices }: Connection): void {
+  for (const peerDevice of peerDevices) {
+    peerDevice.session = new Session();
+    peerDevice.session.handshake = 'awaiting-state';
     peerDevice.io.sequence = 0;
   }
-  for (const peerDevice of connection.peerDevices) sendInitialParameters(peerDevice);
+  peerDevices.forEach(sendInitialParameters);
 }
 
-/** The connect transaction was aborted. */
-export function endHandshake(connection: Connection | undefined): void {
+/** A refusal stays for the rest of the attempt, and a request to retry overrides it. */
+export function noteHandshakeResult(
+  { session }: PeerDevice,
+  result: Exclude<Handshake, 'awaiting-state'>,
+): void {
+  if (result === 'retry' || (session.handshake !== 'retry' && session.handshake !== 'disconnect'))
+    session.handshake = result;
+}
+
+/** The connect was committed. */
+export function endHandshake({ peerDevices }: Connection): void {
+  for (const { session } of peerDevices) session.handshake = undefined;
+}
+
+/** The connect was aborted, or the connection is lost. */
+export function endSession(connection: Connection | undefined): void {
   if (connection === undefined) return;
-  for (const peerDevice of connection.peerDevices) {
-    peerDevice.inHandshake = false;
-    peerDevice.staged = undefined;
-    peerDevice.initialStateSent = false;
-    peerDevice.device.outdateOnTwopcCommit = false;
-  }
+  for (const peerDevice of connection.peerDevices) peerDevice.session = new Session();
   wakeStateWaiters(connection.resource);
 }
 
-export function forgetSession(connection: Connection): void {
-  for (const peerDevice of connection.peerDevices) {
-    peerDevice.inHandshake = false;
-    peerDevice.staged = undefined;
-    peerDevice.initialStateSent = false;
-    peerDevice.initialStateReceived = false;
-    peerDevice.uuidsReceived = false;
-    peerDevice.reconciliationResync = false;
-    peerDevice.resyncAgain = 0;
-    peerDevice.rsSourceMissedEnd = false;
-    peerDevice.rsPeerMissedEnd = false;
-  }
-  wakeStateWaiters(connection.resource);
+/** For both sides at once, when a disk has become UpToDate by force. */
+export function compareAtNextState({ session }: PeerDevice): void {
+  session.considerResync = true;
+}
+
+export function noteStateCompared({ session }: PeerDevice): void {
+  session.considerResync = false;
 }

@@ -5,8 +5,8 @@ import { logLine } from '../model/object-log';
 import { type ClusterOutcome, type ResizePlan } from '../model/twopc-state';
 
 /**
- * Where a disk is known that nobody reached, it may be too small for more, unless the operator knows better (9.9). Who
- * answered without its disk may attach it again.
+ * A known disk that nobody reached may be too small for more, unless the operator says otherwise (9.9). A node that
+ * replied while diskless may attach again.
  */
 export function largestSize({ device, ddsFlags }: ResizePlan, outcome: ClusterOutcome): number {
   const answered = Number(outcome.weakNodes);

@@ -21,11 +21,11 @@ import {
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { requestPing } from '../send/keep-alive';
 import { changeState } from '../state/transaction';
-import { beginHandshake, endHandshake } from './exchange';
+import { beginHandshake, endSession } from './exchange';
 import { editRemoteChange } from './remote-edit';
 import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
-import { isBetweenGenerations, resourceHasAccessibleData } from './resource-view';
+import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 
 const keyOf = (packet: { initiatorNodeId: number; tid: number }): string =>
   `${packet.initiatorNodeId}/${packet.tid}`;
@@ -73,13 +73,19 @@ export function onPrepare(from: Connection, packet: Prepare, resize?: PrepareRes
     local.yieldTo();
   }
   if (twopc.seenAborts.delete(keyOf(packet))) return;
-  if (comparesGenerations(packet) && isBetweenGenerations(resource)) return askToRetry(from, packet);
-  if (resize === undefined) noticeLossOfInitiator(from, packet);
+  if (comparesUuids(packet) && isChangingUuid(resource)) return askToRetry(from, packet);
+  const bypassed = resize === undefined ? bypassedConnection(from, packet) : undefined;
+  if (bypassed !== undefined) {
+    if (isNew(bypassed)) return askToRetry(from, packet);
+    // Our vote must not count on its disk, nor on its getting our writes.
+    logLine(bypassed, 'warning', 'The peer reaches us only by way of another node.');
+    resource.host.actions.failConnection(bypassed, ConnectionState.NetworkFailure);
+  }
   accept(from, packet, resize);
 }
 
 /** A connect or an attach. */
-const comparesGenerations = (packet: Prepare): boolean =>
+const comparesUuids = (packet: Prepare): boolean =>
   changedField(packet, 'conn') === ConnectionState.Connected ||
   changedField(packet, 'disk') === DiskState.Negotiating;
 
@@ -95,8 +101,8 @@ export function askToRetry(from: Connection, packet: Prepare): void {
   reply(from, packet, 'P_TWOPC_RETRY', emptyOutcome(directlyConnected(from.resource)));
 }
 /**
- * Whoever asked first hears what everybody below us says, the others only what we say ourselves: answers that wait for each other in a
- * circle of neighbours would never come. The target of a connect answers nobody before the two hosts have agreed.
+ * The first neighbour that asked hears what all nodes below us say, the others only our own vote: replies that wait for
+ * each other in a cycle would never come. The target of a connect replies to nobody before the two nodes have agreed.
  */
 function onDuplicate(running: RemoteTransaction, from: Connection): void {
   logLine(from, 'info', `Duplicate prepare for remote state change ${running.packet.tid}`);
@@ -199,37 +205,30 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   if (resize !== undefined) {
     lookAtDisks(remote, () => {
       prepareResize(remote, from);
-      judge(remote, from);
+      voteAndForward(remote, from);
     });
     return;
   }
   const text = describeChange(packet.initiatorNodeId, packet.targetNodeId, packet);
   logLine(resource, 'info', `Preparing remote state change ${packet.tid}: ${text}`);
-  if (remote.isConnect && affected !== undefined) {
-    affected.link.handshakeReady = affected.peerDevices.length === 0;
-    affected.link.handshakeRetry = false;
-    affected.link.handshakeDisconnect = false;
-    affected.link.sizesError = false;
-    beginHandshake(affected);
-  }
-  judge(remote, from);
+  if (remote.isConnect && affected !== undefined) beginHandshake(affected);
+  voteAndForward(remote, from);
 }
-/**
- * A node asks about a lost peer by way of a third one: it has no connection with us any more, though we may not have noticed. Our vote must
- * not count on its disk, nor on its getting our writes.
- */
-function noticeLossOfInitiator(
+/** A node asks about a lost peer by way of a third one: it had no connection with us then, although we have one with it. */
+function bypassedConnection(
   { resource, peerNodeId }: Connection,
   { mask, initiatorNodeId }: Prepare,
-): void {
+): Connection | undefined {
   const direct = resource.connectionTo(initiatorNodeId);
-  if (mask !== 0 || initiatorNodeId === peerNodeId || direct?.now.cstate !== ConnectionState.Connected)
-    return;
-  logLine(direct, 'warning', 'The peer reaches us only by way of another node.');
-  resource.host.actions.failConnection(direct, ConnectionState.NetworkFailure);
+  const isConnected = direct?.now.cstate === ConnectionState.Connected;
+  return mask === 0 && initiatorNodeId !== peerNodeId && isConnected ? direct : undefined;
 }
 
-function judge(remote: RemoteTransaction, from: Connection): void {
+/** The question may be older than a connection that has just been made. */
+const isNew = ({ resource, lastReconnectTime, options }: Connection): boolean =>
+  resource.host.ports.scheduler.now() - lastReconnectTime < options.pingTimeout * 100;
+
+function voteAndForward(remote: RemoteTransaction, from: Connection): void {
   remote.own = validate(remote);
   if (remote.own === 'retry') return answerIfReady(remote);
   forwardPrepare(remote, from);
@@ -325,7 +324,7 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
   forward(resource, packet, from);
   endRemote(remote);
   if (remote.affected) remote.affected.disconnectExpected = false;
-  if (remote.isConnect) endHandshake(remote.affected);
+  if (remote.isConnect) endSession(remote.affected);
 }
 function endRemote(remote: RemoteTransaction): void {
   remote.timer?.cancel();
@@ -349,7 +348,7 @@ function dropRemote(remote: RemoteTransaction): void {
     });
   }
   endRemote(remote);
-  if (remote.isConnect) endHandshake(remote.affected);
+  if (remote.isConnect) endSession(remote.affected);
 }
 
 /** A connection is being cleaned up: which transactions can no longer be carried out? (engine.md 6.1 step 4, 7.4) */

@@ -1,11 +1,12 @@
 /** What the changes of a two-phase commit do to the state of a node (engine.md 5.4, 6.4, 7.3). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { hasLetGo } from '../facts/data-trust';
+import { isDetached, hasReconcileHold } from '../facts/data-trust';
 import { votesNeeded } from '../facts/quorum';
 import { changedField } from '../model/change-words';
 import { sameUuid } from '../model/lineage';
-import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { type Connection, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { stagedState } from '../model/session';
 import { type ChangePhase, type ClusterOutcome, type RemoteEdit } from '../model/twopc-state';
 import { hasNode, NO_NODES } from '../node-mask';
 import { noteFarPrimaries } from '../state/note-far-primaries';
@@ -42,16 +43,17 @@ export function editConnect(
   }
   for (const peerDevice of connection.peerDevices) {
     applyStaged(peerDevice);
-    outdateIfPeerMovedOn(peerDevice.device);
+    outdateIfPeerMovedOn(peerDevice);
   }
 }
-/** The peer was where we are and has gone on without us (engine.md 4.6). */
-function outdateIfPeerMovedOn({ outdateOnTwopcCommit, next, resource }: Device): void {
-  if (!outdateOnTwopcCommit || resource.next.role === Role.Primary) return;
+/** The peer had our current UUID, and has a newer one now (engine.md 4.6). */
+function outdateIfPeerMovedOn({ session, device: { next }, resource }: PeerDevice): void {
+  if (!session.hasLeftUsBehind || resource.next.role === Role.Primary) return;
   if (next.disk > DiskState.Outdated) next.disk = DiskState.Outdated;
 }
 function applyStaged(peerDevice: PeerDevice): void {
-  const { staged, connection } = peerDevice;
+  const { connection } = peerDevice;
+  const staged = stagedState(peerDevice.session);
   if (staged === undefined) return;
   if (staged.repl === ReplicationState.Off) {
     connection.next.cstate = ConnectionState.Disconnecting;
@@ -82,12 +84,7 @@ function editEmpty(
 }
 /** Consistent disks become UpToDate again, unless a diskless Primary or a reconciliation forbids it (engine.md 6.4). */
 export function becomeUpToDate(resource: Resource): void {
-  const held = resource.connections.some(
-    (connection) =>
-      connection.notifyPeersLostPrimary ||
-      connection.peerDevices.some((peer) => peer.reconcilePending || peer.reconciliationResync),
-  );
-  if (held) return;
+  if (resource.devices.some(hasReconcileHold)) return;
   for (const device of resource.devices) {
     if (device.next.disk === DiskState.Consistent) raiseDisk(device, 'cluster');
   }
@@ -114,7 +111,7 @@ export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
   const target = foreseenTarget(edit);
   if (now.role !== Role.Primary || target === undefined || !target.device.now.haveQuorum) return false;
   const { device } = target;
-  if (!hasLetGo(device.now.disk) || options.onNoQuorum === 'suspend-io') return false;
+  if (!isDetached(device.now.disk) || options.onNoQuorum === 'suspend-io') return false;
   const voters = device.peerDevices.filter(wantsBitmap);
   const left = voters.filter((peer) => peer !== target && peer.now.pdsk === DiskState.UpToDate);
   return left.length < votesNeeded(options.quorumMinimumRedundancy, voters.length);
@@ -129,7 +126,7 @@ function editFarAway(edit: RemoteEdit, phase: ChangePhase, outcome: ClusterOutco
   if (role !== undefined) connection.next.peerRole = asRole(role);
 }
 
-/** Who leaves says Outdated for all volumes: that means nothing to those that are worse or have no disk. */
+/** A node that leaves asks for Outdated on all volumes: that means nothing to those that are worse or diskless. */
 export const outdatedOr = (word: number, disk: DiskState): DiskState =>
   word === DiskState.Outdated && disk < DiskState.Outdated ? disk : asDiskState(word);
 
@@ -156,8 +153,8 @@ function editNeighbour(edit: RemoteEdit, connection: Connection): void {
 }
 
 /**
- * The initiator has not heard that we took data of another generation since it last compared. What it has is older, or a comparison
- * is about to tell.
+ * The initiator has not heard that we took another UUID since it last compared. Its data are older, or a comparison is
+ * about to tell.
  */
 export function isOfferOfOtherData({ packet, word }: RemoteEdit, initiator: Connection): boolean {
   if (changedField(word, 'conn') !== ReplicationState.WFBitMapT) return false;

@@ -3,7 +3,7 @@ import { commitResize } from '../../wire/twopc';
 import { logLine } from '../model/object-log';
 import { type Connection, ownNode } from '../model/objects';
 import { type PrepareResize, type RemoteTransaction, type Verdict, type Vote } from '../model/twopc-state';
-import { NO_NODES } from '../node-mask';
+import { NO_NODES, nodeBit } from '../node-mask';
 import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
 
@@ -52,6 +52,7 @@ export function commitAgreedSize(remote: RemoteTransaction, packet: Verdict, fro
     userSize: resize.userSize,
     ddsFlags: resize.ddsFlags,
     diskfulPrimaries: agreed.diskfulPrimaryNodes,
-    isTowardsInitiator: (peerDevice) => peerDevice.connection === from,
+    committedBy: nodeBit(from.peerNodeId),
+    committedTo: packet.nodesToReach,
   });
 }

@@ -11,17 +11,17 @@ export const resourceHasAccessibleData = (resource: Resource): boolean =>
   resource.now.yieldsTo === NO_NODES &&
   committedState(resource).devices.some((node) => hasAccessibleData(node, 'old'));
 
-/** Nobody may compare with a generation that is about to end, or that the disk has not got yet. */
-export const isBetweenGenerations = (resource: Resource): boolean =>
-  resource.devices.some((device) => isStoringGeneration(device) || isAboutToBeginOne(device));
+/** Nobody may compare with a UUID that is about to be replaced, or is not on disk yet. */
+export const isChangingUuid = (resource: Resource): boolean =>
+  resource.devices.some((device) => isStoringUuid(device) || isAboutToCreateUuid(device));
 
-/** The disk may fail, and the generation with it. One that has been given up may never answer, and its generation does not count any more. */
-const isStoringGeneration = ({ storingCurrentUuid, now }: Device): boolean =>
-  storingCurrentUuid && now.disk >= DiskState.Negotiating;
+/** The disk may fail before the UUID is stored. One that has been given up may never answer, and its UUID no longer counts. */
+const isStoringUuid = ({ newUuid, now }: Device): boolean =>
+  newUuid.isBeingStored && now.disk >= DiskState.Negotiating;
 
-/** A peer was lost with writes under way, and whoever connects now does not get them. */
-const isAboutToBeginOne = ({ newCurrentUuidOwed, cachedDataAccessible, now, resource }: Device): boolean =>
-  newCurrentUuidOwed &&
+/** A peer was lost with writes in flight, and a peer that connects now does not get them. */
+const isAboutToCreateUuid = ({ newUuid, cachedDataAccessible, now, resource }: Device): boolean =>
+  newUuid.isNeeded &&
   cachedDataAccessible &&
   now.haveQuorum &&
   !resource.cachedSuspended &&

@@ -37,8 +37,9 @@ function putOff(from: Connection, action: () => void): () => void {
 }
 
 /**
- * Who leaves a Primary turns Outdated, and marks what has had no peer ack. Right after the last close, or `umount`, that must not depend on
- * whether we have noticed it: peer ack and demotion come first, as with the kernel module, where they are a part of the close.
+ * A node that leaves a Primary turns Outdated, and sets the bits of writes that have had no peer ack. Right after the
+ * last close, or `umount`, that must not depend on whether we have noticed the close: peer ack and demotion come first,
+ * as with the kernel module, where they are a part of it.
  */
 const leavesPrimary = ({ resource }: Connection, packet: Prepare): boolean =>
   resource.now.role === Role.Primary &&

@@ -1,12 +1,13 @@
 /**
- * A majority of disks that stores a new current UUID keeps any other majority from going on without it. A Primary whose quorum rests on a
- * tiebreaker or on a peer's report has no such majority, and the lost peer may still be running: it asks the cluster before writes go on.
+ * A majority of disks that stores a new current UUID keeps any other majority from writing without it. A Primary whose
+ * quorum rests on a tiebreaker or on a peer's report has no such majority, and the lost peer may still be running: it
+ * asks the cluster before it writes again.
  */
 import { awaitsPrecedence } from '../facts/far-primaries';
 import { computeQuorum } from '../facts/quorum-view';
 import { type Device } from '../model/objects';
 import { committedDevice } from '../model/state-change';
-import { whenStateChanges } from '../model/waiters';
+import { whenState } from '../model/waiters';
 import { QUORUM_OFF } from '../options';
 import { askCluster } from '../twopc/ask-cluster';
 
@@ -23,12 +24,7 @@ export function whenClusterHasAnswered(device: Device, done: () => void): void {
   const { resource } = device;
   const hasAnswered = (): boolean =>
     !resource.twopc.asksAboutLostPeer || !(lacksMajority(device) || awaitsPrecedence(resource));
-  if (hasAnswered()) return done();
-  whenStateChanges(resource, () => {
-    if (!hasAnswered()) return false;
-    done();
-    return true;
-  });
+  whenState(resource, hasAnswered, done);
 }
 
 /** After it was sent. Nobody acknowledges a commit or tells that it has no disk to store a UUID on; a vote in the next one proves both arrived. */

@@ -1,7 +1,7 @@
 /**
- * The peers that follow a Primary into its next generation say so when they have stored it (engine.md 4.6). Until then no write of it is
- * answered: a peer that loses its power before that would share the former generation with whoever was left behind, and the write with
- * nobody. The exception is a peer that lags under protocol A, which may lose the last writes anyway.
+ * Peers that take a Primary's new current UUID report when they have stored it (engine.md 4.6). Until then no write
+ * completes under it: a peer that lost power earlier would have the write, but the same UUID as a node that lacks it.
+ * The exception is a peer that lags under protocol A, which may lose the last writes anyway.
  */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
@@ -36,8 +36,8 @@ const isAt = ({ uuids }: PeerDevice, uuid: bigint): boolean =>
   uuids === undefined || sameUuid(uuids.currentUuid, uuid);
 
 /**
- * Calls `done` when writes may go on, possibly at once; `former` is the generation before. A Primary without a disk has its own way
- * (data/writes/confirm-generation.ts).
+ * Calls `done` when writes may continue, possibly at once; `former` is the UUID before. For a diskless Primary see
+ * data/writes/confirm-uuid.ts.
  */
 export function whenFollowed(device: Device, former: bigint, done: () => void): void {
   const current = device.backing?.superblock.currentUuid;

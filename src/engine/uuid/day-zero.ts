@@ -1,7 +1,6 @@
 /**
- * Slots of the bitmap that no node has are not idle: they mark what has changed since "day 0", the generation whose UUID
- * stands in the entries of all node ids that nobody has used (engine.md 4.1, metadata.md 3). A node that gets a slot
- * later begins with that.
+ * Unused slots of the bitmap are not idle: they record what has changed since "day 0", the UUID that stands in the
+ * entries of all unused node ids (engine.md 4.1, metadata.md 3). A node that gets a slot later begins with these bits.
  */
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { setSlot, superblockOf, unusedBitmapIndex } from '../model/meta-data';
@@ -18,7 +17,7 @@ function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undef
   );
 }
 
-/** The entry counts from day 0: it gets a slot of the bitmap that nobody had, or gives up the one it had. */
+/** The entry gets the day 0 UUID: it takes an unused slot of the bitmap, or gives up the one it had. */
 export function countFromDayZero(device: Device, slot: PeerSlot09): void {
   const { bitmapUuid = 0n, bitmapDagtag = 0n } = dayZero(device) ?? {};
   slot.bitmapUuid = bitmapUuid;

@@ -1,8 +1,8 @@
-/** What a peer's identifiers tell of resyncs that have ended elsewhere (engine.md 4.8). */
+/** What a peer's UUIDs tell of resyncs that have ended elsewhere (engine.md 4.8). */
 import { ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { hasThirdNode } from '../facts/marks-within-generation';
+import { hasThirdNode } from '../facts/equal-uuids';
 import { resolvedCurrent } from '../facts/own-uuids';
 import { sameUuid } from '../model/lineage';
 import {
@@ -20,20 +20,19 @@ import { type Device, type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { hasNode, MAX_NODES } from '../node-mask';
 import { hasBasis, noteCalledInSync, noteCaughtUp } from '../out-of-sync/bitmap-basis';
-import { clearByIdentifiers, copySlot } from '../out-of-sync/clear-bits';
-import { pushHistory, setBitmapUuid, setBitmapUuidWithHistory } from './generation';
+import { clearByUuids, copySlot } from '../out-of-sync/clear-bits';
 import { slotsOfGeneration } from './slots-of-generation';
+import { pushHistory, setBitmapUuid, setBitmapUuidWithHistory } from './stored-uuids';
 import { logOwnUuids } from './uuid-log';
 
-/** Looks at the identifiers just received from `peerDevice`. Returns whether ours were changed. */
+/** Looks at the UUIDs just received from `peerDevice`. Returns whether ours were changed. */
 export function detectFinishedResyncs(peerDevice: PeerDevice): boolean {
   const { device, uuids } = peerDevice;
   if (uuids === undefined || device.backing === undefined) return false;
   const own = resolvedCurrent(device, peerDevice);
   const equal = !isAnnouncedTarget(uuids) && !own.syncTarget && sameUuid(own.uuid, uuids.currentUuid);
   // What was found before concerned another handshake, or an attempt at this one that was aborted.
-  peerDevice.rsSourceMissedEnd = false;
-  peerDevice.rsPeerMissedEnd = false;
+  peerDevice.session.missedEnd = undefined;
   if (peerDevice.now.repl === ReplicationState.Off && equal) return detectMissedEnds(peerDevice, uuids);
   return detectEnds(peerDevice, uuids, equal);
 }
@@ -48,7 +47,7 @@ function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   const mine = slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid;
   const open = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, current);
   // The peer decides by what we told it: that may have changed since.
-  const told = peerDevice.initialStateSent ? peerDevice.announced.dirtyBits : undefined;
+  const told = peerDevice.session.initialStateSent ? peerDevice.announced.dirtyBits : undefined;
   const nothingToSync = (told ?? outOfSyncBits(peerDevice)) === 0 && uuids.dirtyBits === 0;
   const oldProtocol = !connection.capabilities.repairsMissedEnd;
   if (wasSyncedByOthers(peerDevice, uuids, open(theirs) ? (told ?? 0) : uuids.dirtyBits, open(theirs)))
@@ -56,11 +55,11 @@ function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   if (open(theirs) && mine === 0n) {
     const text = nothingToSync ? 'Peer missed end of resync, 0 to sync' : 'Peer missed end of resync';
     logLine(peerDevice, 'info', text);
-    if (!nothingToSync || oldProtocol) peerDevice.rsPeerMissedEnd = true;
+    if (!nothingToSync || oldProtocol) peerDevice.session.missedEnd = 'peer';
     return false;
   }
   if (!open(mine) || theirs !== 0n) return false;
-  if (!nothingToSync || oldProtocol) peerDevice.rsSourceMissedEnd = true;
+  if (!nothingToSync || oldProtocol) peerDevice.session.missedEnd = 'we';
   if (!nothingToSync) {
     logLine(peerDevice, 'info', 'Missed end of resync as sync-source');
     return false;
@@ -71,7 +70,7 @@ function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
 }
 
 /**
- * Nothing is marked at the end of a resync. What is marked nevertheless was brought by others, who may have had more than
+ * Nothing is out of sync at the end of a resync. What is out of sync nevertheless was brought by others, who may have had more than
  * the source that waits for this end, unless that one has been there all the time.
  */
 function wasSyncedByOthers(
@@ -104,10 +103,10 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
     const reported = node === peerDevice.peerNodeId ? 0n : uuids.bitmapUuids[node];
     if (reported !== 0n || slot.bitmapUuid === 0n) continue;
     if (equal) {
-      clearGeneration(peerDevice, node);
+      clearBitmapUuid(peerDevice, node);
       changed = true;
     } else if (node === peerDevice.peerNodeId && peerIsTarget) {
-      // It names the generation that it is to reach: what it lacked before it may lack still.
+      // It reports the UUID that it is being resynced to: it may still lack blocks.
       continue;
     } else if (copyFromNewerSlot(peerDevice, uuids, node)) {
       changed = true;
@@ -117,7 +116,7 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
 }
 
 /** Node `node` has what the peer has, and the peer has what we have. */
-function clearGeneration(peerDevice: PeerDevice, node: number): void {
+function clearBitmapUuid(peerDevice: PeerDevice, node: number): void {
   const { device } = peerDevice;
   const slot = slotOf(superblockOf(device), node);
   // The dagtag stays: it tells from where the bitmap counted.
@@ -138,8 +137,8 @@ function clearGeneration(peerDevice: PeerDevice, node: number): void {
     const what = `clearing bitmap UUID and content (${bits} bits)`;
     logLine(device, 'info', `${what} for node ${node} ()(slot ${slot.bitmapIndex})`);
   }
-  clearByIdentifiers(peerDevice, node);
-  device.backing?.bitmap.noteMarksOnly(slot.bitmapIndex);
+  clearByUuids(peerDevice, node);
+  device.backing?.bitmap.noteBitsOnly(slot.bitmapIndex);
 }
 
 function pushHistoryAfterClear(device: Device, node: number): void {
@@ -151,12 +150,12 @@ function pushHistoryAfterClear(device: Device, node: number): void {
 
 const nameOf = (device: Device, node: number): string => device.peerDeviceOf(node)?.connection.name ?? '';
 
-/** The peer went on to another generation, and took `node` with it: both are where slot `from` counts from. */
+/** The peer and `node` have both moved to another UUID, which is the bitmap UUID of slot `from`. */
 function copyFromNewerSlot(peerDevice: PeerDevice, uuids: PeerUuids, node: number): boolean {
   const { device } = peerDevice;
   const superblock = superblockOf(device);
   const slot = slotOf(superblock, node);
-  // It was on our present generation (4.6): what the peer says of it is older.
+  // It had our present UUID (4.6): what the peer says of it is older.
   if (sameUuid(slot.bitmapUuid, superblock.currentUuid)) return false;
   const from = superblock.peers.findIndex(
     (other, id) =>
@@ -193,7 +192,7 @@ function followNode(device: Device, from: number, to: number): void {
     else setSlot(device, target.bitmapIndex);
     return;
   }
-  // Else what was marked stays: the node may have been synced while that other one still got our writes, of which it has none since then.
+  // Else what was out of sync stays: the node may have been synced while that other one still got our writes, of which it has none since then.
   if (!hasNode(device.mayHaveMetOthers, to)) copySlot(device, source.bitmapIndex, target.bitmapIndex);
   for (const slot of slots) mergeSlot(device, slot, target.bitmapIndex);
 }

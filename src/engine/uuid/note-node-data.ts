@@ -12,7 +12,7 @@ import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../m
 import { NO_NODES, nodeBit } from '../node-mask';
 import { QUORUM_OFF } from '../options';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
-import { setBitmapUuid } from './generation';
+import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
 
@@ -26,6 +26,8 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       device.mayBeOnCurrent &= ~bit;
     if (mayHaveBecomeUpToDate(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
       device.mayBeOnCurrent |= bit;
+    if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
+      peer.peerDevice.refusedWrite = undefined;
     noteUnstoredUuid(peer);
     noteCompared(node, peer);
   }
@@ -42,8 +44,8 @@ const isTargetLeftBehind = ({ old, new: now }: PeerDeviceChange): boolean =>
   now.repl === ReplicationState.Ahead;
 
 /**
- * A Primary without data of its own has the UUID of the disks that it works on, whatever its bitmap UUID says. Frozen somewhere, it would
- * take what another Primary has written under that UUID for its own, and go on.
+ * A Primary without data of its own has the UUID of the disks that it works on, whatever its bitmap UUID says. If it
+ * was frozen, it would take what another Primary has written under that UUID for its own, and keep writing.
  */
 function mayWorkOnOurData(node: DeviceChange, { peerDevice, link, old }: PeerDeviceChange): boolean {
   const { bitmapUuid = 0n } = node.device.backing?.superblock.peers[peerDevice.peerNodeId] ?? {};
@@ -93,5 +95,9 @@ export function noteNewCurrentUuid(device: Device): void {
 export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
   noteUsed(device);
   if (!isOnOwnDisk) device.lostDiskUuid = 0n;
-  for (const peer of device.peerDevices) if (peer.lacksRefused) peer.lacksCompleted = true;
+  for (const peer of device.peerDevices) if (peer.refusedWrite !== undefined) peer.refusedWrite = 'completed';
+}
+
+export function noteRefusedWrite(peer: PeerDevice): void {
+  peer.refusedWrite ??= 'in-flight';
 }

@@ -1,4 +1,4 @@
-/** A Primary has made a new generation (engine.md 4.6). */
+/** A Primary has created a new current UUID (engine.md 4.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf } from '../facts/data-trust';
@@ -6,17 +6,20 @@ import { isSyncSource, isSyncTarget } from '../facts/derived';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
-import { type BegunGeneration, type Device, type PeerDevice } from '../model/objects';
+import { type Device, type PeerDevice } from '../model/objects';
+import { pauseReading } from '../model/packet-handler';
 import { type PeerUuids, uuidsOfCurrent } from '../model/peer-uuids';
+import { type CreatedUuid } from '../model/session';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { noteSentNewUuid } from '../out-of-sync/bitmap-basis';
 import { sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { changeState } from '../state/transaction';
-import { pushHistory, pushHistoryOf, setBitmapUuidWithHistory, setCurrentUuid } from './generation';
+import { noteMayLackWrites } from './last-writes';
 import { rotateIntoBitmapSlots } from './rotate';
+import { pushHistory, pushHistoryOf, setBitmapUuidWithHistory, setCurrentUuid } from './stored-uuids';
 
-/** What it has we are to get: we bear the name when that resync ends. */
+/** What it has we are to get: we take its UUID when that resync ends. */
 const isSource = ({ now: { repl } }: PeerDevice): boolean =>
   isSyncTarget(repl) || repl === ReplicationState.StartingSyncT || repl === ReplicationState.Behind;
 
@@ -51,20 +54,20 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
     noteSentNewUuid(device, node);
     setBitmapUuidWithHistory(device, node, uuid);
   }
-  // What is marked between us is yet to be brought over.
-  if (!hasMarks(peerDevice)) device.mayLackWrites = false;
+  // What is out of sync between us is yet to be resynced.
+  if (!hasBitsOnEitherSide(peerDevice)) noteMayLackWrites(device, false);
   setCurrentUuid(device, uuid);
-  // We may get all of an older generation before we have all of this one: it has to be known as older.
+  // We may be resynced to an older UUID before we have all data of this one: it has to be known as older.
   if (device.now.disk === DiskState.Inconsistent && peerDevice.uuids) pushHistoryOf(device, peerDevice.uuids);
   pushHistory(device, previous);
   announce(peerDevice, got);
 }
 
-const hasMarks = (peerDevice: PeerDevice): boolean =>
+const hasBitsOnEitherSide = (peerDevice: PeerDevice): boolean =>
   outOfSyncBits(peerDevice) > 0 || (peerDevice.uuids?.dirtyBits ?? 0) > 0;
 
 /**
- * It had not heard yet that we are UpToDate when it went on, and has only marked for us what it wrote since: on its disk, or on the one
+ * It had not heard yet that we are UpToDate when it went on, and has only set out of sync for us what it wrote since: on its disk, or on the one
  * that it writes to.
  */
 export const isLeftBehind = ({ device, now }: PeerDevice, weak: NodeMask): boolean =>
@@ -92,19 +95,19 @@ function announce(from: PeerDevice, got: NodeMask): void {
   });
 }
 
-/** A diskless node tells the generation it works on (P_CURRENT_UUID). */
+/** A diskless node tells its exposed UUID (P_CURRENT_UUID). */
 export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNodes: NodeMask): void {
   const { device, connection } = peerDevice;
   const before = peerDevice.uuids;
   const movedOn = before !== undefined && hasMovedOn(peerDevice, before, uuid);
 
   noteNode(peerDevice);
-  peerDevice.primaryWorksOn = uuid;
+  peerDevice.session.primaryWorksOn = uuid;
   const primary = connection.now.peerRole === Role.Primary;
-  // A disk that is not UpToDate does not hold what came before: it must not take the name of this generation.
-  // A Secondary without a disk follows when a disk is there.
+  // A disk that is not UpToDate lacks earlier writes, so it must not take this UUID. A diskless Secondary takes it if
+  // it reaches a disk.
   const ownPrimary = device.resource.now.role === Role.Primary;
-  // Nor one that was attached while the Primary, with a disk of its own, was at this generation already.
+  // Nor must a disk that was attached when the Primary, with a disk of its own, already had this UUID.
   const begins = before === undefined || !sameUuid(before.currentUuid, uuid);
   const follows =
     device.backing === undefined ? ownPrimary : device.now.disk === DiskState.UpToDate && begins;
@@ -119,32 +122,33 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
     peerDevice.now.repl >= ReplicationState.Established && peerDevice.now.pdsk > DiskState.Diskless;
   if (before !== undefined && diskful) before.currentUuid = uuid;
   else peerDevice.uuids = uuidsOfCurrent(uuid, weakNodes);
-  peerDevice.uuidsReceived = true;
+  peerDevice.session.uuidsReceived = true;
   // What it said in an attempt to connect that was aborted may have come late.
   if (connection.now.peerRole === Role.Unknown && sameUuid(uuid, currentUuidOf(device)))
-    device.outdateOnTwopcCommit = false;
+    peerDevice.session.hasLeftUsBehind = false;
   if (!movedOn) return;
   const { twopc } = device.resource;
-  if (connection.now.peerRole === Role.Unknown) device.outdateOnTwopcCommit = true;
+  if (connection.now.peerRole === Role.Unknown) peerDevice.session.hasLeftUsBehind = true;
   else if (twopc.remoteActive) twopc.remoteEndWaiters.push(() => outdate(device));
   else outdate(device);
 }
-/** Our disk gets the writes of the generation that the Primary works on now, but not yet all that came before. */
+/** Our disk gets the writes under the Primary's present UUID, but does not have all earlier ones yet. */
 function noteForEndOfSync(primary: PeerDevice, from: bigint, weakNodes: NodeMask): void {
-  const { device, primaryWorksOn: uuid } = primary;
+  const { device } = primary;
+  const uuid = primary.session.primaryWorksOn;
   if (primary.now.repl < ReplicationState.Established || hasNode(weakNodes, device.resource.nodeId)) return;
   if (!device.peerDevices.some(({ now }) => isSyncTarget(now.repl))) return;
-  primary.begunDuringSync.push({ from, uuid, weak: weakNodes | nodeBit(primary.peerNodeId) });
+  primary.session.createdDuringSync.push({ from, uuid, weak: weakNodes | nodeBit(primary.peerNodeId) });
 }
 /**
- * The end of a resync has brought us to what `source` had. Where a Primary without a disk has gone on from there with both of us, the
- * source may not have heard of it yet: under the former name we would pass for one that was left behind.
+ * A resync has given us the UUID of `source`. If a diskless Primary has replaced it meanwhile, and writes to both of
+ * us, the source may not have heard of that yet. With the former UUID we would count as left behind.
  */
 export function followPrimaryAfterSync({ device, peerNodeId: source }: PeerDevice): void {
   if (device.now.disk !== DiskState.UpToDate) return;
   for (const primary of device.peerDevices) {
-    const begun = primary.begunDuringSync;
-    primary.begunDuringSync = [];
+    const begun = primary.session.createdDuringSync;
+    primary.session.createdDuringSync = [];
     if (primary.now.repl < ReplicationState.Established || !worksOnLast(primary, begun)) continue;
     for (const { from, uuid, weak } of begun) {
       if (hasNode(weak, source) || !sameUuid(superblockOf(device).currentUuid, from)) continue;
@@ -154,7 +158,7 @@ export function followPrimaryAfterSync({ device, peerNodeId: source }: PeerDevic
   }
 }
 /** It may have given that up, and have attached its disk. */
-function worksOnLast({ uuids }: PeerDevice, begun: readonly BegunGeneration[]): boolean {
+function worksOnLast({ uuids }: PeerDevice, begun: readonly CreatedUuid[]): boolean {
   const last = begun.at(-1);
   return last !== undefined && uuids !== undefined && sameUuid(uuids.currentUuid, last.uuid);
 }
@@ -165,18 +169,9 @@ function noteNode({ device, peerNodeId }: PeerDevice): void {
   slot.flags = (slot.flags | PeerFlag.NODE_EXISTS) >>> 0;
   device.backing?.markDirty();
 }
-/**
- * The writes that follow are of the new generation, and nobody else has its identifier on disk: no such write may reach
- * our disk before it.
- */
+/** The next writes belong to the new UUID, which nobody else has on disk: none may reach our disk before it. */
 function waitForSuperblock({ device, connection }: PeerDevice): void {
-  const { link } = connection;
-  const { actions } = device.resource.host;
-  const { generation } = link;
-  link.pauseData();
-  syncMetadata(device, () => {
-    if (generation === link.generation) actions.resumeReading(connection);
-  });
+  syncMetadata(device, pauseReading(connection));
 }
 function outdate(device: Device): void {
   changeState(device.resource, { tag: 'receive-current-uuid', hard: true }, () => {
@@ -184,7 +179,7 @@ function outdate(device: Device): void {
   });
 }
 
-/** It was where we are, and is now at a generation we have never heard of. */
+/** It had our current UUID, and now has one that we have never heard of. */
 function hasMovedOn(peerDevice: PeerDevice, before: PeerUuids, uuid: bigint): boolean {
   const superblock = peerDevice.device.backing?.superblock;
   if (superblock === undefined || uuid === 0n) return false;

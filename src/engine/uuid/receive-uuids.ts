@@ -1,9 +1,8 @@
-/** A peer's set of identifiers arrives (engine.md 4.6, 4.8, 5.11, 9.6). */
+/** A peer's set of UUIDs arrives (engine.md 4.6, 4.8, 5.11, 9.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isStable, isSyncTarget } from '../facts/derived';
-import { peerMayLackWrites, whoLacksWrites } from '../facts/marks-within-generation';
 import { skippedUuids } from '../facts/unused-uuid';
 import { sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
@@ -15,19 +14,20 @@ import { wakeStateWaiters } from '../model/waiters';
 import { hasNode, type NodeMask, nodesIn } from '../node-mask';
 import { noteReportedBasis } from '../out-of-sync/bitmap-basis';
 import { clearAllSlots } from '../out-of-sync/clear-bits';
+import { notePeersBits } from '../out-of-sync/peer-data';
+import { announceNeighbour } from '../out-of-sync/peers-in-sync';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
-import { setBitmapUuid, setCurrentUuid } from './generation';
-import { announceNeighbourAndPassOn, passOnLater } from './pass-on';
 import { isLeftBehind, receiveNewCurrent } from './receive-new-current';
+import { setBitmapUuid, setCurrentUuid } from './stored-uuids';
 import { noteReportedUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
 import { logOwnUuids } from './uuid-log';
 
-/** What the caller does next: compare generations again (engine.md 5.11), or nothing. */
+/** What the caller does next: compare UUIDs again (engine.md 5.11), or nothing. */
 export type AfterUuids = 'nothing' | 'resync-after-unstable' | 'resync-diskless-primary';
 
 export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): AfterUuids {
@@ -35,20 +35,18 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   const { host } = device.resource;
   if (sameUuid(received.currentUuid, device.exposedUuid)) {
     if (skippedUuids(device).length === 0) noteUsed(device);
-    host.actions.generationStored(peerDevice);
+    host.actions.newUuidStored(peerDevice);
   }
   noteReportedUuid(peerDevice, received);
   noteReportedBasis(peerDevice, received);
-  if (crossedOurGeneration(peerDevice, received)) received.currentUuid = device.exposedUuid;
-  const lackedWrites = peerMayLackWrites(peerDevice);
+  if (crossedOurNewUuid(peerDevice, received)) received.currentUuid = device.exposedUuid;
+
   const hasMovedOn = !sameUuid(peerDevice.uuids?.currentUuid ?? 0n, received.currentUuid);
   peerDevice.uuids = received;
-  peerDevice.uuidsReceived = true;
+  peerDevice.session.uuidsReceived = true;
   // It works on its own disk, and what it once sent as P_CURRENT_UUID is out of date.
-  if (peerDevice.now.pdsk === DiskState.UpToDate) peerDevice.primaryWorksOn = 0n;
-  // Somebody has brought it the last writes since both met: it is no longer we who have more.
-  if (lackedWrites && peerDevice.marksCount === 'ours' && whoLacksWrites(peerDevice) === 'we')
-    peerDevice.marksCount = 'theirs';
+  if (peerDevice.now.pdsk === DiskState.UpToDate) peerDevice.session.primaryWorksOn = 0n;
+
   // The transaction below consumes GOT_STABLE.
   const { flags } = received;
   const has = (flag: bigint): boolean => (flags & flag) !== 0n;
@@ -71,9 +69,9 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     if (updated && has(UUID_FLAG.NEW_DATAGEN)) tellLeftBehind(peerDevice, received);
   }
   if (hasExposedDataAgain(peerDevice) || (hasMovedOn && hasCaughtUp(peerDevice))) trustPeerAgain(peerDevice);
-  if (isStableAndEqual(peerDevice)) received.flags |= UUID_FLAG.GOT_STABLE;
-  noteUnmarked(peerDevice);
-  if (hasMovedOn) passOnMarksAfterResync(peerDevice);
+
+  notePeerHasNoBits(peerDevice);
+
   changeState(device.resource, { tag: 'receive-uuids' }, () => undefined);
   wakeStateWaiters(device.resource);
   if (updated) logOwnUuids(peerDevice, 'receiver updated UUIDs to');
@@ -85,10 +83,10 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
 }
 
 /**
- * Sent before the peer got the generation that we began without a disk: it counts as a holder of that (engine.md 4.4).
- * Else we would expose the generation before again, and our old disk would pass for the data of now.
+ * Sent before the peer got the UUID that we created while diskless: it counts as having that (engine.md 4.4). Else we
+ * would expose the UUID before again, and our old disk would be treated as current.
  */
-function crossedOurGeneration({ device, now, uuids }: PeerDevice, received: PeerUuids): boolean {
+function crossedOurNewUuid({ device, now, uuids }: PeerDevice, received: PeerUuids): boolean {
   const { exposedUuid, exposedUuidPredecessor } = device;
   if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
   if (now.repl < ReplicationState.Established || exposedUuidPredecessor === 0n) return false;
@@ -109,7 +107,7 @@ function learnNodes(device: Device, received: PeerUuids): void {
   }
 }
 
-/** Without a disk we doubted a peer whose identifiers did not match; now they do. */
+/** Without a disk we doubted a peer whose UUIDs did not match; now they do. */
 const hasExposedDataAgain = ({ device, now, uuids, reportedDisk }: PeerDevice): boolean =>
   device.now.disk === DiskState.Diskless &&
   now.pdsk === DiskState.Consistent &&
@@ -136,37 +134,18 @@ function trustPeerAgain(peerDevice: PeerDevice): void {
 }
 
 /**
- * We are Outdated beside it, with nothing to sync. It offers no resync, which would tell that it has become stable, to who was a Primary
- * until now.
- */
-function isStableAndEqual({ device, now, uuids, resource }: PeerDevice): boolean {
-  if (device.now.disk !== DiskState.Outdated || now.pdsk !== DiskState.UpToDate) return false;
-  return (
-    ((uuids?.flags ?? 0n) & UUID_FLAG.STABLE) !== 0n &&
-    uuids?.dirtyBits === 0 &&
-    resource.now.role === Role.Secondary
-  );
-}
-
-/**
- * What it took from others it had marked for us. Nothing is marked there any more: our bits tell the truth about it again, and
+ * What it took from others it had set out of sync for us. Nothing is out of sync there any more: our bits tell the truth about it again, and
  * others are told. Without that four nodes would sync each other in a ring for ever.
  */
-function noteUnmarked(peerDevice: PeerDevice): void {
+function notePeerHasNoBits(peerDevice: PeerDevice): void {
   const { now, uuids } = peerDevice;
-  if (!peerDevice.tookOtherData || uuids?.dirtyBits !== 0) return;
+  if (!peerDevice.data.tookOtherData || uuids?.dirtyBits !== 0) return;
   if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.UpToDate) return;
-  peerDevice.tookOtherData = false;
-  announceNeighbourAndPassOn(peerDevice);
+  notePeersBits(peerDevice);
+  announceNeighbour(peerDevice);
 }
 
-/** A target may report the end of its resync before its new current UUID. Bits that are left count only once both have the same. */
-function passOnMarksAfterResync(peerDevice: PeerDevice): void {
-  if (peerDevice.now.repl === ReplicationState.Established && peerDevice.passOnTimers === 0)
-    passOnLater(peerDevice);
-}
-
-/** A Secondary without a disk goes with its UpToDate peers. */
+/** A diskless Secondary follows the UUID of its UpToDate peers. */
 function followsPeer({ device, now }: PeerDevice): boolean {
   return (
     device.resource.now.role === Role.Secondary &&
@@ -176,8 +155,8 @@ function followsPeer({ device, now }: PeerDevice): boolean {
 }
 
 /**
- * The Primary goes on without hosts that we, without a disk, still have: whom we helped to have quorum with it must not let them have it
- * later. They are told, and turn Outdated.
+ * The Primary writes without nodes that we, being diskless, still reach. Our vote must not give them quorum later, so
+ * they are told, and turn Outdated.
  */
 function tellLeftBehind({ device, peerNodeId }: PeerDevice, { currentUuid, nodeMask }: PeerUuids): void {
   for (const other of device.peerDevices) {
@@ -210,7 +189,7 @@ export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): 
   for (const other of device.peerDevices) {
     if (other.now.repl === ReplicationState.Off) continue;
     if (other.now.pdsk === DiskState.Diskless) sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
-    // It knows our disk as just created, and would take that for its generation after a resync from here.
+    // It knows our disk as just created, and would take that UUID after a resync from here.
     else if (other !== peerDevice) sendUuids(other, 0n);
   }
 }
@@ -239,7 +218,8 @@ function abortResyncFromWeakNodes(device: Device, weak: NodeMask): void {
 /** GOT_STABLE: the peer has become stable and offers a resync. RESYNC: it wants one to be considered. */
 function followUp(peerDevice: PeerDevice, flags: bigint): AfterUuids {
   const { device, resource } = peerDevice;
-  if (peerDevice.now.repl < ReplicationState.Established || peerDevice.reconciliationResync) return 'nothing';
+  if (peerDevice.now.repl < ReplicationState.Established || peerDevice.reconciliation === 'resync')
+    return 'nothing';
   if ((flags & UUID_FLAG.RESYNC) !== 0n) {
     return (flags & UUID_FLAG.DISKLESS_PRIMARY) !== 0n ? 'resync-diskless-primary' : 'resync-after-unstable';
   }

@@ -1,28 +1,28 @@
-/** Identifiers at the start and the end of a resync (engine.md 4.7). */
+/** UUIDs at the start and the end of a resync (engine.md 4.7). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { UUID_FLAG } from '../../wire/uuids110';
-import { hasGoneOnFrom } from '../facts/data-trust';
-import { peerMayLackWrites } from '../facts/marks-within-generation';
+import { hasNewerUuidThan } from '../facts/data-trust';
+import { peerMayLackWrites } from '../facts/equal-uuids';
 import { lineageOf, relationTo, remembers, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { noteCalledInSync } from '../out-of-sync/bitmap-basis';
+import { forgetCrash, noteMayLackWrites } from './last-writes';
+import { rotateIntoBitmapSlots } from './rotate';
 import {
   pushHistoryOf,
   rememberCurrent,
   setBitmapUuid,
   setBitmapUuidWithHistory,
   setCurrentUuid,
-} from './generation';
-import { rotateIntoBitmapSlots } from './rotate';
+} from './stored-uuids';
 import { logOwnUuids } from './uuid-log';
 
 /**
- * Before the transaction that makes us SyncTarget: a fresh disk takes over the UUID that the source's bitmap towards us
- * counts from, so that an interrupted initial sync goes on where it stopped.
+ * Before the transaction that makes us SyncTarget: a new disk takes the source's bitmap UUID for us, so that an
+ * interrupted initial sync continues where it stopped.
  */
 export function adoptInitialUuid(peerDevice: PeerDevice): void {
   const { device, uuids } = peerDevice;
@@ -38,11 +38,9 @@ export function adoptInitialUuid(peerDevice: PeerDevice): void {
 
 /** Entering SyncTarget or PausedSyncT (part of the commit). */
 export function noteResyncStart(peerDevice: PeerDevice): void {
-  const { device, uuids } = peerDevice;
+  const { device } = peerDevice;
   peerDevice.rsStartUuid = superblockOf(device).currentUuid;
-  if (uuids && (uuids.flags & UUID_FLAG.CRASHED_PRIMARY) !== 0n) {
-    peerDevice.syncSourceCrashedPrimary = true;
-  }
+
   rotateIntoBitmapSlots(device, NO_NODES);
 }
 
@@ -55,7 +53,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   const superblock = superblockOf(device);
   if (uuids === undefined) return NO_NODES;
   const goesBack = isOlderThanOurs(peerDevice, uuids);
-  // Nobody stays behind at a generation that we have not left: what differs is marked.
+  // Our UUID stays, so no node gets a bitmap UUID: what differs is set out of sync.
   const isWithinGeneration = sameUuid(peerDevice.rsStartUuid, uuids.currentUuid);
   pushHistoryOf(device, uuids);
   let behind = NO_NODES;
@@ -64,28 +62,31 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     const { flags, bitmapUuid } = slotOf(superblock, node);
     if ((flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) continue;
     const atSource = node === peerDevice.peerNodeId ? 'in-sync' : readBitmapUuid(uuids.bitmapUuids[node]);
-    // The node is at the source's generation or beyond, but for what is marked.
-    const isMarked = atSource === 'differs' && bitmapUuid !== 0n;
+    // The node has the source's UUID or a later one, apart from out-of-sync blocks.
+    const differs = atSource === 'differs' && bitmapUuid !== 0n;
     const isAhead = goesBack && sameUuid(bitmapUuid, peerDevice.rsStartUuid);
     if (isAhead) {
-      // In the history it would pass for older than what we have now.
+      // In the history it would be treated as older than what we have now.
       setBitmapUuid(device, node, 0n);
-    } else if (atSource === 'in-sync' || isMarked || isOnCurrent(peerDevice, node)) {
+    } else if (atSource === 'in-sync' || differs || isOnCurrent(peerDevice, node)) {
       if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
       noteCalledInSync(device, node);
     } else if (bitmapUuid === 0n && !goesBack && !isWithinGeneration) {
-      // A slot in use counts from an older generation already: recorded kernels leave it alone.
+      // A slot in use has an older bitmap UUID already: recorded kernels leave it alone.
       setBitmapUuid(device, node, peerDevice.rsStartUuid);
       behind |= nodeBit(node);
     }
   }
-  device.mayLackWrites = peerMayLackWrites(peerDevice);
-  // What we wrote last as Primary, before a crash, belongs to a generation that we have left.
-  if (!sameUuid(superblock.currentUuid, uuids.currentUuid) && !peerDevice.syncSourceCrashedPrimary)
-    device.crashedPrimary = false;
+  noteMayLackWrites(device, peerMayLackWrites(peerDevice));
+  // Our last writes as a crashed Primary belong to a UUID that we have left.
+  if (
+    !sameUuid(superblock.currentUuid, uuids.currentUuid) &&
+    peerDevice.io.resync?.isSourceCrashedPrimary !== true
+  )
+    forgetCrash(device);
   if (isForgottenAncestor(peerDevice, superblock.currentUuid)) rememberCurrent(device);
   setCurrentUuid(device, uuids.currentUuid);
-  // A resync that goes on from somebody else begins here: nodes that it leaves behind stay at this generation.
+  // A resync from another source begins here: nodes that it leaves behind stay at this UUID.
   for (const other of device.peerDevices)
     if (other !== peerDevice) other.rsStartUuid = superblock.currentUuid;
   logOwnUuids(peerDevice, 'updated UUIDs');
@@ -99,15 +100,15 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
 }
 
 /**
- * An invalidated disk may take older data if nobody else is there. Who is at the generation that it leaves is ahead then: a slot that counts
- * from there would turn the next resync round.
+ * An invalidated disk may take older data if nobody else is there. A node with the UUID that it leaves is then ahead of
+ * it, and that UUID as a bitmap UUID would reverse the next resync.
  */
 function isOlderThanOurs({ device, rsStartUuid }: PeerDevice, uuids: PeerUuids): boolean {
   if (rsStartUuid === 0n || relationTo(uuids, rsStartUuid) !== 'unknown') return false;
   return remembers(lineageOf(superblockOf(device)), uuids.currentUuid);
 }
 
-/** A connected node whose disk is known to have the source's generation. Without a disk a node names what it works on. */
+/** A connected node whose disk is known to have the source's UUID. A diskless node reports its exposed UUID. */
 function isOnCurrent(peerDevice: PeerDevice, node: number): boolean {
   const other = peerDevice.device.peerDeviceOf(node);
   return (
@@ -129,5 +130,5 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
   if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;
   if (uuid === UUID_JUST_CREATED || sameUuid(uuid, source.uuids?.currentUuid ?? uuid)) return false;
-  return hasGoneOnFrom(source, uuid) || sameUuid(uuid, device.exposedUuidPredecessor);
+  return hasNewerUuidThan(source, uuid) || sameUuid(uuid, device.exposedUuidPredecessor);
 }

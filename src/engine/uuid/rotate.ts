@@ -7,7 +7,7 @@ import { slotOf, superblockOf } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { setBitmapUuid } from './generation';
+import { setBitmapUuid } from './stored-uuids';
 
 function previousGeneration(device: Device): bigint {
   const { currentUuid } = superblockOf(device);
@@ -18,8 +18,8 @@ function previousGeneration(device: Device): bigint {
 }
 
 /**
- * Every node that stays on the present generation gets it as its bitmap UUID, unless its slot already holds an older
- * one. Returns the nodes that got one.
+ * Every node that stays at the present UUID gets it as its bitmap UUID, unless it already has an older one. Returns the
+ * nodes that got one.
  */
 export function rotateIntoBitmapSlots(
   device: Device,

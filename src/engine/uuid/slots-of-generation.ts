@@ -1,12 +1,12 @@
-/** Which slots of the bitmap can stand in for that of a node which is at another one's generation (engine.md 4.8, 5.7). */
+/** Which slots of the bitmap can be copied for a node that has another node's UUID (engine.md 4.8, 5.7). */
 import { sameUuid } from '../model/lineage';
 import { superblockOf } from '../model/meta-data';
 import { type Device } from '../model/objects';
 
 /**
- * Indexes of the slots that count from where that of node `from` does, its own first, but not the one of node `to`. Nodes of one
- * generation need not hold the same: the last writes of it had reached one of them and not the other, and which of both
- * `to` took its data from is not known.
+ * Indexes of the slots with the same bitmap UUID as that of node `from`, its own first, but not the one of node `to`.
+ * Nodes with equal UUIDs need not hold the same data: the last writes may have reached only one, and we do not know
+ * from which of them `to` took its data.
  */
 export function slotsOfGeneration(device: Device, from: number, to: number): readonly number[] {
   const { peers } = superblockOf(device);

@@ -9,9 +9,8 @@ import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
-import { oweNewCurrentUuid } from '../state/arm-new-uuid';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { pushHistory, setBitmapUuid, setCurrentUuid } from './generation';
+import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 
 // --- without a disk
 
@@ -35,7 +34,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   );
   setExposedUuid(device, uuid);
   device.exposedUuidPredecessor = 0n;
-  oweNewCurrentUuid(device);
+  device.newUuid.need();
   device.resource.host.actions.restartAllWrites(device.resource);
 }
 
@@ -51,7 +50,7 @@ export function takeBackOnDemotion(device: Device): void {
 /** The current UUID has just been created, and is about to be stored. Only a peer or a tiebreaker that is to hear of it can miss it. */
 export function noteUnusedOnDisk(device: Device, predecessor: bigint): void {
   const hasPeer = device.peerDevices.some(({ now }) => now.repl > ReplicationState.Off);
-  if (hasPeer && device.writingNewCurrentUuid) storePredecessor(device, predecessor);
+  if (hasPeer && device.newUuid.isBeingCreated) storePredecessor(device, predecessor);
 }
 
 /** A disk that had `predecessor` has just been given the exposed UUID. */

@@ -1,4 +1,4 @@
-/** Log lines that show generation identifiers (engine.md 15.3). */
+/** Log lines that show UUIDs (engine.md 15.3). */
 import { hex16, logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 

@@ -88,7 +88,7 @@ export class CheckedNode extends Node {
     const { superblock, currentUuid } = this.disk;
     if ('defect' in superblock) return false;
     // The Primary goes by the UUID before if its disk failed when it was to store this one.
-    const unwritten = this.engine?.unwrittenGeneration;
+    const unwritten = this.engine?.unannouncedUuid;
     if (unwritten !== undefined && (unwritten.uuid & ~1n) === currentUuid)
       return (unwritten.predecessor & ~1n) === peer.disk.currentUuid;
     return currentUuid === peer.disk.currentUuid && superblock.peers[peer.nodeId]?.bitmapUuid === 0n;

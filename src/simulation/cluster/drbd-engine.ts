@@ -76,8 +76,8 @@ class DrbdEngine implements EngineView {
   get currentUuid(): bigint | undefined {
     return this.resource?.devices[0]?.backing?.superblock.currentUuid;
   }
-  get unwrittenGeneration(): EngineView['unwrittenGeneration'] {
-    return this.resource?.devices[0]?.unwrittenGeneration;
+  get unannouncedUuid(): EngineView['unannouncedUuid'] {
+    return this.resource?.devices[0]?.unannouncedUuid;
   }
   peer(nodeId: number): PeerView | undefined {
     const known = this.views[nodeId];

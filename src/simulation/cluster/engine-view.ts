@@ -57,7 +57,7 @@ export interface EngineView {
   /** The generation of its disk (`drbdsetup show-gi`), on the medium or on its way there. Undefined: no disk. */
   readonly currentUuid: bigint | undefined;
   /** One that its disk was to store when it failed: it goes by the predecessor. */
-  readonly unwrittenGeneration: { readonly uuid: bigint; readonly predecessor: bigint } | undefined;
+  readonly unannouncedUuid: { readonly uuid: bigint; readonly predecessor: bigint } | undefined;
   /** I/O is suspended by `suspend-io`. */
   readonly suspendedByUser: boolean;
   readonly ioPolicy: IoPolicy;

@@ -12,7 +12,7 @@ import { HeldStream } from '../../../src/engine/model/held-stream';
 import { openBackingFor } from '../../../src/engine/data/disk/attach-disk';
 
 import { dataConnectionHandlers, dataVolumeHandlers } from '../../../src/engine/data/packet-handlers';
-import { Host } from '../../../src/engine/host';
+import { type Host } from '../../../src/engine/host';
 import {
   type Connection,
   type Device,
@@ -100,7 +100,7 @@ export class Node {
     createMetaData(this.disk, 3);
     this.host = createHost(this.ports(), { nodeName: `node${id}` });
     Object.assign(this.host.settings, { onViolation: undefined });
-const nothing = (): void => undefined;
+    const nothing = (): void => undefined;
     // The test makes and ends the connections.
     Object.assign(this.host.actions, {
       startReceiver: nothing,

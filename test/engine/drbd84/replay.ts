@@ -3,7 +3,7 @@ import { ReplicationState } from '../../../src/control/contract/states';
 import { SYNC_UUID_STEP } from '../../../src/engine/drbd84/compare-uuids';
 import { type Host } from '../../../src/engine/host';
 import { withoutPrimaryBit } from '../../../src/engine/model/lineage';
-import { settleOwedCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
+import { createNeededUuid } from '../../../src/engine/uuid/create-needed-uuid';
 import { UUID_JUST_CREATED } from '../../../src/metadata/superblock-flags';
 import { type Stream } from '../../../src/wire/packet-table';
 import { DP, ID_SYNCER_HALF, type Packet } from '../../../src/wire/packets';
@@ -98,8 +98,7 @@ class Dialect84 implements Dialect {
   catchUp({ minors }: Host): void {
     for (const device of minors.values()) {
       const isAlone = device.peerDevices.every(({ now }) => now.repl === ReplicationState.Off);
-      if (isAlone && device.newCurrentUuidOwed && !device.resource.cachedSuspended)
-        settleOwedCurrentUuid(device);
+      if (isAlone && device.newUuid.isNeeded && !device.resource.cachedSuspended) createNeededUuid(device);
     }
   }
 }

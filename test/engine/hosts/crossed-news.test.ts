@@ -28,7 +28,7 @@ import { ConnectionState, DiskState, ReplicationState } from '../../../src/contr
 import { receiveState } from '../../../src/engine/connection/receive-state';
 import { onPeerDagtag } from '../../../src/engine/handshake/lost-primary';
 import { raiseDisk } from '../../../src/engine/state/raise-disk';
-import { setBitmapUuid } from '../../../src/engine/uuid/generation';
+import { setBitmapUuid } from '../../../src/engine/uuid/stored-uuids';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { setLink } from './clients';
@@ -149,7 +149,7 @@ describe('a write is under way to bravo, and charlie, which was not sent it, con
   test('not before the generation that is owed has begun', () => {
     const { world, a, b, c } = withWriteUnderWay();
     const { device, connection } = peerOf(a, c);
-    device.newCurrentUuidOwed = true;
+    device.newUuid.need();
     a.connect(c);
     const isConnected = (): boolean => connection.now.cstate === ConnectionState.Connected;
     expect(world.runUntil(isConnected, 5000)).toBe(false);

@@ -48,7 +48,12 @@ test('the target asks the Primary, which answers and lets its peer answer', () =
   const file = a.open(true);
   isolate(c, 'disconnect', [a, b]);
   for (let i = 0; i < 8; i++) a.write(file, i << 20, new Uint8Array(65536).fill(i));
+  const sources = [a, b].map(({ nodeId }) => ({ resource: 'r0', peerNodeId: nodeId, volume: 0 }));
+  // Bravo has to be connected before the resync ends.
+  for (const source of sources) c.must({ command: 'pause-sync', ...source });
   isolate(c, 'connect', [a, b]);
+  world.run(5000);
+  for (const source of sources) c.must({ command: 'resume-sync', ...source });
   expect(world.runUntil(() => c.inSyncWith(a) && c.inSyncWith(b), 60_000)).toBe(true);
   const ways = sent.map(({ from, to, packet }) => `${from} ${to} ${packet.type}`);
   expect(new Set(ways)).toEqual(

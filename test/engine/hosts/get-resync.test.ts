@@ -3,11 +3,13 @@ import { DiskState, ReplicationState, Role } from '../../../src/control/contract
 import { changeState } from '../../../src/engine/state/transaction';
 import { editConnect } from '../../../src/engine/twopc/remote-edit';
 import { superblockOf } from '../../../src/engine/model/meta-data';
-import { setBitmapUuid, setCurrentUuid } from '../../../src/engine/uuid/generation';
+import { setBitmapUuid, setCurrentUuid } from '../../../src/engine/uuid/stored-uuids';
 import { receiveCurrentUuid } from '../../../src/engine/uuid/receive-new-current';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';
 import { sendUuids } from '../../../src/engine/send/announce';
+import { tryToGetResync } from '../../../src/engine/handshake/get-resync';
+import { afterDeferred } from '../../../src/engine/state/transaction';
 
 function inSync(seed: number): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoInSync(seed);
@@ -25,10 +27,10 @@ function theDevice(host: TestHost) {
 function doubt(host: TestHost): void {
   const { device } = theDevice(host);
   host.machine.input(() => {
-    device.tryToGetResync = true;
     changeState(device.resource, { hard: true, tag: 'test' }, () => {
       device.next.disk = DiskState.Consistent;
     });
+    afterDeferred(device.resource, () => tryToGetResync(device));
   });
 }
 
@@ -72,9 +74,9 @@ test('one that connects does so when the connect is committed', () => {
   world.run(2000);
   const { device, peer } = theDevice(b);
   b.machine.input(() => receiveCurrentUuid(peer, 0xfeedfacecafebee0n, 0n));
-  expect([device.outdateOnTwopcCommit, b.disk]).toEqual([true, DiskState.UpToDate]);
+  expect([peer.session.hasLeftUsBehind, b.disk]).toEqual([true, DiskState.UpToDate]);
   b.machine.input(() => {
-    peer.staged = {
+    peer.session.handshake = {
       repl: ReplicationState.Established,
       pdsk: DiskState.Diskless,
       resyncSuspPeer: false,

@@ -18,7 +18,7 @@ test('an Outdated disk that nobody offers a resync asks for what is marked withi
   mark(c, a, 5);
   mark(c, b, 5);
   decideAlone(c, a, ({ device }) => (device.next.disk = DiskState.Outdated));
-  world.run(5000);
+  world.run(500);
   expect(c.disk).toBe(DiskState.Outdated);
   world.run(15_000);
   expect([c.inSyncWith(a), c.inSyncWith(b), marks(c, a), marks(c, b)]).toEqual([true, true, 0, 0]);

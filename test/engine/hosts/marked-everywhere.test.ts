@@ -2,9 +2,9 @@
 import { World } from '../../../src/simulation/world/world';
 import { DISK } from './grown-disks';
 import { TestHost } from './two-hosts';
-import { passOnLater } from '../../../src/engine/uuid/pass-on';
 import { outOfSyncBits } from '../../../src/engine/model/meta-data';
 import { sendUuids } from '../../../src/engine/send/announce';
+import { reconcile } from '../../../src/engine/reconcile/reconcile';
 
 const SECTOR = 512;
 const DIFFERS = 64;
@@ -31,11 +31,10 @@ function inSync(seed: number, count: number): { world: World; all: TestHost[] } 
 /** `one` has taken data from somewhere that `two` has not, as far as it knows. */
 function mark(one: TestHost, two: TestHost): void {
   const theirs = two.engine.minors.get(0)?.peerDeviceOf(one.nodeId);
-  if (theirs) theirs.tookOtherData = true;
+  if (theirs) theirs.data.tookOtherData = true;
   const ours = one.engine.minors.get(0)?.peerDeviceOf(two.nodeId);
   if (!ours) return;
   ours.device.backing?.bitmap.setRange(ours.bitmapSlot, 0, 1024);
-  ours.marksCount = 'ours';
 }
 /** As after a resync. */
 function tellIdentifiers(all: readonly TestHost[]): void {
@@ -47,7 +46,7 @@ function tellIdentifiers(all: readonly TestHost[]): void {
 function passOn(all: readonly TestHost[]): void {
   for (const { machine, engine } of all)
     machine.input(() => {
-      for (const peer of engine.minors.get(0)?.peerDevices ?? []) passOnLater(peer);
+      for (const peer of engine.minors.get(0)?.peerDevices ?? []) reconcile(peer.device);
     });
 }
 /** What each host holds in one sector. */

@@ -77,20 +77,20 @@ export interface Replay {
 }
 
 /**
- * `forgetsMarks`: the kernels forget what a verify has found when they connect again. Ours does not, and would go another way from there:
+ * `forgetsBits`: the kernels forget what a verify has found when they connect again. Ours does not, and would go another way from there:
  * it is made to forget, and not told of the peer's marks.
  */
-export function replayOneSide(run: string, node: string, forgetsMarks = false): Replay {
-  return replayEvents(node, eventsFor(node, recordedEvents(`90/${run}`)), drbd9, forgetsMarks);
+export function replayOneSide(run: string, node: string, forgetsBits = false): Replay {
+  return replayEvents(node, eventsFor(node, recordedEvents(`90/${run}`)), drbd9, forgetsBits);
 }
 
 export function replayEvents(
   node: string,
   events: readonly RecordedEvent[],
   dialect: Dialect,
-  forgetsMarks = false,
+  forgetsBits = false,
 ): Replay {
-  const player = new OneSidedPlayer(node, events, dialect, forgetsMarks);
+  const player = new OneSidedPlayer(node, events, dialect, forgetsBits);
   player.play();
   return player;
 }
@@ -121,7 +121,7 @@ class OneSidedPlayer implements Replay, Network {
     readonly node: string,
     private readonly events: readonly RecordedEvent[],
     private readonly dialect: Dialect,
-    private readonly forgetsMarks: boolean,
+    private readonly forgetsBits: boolean,
   ) {
     this.machine = this.world.addHost(node, ['10.0.2.15']);
     for (const [path, size] of Object.entries(DISKS)) {
@@ -307,7 +307,7 @@ class OneSidedPlayer implements Replay, Network {
   private session(peer: string, resolver: string | undefined): void {
     this.waitForAnswers();
     this.endHelpers();
-    if (this.forgetsMarks) this.forgetMarks();
+    if (this.forgetsBits) this.forgetMarks();
     this.sessions.set(peer, (this.sessions.get(peer) ?? 0) + 1);
     for (const stream of ['data', 'control'] as const) this.streams.get(`${peer} ${stream}`)?.close(true);
     const port = this.ports.get(peer);
@@ -364,7 +364,7 @@ class OneSidedPlayer implements Replay, Network {
     if (stream === undefined) return;
     let translated = forEngine(this.ids.translate(packet), this.flushSequence);
     if (translated === undefined) return;
-    if (this.forgetsMarks && translated.type === 'P_UUIDS110' && translated.current !== UUID_JUST_CREATED)
+    if (this.forgetsBits && translated.type === 'P_UUIDS110' && translated.current !== UUID_JUST_CREATED)
       translated = { ...translated, dirtyBits: 0 };
     const before = packet.type === 'P_CONNECTION_FEATURES';
     const bytes = packetBytes(translated, before ? BEFORE_FEATURES : this.dialect.agreed);

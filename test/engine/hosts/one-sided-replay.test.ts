@@ -30,6 +30,10 @@ const lateEpoch: Allowed = {
   why: 'the epoch of a write is closed although the connection is about to be dropped',
   packet: /^U 1 P_BARRIER /,
 };
+const leftoverBits: Allowed = {
+  why: 'the kernel source does not report the last extent of two simultaneous resyncs as in sync; kernels clear these bits, we resync them',
+  packet: /^U 1 P_TWOPC_(PREPARE|ABORT) v0 /,
+};
 const bothSourcesDone: Allowed = {
   why: 'who had to be compared with two nodes at the same time says so before or after the bits are cleared',
   packet: /^[KU] 1 P_UUIDS110 v0 current=0x(2f7ac03c|3ac26cde|0?ce9efc17)/,
@@ -103,7 +107,7 @@ interface Run {
   /** At least so many of them in the order of the kernel. */
   readonly inOrder: number;
   readonly allowed?: readonly Allowed[];
-  readonly forgetsMarks?: boolean;
+  readonly forgetsBits?: boolean;
 }
 const runs: readonly Run[] = [
   { run: '01-two-nodes-initial-sync', node: 'a', least: 109, of: 109, inOrder: 105 },
@@ -118,7 +122,7 @@ const runs: readonly Run[] = [
     least: 3066,
     of: 3068,
     inOrder: 3061,
-    forgetsMarks: true,
+    forgetsBits: true,
     allowed: [forgotten, chosenByPeer],
   },
   {
@@ -127,7 +131,7 @@ const runs: readonly Run[] = [
     least: 1821,
     of: 1822,
     inOrder: 1814,
-    forgetsMarks: true,
+    forgetsBits: true,
     allowed: [forgotten],
   },
   { run: '05-checksum-resync-thin', node: 'a', least: 626, of: 626, inOrder: 619 },
@@ -135,14 +139,21 @@ const runs: readonly Run[] = [
   { run: '06-split-brain', node: 'a', least: 97, of: 97, inOrder: 85 },
   { run: '06-split-brain', node: 'b', least: 91, of: 91, inOrder: 82 },
   { run: '07-three-nodes', node: 'a', least: 209, of: 213, inOrder: 202 },
-  { run: '07-three-nodes', node: 'b', least: 169, of: 172, inOrder: 154, allowed: [bothSourcesDone] },
+  {
+    run: '07-three-nodes',
+    node: 'b',
+    least: 169,
+    of: 172,
+    inOrder: 154,
+    allowed: [bothSourcesDone, leftoverBits],
+  },
   {
     run: '07-three-nodes',
     node: 'c',
     least: 180,
     of: 191,
     inOrder: 165,
-    allowed: [bothSourcesDone, markedAtOnce, flushEach, leftPrimary],
+    allowed: [bothSourcesDone, leftoverBits, markedAtOnce, flushEach, leftPrimary],
   },
   {
     run: '08-three-nodes-primary-lost',
@@ -197,8 +208,8 @@ const runs: readonly Run[] = [
 
 test.each(runs)(
   'recording $run, the engine as $node',
-  ({ run, node, least, of, inOrder, allowed = [], forgetsMarks }) => {
-    const { said, problems } = replayOneSide(run, node, forgetsMarks);
+  ({ run, node, least, of, inOrder, allowed = [], forgetsBits }) => {
+    const { said, problems } = replayOneSide(run, node, forgetsBits);
     const all = [...said.values()];
     const packets = all.reduce((sum, { kernel }) => sum + kernel.length, 0);
     const missing = all.reduce((sum, { owed }) => sum + owed, 0);

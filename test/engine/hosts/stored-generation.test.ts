@@ -11,7 +11,7 @@ test('a disk is attached when the generation that a Primary stores is there', ()
   c.must({ command: 'detach', minor: 0, force: false, diskless: false });
   const device = a.engine.minors.get(0);
   if (device === undefined) throw new Error('no device');
-  device.storingCurrentUuid = true;
+  const stored = device.newUuid.store();
   applyActivityLog(placeOf(c));
   let answers = 0;
   const disk = { backingDevice: DISK, metaDevice: DISK, metaIndex: INDEX_INTERNAL, options: {} };
@@ -20,6 +20,6 @@ test('a disk is attached when the generation that a Primary stores is there', ()
   });
   world.run(10_000);
   expect([c.disk, answers]).toEqual([DiskState.Attaching, 0]);
-  device.storingCurrentUuid = false;
+  stored();
   expect(world.runUntil(() => c.disk === DiskState.UpToDate, 60_000)).toBe(true);
 });

@@ -16,7 +16,7 @@
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { peersInSync } from '../../../src/engine/out-of-sync/peers-in-sync';
 import { nodeBit } from '../../../src/engine/node-mask';
-import { setBitmapUuid } from '../../../src/engine/uuid/generation';
+import { setBitmapUuid } from '../../../src/engine/uuid/stored-uuids';
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import { decideAlone, mark, marks, peerOf, threeSecondaries } from './inside';
 import { DATA_SECTORS, type TestHost } from './two-hosts';
@@ -31,7 +31,7 @@ function byPacket({ a, b, c }: Hosts): void {
     peersInSync(peerOf(a, b), nodeBit(c.nodeId), { sector: 0, sectors: DATA_SECTORS }, 0),
   );
 }
-function byIdentifiers({ world, a, b, c }: Hosts): void {
+function byUuids({ world, a, b, c }: Hosts): void {
   a.machine.input(() => setBitmapUuid(peerOf(a, c).device, c.nodeId, FORMER));
   b.machine.input(() => sendUuids(peerOf(b, a), 0n));
   world.run(100);
@@ -49,7 +49,7 @@ function beginResync({ world }: Hosts, source: TestHost, target: TestHost): void
 
 test.each([
   ['P_PEERS_IN_SYNC', byPacket],
-  ['its identifiers', byIdentifiers],
+  ['its identifiers', byUuids],
 ])('by %s: all but those that are marked for bravo, too', (_, tell) => {
   const hosts = threeSecondaries();
   const { a, b, c } = hosts;
@@ -64,7 +64,7 @@ test('none, if charlie has gone on to a generation that bravo does not know', ()
   const { a, c } = hosts;
   mark(a, c, 1);
   goesOn(hosts);
-  byIdentifiers(hosts);
+  byUuids(hosts);
   expect(marks(a, c)).toBe(1);
 });
 
@@ -78,7 +78,7 @@ test.each<[string, (hosts: Hosts) => void]>([
   const hosts = threeSecondaries();
   mark(hosts.a, hosts.c, 1);
   happen(hosts);
-  byIdentifiers(hosts);
+  byUuids(hosts);
   expect(marks(hosts.a, hosts.c)).toBe(1);
 });
 
@@ -87,7 +87,7 @@ test('none, if charlie is away and may lack the last writes of a lost Primary', 
   const { a, c } = hosts;
   c.must({ command: 'down', resource: 'r0' });
   mark(a, c, 1);
-  peerOf(a, c).hasWritesInDoubt = true;
+  peerOf(a, c).data.hasWritesInDoubt = true;
   byPacket(hosts);
   expect(marks(a, c)).toBe(1);
 });
@@ -124,7 +124,7 @@ test('bravo does not say so while it has blocks marked for charlie', () => {
   const { a, b, c } = hosts;
   mark(a, c, 1);
   mark(b, c, 1);
-  byIdentifiers(hosts);
+  byUuids(hosts);
   expect(peerOf(a, b).uuids?.bitmapUuids[c.nodeId]).toBe(UUID_NOT_IN_SYNC);
   expect(marks(a, c)).toBe(1);
 });

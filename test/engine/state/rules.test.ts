@@ -56,7 +56,7 @@ const opened = (scene: Scene, writable: boolean): Scene => {
   return scene;
 };
 const handshaking = (scene: Scene): Scene => {
-  scene.bob.inHandshake = true;
+  scene.bob.session.handshake = 'awaiting-state';
   return scene;
 };
 
@@ -247,7 +247,7 @@ function apart2(own: DiskState): Scene {
   return scene;
 }
 
-describe('a state change is judged by', () => {
+describe('a state change is checked by', () => {
   test.each(cases)('%s', (_name, code, scene, edit, options = {}) => {
     const made = scene();
     expect(changeState(made.resource, options, () => edit(made))).toBe(code);

@@ -41,7 +41,7 @@ function three(world: World, own: DiskState = DiskState.UpToDate, shape: Shape =
   for (const name of ['bob', 'carol']) {
     const peer = peerDeviceNamed(resource, name);
     peer.uuids = peerUuids(0x10n, 0x20n);
-    peer.uuidsReceived = true;
+    peer.session.uuidsReceived = true;
     place(peer, Connected, Established, DiskState.UpToDate);
   }
   return resource;
@@ -202,7 +202,7 @@ describe('sanitize', () => {
     const device = firstDevice(resource);
     resource.now.role = resource.next.role = Role.Primary;
     resource.now.suspQuorum = resource.next.suspQuorum = true;
-    device.newCurrentUuidOwed = true;
+    device.newUuid.need();
     for (const name of ['bob', 'carol'])
       place(peerDeviceNamed(resource, name), Connecting, Off, DiskState.DUnknown);
     changeState(resource, { tag: 'connected', hard: true }, () => {
@@ -215,12 +215,12 @@ describe('sanitize', () => {
     expect(resource.now.suspUuid).toBe(true);
     world.settle();
     // The peer that follows has not said yet that it has stored the generation.
-    expect([resource.now.suspUuid, device.newCurrentUuidOwed]).toEqual([true, true]);
+    expect([resource.now.suspUuid, device.newUuid.isNeeded]).toEqual([true, true]);
     const { uuids } = peerDeviceNamed(resource, 'bob');
     if (uuids) uuids.currentUuid = device.backing?.superblock.currentUuid ?? 0n;
     wakeStateWaiters(resource);
     world.settle();
-    expect([resource.now.suspUuid, device.newCurrentUuidOwed]).toEqual([false, false]);
+    expect([resource.now.suspUuid, device.newUuid.isNeeded]).toEqual([false, false]);
     expect(world.log.filter((line) => line.includes('susp-io'))).toEqual([
       'drbd r0: susp-io( quorum -> uuid ) [connected]',
       'drbd r0: susp-io( uuid -> no ) [susp-uuid]',
@@ -261,10 +261,10 @@ describe('sanitize', () => {
       device.next.disk = DiskState.Negotiating;
     });
     expect(device.now.disk).toBe(DiskState.Negotiating);
-    peerDeviceNamed(resource, 'bob').negotiationResult = Established;
+    peerDeviceNamed(resource, 'bob').session.attachAnswer = Established;
     changeState(resource, { forceRecalc: true }, () => undefined);
     expect(device.now.disk).toBe(DiskState.Negotiating);
-    peerDeviceNamed(resource, 'carol').negotiationResult = WFBitMapT;
+    peerDeviceNamed(resource, 'carol').session.attachAnswer = WFBitMapT;
     changeState(resource, { forceRecalc: true }, () => undefined);
     expect(device.now.disk).toBe(DiskState.Inconsistent);
     expect(peerDeviceNamed(resource, 'carol').now.repl).toBe(WFBitMapT);
@@ -277,8 +277,8 @@ describe('sanitize', () => {
     changeState(resource, { tag: 'attach' }, () => {
       device.next.disk = DiskState.Negotiating;
     });
-    peerDeviceNamed(resource, 'bob').negotiationResult = WFBitMapS;
-    peerDeviceNamed(resource, 'carol').negotiationResult = WFBitMapT;
+    peerDeviceNamed(resource, 'bob').session.attachAnswer = WFBitMapS;
+    peerDeviceNamed(resource, 'carol').session.attachAnswer = WFBitMapT;
     changeState(resource, { forceRecalc: true }, () => undefined);
     expect(device.now.disk).toBe(DiskState.Inconsistent);
     expect(peerDeviceNamed(resource, 'bob').now.repl).toBe(WFBitMapS);
@@ -329,15 +329,15 @@ describe('sanitize', () => {
 
   test('an attach that every peer refuses detaches again', () => {
     const resource = three(new World(), DiskState.Negotiating);
-    for (const name of ['bob', 'carol']) peerDeviceNamed(resource, name).negotiationResult = 'no-result';
+    for (const name of ['bob', 'carol']) peerDeviceNamed(resource, name).session.attachAnswer = 'no-result';
     changeState(resource, { forceRecalc: true, hard: true }, () => undefined);
     expect(firstDevice(resource).now.disk).toBe(DiskState.Detaching);
   });
 
   test('an attach that one peer refuses detaches again, and nothing is synced from that disk', () => {
     const resource = three(new World(), DiskState.Negotiating);
-    peerDeviceNamed(resource, 'bob').negotiationResult = 'no-result';
-    peerDeviceNamed(resource, 'carol').negotiationResult = WFBitMapS;
+    peerDeviceNamed(resource, 'bob').session.attachAnswer = 'no-result';
+    peerDeviceNamed(resource, 'carol').session.attachAnswer = WFBitMapS;
     changeState(resource, { forceRecalc: true, hard: true }, () => undefined);
     expect(firstDevice(resource).now.disk).toBe(DiskState.Detaching);
     expect(peerDeviceNamed(resource, 'carol').now.repl).toBe(Established);
@@ -366,7 +366,7 @@ test('who loses a Primary has something to tell the peers that are left', () => 
   const resource = three(new World());
   setPrimary(resource, 'bob');
   changeState(resource, { hard: true }, () => lose(resource, 'bob'));
-  expect(connectionNamed(resource, 'bob').notifyPeersLostPrimary).toBe(true);
+  expect(connectionNamed(resource, 'bob').lostPrimary?.stage).toBe('untold');
 });
 
 describe('members', () => {
@@ -389,7 +389,7 @@ describe('members', () => {
     firstDevice(resource).now.haveQuorum = firstDevice(resource).next.haveQuorum = false;
     changeState(resource, { twopc: true, reachable: 0b11n }, () => undefined);
     expect(resource.members).toBe(1n);
-    peerDeviceNamed(resource, 'bob').peerQuorate = true;
+    peerDeviceNamed(resource, 'bob').session.peerQuorate = true;
     changeState(resource, { twopc: true, reachable: 0b11n }, () => undefined);
     expect(resource.members).toBe(0b11n);
   });

@@ -18,7 +18,7 @@ function connected(world: World, own: DiskState, peer: DiskState, current = 0x10
   attachBacking(firstDevice(resource), own, current);
   const bob = peerDeviceNamed(resource, 'bob');
   bob.uuids = peerUuids(current, 0x20n);
-  bob.uuidsReceived = true;
+  bob.session.uuidsReceived = true;
   place(bob, ConnectionState.Connected, ReplicationState.Established, peer);
   return resource;
 }
@@ -49,8 +49,8 @@ describe('the life of two nodes', () => {
     attachBacking(firstDevice(resource), DiskState.Inconsistent);
     const bob = peerDeviceNamed(resource, 'bob');
     place(bob, ConnectionState.Connecting, ReplicationState.Off, DiskState.DUnknown);
-    bob.peerReplicationNext = false;
-    bob.replicationNext = false;
+    bob.session.peerReplicationNext = false;
+    bob.session.replicationNext = false;
     changeState(resource, { tag: 'connected' }, () => {
       bob.connection.next.cstate = ConnectionState.Connected;
       bob.connection.next.peerRole = Role.Secondary;
@@ -78,7 +78,7 @@ describe('the life of two nodes', () => {
       'drbd r0: role( Secondary -> Primary ) [primary]',
       'drbd r0/0 drbd0: disk( Inconsistent -> UpToDate ) [primary]',
     ]);
-    expect(device.newCurrentUuidOwed).toBe(true);
+    expect(device.newUuid.isNeeded).toBe(true);
   });
 
   test('a promotion without UpToDate data is refused', () => {
@@ -139,7 +139,7 @@ describe('the life of two nodes', () => {
       bob.connection.next.cstate = ConnectionState.NetworkFailure;
       bob.next.repl = ReplicationState.Off;
     });
-    expect(firstDevice(resource).newCurrentUuidOwed).toBe(true);
+    expect(firstDevice(resource).newUuid.isNeeded).toBe(true);
     expect(world.calls).toContain('endAttempt(r0 bob)');
   });
 
@@ -159,7 +159,7 @@ describe('the life of two nodes', () => {
       'drbd r0/0 drbd0 bob: pdsk( UpToDate -> DUnknown ) repl( Established -> Off )',
       'drbd r0/0 drbd0: disk( Consistent -> UpToDate ) [lost-peer]',
     ]);
-    expect(bob.connection.notifyPeersLostPrimary).toBe(false);
+    expect(bob.connection.lostPrimary).toBeUndefined();
   });
 
   test('detach leaves the disk to the data path', () => {

@@ -117,6 +117,7 @@ export function buildResource(world: World, shape: Shape = {}): Resource {
   for (let vnr = 0; vnr < (shape.volumes ?? 1); vnr++) {
     const device = new Device(resource, vnr, vnr, deviceOptions({}), options.quorum === 0, new DeviceIo());
     resource.devices.push(device);
+    world.host.minors.set(vnr, device);
   }
   (shape.peers ?? ['bob']).forEach((name, index) => {
     const connection = new Connection(

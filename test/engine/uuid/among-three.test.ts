@@ -53,7 +53,7 @@ import { hasStableSource } from '../../../src/engine/facts/stable-source';
 import { committedDevice } from '../../../src/engine/model/state-change';
 import { changeState } from '../../../src/engine/state/transaction';
 import { detectFinishedResyncs } from '../../../src/engine/uuid/detect-finished-resyncs';
-import { setBitmapUuid } from '../../../src/engine/uuid/generation';
+import { setBitmapUuid } from '../../../src/engine/uuid/stored-uuids';
 import { lineageOf, relationTo, sameUuid } from '../../../src/engine/model/lineage';
 import { newCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
 import { type PeerUuids } from '../../../src/engine/model/peer-uuids';
@@ -97,7 +97,7 @@ function sees(
   flags = 0n,
 ): PeerUuids {
   place(peer, repl === Off ? ConnectionState.Connecting : ConnectionState.Connected, repl, pdsk);
-  peer.uuidsReceived = true;
+  peer.session.uuidsReceived = true;
   return (peer.uuids = peerUuids(generation, flags));
 }
 
@@ -176,7 +176,7 @@ describe('a host without a disk', () => {
     const { device, b, c } = host(Diskless, SECOND, Role.Secondary, shape);
     sees(b, Established, UpToDate, SECOND).historyUuids[0] = FIRST;
     sees(c, Established, UpToDate, generation);
-    c.peerQuorate = true;
+    c.session.peerQuorate = true;
     expect(computeQuorum(committedDevice(device), 'new').have).toBe(has);
   });
 });
@@ -238,11 +238,11 @@ describe('an Outdated disk', () => {
     expect(device.now.disk).toBe(disk);
   });
 
-  test('rises beside a stable peer of its generation that offers no resync, as after its own demotion', () => {
+  test('does not rise on UUIDs alone, since the state that follows them may say Outdated', () => {
     const { device, b } = host(Outdated, FIRST);
     sees(b, Established, UpToDate, FIRST);
     receiveUuids(b, peerUuids(FIRST, UUID_FLAG.STABLE));
-    expect(device.now.disk).toBe(UpToDate);
+    expect(device.now.disk).toBe(Outdated);
   });
 });
 
@@ -256,7 +256,7 @@ describe('in a handshake', () => {
     setBits(b, 1);
     sees(b, Off, DUnknown, SECOND).dirtyBits = marks;
     detectFinishedResyncs(b);
-    expect(b.rsSourceMissedEnd).toBe(isMissedEnd);
+    expect(b.session.missedEnd === 'we').toBe(isMissedEnd);
   });
 
   test('an Inconsistent disk of another branch that is attached beside a Primary becomes its target', () => {
@@ -273,7 +273,7 @@ describe('in a handshake', () => {
   ])('a disk that was announced while it was attached, and has state %s now: %s', (disk, kind) => {
     const { b } = host(disk, FIRST);
     sees(b, Off, DUnknown, FIRST);
-    b.initialStateSent = true;
+    b.session.initialStateSent = true;
     b.announced = { ...b.announced, currentUuid: FIRST, disk: Negotiating };
     expect(syncHandshake(b, Inconsistent, Role.Secondary).kind).toBe(kind);
   });

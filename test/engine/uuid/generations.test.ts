@@ -4,8 +4,9 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src
 import { type Device, type Resource } from '../../../src/engine/model/objects';
 import { detectFinishedResyncs } from '../../../src/engine/uuid/detect-finished-resyncs';
 import { superblockOf } from '../../../src/engine/model/meta-data';
-import { pushHistory, setBitmapUuidWithHistory } from '../../../src/engine/uuid/generation';
-import { newCurrentUuid, writeOwedCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
+import { pushHistory, setBitmapUuidWithHistory } from '../../../src/engine/uuid/stored-uuids';
+import { createNeededUuidAfterPing } from '../../../src/engine/uuid/create-needed-uuid';
+import { newCurrentUuid } from '../../../src/engine/uuid/new-current-uuid';
 import { receiveCurrentUuid, receiveNewCurrent } from '../../../src/engine/uuid/receive-new-current';
 import { receiveUuids } from '../../../src/engine/uuid/receive-uuids';
 import {
@@ -114,11 +115,11 @@ describe('a new current UUID', () => {
     const { resource, device } = twoNodes(world, DiskState.UpToDate, 0x540n, Off, DiskState.DUnknown);
     becomePrimary(resource);
     device.cachedDataAccessible = true;
-    device.newCurrentUuidOwed = true;
-    writeOwedCurrentUuid(device);
-    writeOwedCurrentUuid(device);
+    device.newUuid.need();
+    createNeededUuidAfterPing(device);
+    createNeededUuidAfterPing(device);
     world.settle();
-    expect(device.newCurrentUuidOwed).toBe(false);
+    expect(device.newUuid.isNeeded).toBe(false);
     expect(world.calls.filter((call) => call.startsWith('newCurrentUuidSettled'))).toEqual([
       'newCurrentUuidSettled(r0/0 drbd0)',
     ]);
@@ -134,7 +135,7 @@ describe('a new current UUID', () => {
     device.now.disk = DiskState.Detaching;
     world.settle();
     expect(settled).toBe(false);
-    expect(device.unwrittenGeneration).toEqual({
+    expect(device.unannouncedUuid).toEqual({
       uuid: superblockOf(device).currentUuid,
       predecessor: 0x540n,
     });
@@ -146,7 +147,7 @@ describe('a new current UUID', () => {
     const world = new World();
     const { resource, device } = twoNodes(world, DiskState.UpToDate, 0x540n, Off, DiskState.DUnknown);
     becomePrimary(resource);
-    peerDeviceNamed(resource, 'b').inHandshake = true;
+    peerDeviceNamed(resource, 'b').session.handshake = 'awaiting-state';
     let done = false;
     newCurrentUuid(device, false, () => (done = true));
     world.settle();
@@ -250,7 +251,9 @@ describe('a resync', () => {
     peer.uuids = peerUuids(0x100n);
     peer.uuids.bitmapUuids[0] = theirs;
     detectFinishedResyncs(peer);
-    expect({ peer: peer.rsPeerMissedEnd, source: peer.rsSourceMissedEnd }).toEqual(flags);
+    expect({ peer: peer.session.missedEnd === 'peer', source: peer.session.missedEnd === 'we' }).toEqual(
+      flags,
+    );
     expect(world.log.at(-1)).toBe(`drbd r0/0 drbd0 b: ${line}`);
   });
 });
@@ -369,7 +372,7 @@ test('a node that reached the generation of two others gets the marks of both', 
   }
   const returned = peerDeviceNamed(resource, 'd');
   returned.uuids = peerUuids(0x5000n);
-  returned.uuidsReceived = true;
+  returned.session.uuidsReceived = true;
   for (const index of [0, 1, 2]) {
     device.backing?.bitmap.beginGeneration(index);
     device.backing?.bitmap.setBits(index, index, index + 1);

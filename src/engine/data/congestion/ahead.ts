@@ -2,8 +2,9 @@
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isSyncSource, resyncSuspended } from '../../facts/derived';
-import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
-import { announceAllMarks } from '../../out-of-sync/set-bits';
+import { type Connection, type PeerDevice, type Resource, type ResyncDecision } from '../../model/objects';
+import { renewDecision } from '../../out-of-sync/peer-data';
+import { announceAllBits } from '../../out-of-sync/set-bits';
 import { type TimerWaiter } from '../../ports';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
@@ -23,9 +24,9 @@ export function pullAhead(connection: Connection, volumes: readonly PeerDevice[]
   changeInOrder(resource, 'congestion', edit);
   for (const peerDevice of volumes) {
     peerDevice.io.replicatedUpTo = resource.dagtag;
-    peerDevice.lastReplState = ReplicationState.Established;
+    peerDevice.session.lastReplState = ReplicationState.Established;
   }
-  afterDeferred(resource, () => unannounced.filter(isAhead).forEach(announceAllMarks));
+  afterDeferred(resource, () => unannounced.filter(isAhead).forEach(announceAllBits));
   new AheadWatch(connection, volumes).lookLater();
 }
 
@@ -50,7 +51,7 @@ class AheadWatch implements TimerWaiter {
   /** Position in the stream of writes, and the sectors that the peer had yet to confirm there. */
   private readonly dagtag: number;
   private readonly backlog: number;
-  private readonly decisions: readonly number[];
+  private readonly decisions: readonly (ResyncDecision | undefined)[];
   private lookedAt: { readonly time: number; readonly dagtag: number };
 
   constructor(
@@ -61,7 +62,7 @@ class AheadWatch implements TimerWaiter {
     this.since = resource.host.ports.scheduler.now();
     this.dagtag = resource.dagtag;
     this.backlog = io.unconfirmedSectors;
-    this.decisions = volumes.map(({ resyncsDecided }) => resyncsDecided);
+    this.decisions = volumes.map(({ decision }) => decision);
     this.lookedAt = { time: this.since, dagtag: this.dagtag };
   }
   lookLater(): void {
@@ -70,7 +71,7 @@ class AheadWatch implements TimerWaiter {
   onTimer(): void {
     const { connection } = this;
     const { resource, io, options } = connection;
-    const waiting = this.volumes.filter((one, i) => isAhead(one) && one.resyncsDecided === this.decisions[i]);
+    const waiting = this.volumes.filter((one, i) => isAhead(one) && one.decision === this.decisions[i]);
     if (waiting.length === 0) return;
     const time = resource.host.ports.scheduler.now();
     const writeRate = (resource.dagtag - this.lookedAt.dagtag) / Math.max(1, time - this.lookedAt.time);
@@ -87,7 +88,7 @@ class AheadWatch implements TimerWaiter {
 function isReady(peerDevice: PeerDevice): boolean {
   const { io, now, device, connection, resource } = peerDevice;
   if (io.repliesOut.size > 0 || io.unacked > 0 || !hasFollowed(peerDevice)) return false;
-  if (resource.twopc.local !== undefined || resource.twopc.remoteActive || device.writingNewCurrentUuid)
+  if (resource.twopc.local !== undefined || resource.twopc.remoteActive || device.newUuid.isBeingCreated)
     return false;
   // A paused resync would make the peer Inconsistent for nothing. One that was promoted waits for it with its I/O.
   const wouldPause = resyncSuspended(now, device.now) || exceedsResyncLimit(device);
@@ -95,14 +96,14 @@ function isReady(peerDevice: PeerDevice): boolean {
 }
 
 /** What it said before it was Behind has all arrived. A kernel module that was Inconsistent already does not tell. */
-const hasFollowed = ({ lastReplState, uuids }: PeerDevice): boolean =>
+const hasFollowed = ({ session: { lastReplState }, uuids }: PeerDevice): boolean =>
   lastReplState === ReplicationState.Behind || ((uuids?.flags ?? 0n) & UUID_FLAG.KNOWS_HOLES) === 0n;
 
 /** No bitmaps are exchanged: the peer has been told of every block. */
 function catchUp(peerDevice: PeerDevice, isIdle: boolean): void {
   const { connection, device, resource } = peerDevice;
   // The watch lets go of it while the handler runs.
-  peerDevice.resyncsDecided++;
+  renewDecision(peerDevice);
   runBeforeResyncHelper(peerDevice, 'source', () => {
     if (!isAhead(peerDevice)) return;
     connection.io.leftAheadAt = isIdle ? -Infinity : resource.host.ports.scheduler.now();

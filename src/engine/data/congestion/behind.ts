@@ -3,7 +3,7 @@ import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { WhenDone } from '../../disk/disk-batch';
 import { syncMetadata } from '../../model/meta-data';
 import { type PeerDevice } from '../../model/objects';
-import { markAllForOthers } from '../../out-of-sync/set-bits';
+import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { adoptInitialUuid } from '../../uuid/resync-uuids';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
@@ -35,7 +35,7 @@ export function catchUpFromBehind(
   });
   const storeBitmap = step(() => {
     if (device.backing === undefined) return;
-    markAllForOthers(peerDevice, device.backing.bitmap);
+    setAllBitsForOthers(peerDevice, device.backing.bitmap);
     device.backing.writeAll(new WhenDone(becomeTarget));
   });
   const becomeTarget = step(() => {

@@ -1,8 +1,8 @@
 /** Between a device and its disk: opening for an attach, and the way to Diskless (engine.md 9.1, 9.2). */
 import { ErrorCode } from '../../../control/contract/codes';
 import { type Attach } from '../../../control/contract/requests';
-import { DiskState } from '../../../control/contract/states';
-import { DeviceFlag } from '../../../metadata/superblock-flags';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DeviceFlag, PeerFlag } from '../../../metadata/superblock-flags';
 import { type BackingDevice, type BackingOwner } from '../../disk/backing-device';
 import { WhenDone } from '../../disk/disk-batch';
 import { type AttachWaiter, openBacking } from '../../disk/open-backing';
@@ -69,11 +69,11 @@ function relieveActivityLog(device: Device): void {
   for (const connection of resource.connections) releaseWrittenExtents(connection);
 }
 
-/** Failed or Detaching was committed: when nobody uses the disk any more it is let go. */
+/** Failed or Detaching was committed: when nobody uses the disk any more it is detached. */
 export function goDiskless(device: Device): void {
   const { backing } = device;
-  if (backing === undefined || device.goingDiskless) return;
-  device.goingDiskless = true;
+  if (backing === undefined || backing.leaving) return;
+  backing.leaving = true;
   if (device.forceDetach || device.now.disk === DiskState.Failed) {
     backing.aborted = true;
     backing.activityLog.abort(Errno.EIO);
@@ -86,17 +86,18 @@ function writeLastState(device: Device, backing: BackingDevice): void {
     new WhenDone((error) => {
       // A bitmap that could not be written is replaced by the demand for a full sync.
       if (error !== 0 && device.crashedPrimary)
-        for (const peer of backing.superblock.peers) if (peer.bitmapIndex >= 0) peer.flags |= 0x8;
+        for (const peer of backing.superblock.peers)
+          if (peer.bitmapIndex >= 0) peer.flags |= PeerFlag.FULL_SYNC;
       if (bitmap !== backing.bitmap || error !== 0 || backing.aborted) backing.markDirty();
-      backing.syncSuperblock(new WhenDone(() => letGo(device, backing)));
+      backing.syncSuperblock(new WhenDone(() => closeDisk(device, backing)));
     }),
   );
 }
-function letGo(device: Device, backing: BackingDevice): void {
+function closeDisk(device: Device, backing: BackingDevice): void {
   const { resource } = device;
   if (!backing.isQuiet) {
     // A flush for a barrier, or another late comer, began while the last state was written.
-    backing.whenIdle(new WhenDone(() => letGo(device, backing)));
+    backing.whenIdle(new WhenDone(() => closeDisk(device, backing)));
     return;
   }
   device.io.nextTransaction = backing.activityLog.transactionNumber;
@@ -108,9 +109,7 @@ function letGo(device: Device, backing: BackingDevice): void {
   });
   backing.close(() => {
     device.backing = undefined;
-    device.goingDiskless = false;
-    device.forceDetach = false;
-    device.alSuspended = false;
+
     device.io.readSectors = 0;
     device.io.writtenSectors = 0;
     device.io.resyncWrittenSectors = 0;
@@ -125,15 +124,15 @@ function letGo(device: Device, backing: BackingDevice): void {
 /** All bits of all slots are set and nobody listens: the log says nothing that the bitmap does not. */
 export function trySuspendActivityLog(device: Device): void {
   const { backing } = device;
-  if (backing === undefined || device.alSuspended || backing.bitmap.bits === 0) return;
+  if (backing === undefined || backing.alSuspended || backing.bitmap.bits === 0) return;
   if (!backing.bitmap.allSet()) return;
-  if (device.peerDevices.some(({ now }) => now.repl > 9)) return;
-  device.alSuspended = true;
+  if (device.peerDevices.some(({ now }) => now.repl > ReplicationState.Off)) return;
+  backing.alSuspended = true;
   logLine(device, 'info', 'Suspended AL updates');
 }
 export function resumeActivityLog(device: Device): void {
-  if (!device.alSuspended) return;
-  device.alSuspended = false;
+  if (!device.backing?.alSuspended) return;
+  device.backing.alSuspended = false;
   logLine(device, 'info', 'Resumed AL updates');
 }
 /** The disk option al-updates. The log itself goes on being written while it is on, whatever AL_SUSPENDED says. */

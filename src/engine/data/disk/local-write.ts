@@ -1,9 +1,10 @@
 /** Writing to the local disk: writes, discards and zero-outs of the application and of peers (engine.md 10.11). */
 import { type BackingDevice } from '../../disk/backing-device';
+import { DiskBatch } from '../../disk/disk-batch';
 import { type WatchedDisk } from '../../disk/disk-watch';
 import { type Device } from '../../model/objects';
 import { type WriteOperation } from '../../model/write-request';
-import { type DiskWaiter, type ErrnoCode } from '../../ports';
+import { type DiskWaiter } from '../../ports';
 
 export interface LocalWrite {
   readonly operation: WriteOperation;
@@ -70,24 +71,9 @@ function discardAligned(disk: WatchedDisk, offset: number, end: number, waiter: 
     disk.zeroOut(offset, end - offset, false, waiter);
     return;
   }
-  const parts = new AllDone(waiter);
-  disk.discard(first, last - first, parts.expect());
-  if (offset < first) disk.zeroOut(offset, first - offset, false, parts.expect());
-  if (last < end) disk.zeroOut(last, end - last, false, parts.expect());
-}
-
-/** Done when all parts are, with the first error. */
-class AllDone implements DiskWaiter {
-  private missing = 0;
-  private error: ErrnoCode = 0;
-  constructor(private readonly waiter: DiskWaiter) {}
-  /** Disks complete later, never within the call that starts an operation. */
-  expect(): this {
-    this.missing++;
-    return this;
-  }
-  onDiskDone(error: ErrnoCode): void {
-    if (this.error === 0) this.error = error;
-    if (--this.missing === 0) this.waiter.onDiskDone(this.error);
-  }
+  const parts = new DiskBatch((error) => waiter.onDiskDone(error));
+  disk.discard(first, last - first, parts.add());
+  if (offset < first) disk.zeroOut(offset, first - offset, false, parts.add());
+  if (last < end) disk.zeroOut(last, end - last, false, parts.add());
+  parts.started();
 }

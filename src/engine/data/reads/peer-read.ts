@@ -37,7 +37,7 @@ export interface RequestedBlock {
   readonly dagtagNodeId: number;
   /** Of the requester's data (checksum-based resync). */
   readonly digest: Uint8Array | undefined;
-  /** The requester can do with the word that a block holds nothing but zeros. */
+  /** The requester accepts a reply without data for a block of zeros. */
   readonly thin: boolean;
 }
 

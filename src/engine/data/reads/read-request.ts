@@ -19,15 +19,15 @@ const NEWS_TAKES = 10_000;
 export function startRead(request: ReadRequest): void {
   const { device } = request;
   if (device.cachedErrIo) answer(request, Errno.EIO);
-  else if (isBlocked(device)) waitAtDoor(request);
+  else if (isBlocked(device)) awaitAdmission(request);
   else if (holdsReadLease(device, request.began)) submitRead(request);
   else waitForLease(request);
 }
 function waitForLease(request: ReadRequest): void {
   awaitReadLease(request.device, () => startRead(request));
 }
-/** Whoever was asked before may have the data when it is let in. */
-function waitAtDoor(request: ReadRequest): void {
+/** A peer that was asked before may have the data by the time the request is admitted. */
+function awaitAdmission(request: ReadRequest): void {
   request.localTried = false;
   request.tried = 0;
   request.device.io.waiting.push(request);
@@ -39,7 +39,7 @@ function submitRead(request: ReadRequest): void {
   const peer = pickPeer(request, local !== undefined);
   if (peer) readFromPeer(request, peer);
   else if (local) readLocally(request, local);
-  else if (device.resource.cachedSuspended) waitAtDoor(request);
+  else if (device.resource.cachedSuspended) awaitAdmission(request);
   else if (isNewsAwaited(request)) tryAgainSoon(request);
   else {
     logLine(device, 'error', `IO ERROR: neither local nor remote data, sector ${sector}+${sectors}`);

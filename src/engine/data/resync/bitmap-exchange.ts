@@ -21,7 +21,7 @@ import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { type HandlerResult } from '../../model/packet-handler';
 import { peerFault } from '../../model/peer-fault';
-import { markAllForOthers } from '../../out-of-sync/set-bits';
+import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
 import { startResync, watchDecision } from './resync-start';
 
 /** One slot as the wire codecs see it. */
@@ -137,8 +137,8 @@ function received(peerDevice: PeerDevice): void {
 const PATIENCE_MILLISECONDS = 3000;
 
 /**
- * Both sides compared what had changed on its way: the peer waits for a bitmap that we do not owe it. The kernel module lets it wait for
- * ever.
+ * The UUIDs changed while they were on their way, and the peer waits for a bitmap that we will not send. The kernel
+ * module lets it wait for ever.
  */
 function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   const { connection, resource } = peerDevice;
@@ -146,7 +146,7 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   const { scheduler } = resource.host.ports;
   scheduler.after(PATIENCE_MILLISECONDS, {
     onTimer: () => {
-      const waits = peerDevice.lastReplState === ReplicationState.WFBitMapS;
+      const waits = peerDevice.session.lastReplState === ReplicationState.WFBitMapS;
       if (!waits || life !== connection.io.life || peerDevice.now.repl !== ReplicationState.Established)
         return;
       logLine(peerDevice, 'warning', 'The peer waits for our bitmap in vain, connecting again.');
@@ -156,16 +156,16 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
 }
 
 /**
- * What the source knows to be owed must survive a crash of ours before the first block is overwritten and acknowledged:
- * the merged bitmap is written before the answer. So must what others will not have in common with us any more, or a peer of
- * our old generation would take overwritten blocks for its own.
+ * The merged bitmap is written before we reply: the source's bits must survive a crash of ours before the first block
+ * is overwritten and acknowledged. So must our bits for third nodes, or one with our old UUID would take overwritten
+ * blocks for its own.
  */
 function persistThenAnswer(peerDevice: PeerDevice): void {
   const { backing } = peerDevice.device;
   const stands = watchDecision(peerDevice);
   if (backing === undefined) return;
-  markAllForOthers(peerDevice, backing.bitmap);
-  if (isOfOurGeneration(peerDevice)) backing.bitmap.noteReplaced(peerDevice.bitmapSlot);
+  setAllBitsForOthers(peerDevice, backing.bitmap);
+  if (hasOurCurrentUuid(peerDevice)) backing.bitmap.noteReplaced(peerDevice.bitmapSlot);
   backing.writeAll(
     new WhenDone((error) => {
       if (error !== 0 || !stands()) return;
@@ -194,7 +194,7 @@ export function startFullSync(peerDevice: PeerDevice): void {
 }
 
 /** A reconciliation brings what a lost Primary has written: that one has it (engine.md 5.13). */
-const isOfOurGeneration = ({ device, uuids, reconciliationResync }: PeerDevice): boolean =>
-  !reconciliationResync &&
+const hasOurCurrentUuid = ({ device, uuids, reconciliation }: PeerDevice): boolean =>
+  reconciliation !== 'resync' &&
   uuids !== undefined &&
   sameUuid(uuids.currentUuid, device.backing?.superblock.currentUuid ?? 0n);

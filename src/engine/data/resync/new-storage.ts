@@ -1,12 +1,10 @@
-/** The device has grown: what is in the new storage of one host is brought to the others (engine.md 9.9). */
+/** The device has grown: the new storage is resynced from one node to the others (engine.md 9.9). */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { agreeOnResync } from '../../twopc/agree-on-resync';
 
-/**
- * The better disk leads: an Outdated one that did would make an UpToDate peer wait for it, and three of them for each other in a circle.
- */
+/** The better disk is the source: an Outdated one would make an UpToDate peer wait for it, and three of them could deadlock. */
 function leads({ device, connection, resource, now }: PeerDevice): boolean {
   const { role } = resource.now;
   const { peerRole } = connection.now;
@@ -39,7 +37,7 @@ export function resyncGrownArea(peerDevice: PeerDevice): void {
 export function syncNewStorage(peerDevice: PeerDevice): void {
   const { device, now } = peerDevice;
   const bothHaveDisks = device.now.disk >= DiskState.Inconsistent && now.pdsk >= DiskState.Inconsistent;
-  // A resync that runs takes the new blocks with it, they are marked on both sides.
+  // A resync that runs takes the new blocks with it, they are set out of sync on both sides.
   if (!bothHaveDisks || !isIdle(peerDevice) || !leads(peerDevice)) return;
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');
   // Until its turn comes our disk may have become the target of another one.

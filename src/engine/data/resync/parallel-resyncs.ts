@@ -7,10 +7,10 @@ import { changeState } from '../../state/transaction';
 /** Milliseconds. That a target pauses by a limit of its own changes no state here: it has to be looked for. */
 const LOOK = 1000;
 
-/** Who has the better right to a turn. A verify cannot be paused. */
+/** Which resync runs first. A verify cannot be paused. */
 const Claim = { Verifies: 0, Receives: 1, Sends: 2, Waits: 3, None: 4 } as const;
 
-function claimOfPeer({ now, device, lastReplState }: PeerDevice): number {
+function claimOfPeer({ now, device, session: { lastReplState } }: PeerDevice): number {
   if (isVerify(now.repl)) return Claim.Verifies;
   if (!isSync(now.repl) || now.resyncSuspUser || now.resyncSuspPeer || now.resyncSuspDependency)
     return Claim.None;

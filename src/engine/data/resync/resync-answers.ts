@@ -13,7 +13,7 @@ import { type SectorRange, without } from '../../model/sector-range';
 import { clearBroughtBySource } from '../../out-of-sync/clear-bits';
 import { writeBitmapLazily } from '../../out-of-sync/lazy-bitmap';
 import { announceInSync } from '../../out-of-sync/peers-in-sync';
-import { markForOthers } from '../../out-of-sync/set-bits';
+import { setBitsForOthers } from '../../out-of-sync/set-bits';
 import { sendBlockAck } from '../../send/packet-sender';
 import { changeState } from '../../state/transaction';
 import { wakeConflicts } from '../conflicts';
@@ -86,7 +86,7 @@ export function resyncDataArrived(
   const { backing } = peerDevice.device;
   if (run === undefined) return;
   takeRequest(run, request);
-  if (peerDevice.unstableResync && !request.abandoned) peerDevice.device.stableResync = false;
+  if (run.isSourceUnstable && !request.abandoned) peerDevice.device.stableResync = false;
   peerDevice.io.receivedSectors += request.weight;
   if (backing === undefined || request.abandoned) {
     acknowledge(peerDevice, request, false);
@@ -104,7 +104,7 @@ export function resyncBlockEqual(peerDevice: PeerDevice, request: ResyncRequest)
   takeRequest(run, request);
   if (request.abandoned) return;
   run.sameChecksum += request.sectors / 8;
-  if (request.lostWrites === peerDevice.device.io.lostWrites) markInSync(run, request);
+  if (request.lostWrites === peerDevice.device.io.lostWrites) setInSync(run, request);
   else run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
   afterAnswer(run);
 }
@@ -167,8 +167,8 @@ class ResyncWrite extends ResyncInterval {
   get source(): PeerDevice {
     return this.run.peerDevice;
   }
-  get marked(): SectorRange[] {
-    return this.request.marked;
+  get setAgain(): SectorRange[] {
+    return this.request.setAgain;
   }
   start(): void {
     this.run.peerDevice.connection.io.activeDiskIo++;
@@ -198,7 +198,7 @@ class ResyncWrite extends ResyncInterval {
       return true;
     }
     const parts = without({ sector, sectors }, this.request.overwritten);
-    if (parts.length > 0) markForOthers(this.run.peerDevice, this.backing, sector, sectors);
+    if (parts.length > 0) setBitsForOthers(this.run.peerDevice, this.backing, sector, sectors);
     this.backing.hold();
     const batch = new DiskBatch((error) => this.written(error));
     for (const part of parts) {
@@ -237,7 +237,7 @@ class ResyncWrite extends ResyncInterval {
     run.writing -= request.weight;
     if (request.isForHole) run.holeRequests--;
     if (this.data !== 'zeros') this.data.release();
-    if (inSync) markInSync(run, request);
+    if (inSync) setInSync(run, request);
     else if (ok) run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
     else run.failed += Math.ceil(request.sectors / 8);
     const alive = this.life === connection.io.life;
@@ -249,7 +249,7 @@ class ResyncWrite extends ResyncInterval {
   }
 }
 
-function markInSync(run: ResyncRun, request: ResyncRequest): void {
+function setInSync(run: ResyncRun, request: ResyncRequest): void {
   const { peerDevice } = run;
   const { device, bitmapSlot } = peerDevice;
   const bitmap = device.backing?.bitmap;

@@ -3,10 +3,10 @@ import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { WhenDone } from '../../disk/disk-batch';
 import { flushBefore } from '../../disk/meta-data-target';
-import { hasGoneOnFrom } from '../../facts/data-trust';
+import { hasNewerUuidThan } from '../../facts/data-trust';
 import { isSync, isSyncTarget } from '../../facts/derived';
+import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { missesOnePrimary } from '../../facts/far-primaries';
-import { peerMayLackWrites } from '../../facts/marks-within-generation';
 import { hasStableSource } from '../../facts/stable-source';
 import { lineageOf, remembers, sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
@@ -16,19 +16,18 @@ import { type ResyncRun } from '../../model/resync-run';
 import { committedDevice } from '../../model/state-change';
 import { hasNode, NO_NODES } from '../../node-mask';
 import { settlePendingBases } from '../../out-of-sync/bitmap-basis';
-import { announceInSync, announceUnmarked } from '../../out-of-sync/peers-in-sync';
+import { announceClearedSlots, announceInSync } from '../../out-of-sync/peers-in-sync';
 import { requestPing } from '../../send/keep-alive';
 import { runHelper } from '../../send/run-helper';
 import { adoptDiskState } from '../../state/raise-disk';
 import { afterDeferred, changeState } from '../../state/transaction';
-import { passOnLater } from '../../uuid/pass-on';
 import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { handleFlushError } from '../disk/disk-errors';
 
 /**
  * Nothing is left to ask for: make what was written durable, be sure that the source is there, then finish; or go on with `again`, if
- * something was marked meanwhile.
+ * something was set out of sync meanwhile.
  */
 export function passEnded(run: ResyncRun, again: () => void): void {
   const { peerDevice } = run;
@@ -47,7 +46,7 @@ export function passEnded(run: ResyncRun, again: () => void): void {
       if (!isOver()) finishAsTarget(run, again);
     });
   };
-  // The bitmap first: what we now owe to other nodes must be there when the superblock calls us UpToDate.
+  // The bitmap first: our bits for other nodes must be on disk when the superblock calls us UpToDate.
   backing.hold();
   backing.bitmapWriter.writeDirty(
     new WhenDone(() =>
@@ -61,23 +60,23 @@ export function passEnded(run: ResyncRun, again: () => void): void {
 }
 
 /** A source that follows a Primary which we do not see may be overtaken while we sync (engine.md 5.11). */
-export function noteUnstableSource(peerDevice: PeerDevice): void {
+export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevice(peerDevice.device)): void {
   const { uuids } = peerDevice;
   if (uuids === undefined || (uuids.flags & UUID_FLAG.STABLE) !== 0n) return;
-  const node = committedDevice(peerDevice.device);
   const peer = node.peers.find((candidate) => candidate.peerDevice === peerDevice);
-  if (peer && !hasStableSource(node, peer, 'new')) peerDevice.unstableResync = true;
+  if (peer && peerDevice.io.resync && !hasStableSource(node, peer, 'new'))
+    peerDevice.io.resync.isSourceUnstable = true;
 }
 
 /**
  * What was said of the source when the resync was decided may be long ago, if it had to wait for its turn: it may have
  * been synced itself since.
  */
-export function judgeSource(run: ResyncRun): void {
-  if (run.judged) return;
-  run.judged = true;
-  run.peerDevice.unstableResync = false;
-  // What it adds to the data of a stable source is of the same generation.
+export function checkSource(run: ResyncRun): void {
+  if (run.isSourceChecked) return;
+  run.isSourceChecked = true;
+  run.isSourceUnstable = false;
+  // What it adds to the data of a stable source has the same current UUID.
   if (!hasItFromStableSource(run.peerDevice)) noteUnstableSource(run.peerDevice);
 }
 
@@ -107,14 +106,14 @@ function finishAsTarget(run: ResyncRun, again: () => void): void {
   }
   noteUnstableSource(peerDevice);
   const stable =
-    (!peerDevice.unstableResync || hasItFromStableSource(peerDevice)) && !missesOnePrimary(device.resource);
+    (!run.isSourceUnstable || hasItFromStableSource(peerDevice)) && !missesOnePrimary(device.resource);
   const newDisk = peerDevice.now.pdsk;
   const clean = run.failed === 0;
   if (stable && clean) device.stableResync = true;
   logDone(run);
   const elsewhere = waitingWithOtherData(peerDevice);
   const lacking = elsewhere.filter((other) => lacksMoreThan(peerDevice, other));
-  const passed = device.peerDevices.filter(({ uuids }) => hasGoneOnFrom(peerDevice, uuids?.currentUuid));
+  const passed = device.peerDevices.filter(({ uuids }) => hasNewerUuidThan(peerDevice, uuids?.currentUuid));
   const older = clean && stable ? finishResyncAsTarget(peerDevice) : NO_NODES;
   if (!stable) logLine(peerDevice, 'info', 'Peer was unstable during resync');
   device.resyncFailed = !clean;
@@ -134,10 +133,10 @@ function finishAsTarget(run: ResyncRun, again: () => void): void {
         newDisk === DiskState.UpToDate &&
         other.next.repl === ReplicationState.PausedSyncT &&
         !hasLeftBehind(other) &&
-        // What the source has gone on from would take us back.
+        // A peer with an older UUID than the source's would take us back.
         (passed.includes(other) ||
           lacking.includes(other) ||
-          // What an Outdated one has marked is owed to it.
+          // Bits for an Outdated peer mean that it lacks these blocks, not we.
           other.next.pdsk === DiskState.Outdated ||
           (!differsInNewStorage(other) && !elsewhere.includes(other) && !mayHaveOwnWrites(other)))
       )
@@ -153,21 +152,18 @@ function finishAsTarget(run: ResyncRun, again: () => void): void {
   });
   followPrimaryAfterSync(peerDevice);
   settlePendingBases(device);
-  for (const other of lacking) {
-    other.marksCount = 'ours';
-    passOnLater(other);
-  }
+
   afterEnd(run, clean);
   // Their sources see the end of these as well.
   for (const other of waiting)
     if (other.now.repl === ReplicationState.Established) syncAgain(other, ReplicationState.WFBitMapT);
 }
 
-/** The source is not in sync with this peer because the peer has gone on from the generation that we have reached. */
+/** The source has bits for this peer because the peer has newer data than the UUID that we have reached. */
 const hasLeftBehind = (peerDevice: PeerDevice): boolean =>
-  hasGoneOnFrom(peerDevice, peerDevice.device.backing?.superblock.currentUuid);
+  hasNewerUuidThan(peerDevice, peerDevice.device.backing?.superblock.currentUuid);
 
-/** The source may be behind a peer that it lost contact with, not before it: only what we know the generation of is older. */
+/** The source may be behind a peer that it has lost. That peer is older only if we know its UUID as a former one. */
 function isFormer({ device, uuids }: PeerDevice): boolean {
   const { superblock } = device.backing ?? {};
   if (uuids === undefined || superblock === undefined) return true;
@@ -178,23 +174,23 @@ function isFormer({ device, uuids }: PeerDevice): boolean {
 const differsInNewStorage = ({ device, bitmapSlot }: PeerDevice): boolean =>
   bitmapSlot >= 0 && device.backing?.bitmap.anyInNewStorage(bitmapSlot) === true;
 
-/** It crashed as Primary, or had no quorum then: its last writes may be its own, although its generation is everybody's. */
+/** It crashed as Primary, or had no quorum then: it may have writes that nobody else has, although the UUIDs are equal. */
 const mayHaveOwnWrites = ({ uuids }: PeerDevice): boolean =>
   uuids !== undefined && (uuids.flags & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM)) !== 0n;
 
-const hasGenerationOf = (source: PeerDevice, { uuids }: PeerDevice): boolean =>
+const hasUuidOf = (source: PeerDevice, { uuids }: PeerDevice): boolean =>
   uuids !== undefined && source.uuids !== undefined && sameUuid(uuids.currentUuid, source.uuids.currentUuid);
 
-/** It gets what is marked from us, who have what `source` has. */
+/** It gets what is out of sync from us, who have what `source` has. */
 const lacksMoreThan = (source: PeerDevice, other: PeerDevice): boolean =>
   peerMayLackWrites(other) && !peerMayLackWrites(source);
 
-/** The generation is the same, but one has blocks marked for the other. To be asked before the source's identifiers become ours. */
+/** Peers with our UUID, and out-of-sync bits on either side. Ask before the source's UUIDs become ours. */
 const waitingWithOtherData = (source: PeerDevice): PeerDevice[] =>
   source.device.peerDevices.filter(
     (other) =>
       other.now.repl === ReplicationState.PausedSyncT &&
-      hasGenerationOf(source, other) &&
+      hasUuidOf(source, other) &&
       (source.uuids?.bitmapUuids[other.peerNodeId] !== 0n ||
         readBitmapUuid(other.uuids?.bitmapUuids[source.peerNodeId]) === 'differs'),
   );
@@ -203,7 +199,7 @@ function afterEnd(run: ResyncRun, clean: boolean): void {
   const { peerDevice } = run;
   const { device } = peerDevice;
   run.stop();
-  peerDevice.unstableResync = false;
+
   if (clean && device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
   device.backing?.markDirty();
   device.backing?.syncSuperblock();
@@ -213,8 +209,8 @@ function afterEnd(run: ResyncRun, clean: boolean): void {
 
 /** A comparison during the resync asked for one that could not begin meanwhile; the peer came to the same result. */
 function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void {
-  if (peerDevice.resyncAgain === 0) return;
-  peerDevice.resyncAgain--;
+  if (peerDevice.session.resyncAgain === 0) return;
+  peerDevice.session.resyncAgain--;
   // The peer learns of the end of this resync first.
   afterDeferred(peerDevice.resource, () => {
     if (peerDevice.now.repl !== ReplicationState.Established) return;
@@ -236,7 +232,7 @@ export function finishResyncAsSource(peerDevice: PeerDevice, peerDisk: DiskState
     peerDevice.next.pdsk = peerDisk;
   });
   run?.stop();
-  announceUnmarked(device);
+  announceClearedSlots(device);
   if (device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
   syncAgain(peerDevice, ReplicationState.WFBitMapS);
 }
@@ -255,7 +251,7 @@ function logDone(run: ResyncRun): void {
   );
   if (run.failed > 0) logLine(peerDevice, 'error', `            ${run.failed} failed blocks`);
   if (run.useChecksums && run.total > 0) {
-    // Blocks may have been marked after the resync began.
+    // Blocks may have been set out of sync after the resync began.
     const blocks = Math.max(run.total, run.sameChecksum);
     const ratio = Math.floor((100 * run.sameChecksum) / blocks);
     logLine(

@@ -1,13 +1,8 @@
 /** From the bitmap exchange into SyncSource or SyncTarget, and what entering does (engine.md 12.1, 12.2). */
-import {
-  ConnectionState,
-  DiskState,
-  ReplicationState,
-  replicationStateName,
-} from '../../../control/contract/states';
+import { ConnectionState, ReplicationState, replicationStateName } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { WhenDone } from '../../disk/disk-batch';
-import { isSyncTarget } from '../../facts/derived';
+import { isSyncTarget, peerSays } from '../../facts/derived';
 import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
@@ -25,24 +20,17 @@ const BUSY_MILLISECONDS = 100;
 
 /** For who waits on the way into a resync: it may be given up meanwhile, and another one decided that has its own bitmaps to exchange. */
 export function watchDecision(peerDevice: PeerDevice): () => boolean {
-  const { connection, resyncsDecided } = peerDevice;
+  const { connection, decision } = peerDevice;
   const { life } = connection.io;
-  return () => life === connection.io.life && resyncsDecided === peerDevice.resyncsDecided;
+  return () => life === connection.io.life && decision === peerDevice.decision;
 }
 
-/** Runs the before-resync helper, then enters the resync unless the connection has gone on without us. */
+/** Runs the before-resync handler, then starts the resync unless the connection's state has changed meanwhile. */
 export function startResync(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   const { connection, resource } = peerDevice;
   if (side === 'target' && connection.capabilities.usesSyncUuid)
     return resource.host.actions.drbd84.awaitSyncUuid(peerDevice);
-  if (peerDevice.beforeResyncHandlerDone) {
-    enter(peerDevice, side);
-    return;
-  }
-  runBeforeResyncHelper(peerDevice, side, () => {
-    peerDevice.beforeResyncHandlerDone = true;
-    enter(peerDevice, side);
-  });
+  runBeforeResyncHelper(peerDevice, side, () => enter(peerDevice, side));
 }
 
 /** A handler that fails ends the connection. `overtaken`: another resync was decided while it ran. */
@@ -103,17 +91,17 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   });
   peerDevice.io.bitmapReceived = false;
   if (side === 'target') device.backing?.markDirty();
-  const done = peerDevice.resyncFinishedPdsk;
-  if (side === 'source' && done !== DiskState.DUnknown) {
+  const done = peerDevice.decision?.endedAs;
+  if (side === 'source' && done !== undefined) {
     // The target was through before our helper was (engine.md 5.6 step 3), be it that this resync is paused now.
-    peerDevice.resyncFinishedPdsk = DiskState.DUnknown;
+
     afterDeferred(resource, () => finishResyncAsSource(peerDevice, done));
   }
 }
 
 /**
- * Since the handshake a resync from somebody else has given us another generation: what was decided then may take us back. That the
- * peer's is an ancestor is not always remembered (engine.md 4.8).
+ * A resync from a third node has changed our current UUID since the handshake, whose result may now take us back. The
+ * history does not always show that the peer's UUID is older (engine.md 4.8).
  */
 function wasOvertaken({ device, uuids, io }: PeerDevice): boolean {
   const superblock = device.backing?.superblock;
@@ -140,8 +128,8 @@ export function initialiseResync(peerDevice: PeerDevice): void {
 function wantsChecksums(peerDevice: PeerDevice): boolean {
   const { csumsAlg, csumsAfterCrashOnly } = peerDevice.connection.options;
   if (csumsAlg === '' || !peerDevice.connection.capabilities.comparesChecksums) return false;
-  const crashed = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
-  return !csumsAfterCrashOnly || crashed || peerDevice.reconciliationResync;
+  const crashed = peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY);
+  return !csumsAfterCrashOnly || crashed || peerDevice.reconciliation === 'resync';
 }
 
 /** A resync was entered: said, and on the target begun. */
@@ -160,11 +148,11 @@ export function beginResync(peerDevice: PeerDevice): void {
     if (first) device.stableResync = false;
     noteUnstableSource(peerDevice);
   }
-  if (isSyncTarget(now.repl)) markInconsistentFirst(io.resync);
+  if (isSyncTarget(now.repl)) storeInconsistentFirst(io.resync);
 }
 
-/** A power cut in the middle must not leave a mixture that the superblock calls consistent: it is written before anything is asked for. */
-function markInconsistentFirst(run: ResyncRun): void {
+/** A power cut in the middle must not leave half-resynced data that the superblock calls consistent: it is written before anything is asked for. */
+function storeInconsistentFirst(run: ResyncRun): void {
   const { backing } = run.peerDevice.device;
   if (backing === undefined) return;
   run.persisting++;

@@ -8,13 +8,14 @@ import { isZero } from '../../disk/keep-holes';
 import { isConnected } from '../../facts/derived';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { type PeerDevice } from '../../model/objects';
+import { pauseReading } from '../../model/packet-handler';
 import { decideRate, leastRequest, paceOf } from '../../model/rate-controller';
 import { rateSettings, ResyncRequest, type ResyncRun } from '../../model/resync-run';
 import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-of-sync/dagtag-dependency';
-import { markAllForOthers } from '../../out-of-sync/set-bits';
+import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
 import { type TimerWaiter } from '../../ports';
 import { awaitsFlush } from '../writes/flush-requests';
-import { judgeSource, passEnded } from './resync-end';
+import { checkSource, passEnded } from './resync-end';
 import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';
 import { enableReplication, isWorthAnotherPass, lacksReplication } from './without-replication';
 
@@ -52,13 +53,13 @@ export function tick(run: ResyncRun): void {
   const { backing } = device;
   if (!isRunning(run) || run.finishing || run.persisting > 0 || backing === undefined || bitmapSlot < 0)
     return;
-  if (peerDevice.io.newMarks && markBeforePass(run)) return;
+  if (peerDevice.io.hasNewBits && storeBitsBeforePass(run)) return;
   run.timer?.cancel();
   run.timer = undefined;
   const now = device.resource.host.ports.scheduler.now();
   if (run.marks.advance(now, backing.bitmap.count(bitmapSlot) - run.failed))
     device.resource.host.notices.peerDeviceChanged(peerDevice);
-  judgeSource(run);
+  checkSource(run);
   const budget = sectorBudget(run, now);
   const before = run.inFlight;
   if (budget > 0 && connection.link.queuedDataBytes < connection.options.maxBuffers * 2048)
@@ -137,7 +138,7 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
     );
     const sectors = Math.min(blocks * 8, bitmap.sectors - sector);
     run.nextBit = end = bit + blocks;
-    // Blocks that are being written now, or were asked for and then marked again, are looked at in the next pass.
+    // Blocks that are being written now, or were asked for and then set out of sync again, are looked at in the next pass.
     if (isBusy(peerDevice, sector, sectors)) {
       blocks = 0;
       continue;
@@ -257,8 +258,8 @@ function readForChecksum(run: ResyncRun, request: ResyncRequest): void {
   });
 }
 
-/** While the source runs its helper, writes of its applications only mark our blocks. It tells us of them before it tells that it has begun. */
-const sourcePrepares = ({ lastReplState }: PeerDevice): boolean =>
+/** While the source runs its helper, writes of its applications only set our bits. It tells us of them before it tells that it has begun. */
+const sourcePrepares = ({ session: { lastReplState } }: PeerDevice): boolean =>
   lastReplState === ReplicationState.WFBitMapS;
 
 /** True if the resync is over, or is being ended. */
@@ -279,26 +280,26 @@ export function checkPassEnd(run: ResyncRun): boolean {
   if (left > 0 && run.failed === 0) {
     run.lastPassBits = left;
     run.nextBit = 0;
-    return markBeforePass(run);
+    return storeBitsBeforePass(run);
   }
   passEnded(run, () => scheduleTick(run, 0));
   return true;
 }
 
 /**
- * What was marked meanwhile is overwritten now, or another resync had its turn: as at the start, others have to be known to differ there
+ * What was out of sync meanwhile is overwritten now, or another resync had its turn: as at the start, others have to be known to differ there
  * before that, and we must not forget it ourselves once it is acknowledged. True if that is being written; then the resync goes on by itself.
  */
-function markBeforePass(run: ResyncRun): boolean {
+function storeBitsBeforePass(run: ResyncRun): boolean {
   const { peerDevice } = run;
   const { backing } = peerDevice.device;
   if (backing === undefined) return false;
-  const { newMarks } = peerDevice.io;
-  peerDevice.io.newMarks = false;
-  if (markAllForOthers(peerDevice, backing.bitmap) === 0 && !newMarks) return false;
+  const { hasNewBits } = peerDevice.io;
+  peerDevice.io.hasNewBits = false;
+  if (setAllBitsForOthers(peerDevice, backing.bitmap) === 0 && !hasNewBits) return false;
   run.persisting++;
   // Without replication new bits come all the time: they wait, or the bitmap would never be on disk when blocks are to be requested.
-  const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice);
+  const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice.connection);
   backing.writeAll(
     new WhenDone((error) => {
       run.persisting--;
@@ -309,17 +310,8 @@ function markBeforePass(run: ResyncRun): boolean {
   );
   return true;
 }
-/** Returns what ends the pause. */
-function pauseReading({ connection, resource }: PeerDevice): () => void {
-  const { link } = connection;
-  const { generation } = link;
-  link.pauseData();
-  return () => {
-    if (generation === link.generation) resource.host.actions.resumeReading(connection);
-  };
-}
 /** *In commit.* The target's turn has come, or come again. */
 export function continueAsTarget(run: ResyncRun): void {
-  run.judged = false;
-  if (!markBeforePass(run)) scheduleTick(run, 0);
+  run.isSourceChecked = false;
+  if (!storeBitsBeforePass(run)) scheduleTick(run, 0);
 }

@@ -165,7 +165,7 @@ class VerifyRun implements TimerWaiter {
     for (const block of this.requests.all()) this.settle(block);
     for (const block of this.requests.all()) block.abandoned = true;
   }
-  /** Who goes on later begins with what was to be looked at again. */
+  /** A verify that is continued later begins with the blocks that were to be compared again. */
   private goBack(): void {
     const open = [...this.requests.all()].filter(({ isCloser, abandoned }) => isCloser && !abandoned);
     for (const { sector } of [...open, ...this.closer]) this.position = Math.min(this.position, sector);

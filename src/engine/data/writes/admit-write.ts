@@ -6,12 +6,13 @@ import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { type WriteFlow, type WriteRequest, WriteStage } from '../../model/write-request';
 import { Errno, type ErrnoCode } from '../../ports';
-import { writeOwedCurrentUuid } from '../../uuid/new-current-uuid';
+import { createNeededUuidAfterPing } from '../../uuid/create-needed-uuid';
+import { noteWriteAdmitted } from '../../uuid/last-writes';
 import { wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
 import { answer, releaseExtents } from './complete-write';
+import { giveUpRetained } from './retained-data';
 import { localDone, submit } from './submit-write';
-import { giveUpUnsafe } from './unsafe-writes';
 
 /** The data is UpToDate on some disk: what a write needs. */
 function hasUpToDateDisk(device: Device): boolean {
@@ -21,7 +22,7 @@ function hasUpToDateDisk(device: Device): boolean {
   );
 }
 
-/** Begins a request, or tries again to. The application is answered in a later task in every case. */
+/** Begins a request, or tries again to. In every case it completes in a later task. */
 export function startWrite(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
@@ -31,7 +32,7 @@ export function startWrite(request: WriteRequest): void {
   } else if (device.cachedErrIo) answer(request, Errno.EIO);
   else if (isBlocked(device)) device.io.waiting.push(request);
   else if (isSendBufferFull(device)) awaitNetwork(request);
-  else if (device.newCurrentUuidOwed) {
+  else if (device.newUuid.isNeeded) {
     device.io.waiting.push(request);
     askForNewUuid(device);
   } else if (!hasUpToDateDisk(device)) {
@@ -58,17 +59,14 @@ function awaitNetwork(request: WriteRequest): void {
 
 function letIn(request: WriteRequest): void {
   const { device } = request;
-  device.hasWritten = true;
+  noteWriteAdmitted(device);
   request.stage = WriteStage.Conflict;
   request.intervalKind = IntervalKind.AppWrite;
   device.io.intervals.insert(request);
   tryPastConflicts(request);
 }
 export function askForNewUuid(device: Device): void {
-  // In a task: the waiting request must be in its queue before the flag falls.
-  if (device.io.uuidRotationAsked) return;
-  device.io.uuidRotationAsked = true;
-  device.resource.host.ports.scheduler.soon({ run: () => writeOwedCurrentUuid(device) });
+  if (!device.newUuid.isBeingCreated) createNeededUuidAfterPing(device);
 }
 
 const MINDS = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
@@ -106,28 +104,26 @@ function extentsActive(request: WriteRequest, error: ErrnoCode): void {
   else submit(request);
 }
 const isToStartAgain = ({ device, repeats }: WriteRequest): boolean =>
-  (repeats ? isSuspended(device) : isBlocked(device)) ||
-  device.newCurrentUuidOwed ||
-  !hasUpToDateDisk(device);
-/** The world changed while the request waited: back to the door. */
+  (repeats ? isSuspended(device) : isBlocked(device)) || device.newUuid.isNeeded || !hasUpToDateDisk(device);
+/** The state changed while the request waited: it has to be admitted again. */
 function startAgain(request: WriteRequest): void {
   request.device.io.lostWrites++;
   releaseExtents(request);
   request.device.io.intervals.remove(request);
   wakeConflicts(request.device);
   request.stage = WriteStage.Waiting;
-  if (request.repeats) request.device.io.unsafe.push(request);
+  if (request.repeats) request.device.io.toResend.push(request);
   else startWrite(request);
 }
 /** What the application has been told to be written is written again, before anything else. */
-export function repeatUnsafe(device: Device): void {
+export function resendRetained(device: Device): void {
   const { io, resource } = device;
-  if (io.unsafe.length === 0) return;
-  if (resource.now.role !== Role.Primary) giveUpUnsafe(device);
+  if (io.toResend.length === 0) return;
+  if (resource.now.role !== Role.Primary) giveUpRetained(device);
   else if (device.cachedErrIo || isSuspended(device) || !hasUpToDateDisk(device)) return;
-  else if (device.newCurrentUuidOwed) askForNewUuid(device);
+  else if (device.newUuid.isNeeded) askForNewUuid(device);
   else {
-    const again = io.unsafe.splice(0);
+    const again = io.toResend.splice(0);
     logLine(device, 'info', `sending ${again.length} writes again that were not durable`);
     for (const request of again) letIn(request);
   }

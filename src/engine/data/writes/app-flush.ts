@@ -1,25 +1,25 @@
 /**
- * A flush of the application is a promise: all writes that were answered before it was asked for are on stable storage, on our disk if
- * that is UpToDate and on each UpToDate peer that acknowledges what is written (protocol C). One peer under protocol A or B is enough,
- * and waited for, where nobody else has an UpToDate disk. Stricter than the kernel module, which waits for one disk only (engine.md 10.3).
+ * An application's flush promises that all writes that completed before it are on stable storage: on our disk if that
+ * is UpToDate, and on each UpToDate peer under protocol C. If no other node has an UpToDate disk, one peer under
+ * protocol A or B is enough, and is waited for. The kernel module waits for one disk only (engine.md 10.3).
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { type IoWaiter } from '../../application-io';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';
-import { hasLeftUndurable } from '../../facts/unflushed-writes';
+import { hasLeftUnflushed, hasYetToConfirmUuid } from '../../facts/unflushed-writes';
 import { type WaitingFlush } from '../../model/io-state';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
-import { sendOwedBarriers } from '../../send/transfer-log';
+import { sendPendingBarriers } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { askForNewUuid } from './admit-write';
 import { mayHaveLostCache } from './own-cache';
 
 export class AppFlush implements WaitingFlush, Task {
-  /** Position in the stream of writes: what was answered lies before it, but for what is sent again since. */
+  /** Position in the write stream: completed writes lie before it, except those that have been resent since. */
   private readonly askedAt: number;
   private local: LocalFlush | undefined;
   private answered = false;
@@ -29,7 +29,7 @@ export class AppFlush implements WaitingFlush, Task {
     private readonly device: Device,
     private readonly waiter: IoWaiter,
   ) {
-    this.askedAt = device.io.answeredUpTo;
+    this.askedAt = device.io.completedUpTo;
   }
   private get upTo(): number {
     return Math.max(this.askedAt, this.device.io.repeatedUpTo);
@@ -40,8 +40,8 @@ export class AppFlush implements WaitingFlush, Task {
     io.flushes.push(this);
     io.flushesEach = io.sinceFlush === 1;
     io.sinceFlush = 0;
-    // Peers flush at barriers: those of answered writes are to be on their way.
-    sendOwedBarriers(resource);
+    // Peers flush at barriers, so those of completed writes have to be on their way.
+    sendPendingBarriers(resource);
     this.look();
   }
   look(): void {
@@ -65,7 +65,7 @@ export class AppFlush implements WaitingFlush, Task {
   private outcome(): ErrnoCode | undefined {
     const { device } = this;
     if (device.cachedErrIo) return Errno.EIO;
-    if (isBlocked(device) || this.awaitsGeneration()) return undefined;
+    if (isBlocked(device) || this.awaitsNewUuid()) return undefined;
     if (device.io.failsNextFlush) return Errno.EIO;
     const backing = device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;
     if (backing !== undefined) {
@@ -75,21 +75,21 @@ export class AppFlush implements WaitingFlush, Task {
       if (error === undefined || (error !== 0 && !flushUnsupported(error))) return undefined;
     }
     const localError = backing === undefined ? Errno.EIO : (this.local?.error ?? 0);
-    // Who is not Primary has written nothing that anybody else could lack.
+    // A Secondary has written nothing that another node could lack.
     if (device.resource.now.role !== Role.Primary) return localError;
     return this.outcomeWithPeers(device.now.disk === DiskState.UpToDate ? localError : Errno.EIO);
   }
   /**
-   * Who has left with writes that it had not made durable is not waited for. It must not pass for one that has them: the generation that
-   * it does not know is stored first, as for a write.
+   * A peer that was lost with unflushed writes is not waited for. So that it cannot count as having them, a new current
+   * UUID is stored first, as for a write.
    */
-  private awaitsGeneration(): boolean {
+  private awaitsNewUuid(): boolean {
     const { device } = this;
-    if (device.newCurrentUuidOwed && (hasLeftUndurable(device, this.upTo) || mayHaveLostCache(device))) {
+    if (device.newUuid.isNeeded && (hasLeftUnflushed(device, this.upTo) || mayHaveLostCache(device))) {
       askForNewUuid(device);
       return true;
     }
-    return device.writingNewCurrentUuid;
+    return device.newUuid.isBeingCreated;
   }
   private outcomeWithPeers(localError: ErrnoCode): ErrnoCode | undefined {
     let isStable = localError === 0;
@@ -108,10 +108,10 @@ export class AppFlush implements WaitingFlush, Task {
     return waits ? undefined : localError;
   }
   /** Its barrier acks are in, and it has refused nothing. */
-  private isStableOn({ connection, device, gotNegAck, currentUuidUnconfirmed }: PeerDevice): boolean {
-    const oldest = connection.io.sentWrites.first();
-    if (gotNegAck || !isConnected(connection)) return false;
-    if (device.exposedGenerationUnconfirmed && currentUuidUnconfirmed) return false;
+  private isStableOn(peer: PeerDevice): boolean {
+    const oldest = peer.connection.io.sentWrites.first();
+    if (peer.refusedWrite !== undefined || !isConnected(peer.connection) || hasYetToConfirmUuid(peer))
+      return false;
     return oldest === undefined || oldest.dagtag > this.upTo;
   }
 }

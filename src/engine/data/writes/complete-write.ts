@@ -1,8 +1,7 @@
 /**
- * When a write is answered, and what is marked when everybody who could do it has done it (engine.md 10.4).
- *
- * `settle` answers when our disk has it, peers under protocol C have written it and those under B have received it; those under A
- * are not waited for. A new generation has to be stored first (uuid/await-followers.ts; without a disk confirm-generation.ts).
+ * When a write completes, and what is out of sync afterwards (engine.md 10.4). `settle` completes it when our disk has
+ * it, peers under protocol C have written it and those under B have received it; those under A are not waited for. A
+ * new current UUID has to be stored first (uuid/await-followers.ts; on a diskless node confirm-uuid.ts).
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { isConnected } from '../../facts/derived';
@@ -14,13 +13,13 @@ import { whenStateChanges } from '../../model/waiters';
 import { type WriteRequest, WriteStage } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { clearWritten } from '../../out-of-sync/clear-bits';
-import { markLacking } from '../../out-of-sync/resynced-blocks';
+import { setLackingBits } from '../../out-of-sync/resynced-blocks';
 import { Errno, type ErrnoCode } from '../../ports';
 import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from '../../send/transfer-log';
 import { wakeConflicts } from '../conflicts';
-import { confirmedDevices, isWithheld } from './confirm-generation';
-import { answerFlushes } from './flush-requests';
-import { awaitsRoom, becameSafe, keepData, keepForReturn } from './unsafe-writes';
+import { confirmedDevices, isWithheld, stopAwaitingConfirmation } from './confirm-uuid';
+import { completeFlushes } from './flush-requests';
+import { awaitsRoom, becameSafe, retainData, retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 
 export function releaseExtents(request: WriteRequest): void {
@@ -38,12 +37,12 @@ function isAwaited(request: WriteRequest): boolean {
 }
 
 /**
- * A peer was lost, and has perhaps lost with its power what it had acknowledged: what is answered from now on is of a generation that it
- * does not know. Stricter than the kernel module, which answers what that peer had acknowledged before. A disk that was given up may
- * never store the generation.
+ * A lost peer may have lost power, and with it what it had acknowledged. So writes complete only under a UUID that it
+ * does not have; the kernel module completes those that it had acknowledged. A disk that was given up may never store
+ * the UUID.
  */
-const isStoringGeneration = ({ writingNewCurrentUuid, now }: Device): boolean =>
-  writingNewCurrentUuid && now.disk >= DiskState.Negotiating;
+const isStoringUuid = ({ newUuid, now }: Device): boolean =>
+  newUuid.isBeingCreated && now.disk >= DiskState.Negotiating;
 
 /** Completes the request if nothing is awaited any more, and retires what is done. */
 export function settle(request: WriteRequest): void {
@@ -53,7 +52,7 @@ export function settle(request: WriteRequest): void {
   if (!request.completed) {
     if (isAwaited(request)) return;
     if (!request.restarts) {
-      if (isWithheld(request) || isStoringGeneration(device)) return;
+      if (isWithheld(request) || isStoringUuid(device)) return;
       if (awaitsRoom(request)) return startNewEpoch(resource);
     }
     complete(request);
@@ -63,11 +62,14 @@ export function settle(request: WriteRequest): void {
   if (resource.io.logHead === request) retire(resource);
 }
 
-/** Writes that waited for their generation to be durable (engine.md 4.5), or for a disk that was to store it and is let go. */
-export function answerConfirmed(resource: Resource): void {
+/**
+ * Completes writes that waited for their UUID to be durable (engine.md 4.5), or for a disk that was detached before it
+ * stored it.
+ */
+export function completeConfirmed(resource: Resource): void {
   const confirmed = confirmedDevices(resource);
   for (const device of resource.devices)
-    if (device.writingNewCurrentUuid || confirmed.includes(device)) answerWithheld(device);
+    if (device.newUuid.isBeingCreated || confirmed.includes(device)) completionWithheld(device);
   lookAtFlushes(resource);
 }
 /**
@@ -78,11 +80,11 @@ export function giveUpConfirmation(resource: Resource): void {
   if (resource.cachedSuspended && !resource.now.failIo) return;
   const connected = connectedNodes(resource);
   for (const device of resource.devices) {
-    if (!device.exposedGenerationUnconfirmed) continue;
-    device.exposedGenerationUnconfirmed = false;
+    if (device.io.unconfirmedUuid === undefined) continue;
+    stopAwaitingConfirmation(device);
     for (let request = resource.io.logHead; request; request = request.next)
       if (request.device === device && !request.completed) request.okMask &= connected;
-    answerWithheld(device);
+    completionWithheld(device);
   }
 }
 export function connectedNodes({ connections }: Resource): number {
@@ -90,7 +92,7 @@ export function connectedNodes({ connections }: Resource): number {
   for (const peer of connections) if (isConnected(peer)) connected |= bitOf(peer.peerNodeId);
   return connected;
 }
-export function answerWithheld(device: Device): void {
+export function completionWithheld(device: Device): void {
   const waiting: WriteRequest[] = [];
   for (let request = device.resource.io.logHead; request; request = request.next)
     if (request.device === device && !request.completed) waiting.push(request);
@@ -99,7 +101,7 @@ export function answerWithheld(device: Device): void {
 
 export function retire(resource: Resource): void {
   retireRequests(resource, finishWrite);
-  if (resource.io.flushRequests.length > 0) answerFlushes(resource);
+  if (resource.io.flushRequests.length > 0) completeFlushes(resource);
 }
 
 /** Stricter than the kernel module: what only a target of a resync has is lost when it gets the rest. */
@@ -127,7 +129,7 @@ const missesReturnedDisk = ({ device, backing, sentMask, okMask }: WriteRequest)
 /** They have refused a write, and are about to say that they have lost their disk. */
 const failingDisks = ({ peerDevices }: Device): number =>
   peerDevices.reduce(
-    (nodes, { gotNegAck, peerNodeId }) => (gotNegAck ? nodes | bitOf(peerNodeId) : nodes),
+    (nodes, { refusedWrite, peerNodeId }) => (refusedWrite !== undefined ? nodes | bitOf(peerNodeId) : nodes),
     0,
   );
 
@@ -147,7 +149,7 @@ function mayComplete(request: WriteRequest): boolean {
   for (const peer of device.peerDevices) {
     if ((okMask & bitOf(peer.peerNodeId)) !== 0 || !isAbsentAndInSync(peer)) continue;
     // It could not be created when the peer was lost.
-    if (!device.newCurrentUuidOwed)
+    if (!device.newUuid.isNeeded)
       reportViolation(resource, 'no write completes while an absent disk that lacks it has our current UUID');
     return false;
   }
@@ -162,17 +164,17 @@ function complete(request: WriteRequest): void {
   const ok = succeeded && !request.restarts;
   const isOnLostDisk = !ok && (request.localOk || okAtPeers(request) !== 0);
   request.completed = true;
-  if (request.dagtag > device.io.answeredUpTo) device.io.answeredUpTo = request.dagtag;
+  if (request.dagtag > device.io.completedUpTo) device.io.completedUpTo = request.dagtag;
   if (request.repeats) device.io.repeatedUpTo = request.dagtag;
   device.io.intervals.remove(request);
   if (request.epoch === resource.io.epoch) startNewEpochSoon(resource);
   wakeConflicts(device);
   if (!ok && request.repeats) {
-    keepForReturn(request);
+    retainForResend(request);
     return;
   }
-  if (ok && awaitsQuorum(device)) return answerWithQuorum(request);
-  if (ok) keepData(request);
+  if (ok && awaitsQuorum(device)) return completeWithQuorum(request);
+  if (ok) retainData(request);
   if (!ok && (resource.cachedSuspended || isOnLostDisk || request.restarts)) {
     // The kernel restarts such requests when the suspension ends (engine.md 10.2).
     request.postponed = true;
@@ -184,14 +186,15 @@ function complete(request: WriteRequest): void {
 const awaitsQuorum = ({ resource, cachedErrIo }: Device): boolean => resource.now.suspQuorum && !cachedErrIo;
 
 /**
- * Nobody owes anything, as when a peer is to get it by a resync, but there may be fewer copies than quorum promises. Only the answer waits:
- * the resync that brings quorum back needs these blocks. The write starts afresh if the last disk that has it is lost meanwhile, or one
- * that may lack it returns. What is being repeated must not overtake later writes, and has its own way back (unsafe-writes.ts).
+ * No ack is outstanding, as when a peer is to get the write by resync, but there may be fewer copies than quorum
+ * promises. Only the completion waits: the resync that brings quorum back needs these blocks. The write restarts if the
+ * last disk that has it is lost meanwhile, or one that may lack it returns. A resent write must not overtake later
+ * ones, and is handled in retained-data.ts.
  */
-function answerWithQuorum(request: WriteRequest): void {
+function completeWithQuorum(request: WriteRequest): void {
   const { device } = request;
   const again = request.repeats ? undefined : request.copy();
-  keepData(request);
+  retainData(request);
   whenStateChanges(device.resource, () => {
     if (again && (!isOnDisk(request) || missesSomeDisk(request))) startAfresh(again);
     else if (awaitsQuorum(device) || device.resource.now.suspUuid) return false;
@@ -268,5 +271,5 @@ function applyBits(request: WriteRequest): void {
     if (request.inSyncMask & bitOf(nodeId)) clearWritten(bitmap, slot, request);
   }
   for (let slot = 0; slot < bitmap.slots; slot++)
-    if ((settled & (1 << slot)) === 0) markLacking(bitmap, slot, request);
+    if ((settled & (1 << slot)) === 0) setLackingBits(bitmap, slot, request);
 }

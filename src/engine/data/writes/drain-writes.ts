@@ -8,8 +8,8 @@ import { startNewEpoch } from '../../send/transfer-log';
 const LOOK_AGAIN_MILLISECONDS = 5;
 
 /**
- * Some write goes on by itself: its disk, or a peer that is there, has yet to answer or to make it durable. What a suspended
- * resource keeps for a lost peer waits until somebody decides.
+ * Some write still makes progress: its disk, or a connected peer, has yet to acknowledge or flush it. Writes that a
+ * suspended resource retains for a lost peer do not.
  */
 export function writesGoOn(resource: Resource): boolean {
   let connected = 0;
@@ -19,9 +19,11 @@ export function writesGoOn(resource: Resource): boolean {
   return false;
 }
 
-/** A peer has refused a write and not said yet that it has lost its disk: until then it passes for one that has everything. */
+/** A peer has refused a write and not said yet that it has lost its disk: until then it is wrongly treated as one that has everything. */
 export const awaitsLossOfDisk = (device: Device): boolean =>
-  device.peerDevices.some(({ gotNegAck, now }) => gotNegAck && now.pdsk === DiskState.UpToDate);
+  device.peerDevices.some(
+    ({ refusedWrite, now }) => refusedWrite !== undefined && now.pdsk === DiskState.UpToDate,
+  );
 
 function hasWritesUnderWay(device: Device): boolean {
   if (device.resource.cachedSuspended) return writesGoOn(device.resource);
@@ -31,8 +33,8 @@ function hasWritesUnderWay(device: Device): boolean {
 }
 
 /**
- * New writes wait from now on. `done` is called when the others are done, barriers included, but for those that a suspended
- * resource keeps: they end when somebody decides so. Returns what lets new writes go on.
+ * New writes wait from now on. `done` is called when the others are done, barriers included, except those that a
+ * suspended resource retains. Returns what admits new writes again.
  */
 export function drainWrites(device: Device, done: () => void): () => void {
   const { resource, io } = device;

@@ -21,7 +21,7 @@ const takesPart = (connection: Connection): boolean =>
 /** Answers are awaited: the pass does not end. */
 export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
-/** Deferred (engine.md 2.7 step 6): a resync began or got replication, or whoever owed an answer is gone. */
+/** Deferred (engine.md 2.7 step 6): a resync began or got replication, or a peer that had yet to reply is gone. */
 export function followFlushes(change: StateChange): void {
   const { resource } = change;
   cancelLost(resource);
@@ -73,7 +73,7 @@ function upToDatePeers(resource: Resource): number {
 const isUpToDate = (connection: Connection): boolean =>
   connection.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
 
-/** Who is no Primary, or has no UpToDate disk, any more owes nothing. */
+/** No reply is awaited from a node that is no longer Primary, or no longer UpToDate. */
 function cancelLost(resource: Resource): void {
   const { flushExpected } = resource.io;
   if (flushExpected.size === 0) return;
@@ -112,10 +112,10 @@ export function flushRequested(connection: Connection, sequence: number): void {
   const { resource } = connection;
   startNewEpoch(resource);
   resource.io.flushRequests.push({ connection, sequence, dagtag: resource.dagtag });
-  answerFlushes(resource);
+  completeFlushes(resource);
 }
-/** Writes have left the transfer log: what waited for them is answered. */
-export function answerFlushes(resource: Resource): void {
+/** Writes have left the transfer log: flushes that waited for them complete. */
+export function completeFlushes(resource: Resource): void {
   const { io } = resource;
   for (let next = io.flushRequests[0]; next !== undefined; next = io.flushRequests[0]) {
     const oldest = io.logHead;

@@ -1,11 +1,11 @@
 /** Writes under way when the connection to a peer is lost, comes back, or does not (engine.md 6.1, 10.6). */
 import { DiskState } from '../../../control/contract/states';
-import { hasUndurable, isElsewhere } from '../../facts/unflushed-writes';
+import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { connectedNodes, retire, settle } from './complete-write';
-import { keepForReturn } from './unsafe-writes';
+import { retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 
 /** The peer's part of every write that is not durable there has failed. */
@@ -24,7 +24,7 @@ export function loseRequests(connection: Connection): void {
 }
 export function losePart(connection: Connection, request: WriteRequest, bit: number): void {
   if (request.completed && (request.barrierMask & bit) !== 0 && !isElsewhere(request.device, connection))
-    keepForReturn(request);
+    retainForResend(request);
   if (request.pendingMask & bit) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
     if (peerDevice) peerDevice.io.pending--;
@@ -39,17 +39,17 @@ export function losePart(connection: Connection, request: WriteRequest, bit: num
 const isOnNoDisk = ({ localOk, localPending, okMask, pendingMask, partialMask }: WriteRequest): boolean =>
   !localOk && !localPending && ((okMask | pendingMask) & ~partialMask) === 0;
 
-/** Step 7 of engine.md 6.1: while I/O is suspended, writes that were to be acknowledged are kept for a resend. */
+/** Step 7 of engine.md 6.1: while I/O is suspended, writes that were to be acknowledged are retained for resending. */
 export function connectionLost(connection: Connection): void {
   const { resource, io } = connection;
   forgetSentTo(connection);
-  const areKept = resource.cachedSuspended && connection.options.protocol !== 'A';
-  noteUndurable(connection, areKept);
-  if (!areKept) {
+  const areRetained = resource.cachedSuspended && connection.options.protocol !== 'A';
+  noteUnflushed(connection, areRetained);
+  if (!areRetained) {
     loseRequests(connection);
     return;
   }
-  markUndurable(connection);
+  setUnflushedBits(connection);
   io.openEpochWrites = 0;
   io.openEpoch = -1;
   for (let request = resource.io.logHead; request; request = request.next)
@@ -70,7 +70,7 @@ function forgetSentTo({ resource, peerNodeId }: Connection): void {
 }
 
 /** Bits of every write that the peer has not made durable, before the bitmap is sent to it (engine.md 2.7 4e). */
-export function markUnackedOutOfSync(peerDevice: PeerDevice): void {
+export function setUnflushedOutOfSync(peerDevice: PeerDevice): void {
   const { device, bitmapSlot, connection } = peerDevice;
   const bitmap = device.backing?.bitmap;
   if (bitmap === undefined || bitmapSlot < 0) return;
@@ -82,7 +82,7 @@ export function markUnackedOutOfSync(peerDevice: PeerDevice): void {
 }
 
 /** Some write waits for the disk, or for a peer that is there. */
-export function hasUnansweredWrites(resource: Resource): boolean {
+export function hasIncompleteWrites(resource: Resource): boolean {
   const connected = connectedNodes(resource);
   for (let request = resource.io.logHead; request; request = request.next)
     if (!request.completed && (request.localPending || (request.pendingMask & connected) !== 0)) return true;
@@ -93,7 +93,7 @@ export function hasUnansweredWrites(resource: Resource): boolean {
  * The connection is lost while I/O is suspended. What the peer acknowledged it may still lose with its power, and our disk is where the
  * application looks: the writes are not sent again. The peer is brought them when it returns.
  */
-export function markUndurable({ io, peerNodeId }: Connection): void {
+export function setUnflushedBits({ io, peerNodeId }: Connection): void {
   const bit = bitOf(peerNodeId);
   for (const { device, pendingMask, sector, sectors } of io.sentWrites.all()) {
     const slot = device.peerDeviceOf(peerNodeId)?.bitmapSlot ?? -1;
@@ -102,8 +102,8 @@ export function markUndurable({ io, peerNodeId }: Connection): void {
   }
 }
 
-/** The connection is lost. Its writes are kept for it, or about to be forgotten. */
-export function noteUndurable({ peerDevices }: Connection, areKept: boolean): void {
+/** The connection is lost. Its writes are retained for it, or about to be forgotten. */
+export function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void {
   for (const peerDevice of peerDevices)
-    peerDevice.io.undurableOf = hasUndurable(peerDevice, areKept) ? peerDevice.device.exposedUuid : 0n;
+    peerDevice.io.unflushedUuid = hasUnflushed(peerDevice, areRetained) ? peerDevice.device.exposedUuid : 0n;
 }

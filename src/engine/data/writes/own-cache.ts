@@ -1,6 +1,6 @@
 /**
- * Completed writes that are still in the cache of the Primary's own disk. A disk that fails may drop them, and takes the next flush
- * without a word when it is attached again.
+ * Completed writes that are still in the cache of the Primary's own disk. A disk that fails may drop them, and still
+ * accept the next flush when it is attached again.
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { writableBacking } from '../../facts/may-write';
@@ -25,7 +25,7 @@ export function mayHaveLostCache(device: Device): boolean {
 
 /** A peer was lost with completed writes in its cache, and others may have taken its data for ours since. */
 const mayPeersLackWrites = ({ peerDevices, exposedUuid }: Device): boolean =>
-  peerDevices.some(({ io }) => io.undurableOf !== 0n && sameUuid(io.undurableOf, exposedUuid));
+  peerDevices.some(({ io }) => io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, exposedUuid));
 
 /** After every change of state. With an UpToDate peer nothing is in doubt: it has all completed writes, and resyncs the disk. */
 export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
@@ -41,7 +41,7 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
   if (isGone && device.backing?.aborted === false) io.cachedOn = undefined;
   if (
     (isAttached || isGone) &&
-    !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && !peer.peerDevice.gotNegAck)
+    !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.peerDevice.refusedWrite === undefined)
   ) {
     io.failsNextFlush = mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device));
     if (io.failsNextFlush)

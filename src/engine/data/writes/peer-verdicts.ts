@@ -3,9 +3,10 @@ import { DiskState } from '../../../control/contract/states';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
-import { answerConfirmed, settle } from './complete-write';
-import { noteConfirmation } from './confirm-generation';
-import { peerLostWrite } from './unsafe-writes';
+import { noteRefusedWrite } from '../../uuid/note-node-data';
+import { completeConfirmed, settle } from './complete-write';
+import { noteConfirmation } from './confirm-uuid';
+import { peerLostWrite } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 
 /** `received`: protocol B; `written`: also in sync if `inSync`; `failed`: P_NEG_ACK. */
@@ -22,7 +23,7 @@ export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verd
   if (verdict === 'failed') {
     if ((request.okMask & bit) !== 0) peerLostWrite(connection, request);
     request.okMask &= ~bit;
-    peerDevice.gotNegAck = peerDevice.lacksRefused = true;
+    noteRefusedWrite(peerDevice);
     const slot = peerDevice.bitmapSlot;
     if (slot >= 0) request.device.backing?.bitmap.setRange(slot, request.sector, request.sectors);
   } else {
@@ -53,7 +54,7 @@ export function barrierAcked(connection: Connection, barrier: number, setSize: n
     return `BAD! BarrierAck #${barrier} received with n_writes=${setSize}, expected n_writes=${writes.length}!`;
   for (const request of writes) stableOnPeer(connection, request);
   noteConfirmation(connection, barrier);
-  answerConfirmed(connection.resource);
+  completeConfirmed(connection.resource);
   return undefined;
 }
 /** A part of the open epoch is durable on the peer (P_CONFIRM_STABLE). */

@@ -13,8 +13,9 @@ import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type WriteOperation } from '../../model/write-request';
 import { noteHeldBlocks, presentBasis } from '../../out-of-sync/bitmap-basis';
-import { clearByWitness, clearWritten } from '../../out-of-sync/clear-bits';
-import { takesOurMarks } from '../../out-of-sync/set-bits';
+import { clearByReport, clearWritten } from '../../out-of-sync/clear-bits';
+import { noteWritesInDoubt } from '../../out-of-sync/peer-data';
+import { takesOurBits } from '../../out-of-sync/set-bits';
 import { type DiskWaiter, Errno, type ErrnoCode, type Retained } from '../../ports';
 import { sendBlockAck, sendOutOfSync } from '../../send/packet-sender';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
@@ -65,7 +66,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   finished = false;
   failed = false;
   /** Node ids (bits) that a resync from here has brought it to, or is about to. */
-  private markedFor = 0;
+  private bitsSetFor = 0;
   private readonly flags: number;
   private readonly idHigh: number;
   private readonly idLow: number;
@@ -165,7 +166,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       sendBlockAck(peerDevice, 'P_RECV_ACK', sector, idHigh, idLow, sectors * 512);
   }
 
-  /** A Primary without its disk writes only here: when the disk comes back, it lacks this. */
+  /** A diskless Primary writes only here: its own disk will lack this write when it is attached again. */
   private rememberForDisklessSender(): void {
     const { now, bitmapSlot } = this.peerDevice;
     if (now.pdsk >= DiskState.Inconsistent || bitmapSlot < 0) return;
@@ -240,7 +241,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   }
 
   /** Its data are not here yet, but a resync will wait for them. */
-  markForOthers(): void {
+  setBitsForOthers(): void {
     const { backing, peerDevice, sector, sectors } = this;
     backing.setInAllSlots(sector, sectors, peerDevice.bitmapSlot);
     for (const { peerNodeId } of peerDevice.device.peerDevices)
@@ -248,10 +249,10 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   }
 
   /** A resync of `target` from here begins. The peer ack will say whether it has this write, but its bitmap is compared now. */
-  markFor(target: PeerDevice): void {
+  setBitsFor(target: PeerDevice): void {
     if (target.device !== this.peerDevice.device || target.bitmapSlot < 0) return;
     this.backing.bitmap.setRange(target.bitmapSlot, this.sector, this.sectors);
-    this.markedFor |= 1 << target.peerNodeId;
+    this.bitsSetFor |= 1 << target.peerNodeId;
   }
 
   releaseExtents(): void {
@@ -259,7 +260,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.holdsExtents = false;
   }
   /**
-   * The nodes of `mask` have this write, others may not (engine.md 10.5). Where we have a mark for the Primary itself something else has
+   * The nodes of `mask` have this write, others may not (engine.md 10.5). Where we have a bit for the Primary itself something else has
    * become of the blocks here since then.
    */
   applyPeerAck(mask: number): void {
@@ -277,12 +278,12 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       taken |= 1 << slot;
       if (nodeId === connection.peerNodeId || nodeId === self) continue;
       if ((mask & (1 << nodeId)) === 0) {
-        if ((this.markedFor & (1 << nodeId)) !== 0) continue;
+        if ((this.bitsSetFor & (1 << nodeId)) !== 0) continue;
         bitmap.setRange(slot, sector, sectors);
         tellSyncTarget(this, nodeId);
       } else if (!this.failed) {
         // A resync may have replaced these blocks since, with data that the node lacks.
-        if (this.resyncWrites === device.io.resyncWrites) clearByWitness(bitmap, slot, peerDevice, this);
+        if (this.resyncWrites === device.io.resyncWrites) clearByReport(bitmap, slot, peerDevice, this);
         noteHeldBlocks(device, nodeId, this.uuid);
       }
     }
@@ -295,25 +296,25 @@ const NO_DATA = new Uint8Array(0);
 
 function tellSyncTarget(write: PeerWrite, nodeId: number): void {
   const other = write.peerDevice.device.peerDeviceOf(nodeId);
-  if (other && takesOurMarks(other)) sendOutOfSync(other, write.sector, write.sectors);
+  if (other && takesOurBits(other)) sendOutOfSync(other, write.sector, write.sectors);
 }
 
-/** Who else has the write will never be known: every slot but the lost Primary's is set (engine.md 6.1 step 8). */
+/** We will never learn which other nodes have the write: every slot but the lost Primary's is set (engine.md 6.1 step 8). */
 export function abandonPeerWrite(write: PeerWrite): void {
   if (!write.holdsExtents) return;
   write.applyPeerAck(0);
   for (const other of write.peerDevice.device.peerDevices)
-    if (other !== write.peerDevice) other.hasWritesInDoubt = true;
+    if (other !== write.peerDevice) noteWritesInDoubt(other);
 }
 
 /**
- * No peer ack will come, and the disk is not done with all of it. Marked for others at once: a third node may be synced by us before
+ * No peer ack will come, and the disk is not done with all of it. Set out of sync for others at once: a third node may be synced by us before
  * that, and would never get it.
  */
-export function markUnackedWrites(connection: Connection): void {
+export function setUnackedBits(connection: Connection): void {
   for (const write of connection.io.unacked.all()) {
     if (write.finished) abandonPeerWrite(write);
-    else write.markForOthers();
+    else write.setBitsForOthers();
   }
 }
 

@@ -1,17 +1,17 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { ConnectionState, Role } from '../../../control/contract/states';
 import { maxDiscardSize, NO_VOLUME } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
 import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
-import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
+import { type ReceiveEpoch } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type HandlerResult } from '../../model/packet-handler';
 import { peerFault, type PeerFault } from '../../model/peer-fault';
+import { reconcile } from '../../reconcile/reconcile';
 import { sendBlockAck } from '../../send/packet-sender';
-import { noteRecentMark } from '../../send/transfer-log';
-import { passOnLater } from '../../uuid/pass-on';
+import { noteRecentWrite } from '../../send/transfer-log';
 import { wakeConflicts } from '../conflicts';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { dagtagReached, forgetReadsFor } from '../reads/peer-read';
@@ -19,13 +19,7 @@ import { loseReads } from '../reads/read-request';
 import { dropRequests } from '../resync/resync-answers';
 import { verifyOf } from '../verify/verify-run';
 import { connectionLost } from './lost-peer-writes';
-import {
-  abandonPeerWrite,
-  IncomingWrite,
-  markUnackedWrites,
-  newEpoch,
-  type ReceivedWrite,
-} from './peer-write';
+import { abandonPeerWrite, IncomingWrite, setUnackedBits, newEpoch, type ReceivedWrite } from './peer-write';
 import { finishEpochs } from './receive-epochs';
 import { reviewRetainedWrites } from './retained-writes';
 
@@ -110,8 +104,8 @@ function receiveFlush(
 }
 
 /**
- * A Primary is demoted when its writes are done or their peers are lost: it has given up this connection, and gone on without us. Others may
- * have brought us what came after.
+ * A Primary is demoted only when its writes are done or their peers are lost, so it has given up this connection. Third
+ * nodes may have sent us newer blocks since.
  */
 function refuseLateWrite(connection: Connection): HandlerResult {
   logLine(connection, 'warning', 'A write of a former Primary came too late, connecting again.');
@@ -143,38 +137,27 @@ export function peerAckArrived(connection: Connection, mask: number, dagtag: num
   if (!io.unacked.hasUpTo((write) => write.dagtag - dagtag)) return io.droppedWrites;
   for (let write = io.unacked.first(); write && write.dagtag <= dagtag; write = io.unacked.first()) {
     io.unacked.shift();
-    noteRecentMark(write.peerDevice.device, connection.peerNodeId, write, mask);
+    noteRecentWrite(write.peerDevice.device, connection.peerNodeId, write, mask);
     write.applyPeerAck(mask);
-    if (connection.now.peerRole !== Role.Primary) passOnLateMarks(write, mask);
   }
+  // A forced demotion overtakes the peer acks of the writes that it fails. No new current UUID follows the bits that they set.
+  if (connection.now.peerRole !== Role.Primary) connection.resource.devices.forEach(reconcile);
   return true;
-}
-
-/** A forced demotion overtakes the peer acks of the writes that it fails. No new current UUID or handshake follows the bits that they set. */
-function passOnLateMarks({ peerDevice: former }: PeerWrite, mask: number): void {
-  const { device } = former;
-  if (device.now.disk !== DiskState.UpToDate) return;
-  for (const other of device.peerDevices) {
-    if (other === former || (mask & (1 << other.peerNodeId)) !== 0) continue;
-    if (other.now.repl !== ReplicationState.Established || other.now.pdsk !== DiskState.UpToDate) continue;
-    if (other.marksCount === 'not') other.marksCount = 'ours';
-    if (other.passOnTimers === 0) passOnLater(other);
-  }
 }
 
 /**
  * A resync of `target` begins: whether it has what a Primary has sent to us the peer ack will say (engine.md 2.6 step 10, whose
- * kernel module marks it for all nodes, and only while that one is Primary).
+ * kernel module sets the bits for all nodes, and only while that one is Primary).
  */
-export function markUnackedForTarget(target: PeerDevice): void {
+export function setUnackedBitsForTarget(target: PeerDevice): void {
   for (const connection of target.resource.connections) {
     if (connection === target.connection) continue;
-    for (const write of connection.io.unacked.all()) write.markFor(target);
+    for (const write of connection.io.unacked.all()) write.setBitsFor(target);
   }
 }
 
 /** Our resync from `source` begins. A write that fails gets its peer ack late, and would stay on this disk alone. */
-export function markUnackedForSource({ resource, device, connection, bitmapSlot }: PeerDevice): void {
+export function setUnackedBitsForSource({ resource, device, connection, bitmapSlot }: PeerDevice): void {
   if (bitmapSlot < 0) return;
   for (const { io } of resource.connections.filter((other) => other !== connection))
     for (const { peerDevice, sector, sectors } of io.unacked.all())
@@ -185,7 +168,7 @@ export function markUnackedForSource({ resource, device, connection, bitmapSlot 
 export function drainConnection(connection: Connection, done: () => void): void {
   const { io, resource } = connection;
   io.life++;
-  if (io.activeDiskIo > 0) markUnackedWrites(connection);
+  if (io.activeDiskIo > 0) setUnackedBits(connection);
   for (const peerDevice of connection.peerDevices) {
     dropRequests(peerDevice);
     verifyOf(peerDevice)?.forget();
@@ -221,7 +204,7 @@ function windUp(connection: Connection): void {
   const unacked = io.unacked.all();
   io.unacked.clear();
   for (const write of unacked) abandonPeerWrite(write);
-  for (const { device } of connection.peerDevices) device.io.recentMarks.forget(connection.peerNodeId);
+  for (const { device } of connection.peerDevices) device.io.recentWrites.forget(connection.peerNodeId);
   io.droppedWrites = false;
   io.sentDagtag = -1;
   io.resyncInFlight = 0;

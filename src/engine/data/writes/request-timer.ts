@@ -41,24 +41,24 @@ function lookAtPeer(connection: Connection, now: number): number {
   const earliest = Math.max(since, connection.lastReconnectTime) + limit;
   if (now < earliest) return earliest;
   const settings = `${limit}ms > ko-count (${options.koCount}) * timeout (${options.timeout} * 0.1s)`;
-  const owed = read + limit <= now || (write !== undefined && isOwed(connection, write));
+  const owed = read + limit <= now || (write !== undefined && isAwaited(connection, write));
   if (owed) return giveUp(connection, `Remote failed to finish a request within ${settings}`);
-  // The write is acknowledged, its epoch not. A peer that was not asked owes nothing.
+  // The write is acknowledged, its epoch not. A peer that has got no barrier is not late.
   if (write === undefined || io.openEpoch === write.epoch || now < io.barrierSentAt + limit)
     return now + limit;
   const times = `(sent at ${Math.floor(io.barrierSentAt)} jif; now=${Math.floor(now)} jif)`;
   return giveUp(connection, `Remote failed to answer a P_BARRIER ${times} within ${settings}`);
 }
 /** Scheduler time of the oldest read, write or barrier that the peer has not answered; Infinity: none. */
-export function owedSince(connection: Connection): number {
+export function awaitedSince(connection: Connection): number {
   const { io } = connection;
   const write = io.sentWrites.first();
   const read = oldestRead(connection);
   if (write === undefined) return read;
-  if (isOwed(connection, write)) return Math.min(read, write.submittedAt);
+  if (isAwaited(connection, write)) return Math.min(read, write.submittedAt);
   return io.openEpoch === write.epoch ? read : Math.min(read, io.barrierSentAt);
 }
-function isOwed(connection: Connection, write: WriteRequest): boolean {
+function isAwaited(connection: Connection, write: WriteRequest): boolean {
   return (write.pendingMask & bitOf(connection.peerNodeId)) !== 0;
 }
 function oldestRead(connection: Connection): number {

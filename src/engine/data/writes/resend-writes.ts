@@ -1,6 +1,6 @@
-/** Writes that were kept while I/O was suspended, when their peer is back without a resync (engine.md 10.6). */
+/** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { hasLetGo } from '../../facts/data-trust';
+import { isDetached } from '../../facts/data-trust';
 import { hasUnsent } from '../../facts/unflushed-writes';
 import { sameUuid } from '../../model/lineage';
 import { type Connection, type PeerDevice } from '../../model/objects';
@@ -11,10 +11,10 @@ import { closeSentEpoch } from '../../send/transfer-log';
 import { settle } from './complete-write';
 import { losePart } from './lost-peer-writes';
 import { stableOnPeer } from './peer-verdicts';
+import { retainForResend, noteRepeated } from './retained-data';
 import { sendToPeer } from './submit-write';
-import { keepForReturn, noteRepeated } from './unsafe-writes';
 
-/** Sends again what the peer has not made durable, but for what our disk has and the application was told: that was marked, and synced. */
+/** Sends again what the peer has not made durable, but for what our disk has and the application was told: that was set out of sync, and synced. */
 export function resendRequests(connection: Connection): void {
   const { io } = connection;
   const bit = bitOf(connection.peerNodeId);
@@ -27,7 +27,7 @@ export function resendRequests(connection: Connection): void {
     if (peerDevice === undefined || (request.completed && !request.keeps)) {
       stableOnPeer(connection, request);
     } else if (detached.includes(peerDevice)) {
-      if (request.completed) keepForReturn(request);
+      if (request.completed) retainForResend(request);
       else request.restarts = true;
       losePart(connection, request, bit);
       settle(request);
@@ -39,7 +39,7 @@ export function resendRequests(connection: Connection): void {
       request.pendingMask &= ~bit;
       if (request.completed) noteRepeated(request);
       forgetTargets(request);
-      sendToPeer(peerDevice, request, settlesMarks(peerDevice, request));
+      sendToPeer(peerDevice, request, clearsBits(peerDevice, request));
     }
   }
   if (io.openEpochWrites > 0 && io.openEpoch !== connection.resource.io.epoch) closeSentEpoch(connection);
@@ -50,7 +50,7 @@ export function resendRequests(connection: Connection): void {
  * without that disk a new UUID tells that it is behind, and a repeated write could undo a later one.
  */
 const mayAttachWithoutThem = (peer: PeerDevice): boolean =>
-  peer.device.backing === undefined && hasLetGo(peer.now.pdsk) && !hasUnsent(peer);
+  peer.device.backing === undefined && isDetached(peer.now.pdsk) && !hasUnsent(peer);
 
 /** A disk that has taken writes as UpToDate is about to be resynced, perhaps by a node that has not got them yet. */
 export function noteNewTarget({ peerDevice, old, new: now }: PeerDeviceChange): void {
@@ -66,7 +66,7 @@ function forgetTargets(request: WriteRequest): void {
   request.okMask &= ~request.partialMask;
 }
 
-/** No resync follows where we have no disk: the write would land among the blocks of another generation, and nobody would mark it. */
+/** A diskless node starts no resync: the write would land among the blocks of another UUID, and nobody would set its bit. */
 const holdsOtherData = ({ device, now, uuids }: PeerDevice): boolean =>
   device.backing === undefined &&
   (now.pdsk === DiskState.Outdated || now.pdsk === DiskState.Consistent) &&
@@ -74,10 +74,10 @@ const holdsOtherData = ({ device, now, uuids }: PeerDevice): boolean =>
   !sameUuid(uuids.currentUuid, device.exposedUuid);
 
 /**
- * The peer has marked for us what it had received and not written when the connection was lost. With this write both disks hold the same
+ * The peer has set out of sync for us what it had received and not written when the connection was lost. With this write both disks hold the same
  * there: a resync of it would make the peer Inconsistent for nothing.
  */
-const settlesMarks = ({ device, now, uuids }: PeerDevice, request: WriteRequest): boolean =>
+const clearsBits = ({ device, now, uuids }: PeerDevice, request: WriteRequest): boolean =>
   (uuids?.dirtyBits ?? 0) > 0 &&
   now.repl === ReplicationState.Established &&
   device.now.disk === DiskState.UpToDate &&

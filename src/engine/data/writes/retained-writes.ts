@@ -7,9 +7,9 @@ import { isConnected, isSync } from '../../facts/derived';
 import { type Connection, type Resource } from '../../model/objects';
 import { bitOf } from '../../node-mask';
 import { QUORUM_OFF } from '../../options';
-import { answerWithheld } from './complete-write';
+import { completionWithheld } from './complete-write';
 import { loseRequests } from './lost-peer-writes';
-import { keepForReturn } from './unsafe-writes';
+import { retainForResend } from './retained-data';
 
 /** After every change of state, and after the cleanup of a connection. */
 export function reviewRetainedWrites(resource: Resource): void {
@@ -51,8 +51,8 @@ function restartWrites(resource: Resource, lost: readonly Connection[]): void {
   const owed = lost.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
   for (let request = resource.io.logHead; request; request = request.next) {
     if (!request.completed) request.restarts = true;
-    else if ((request.barrierMask & owed) !== 0) keepForReturn(request);
+    else if ((request.barrierMask & owed) !== 0) retainForResend(request);
   }
   for (const connection of lost) loseRequests(connection);
-  for (const device of resource.devices) answerWithheld(device);
+  for (const device of resource.devices) completionWithheld(device);
 }

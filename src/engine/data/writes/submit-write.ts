@@ -15,7 +15,7 @@ import { watchCongestion } from '../congestion/detect-congestion';
 import { handleDiskError } from '../disk/disk-errors';
 import { writeLocally } from '../disk/local-write';
 import { settle } from './complete-write';
-import { isWithheld } from './confirm-generation';
+import { isWithheld } from './confirm-uuid';
 import { watchRequests } from './request-timer';
 
 const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
@@ -25,7 +25,7 @@ const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
   (now.repl >= ReplicationState.Established &&
     (now.pdsk === DiskState.Outdated || (now.pdsk === DiskState.Inconsistent && !now.replication)));
 
-/** It has come back with the data that we work on, and is about to say that it is UpToDate: no generation would tell what it lacks. */
+/** It has returned with our exposed UUID and is about to report UpToDate: no UUID would show that it lacks this write. */
 const isAboutToServe = ({ now, device, uuids }: PeerDevice): boolean =>
   now.repl === ReplicationState.Established &&
   (now.pdsk === DiskState.Consistent ||
@@ -67,10 +67,10 @@ function smallestEpochSize(resource: Resource): number {
   return size;
 }
 
-export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, settlesMarks = false): void {
+export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, clearsBits = false): void {
   const { connection } = peerDevice;
   const bit = bitOf(connection.peerNodeId);
-  const flags = writeFlags(peerDevice, request, settlesMarks);
+  const flags = writeFlags(peerDevice, request, clearsBits);
   if (connection.io.openEpochWrites > 0 && connection.io.openEpoch !== request.epoch)
     closeSentEpoch(connection);
   sendWrite(peerDevice, request, flags);
@@ -100,14 +100,14 @@ function tellOutOfSync(peerDevice: PeerDevice, request: WriteRequest): void {
 }
 /** A bit that is set here is set at the peer too, and stays so. */
 function hasOurBits({ now: { repl }, io, device, resource }: PeerDevice): boolean {
-  // Before a full sync everything is marked, and yet another source may have brought it already.
+  // Before a full sync everything is out of sync, and yet another source may have brought it already.
   if (repl === ReplicationState.StartingSyncS) return false;
   if (repl !== ReplicationState.Ahead && !isSyncSource(repl)) return true;
   return device.peerDevices.length === 1 && (resource.io.logHead?.dagtag ?? Infinity) > io.replicatedUpTo;
 }
 
 /**
- * A resync reply goes on without the peers' acks: its source keeps our write waiting until that reply is acknowledged
+ * A resync reply must not wait for the peers' acks: its source holds our write until that reply is acknowledged
  * (peer-read.ts `release`).
  */
 function settleLocally(request: WriteRequest): void {

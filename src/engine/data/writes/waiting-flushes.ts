@@ -1,4 +1,4 @@
-/** Flushes of the application that are not answered yet: whoever changes what they wait for lets them look again. */
+/** Application flushes that have not completed. Code that changes what they wait for lets them look again. */
 import { type Resource } from '../../model/objects';
 
 export function lookAtFlushes({ io }: Resource): void {

@@ -1,7 +1,7 @@
 /**
- * When a new current UUID becomes owed before the next write (engine.md 2.6 steps 6 and 7, 4.4): at a promotion, and whenever a disk
- * that bears our present one will not get a Primary's next write, because it is lost, detached or outdated, ours or a peer's.
- * Whether one is needed then is decided in facts/node-data.ts.
+ * When a new current UUID is asked for before the next write (engine.md 2.6 steps 6 and 7, 4.4): at a promotion, and
+ * whenever a disk that has our present one, ours or a peer's, will miss a Primary's next write because it is lost,
+ * detached or outdated. facts/node-data.ts decides whether it is then created.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { hasAccessibleData } from '../facts/derived';
@@ -54,26 +54,20 @@ function isArmed(change: StateChange, node: DeviceChange): boolean {
   return change.old.role === Role.Secondary && change.new.role === Role.Primary;
 }
 
-export function armNewCurrentUuid(change: StateChange): void {
+export function noteNeededUuids(change: StateChange): void {
   if (change.old.suspUuid) return;
-  for (const node of change.devices) if (isArmed(change, node)) node.device.newCurrentUuidArmed = true;
+  for (const node of change.devices) if (isArmed(change, node)) node.device.newUuid.need();
 }
 
 /** Whatever has led there: a peer that was added, say, or a report that has cleared a bitmap UUID. */
-export function oweUuidToAbsentDisks({ now, devices }: Resource): void {
+export function needUuidForAbsentDisks({ now, devices }: Resource): void {
   if (now.role !== Role.Primary) return;
   for (const device of devices)
-    if (!device.newCurrentUuidOwed && device.peerDevices.some(isAbsentAndInSync)) oweNewCurrentUuid(device);
+    if (!device.newUuid.isNeeded && device.peerDevices.some(isAbsentAndInSync)) device.newUuid.need();
 }
 
-/** The owed UUID has been created, or is not needed. A report that came meanwhile may have made the next one necessary. */
-export function clearOwedUuid(device: Device): void {
-  device.newCurrentUuidOwed = false;
-  oweUuidToAbsentDisks(device.resource);
-}
-
-/** The next write waits until node-data.ts has been asked, and the new current UUID created if one is needed. */
-export function oweNewCurrentUuid(device: Device): void {
-  device.newCurrentUuidOwed = true;
-  device.newCurrentUuidReasons++;
+/** The UUID has been created, or is not needed. A report that came meanwhile may have made the next one necessary. */
+export function withdrawNeededUuid(device: Device): void {
+  device.newUuid.withdraw();
+  needUuidForAbsentDisks(device.resource);
 }

@@ -1,7 +1,7 @@
 /**
- * Writes that were answered and are on no stable storage yet, where our disk does not have them: a Primary without a disk keeps their data
- * until the barrier ack, and sends them again when the peer that had them is lost and returns. Stricter than the kernel module, which takes
- * for durable what a peer has acknowledged (engine.md 10.6).
+ * Completed writes that are neither on stable storage nor on our disk: a diskless Primary retains their data until the
+ * barrier ack, and resends them if the peer that had them is lost and returns. The kernel module treats what a peer has
+ * acknowledged as durable (engine.md 10.6).
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { giveBack, pooledCopy } from '../../disk/buffer-pool';
@@ -12,29 +12,29 @@ import { type WriteRequest } from '../../model/write-request';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { noteCachedWrite } from './own-cache';
 
-/** Bytes that a resource keeps. What is beyond is answered when it is durable. */
+/** Bytes that a resource retains. Further writes complete only when they are durable. */
 const MOST_KEPT = 32 << 20;
 const NO_DATA = new Uint8Array(0);
 
 const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
   localOk && device.now.disk === DiskState.UpToDate;
 
-/** The application cannot have its buffer back: too much is kept already. */
+/** The application cannot have its buffer back: too much is retained already. */
 export function awaitsRoom(request: WriteRequest): boolean {
   const { barrierMask, data, repeats, device } = request;
   if (barrierMask === 0 || repeats || isOnOurDisk(request)) return false;
-  return device.resource.io.keptBytes + data.length > MOST_KEPT;
+  return device.resource.io.retainedBytes + data.length > MOST_KEPT;
 }
 
-/** The application is about to be answered, and may use its buffer for something else. */
-export function keepData(request: WriteRequest): void {
+/** The write is about to complete, and the application may then reuse its buffer. */
+export function retainData(request: WriteRequest): void {
   noteCompletedWrite(request.device, request.localOk);
   noteCachedWrite(request);
   if (request.barrierMask === 0 || isOnOurDisk(request)) return;
   request.keeps = true;
   if (request.repeats) return;
   if (request.data.length > 0) request.data = pooledCopy(request.data);
-  request.device.resource.io.keptBytes += request.data.length;
+  request.device.resource.io.retainedBytes += request.data.length;
 }
 
 /** It is durable where it was sent to, or given up there. */
@@ -42,7 +42,7 @@ export function becameSafe(request: WriteRequest): void {
   const { device } = request;
   if (request.keeps) {
     request.keeps = false;
-    device.resource.io.keptBytes -= request.data.length;
+    device.resource.io.retainedBytes -= request.data.length;
     // The network may still look at what was sent again.
     if (!request.repeats && request.data.length > 0) giveBack(request.data);
     request.data = NO_DATA;
@@ -68,12 +68,12 @@ export function noteRepeated(request: WriteRequest): void {
 export function peerLostWrite(connection: Connection, request: WriteRequest): void {
   const { device } = request;
   if (!request.completed || request.postponed || isElsewhere(device, connection)) return;
-  if (request.keeps) keepForReturn(request);
+  if (request.keeps) retainForResend(request);
   else device.io.failsNextFlush = true;
 }
 
 /** The last disk that had it is out of reach: it is written again as soon as there is one. */
-export function keepForReturn(request: WriteRequest): void {
+export function retainForResend(request: WriteRequest): void {
   const { device } = request;
   if (!request.keeps || device.resource.now.role !== Role.Primary) return;
   const again = request.successor(NOBODY);
@@ -81,13 +81,13 @@ export function keepForReturn(request: WriteRequest): void {
   again.repeats = true;
   again.keeps = true;
   request.repeats = request.keeps = false;
-  device.io.unsafe.push(again);
+  device.io.toResend.push(again);
 }
 const NOBODY = { onIoDone: (): void => undefined };
 
 /** The device was demoted before any peer came back. */
-export function giveUpUnsafe(device: Device): void {
-  const lost = device.io.unsafe.splice(0);
+export function giveUpRetained(device: Device): void {
+  const lost = device.io.toResend.splice(0);
   if (lost.length === 0) return;
   const text = `${lost.length} writes are given up that were acknowledged: the peer that had them has not come back`;
   logLine(device, 'error', text);

@@ -1,6 +1,6 @@
 /**
- * The stored generation identifiers of a device with a disk (engine.md 4.1, 4.2). Everything here changes the
- * superblock in memory and marks it dirty; when it is written is the caller's business.
+ * The stored UUIDs of a device with a disk (engine.md 4.1, 4.2). Everything here changes the superblock in memory and
+ * makes it dirty; the caller decides when it is written.
  */
 import { Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
@@ -66,7 +66,7 @@ export function pushHistory(device: Device, uuid: bigint): void {
   historyUuids.unshift(value);
 }
 
-/** The present generation is about to be a former one that no slot names. */
+/** The current UUID is about to become a former one that is nobody's bitmap UUID. */
 export function rememberCurrent(device: Device): void {
   const superblock = superblockOf(device);
   const { historyUuids, currentUuid } = superblock;

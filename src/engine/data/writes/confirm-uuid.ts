@@ -1,10 +1,11 @@
 /**
- * A Primary without a disk has begun a generation (engine.md 4.5). Its writes are not answered before its peers hold them, and it,
- * durably: a host that returns with the generation before could otherwise win without them. Where quorum suspends I/O it takes quorum
- * as well.
+ * A diskless Primary has created a new current UUID (engine.md 4.5). Its writes complete only when its peers have
+ * stored that UUID and the writes durably: otherwise a node that returns with the old UUID could win without them.
+ * Where lost quorum suspends I/O, these peers must also make up a quorum.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { isConnected } from '../../facts/derived';
+import { hasYetToConfirmUuid } from '../../facts/unflushed-writes';
 import { hex16, logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
@@ -16,19 +17,29 @@ const isBefore = (epoch: number, other: number): boolean => ((epoch - other) | 0
 const suspendsWithoutQuorum = ({ options }: Resource): boolean => options.onNoQuorum === 'suspend-io';
 
 /**
- * The generation was announced. Writes from now on are of it, and those under way must not be answered before it: whoever has them may
- * lose its power, and would be taken for no newer than who does not. Without them only quorum asks for more.
+ * The UUID was announced. Writes in flight must not complete before it is confirmed either: a peer that has them may
+ * lose power, and would then look no newer than one that lacks them. With no write in flight, only quorum needs a
+ * confirmation.
  */
-export function beginUnconfirmedGeneration(device: Device): void {
+export function awaitUuidConfirmation(device: Device): void {
   const { resource, io } = device;
   const oldest = oldestWrite(device);
   if (oldest === undefined && resource.io.flushes.length === 0 && !suspendsWithoutQuorum(resource)) return;
-  // What is withheld for a former one stays withheld.
-  if (!device.exposedGenerationUnconfirmed) io.generationEpoch = oldest?.epoch ?? resource.io.epoch;
-  io.announcedInEpoch = resource.io.epoch;
-  device.exposedGenerationUnconfirmed = true;
-  for (const peer of device.peerDevices)
-    peer.currentUuidUnconfirmed = peer.now.repl >= ReplicationState.Established;
+  const peers = device.peerDevices.filter(({ now }) => now.repl >= ReplicationState.Established);
+  io.unconfirmedUuid = {
+    // What is withheld for a former one stays withheld.
+    firstEpoch: io.unconfirmedUuid?.firstEpoch ?? oldest?.epoch ?? resource.io.epoch,
+    announcedInEpoch: resource.io.epoch,
+    awaited: peers.reduce((nodes, { peerNodeId }) => nodes | bitOf(peerNodeId), 0),
+  };
+}
+
+export function noteUuidConfirmed({ device: { io }, peerNodeId }: PeerDevice): void {
+  if (io.unconfirmedUuid) io.unconfirmedUuid.awaited &= ~bitOf(peerNodeId);
+}
+
+export function stopAwaitingConfirmation({ io }: Device): void {
+  io.unconfirmedUuid = undefined;
 }
 function oldestWrite(device: Device): WriteRequest | undefined {
   let request = device.resource.io.logHead;
@@ -37,15 +48,16 @@ function oldestWrite(device: Device): WriteRequest | undefined {
 }
 
 /** Its answer has to wait, whatever the peers said. */
-export const isWithheld = ({ device, epoch }: WriteRequest): boolean =>
-  device.exposedGenerationUnconfirmed && !isBefore(epoch, device.io.generationEpoch);
+export const isWithheld = ({ device: { io }, epoch }: WriteRequest): boolean =>
+  io.unconfirmedUuid !== undefined && !isBefore(epoch, io.unconfirmedUuid.firstEpoch);
 
-/** A barrier ack came: who has made something durable that came after the generation has stored that, too. */
+/** A barrier ack: a peer that has flushed a write that followed the UUID has stored the UUID too. */
 export function noteConfirmation(connection: Connection, barrier: number): void {
   for (const peer of connection.peerDevices)
-    if (!isBefore(barrier, peer.device.io.announcedInEpoch)) peer.currentUuidUnconfirmed = false;
+    if (!isBefore(barrier, peer.device.io.unconfirmedUuid?.announcedInEpoch ?? barrier))
+      noteUuidConfirmed(peer);
 }
-function owesWithheld({ device, connection, resource }: PeerDevice): boolean {
+function holdsUpWithheld({ device, connection, resource }: PeerDevice): boolean {
   const bit = bitOf(connection.peerNodeId);
   for (let request = resource.io.logHead; request; request = request.next) {
     if (request.device !== device || !isWithheld(request)) continue;
@@ -54,18 +66,18 @@ function owesWithheld({ device, connection, resource }: PeerDevice): boolean {
   return false;
 }
 
-/** Devices whose generation counts as durable now; the caller answers what was withheld. */
+/** Devices whose UUID counts as durable now; the caller completes the writes that waited. */
 export function confirmedDevices(resource: Resource): Device[] {
   const confirmed = resource.devices.filter(
     (device) =>
-      device.exposedGenerationUnconfirmed &&
+      device.io.unconfirmedUuid !== undefined &&
       (!suspendsWithoutQuorum(resource) || (device.now.quorum && hasWithheld(device))) &&
       !resource.cachedSuspended &&
       hasUpToDateDisk(device) &&
       !device.peerDevices.some(blocks),
   );
   for (const device of confirmed) {
-    device.exposedGenerationUnconfirmed = false;
+    stopAwaitingConfirmation(device);
     if (!suspendsWithoutQuorum(resource)) continue;
     const text = 'rotated data generation confirmed durable in a quorate partition';
     logLine(device, 'info', `${text} (gen ${hex16(device.exposedUuid)})`);
@@ -86,4 +98,4 @@ const blocks = (peer: PeerDevice): boolean =>
   isConnected(peer.connection) &&
   peer.connection.options.protocol === 'C' &&
   peer.now.pdsk === DiskState.UpToDate &&
-  (peer.currentUuidUnconfirmed || owesWithheld(peer));
+  (hasYetToConfirmUuid(peer) || holdsUpWithheld(peer));

@@ -4,8 +4,9 @@ import { type Device, type PeerDevice } from '../../model/objects';
 import { type StateChange } from '../../model/state-change';
 import { forgetReadLease } from '../reads/read-lease';
 import { retryWaiting } from '../waiting-requests';
-import { repeatUnsafe } from './admit-write';
-import { answerConfirmed, answerWithheld } from './complete-write';
+import { resendRetained } from './admit-write';
+import { completeConfirmed, completionWithheld } from './complete-write';
+import { noteUuidConfirmed } from './confirm-uuid';
 import { loseRequests } from './lost-peer-writes';
 import { followOwnCache } from './own-cache';
 import { noteNewTarget, resendRequests } from './resend-writes';
@@ -41,12 +42,12 @@ export function stateCommitted(change: StateChange): void {
     }
     goOn(device);
   }
-  answerConfirmed(change.resource);
+  completeConfirmed(change.resource);
 }
 
 /** Requests that had to wait are looked at again, those first that the application takes for done. */
 function goOn(device: Device): void {
-  repeatUnsafe(device);
+  resendRetained(device);
   retryWaiting(device);
 }
 export function goOnSoon(device: Device): void {
@@ -58,12 +59,11 @@ export function goOnSoon(device: Device): void {
 }
 
 export function newCurrentUuidSettled(device: Device): void {
-  device.io.uuidRotationAsked = false;
-  answerWithheld(device);
+  completionWithheld(device);
   goOnSoon(device);
 }
 
-export function generationStored(peerDevice: PeerDevice): void {
-  peerDevice.currentUuidUnconfirmed = false;
-  answerConfirmed(peerDevice.resource);
+export function newUuidStored(peerDevice: PeerDevice): void {
+  noteUuidConfirmed(peerDevice);
+  completeConfirmed(peerDevice.resource);
 }

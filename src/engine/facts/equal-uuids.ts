@@ -1,0 +1,53 @@
+/** Blocks that are set out of sync although no handshake asks for a resync of them. */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { outOfSyncBits, slotBits } from '../model/meta-data';
+import { type PeerDevice } from '../model/objects';
+import { type OpenPeerDeviceChange } from '../model/state-change';
+
+export const hasThirdNode = ({ device }: PeerDevice): boolean =>
+  device.peerDevices.length > 1 ||
+  (device.backing?.superblock.peers ?? []).filter(({ flags }) => (flags & PeerFlag.HAVE_BITMAP) !== 0)
+    .length > 1;
+
+/** The peer says that its disk may lack the last writes under its current UUID (`Device.mayLackWrites`). */
+export const peerMayLackWrites = ({ uuids }: PeerDevice): boolean =>
+  ((uuids?.flags ?? 0n) & UUID_FLAG.MAY_LACK_WRITES) !== 0n;
+
+/** Which of two disks with equal UUIDs may lack the last writes, if only one may. */
+export function whoLacksWrites(peerDevice: PeerDevice): 'we' | 'peer' | undefined {
+  const we = (peerDevice.announced.uuidFlags & UUID_FLAG.MAY_LACK_WRITES) !== 0n;
+  const peer = peerMayLackWrites(peerDevice);
+  if (we === peer) return undefined;
+  return we ? 'we' : 'peer';
+}
+
+/**
+ * Our UUIDs say that the peer is in sync, and blocks are out of sync for it: the end of a resync got lost, and writes with it.
+ */
+export function hasBitsWithoutBitmapUuid({ device, peerNodeId, bitmapSlot }: PeerDevice): boolean {
+  const { superblock } = device.backing ?? {};
+  if (superblock === undefined || superblock.currentUuid === UUID_JUST_CREATED || bitmapSlot < 0)
+    return false;
+  if (superblock.peers[peerNodeId]?.bitmapUuid !== 0n) return false;
+  return slotBits(device, bitmapSlot) > 0;
+}
+
+/** One of two hosts has what the other one lacks. If it has crashed, that decides. */
+export const hasMoreThanUuidsSay = (peerDevice: PeerDevice): boolean =>
+  !hasThirdNode(peerDevice) &&
+  !peerDevice.device.crashedPrimary &&
+  !peerDevice.device.mayLackWrites &&
+  hasBitsWithoutBitmapUuid(peerDevice);
+
+/**
+ * An Outdated disk may lack the out-of-sync blocks although the UUIDs are equal: it ended a resync unnoticed while its
+ * source disconnected and kept writing. These bits are resynced first.
+ */
+export function waitsForBitmapResync({ peerDevice, old, new: now }: OpenPeerDeviceChange): boolean {
+  if (now.pdsk !== DiskState.UpToDate || !peerDevice.connection.capabilities.resyncsEqualUuids) return false;
+  return (
+    outOfSyncBits(peerDevice) > 0 && (old.repl >= ReplicationState.Established || hasThirdNode(peerDevice))
+  );
+}

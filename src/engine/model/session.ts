@@ -1,0 +1,80 @@
+/**
+ * What is known of a peer's volume for as long as one connection lasts, or one attempt to connect. Each gets a new session
+ * (twopc/exchange.ts), so nothing in here is ever reset.
+ */
+import { type DiskState, ReplicationState, type Role } from '../../control/contract/states';
+import { type NodeMask } from '../node-mask';
+
+/** A Primary has replaced one current UUID by the next, without the `weak` nodes. */
+export interface CreatedUuid {
+  readonly from: bigint;
+  readonly uuid: bigint;
+  readonly weak: NodeMask;
+}
+
+/** The outcome of the per-volume handshake, applied when the connect commits (engine.md 5.4). */
+export interface StagedPeerState {
+  repl: ReplicationState;
+  pdsk: DiskState;
+
+  resyncSuspPeer: boolean;
+  peerRole: Role;
+}
+
+/** Where the handshake of a volume stands, until the connect transaction ends (engine.md 5.4). */
+export type Handshake = 'awaiting-state' | 'retry' | 'disconnect' | StagedPeerState;
+
+/** What a peer makes of the disk that we attach (engine.md 2.3 S4). `no-result`: it refuses that disk. */
+export type AttachAnswer = 'awaited' | 'no-result' | ReplicationState;
+
+export class Session {
+  // --- the handshake
+  /** While there is one, our UUIDs must not change. */
+  handshake: Handshake | undefined;
+  initialStateSent = false;
+  haveSizes = false;
+  uuidsReceived = false;
+  /** Which side missed the end of the last resync between both (engine.md 4.8). */
+  missedEnd: 'we' | 'peer' | undefined;
+  /** It is diskless, and has replaced our current UUID by a newer one: the connect outdates our disk. */
+  hasLeftUsBehind = false;
+  /** One side has storage that the other did not know of, and that has to be resynced. */
+  newStorageAtConnect = false;
+  /** Whether writes go to an Inconsistent disk: ours to the peer's, and the peer's to ours (`resync-without-replication`). */
+  replicationNext = true;
+  peerReplicationNext = true;
+
+  // --- from its last P_STATE
+  lastReplState: number = ReplicationState.Off;
+  peerQuorate = false;
+  peerAttaching = false;
+
+  // --- the peer as a Primary without UpToDate data of its own
+  /** The UUID that it exposes; 0 when that is not known. */
+  primaryWorksOn = 0n;
+  /** The UUIDs that it has created while our disk was being resynced. */
+  createdDuringSync: CreatedUuid[] = [];
+
+  // --- comparisons while connected
+  attachAnswer: AttachAnswer | undefined;
+  /** Its next P_STATE makes us compare UUIDs. */
+  considerResync = false;
+  /** Both sides have started a full sync, and the peer's states may still be from before that. */
+  startUnanswered = false;
+  /** Resyncs that were decided on while another one ran. */
+  resyncAgain = 0;
+  /** It has refused to resync our out-of-sync bits, and does not know of that difference. */
+  isResyncRefused = false;
+}
+
+export const stagedState = ({ handshake }: Session): StagedPeerState | undefined =>
+  typeof handshake === 'object' ? handshake : undefined;
+
+/** Of all volumes of a connection. */
+export function handshakeOutcome(
+  volumes: readonly { readonly session: Session }[],
+): 'pending' | 'retry' | 'disconnect' | 'agreed' {
+  if (volumes.some(({ session }) => session.handshake === 'retry')) return 'retry';
+  if (volumes.some(({ session }) => session.handshake === 'disconnect')) return 'disconnect';
+  return volumes.every(({ session }) => stagedState(session) !== undefined) ? 'agreed' : 'pending';
+}

@@ -1,0 +1,61 @@
+/** The only writer of what our out-of-sync bits for a peer mean: `PeerDevice.data`, and the last resync that was decided on. */
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { currentUuidOf } from '../facts/data-trust';
+import { isSync, isSyncSource } from '../facts/derived';
+import { sameUuid } from '../model/lineage';
+import { type PeerDevice } from '../model/objects';
+import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
+import { NO_NODES, nodesWhere } from '../node-mask';
+
+const { Off, Established } = ReplicationState;
+
+/** Part of every commit. */
+export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
+  const { peerDevice, old, new: now } = peer;
+  const { data } = peerDevice;
+  const connects = old.repl === Off && now.repl > Off;
+  if (connects) {
+    data.hasWritesInDoubt = data.wantsPeersBits = false;
+    data.mayHaveReached = 0n;
+  }
+  if (isSyncSource(old.repl) && now.repl === Off) data.mayHaveReached = peerDevice.announced.currentUuid;
+  // A peer that goes keeps what it has.
+  if (connects || now.repl > Established) data.tookOtherData = false;
+  else if (now.repl === Established && takesOtherData(node, peer)) data.tookOtherData = true;
+}
+
+/** It becomes the target of a third node, or remains that when the resync between us is over. */
+function takesOtherData(node: DeviceChange, { old, new: { pdsk } }: PeerDeviceChange): boolean {
+  const { Inconsistent, Outdated, UpToDate, DUnknown } = DiskState;
+  if (isSync(old.repl)) return pdsk === Inconsistent || (pdsk === Outdated && node.new.disk === UpToDate);
+  const wasSettled = old.repl === Established && old.pdsk >= Outdated && old.pdsk !== DUnknown;
+  return wasSettled && (pdsk === Outdated || pdsk === Inconsistent) && pdsk < old.pdsk;
+}
+
+/** What it takes from others it has out of sync for us. Without such bits ours alone tell what differs. */
+export function notePeersBits({ data, uuids }: PeerDevice): void {
+  data.tookOtherData = (uuids?.dirtyBits ?? 0) > 0;
+}
+
+export function noteWritesInDoubt({ data }: PeerDevice): void {
+  data.hasWritesInDoubt = true;
+}
+
+export function wantPeersBits({ data }: PeerDevice): void {
+  data.wantsPeersBits = true;
+}
+
+export function noteResyncDecided(peerDevice: PeerDevice, pdsk: DiskState): void {
+  const { uuids, device } = peerDevice;
+  const hasOurUuid = uuids !== undefined && sameUuid(uuids.currentUuid, currentUuidOf(device));
+  peerDevice.decision = {
+    peerDisk: pdsk,
+    peerInSyncWith: hasOurUuid ? nodesWhere(uuids.bitmapUuids, (uuid) => uuid === 0n) : NO_NODES,
+    endedAs: undefined,
+  };
+}
+
+/** The same resync, but code that waits on the way into it is not to continue. */
+export function renewDecision(peerDevice: PeerDevice): void {
+  peerDevice.decision = peerDevice.decision && { ...peerDevice.decision };
+}

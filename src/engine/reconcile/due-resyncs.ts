@@ -1,0 +1,146 @@
+/**
+ * Which resyncs are due that no handshake has started? A pure function of the committed state, the UUIDs and the bitmap, so it does not
+ * matter what has led there. Peers offer a resync when they become stable (engine.md 5.11), but only once, and never within one current UUID.
+ */
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { currentUuidOf, hasNewerUuidThan, hasReconcileHold, mayReturnToUpToDate } from '../facts/data-trust';
+import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
+import { whoLacksWrites } from '../facts/equal-uuids';
+import { missesOnePrimary } from '../facts/far-primaries';
+import { hasStableSource } from '../facts/stable-source';
+import { sameUuid } from '../model/lineage';
+import { outOfSyncBits } from '../model/meta-data';
+import { type Device, type PeerDevice, type Resource } from '../model/objects';
+import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../model/state-change';
+import { QUORUM_OFF } from '../options';
+
+export interface DueResync {
+  readonly peer: PeerDevice;
+  readonly kind:
+    /** Both have the same current UUID, and the out-of-sync bits of both sides say what differs. */
+    | 'bits-as-source'
+    | 'bits-as-target'
+    /** The same for a disk below UpToDate, even without bits: the end of that resync raises it. */
+    | 'catch-up'
+    /** The peer has a later UUID: both compare again. */
+    | 'compare'
+    /** Our disk is Inconsistent, or behind a diskless Primary: the best of the UpToDate peers is asked. */
+    | 'find-source';
+  /** Milliseconds for which it has to be due, since others may make it needless. Infinity: something else has to end first. */
+  readonly patience: number;
+}
+
+const { Inconsistent, Outdated, Consistent, UpToDate } = DiskState;
+const PATIENCE = 1000;
+/** A Consistent or Outdated disk is usually raised without a resync. */
+const PATIENCE_OF_CONSISTENT = 10_000;
+/** Under a diskless Primary no peer offers a resync. */
+const PATIENCE_WITHOUT_OFFER = 100;
+/**
+ * What peers have said of their bits for us may be out of date, and three may wait for each other in a ring: nobody
+ * waits for ever.
+ */
+const TURN = 3000;
+
+export const dueResyncs = (device: Device): DueResync[] => [
+  ...device.peerDevices.flatMap(dueByBits),
+  ...dueByDisks(device),
+];
+
+// --- out-of-sync bits between two disks with the same current UUID
+
+function dueByBits(peer: PeerDevice): DueResync[] {
+  const side = sideInResync(peer);
+  const { device, resource } = peer;
+  // What we hold is about to be replaced.
+  if (side === undefined || device.peerDevices.some(({ now }) => isOrBecomesSyncTarget(now.repl))) return [];
+  const turn = isPrimaryFirst(peer) || isThirdNodeFirst(peer) ? TURN * (1 + resource.nodeId) : 0;
+  const waits = hasReconcileHold(device) || awaitsPeerAcks(resource) || needsOneTargetAtATime(device);
+  return [{ peer, kind: `bits-as-${side}`, patience: waits ? Infinity : PATIENCE + turn }];
+}
+
+const hasOurUuid = ({ device, connection, now, uuids }: PeerDevice): boolean =>
+  now.repl === ReplicationState.Established &&
+  connection.capabilities.resyncsEqualUuids &&
+  uuids !== undefined &&
+  sameUuid(uuids.currentUuid, currentUuidOf(device));
+
+/** The better disk is the source. Of two equal ones it is the Primary's, else the one that cannot lack writes, else that with the bits. */
+function sideInResync(peer: PeerDevice): 'source' | 'target' | undefined {
+  if (outOfSyncBits(peer) === 0 || !hasOurUuid(peer)) return undefined;
+  const { disk } = peer.device.now;
+  const { pdsk } = peer.now;
+  const isPrimary = peer.resource.now.role === Role.Primary;
+  const isPeerPrimary = peer.connection.now.peerRole === Role.Primary;
+  if (disk === UpToDate && pdsk === Outdated) return isPeerPrimary ? undefined : 'source';
+  if (disk === Outdated && pdsk === UpToDate) return isPrimary ? undefined : 'target';
+  if (disk !== pdsk || (disk !== UpToDate && disk !== Outdated)) return undefined;
+  return isPeerPrimary || (!isPrimary && whoLacksWrites(peer) === 'we') ? 'target' : 'source';
+}
+
+/** A target does not count as a copy. */
+const needsOneTargetAtATime = ({ resource, peerDevices }: Device): boolean =>
+  resource.options.quorumMinimumRedundancy !== QUORUM_OFF &&
+  peerDevices.some(
+    ({ now }) => now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.SyncSource,
+  );
+
+/** A full activity log makes us set bits for writes whose peer ack, which clears them again, has not come yet. */
+const awaitsPeerAcks = ({ connections }: Resource): boolean =>
+  connections.some(({ io }) =>
+    io.unacked.all().some(({ finished, holdsExtents }) => finished && !holdsExtents),
+  );
+
+/** We are about to become a Primary's target. Two targets at a time would cost it its quorum. */
+const isPrimaryFirst = (peer: PeerDevice): boolean =>
+  peer.device.peerDevices.some(
+    (other) =>
+      other !== peer && other.connection.now.peerRole === Role.Primary && sideInResync(other) !== undefined,
+  );
+
+/** A third node has bits for us, and may replace what we would pass on. Of two that have bits for each other the lower id begins. */
+const isThirdNodeFirst = (peer: PeerDevice): boolean =>
+  peer.device.peerDevices.some(
+    (other) =>
+      other !== peer &&
+      isSource(other) &&
+      (other.uuids?.dirtyBits ?? 0) > 0 &&
+      (other.peerNodeId < peer.resource.nodeId || sideInResync(other) !== 'source'),
+  );
+
+// --- a disk below UpToDate beside a peer that is UpToDate
+
+function dueByDisks(device: Device): DueResync[] {
+  const { disk } = device.now;
+  if (disk !== Inconsistent && disk !== Outdated && disk !== Consistent) return [];
+  if (device.resyncFailed || !device.peerDevices.every(bringsNothing) || missesOnePrimary(device.resource))
+    return [];
+  const node = committedDevice(device);
+  const sources = node.peers.filter((peer) => isStableSource(node, peer)).map(({ peerDevice }) => peerDevice);
+  const due = (kind: DueResync['kind'], peer: PeerDevice | undefined, patience: number): DueResync[] =>
+    peer === undefined ? [] : [{ peer, kind, patience }];
+  if (disk === Inconsistent) return due('find-source', sources[0], PATIENCE);
+  const unlessHeld = (patience: number): number => (hasReconcileHold(device) ? Infinity : patience);
+  const patience = unlessHeld(PATIENCE_OF_CONSISTENT);
+  const ahead = sources.find((source) => hasNewerUuidThan(source, currentUuidOf(device)));
+  if (ahead !== undefined && device.peerDevices.some(isDisklessPrimary))
+    return due('find-source', ahead, unlessHeld(PATIENCE_WITHOUT_OFFER));
+  if (ahead !== undefined) return due('compare', ahead, patience);
+  if (device.resource.now.role === Role.Primary || !mayReturnToUpToDate(node, 'new')) return [];
+  return due('catch-up', sources.find(hasOurUuid), patience);
+}
+
+/** A resync from here that is paused may be waiting for this very disk. */
+const bringsNothing = ({ now: { repl } }: PeerDevice): boolean =>
+  repl <= ReplicationState.Established || repl === ReplicationState.PausedSyncS;
+
+const isDisklessPrimary = ({ connection, now }: PeerDevice): boolean =>
+  connection.now.peerRole === Role.Primary && now.pdsk === DiskState.Diskless;
+
+const isSource = ({ now: { repl, pdsk } }: PeerDevice): boolean =>
+  repl === ReplicationState.Established && pdsk === UpToDate;
+
+const isStableSource = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
+  isSource(peer.peerDevice) &&
+  (peerSays(peer.peerDevice, UUID_FLAG.STABLE) || hasStableSource(node, peer, 'new'));

@@ -1,0 +1,82 @@
+/** Starts each resync that has been due for long enough (due-resyncs.ts). Nobody has to remember to try again: what stays due is tried again. */
+import { StateCode } from '../../control/contract/codes';
+import { ReplicationState } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { tryToGetResync } from '../handshake/get-resync';
+import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
+import { outOfSyncBits } from '../model/meta-data';
+import { type Device } from '../model/objects';
+import { type TimerHandle } from '../ports';
+import { sendUuids } from '../send/announce';
+import { agreeOnResync } from '../twopc/agree-on-resync';
+import { type DueResync, dueResyncs } from './due-resyncs';
+
+/** Milliseconds between two looks while anything is due, and at least between two tries. */
+const LOOK = 1000;
+
+interface Waiting {
+  readonly due: DueResync;
+  /** Scheduler time; Infinity while the peer is being asked. */
+  since: number;
+  bits: number;
+}
+
+const agendas = new WeakMap<Device, { readonly waiting: readonly Waiting[]; readonly timer: TimerHandle }>();
+
+const isSame = (one: DueResync, other: DueResync): boolean =>
+  one.peer === other.peer && one.kind === other.kind;
+
+/** To be called after every change of state, and when a peer's UUIDs or late out-of-sync bits have come. */
+export function reconcile(device: Device): readonly Waiting[] {
+  const { scheduler } = device.resource.host.ports;
+  const before = agendas.get(device);
+  const now = scheduler.now();
+  const waiting = dueResyncs(device).map((due) => {
+    const known = before?.waiting.find((other) => isSame(other.due, due));
+    const bits = outOfSyncBits(due.peer);
+    // A third node is still reporting what is in sync.
+    const isShrinking = known !== undefined && bits < known.bits;
+    const since = known === undefined || isShrinking || due.patience === Infinity ? now : known.since;
+    return Object.assign(known ?? {}, { due, since, bits });
+  });
+  before?.timer.cancel();
+  agendas.delete(device);
+  if (waiting.length === 0) return waiting;
+  const delay = Math.min(LOOK, ...waiting.map(({ due, since }) => since + due.patience - now));
+  agendas.set(device, {
+    waiting,
+    timer: scheduler.after(Math.max(1, Math.ceil(delay)), { onTimer: () => startDue(device) }),
+  });
+  return waiting;
+}
+
+function startDue(device: Device): void {
+  const { scheduler } = device.resource.host.ports;
+  for (const one of reconcile(device)) {
+    if (scheduler.now() < one.since + one.due.patience) continue;
+    one.since = Infinity;
+    start(one.due, () => (one.since = scheduler.now() + Math.max(0, LOOK - one.due.patience)));
+  }
+}
+
+function start(due: DueResync, done: () => void): void {
+  const { peer, kind } = due;
+  if (kind === 'find-source') {
+    tryToGetResync(peer.device);
+    return done();
+  }
+  if (kind === 'compare') {
+    sendUuids(peer, UUID_FLAG.RESYNC);
+    resyncAfterUnstable(peer, false);
+    return done();
+  }
+  const isDue = (): boolean =>
+    dueResyncs(peer.device).some((other) => isSame(other, due) && other.patience < Infinity);
+  const answered = (code: number): void => {
+    if (code === StateCode.RefusedByPeer && kind !== 'catch-up' && isDue())
+      peer.session.isResyncRefused = true;
+    done();
+  };
+  const repl = kind === 'bits-as-source' ? ReplicationState.WFBitMapS : ReplicationState.WFBitMapT;
+  agreeOnResync(peer, repl, kind === 'catch-up' ? kind : 'pass-on', answered, isDue);
+}

@@ -1,0 +1,16 @@
+/**
+ * A suspended Primary retains what a lost peer has not flushed, and needs a new current UUID (engine.md 4.4, 10.6). A
+ * demotion would drop both (2.6 step 9), and a detach would leave a disk that shows neither. Then nothing would tell
+ * that the peer may lack writes. So, unlike the kernel module, we create the UUID first.
+ */
+import { hasWritesInLog } from '../facts/unflushed-writes';
+import { type Resource } from '../model/objects';
+import { createNeededUuidAfterPing } from '../uuid/create-needed-uuid';
+import { whenAll } from '../when-all';
+
+export function createUuidIfNeeded(resource: Resource, done: () => void): void {
+  const keeps = resource.cachedSuspended && hasWritesInLog(resource);
+  // Without quorum none can be made.
+  const owing = resource.devices.filter(({ newUuid, now }) => keeps && newUuid.isNeeded && now.haveQuorum);
+  whenAll(owing, createNeededUuidAfterPing, done);
+}

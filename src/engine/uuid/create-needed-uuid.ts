@@ -1,0 +1,81 @@
+/** Creates the new current UUID that a device needs (model/new-uuid.ts). `done` comes when that is over, with or without success. */
+import { DiskState } from '../../control/contract/states';
+import { currentUuidOf } from '../facts/data-trust';
+import { hasWritesInLog } from '../facts/unflushed-writes';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
+import { checkPeers } from '../send/keep-alive';
+import { needUuidForAbsentDisks } from '../state/need-new-uuid';
+import { whenAll } from '../when-all';
+import { whenClusterHasAnswered, whenClusterKnows } from './await-cluster';
+import { whenFollowed } from './await-followers';
+import { newCurrentUuid } from './new-current-uuid';
+import { beginToUse } from './unused-uuids';
+
+type Done = () => void;
+const nothing: Done = () => undefined;
+
+/** Pings all peers first, so that one UUID leaves behind all that are lost. */
+export function createNeededUuidAfterPing(device: Device, done: Done = nothing): void {
+  if (device.newUuid.begin(done)) checkPeers(device.resource, () => create(device));
+}
+
+/** The same where the absence of the peers is known. */
+export function createNeededUuid(device: Device, done: Done = nothing): void {
+  if (device.newUuid.begin(done)) create(device);
+}
+
+/** For every device of the resource that needs one. */
+export function createNeededUuids({ devices }: Resource, done: Done): void {
+  whenAll(
+    devices.filter(({ newUuid }) => newUuid.isNeeded),
+    createNeededUuid,
+    done,
+  );
+}
+
+function create(device: Device): void {
+  whenClusterHasAnswered(device, () => {
+    device.newUuid.takeReasons();
+    // A peer that attaches stays behind or not: that is seen when it has told.
+    const isUndecided = device.peerDevices.some(
+      ({ session, now }) => session.peerAttaching || now.pdsk === DiskState.Negotiating,
+    );
+    if (isUndecided || !device.now.haveQuorum || !device.cachedDataAccessible) return end(device, false);
+    const former = currentUuidOf(device);
+    newCurrentUuid(device, false, (isSettled) => {
+      if (!isSettled) return end(device, false);
+      whenFollowed(device, former, () => whenClusterKnows(device, () => end(device, device.now.haveQuorum)));
+    });
+  });
+}
+
+function end(device: Device, isSettled: boolean): void {
+  // Another peer was lost meanwhile, and may have this UUID.
+  if (isSettled && device.newUuid.takeReasons()) return create(device);
+  if (device.now.haveQuorum && beginToUse(device, () => end(device, isSettled))) return;
+  const waiters = device.newUuid.end(isSettled);
+  if (isSettled) needUuidForAbsentDisks(device.resource);
+  device.resource.host.actions.newCurrentUuidSettled(device);
+  for (const waiter of waiters) waiter();
+}
+
+/** The peer sent P_NEG_ACK but still has our current UUID; only the bitmap records the difference. */
+export const hasRefusedWrites = ({ device, peerNodeId, refusedWrite }: PeerDevice): boolean =>
+  refusedWrite !== undefined && device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n;
+
+/**
+ * A connection ends: a new current UUID is stored before requests in the transfer log complete without that peer
+ * (engine.md 6.1 step 6).
+ */
+export function createUuidForLostPeer(connection: Connection, done: Done): void {
+  const { resource } = connection;
+
+  const owing = resource.devices.filter(
+    ({ newUuid, cachedDataAccessible, now }) => newUuid.isNeeded && cachedDataAccessible && now.haveQuorum,
+  );
+  // Under protocol A nothing is retained for resending: writes in the log may have completed, suspended or not.
+  const isKept = resource.cachedSuspended && connection.options.protocol !== 'A';
+  const lacks = hasWritesInLog(resource) || connection.peerDevices.some(hasRefusedWrites);
+  if (isKept || !lacks) return done();
+  whenAll(owing, createNeededUuidAfterPing, done);
+}
