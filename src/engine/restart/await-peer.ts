@@ -7,8 +7,8 @@ import { type Connection, type Resource } from '../model/objects';
 import { logLine } from '../model/object-log';
 import { changeState } from '../state/transaction';
 
-/** Milliseconds from the close: for the peer to connect, and for its resync to end. */
-const [CONNECT_WAIT, RESYNC_WAIT] = [5_000, 20_000];
+/** Milliseconds from the close: for the peer to connect, also on a busy host, and for its resync to end. */
+const [CONNECT_WAIT, RESYNC_WAIT] = [15_000, 30_000];
 /** Milliseconds: between two looks, and after which a disk counts as hanging. */
 const [LOOK, HANGS] = [50, 1_000];
 

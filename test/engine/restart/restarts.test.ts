@@ -189,13 +189,13 @@ test.each([
   expect(cluster.application?.errors).toEqual([]);
 });
 
-test('if the peer that the Primary needs stays dead, I/O fails after five seconds', () => {
+test('if the peer that the Primary needs stays dead, I/O fails after 15 seconds', () => {
   const [cluster, host] = writing(layouts['three disks that fail I/O']);
   const [, bravo, charlie] = cluster.named;
   cluster.kill(charlie);
   cluster.settle();
   cluster.kill(bravo);
-  cluster.world.run(4900);
+  cluster.world.run(14_900);
   expect(cluster.application?.errors).toEqual([]);
   expect(host.engine.snapshots()[0]?.options['on-no-quorum']).toBe('io-error');
   cluster.world.run(200);
