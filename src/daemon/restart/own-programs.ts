@@ -5,5 +5,7 @@ import { daemonCommand } from '../../control/channel/start-daemon';
 export function supervisorCommand(): string[] {
   const launcher = daemonCommand({}).at(-1) ?? '';
   const name = 'udrbd-supervisor';
-  return [process.execPath, path.join(path.dirname(launcher), 'start.cjs'), name, name];
+  // It has little to compute, and the optimiser and a young generation that grows cost megabytes.
+  const small = ['--no-opt', '--max-semi-space-size=1'];
+  return [process.execPath, ...small, path.join(path.dirname(launcher), 'start.cjs'), name, name];
 }
