@@ -223,6 +223,13 @@ test('nor is one that a Primary with a failed disk needs', () => {
   cluster.expectAllWritten();
 });
 
+test('nor is such a Primary itself, beside one disk and a tiebreaker', () => {
+  const [cluster, host] = writing(layouts['two disks and a tiebreaker that suspend I/O']);
+  host.machine.faults('/dev/sda').writeError = 1;
+  cluster.until(() => host.disk === DiskState.Diskless);
+  expect(cluster.endOf(cluster.reload(host))).toMatch(/^refused: its disk is detached/);
+});
+
 test('a Primary that loses quorum by its reload fences nobody', () => {
   const [cluster, host] = writing({
     disks: 3,
