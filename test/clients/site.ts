@@ -25,7 +25,7 @@ END
   chmod +x /usr/bin/ipmitool`;
 
 /** Commits one transaction after the other in one session, which ends at the first error. */
-const LOAD = `while :; do echo 'insert into load values (1);'; sleep 0.1; done | psql -q -v ON_ERROR_STOP=1`;
+const LOAD = `while echo 'insert into load values (1);'; do sleep 0.1; done | psql -q -v ON_ERROR_STOP=1`;
 
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
