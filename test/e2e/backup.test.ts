@@ -144,13 +144,9 @@ const workerOfBeta = (): number =>
   Number(fs.readFileSync(path.join(lab.host('beta').runDirectory, 'drbdd.pid')));
 
 test.each<[string, () => Promise<unknown>, RegExp]>([
-  [
-    'a detach',
-    () => succeeds('beta', 'drbdadm detach r0/1 && drbdadm attach r0/1'),
-    /no usable disk|detached/,
-  ],
+  ['a detach', () => succeeds('beta', 'drbdadm detach r0/1 && drbdadm attach r0/1'), /detached/],
   ['a resync', () => lab.drbdadm('beta', 'invalidate', 'r0/0'), /target of a resync|is Inconsistent/],
-  ['a reload', () => succeeds('beta', 'drbdd --reload'), /no usable disk|reloaded/],
+  ['a reload', () => succeeds('beta', 'drbdd --reload'), /reloaded/],
   ['a crash', async () => process.kill(workerOfBeta(), 'SIGKILL'), /has died/],
 ])('%s fails the backup and ends its program, and the resource goes on', async (_, disturb, reason) => {
   const backup = await begun();
@@ -158,6 +154,18 @@ test.each<[string, () => Promise<unknown>, RegExp]>([
   expect(await backup.ends(1, reason)).toMatch(/the backup of r0 FAILED: .* Discard what sh has written/);
   await lab.write('alpha', 0, 7);
   await until('beta has the write', () => lab.onDisk('beta', 1)[0] === 7);
+});
+
+withPrograms('nbdinfo')('a device that grows keeps its backup, and one that shrinks fails it', async () => {
+  const resize = (size: string): Promise<string> =>
+    lab.on('alpha', 'resize', '1', `--size=${size}`, '--assume-clean');
+  const shrinking = await begun();
+  await resize('16M');
+  await shrinking.ends(1, /r0\/1 has shrunk/);
+  const growing = await begun('nbdinfo --size "$UDRBD_BACKUP_URI_1"');
+  await resize('24M');
+  growing.child.stdin.end('\n');
+  await growing.ends(0, new RegExp(`^${16 * MiB}$`, 'm'));
 });
 
 test('a backup that is killed leaves no file, and no stream that looks whole', async () => {
@@ -186,8 +194,10 @@ test('the losing side of a split brain is saved, and called what it is', async (
   await lab.write('alpha', 0, 10);
   await succeeds('beta', 'udrbd backup r0/0 old', /Outdated, not connected to alpha.* may have newer data/);
   expect(image('old')[0]).toBe(9);
-  await lab.drbdadm('beta', 'adjust', 'r0');
-  await lab.drbdadm('alpha', 'adjust', 'r0');
+  await lab.drbdadm('beta', 'invalidate', '--force', 'r0/0');
+  await fails('beta', 'udrbd backup r0/0 mixed', /is Inconsistent/);
+  await succeeds('beta', 'udrbd backup --inconsistent r0/0 mixed && cmp old mixed', /may be a mixture/);
+  await lab.drbdadm('beta', 'connect', 'r0');
 });
 
 withPrograms('restic')('restic stores a whole backup, and nothing of one that is killed', async () => {

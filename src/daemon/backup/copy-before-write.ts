@@ -6,6 +6,7 @@
 import { type DiskWaiter, type ErrnoCode } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
 import { type BackupDisk, type Detour } from './backup-disk';
+import { DISK_GONE } from './obstacles';
 import { CHUNK, chunkStart, OldChunks } from './old-chunks';
 import { type Scratch } from './scratch-file';
 
@@ -75,7 +76,7 @@ export class CopyBeforeWrite implements Detour {
   onDiskGone(): void {
     this.held.clear();
     this.end();
-    this.fail('the disk was detached, or the daemon is being reloaded');
+    this.fail(DISK_GONE);
   }
 
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {

@@ -58,8 +58,11 @@ export class Image implements ExportedDevice, Opener {
     const { disk, old, fail } = this.copier;
     const answer = (isRead: boolean): void =>
       this.queue.later(() => waiter.onIoDone(isRead && this.isKept(offset) ? 0 : Errno.EIO));
-    this.pace.whenDue((ended) => {
-      if (!this.isKept(offset)) return answer(false);
+    this.pace.whenDue(into.length, (ended) => {
+      if (!this.isKept(offset)) {
+        this.queue.later(ended);
+        return answer(false);
+      }
       disk.readForBackup(offset, into, (error) => {
         ended();
         if (error === 0) return void old.putBack(offset, into).then(answer);

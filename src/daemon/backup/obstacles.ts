@@ -18,6 +18,8 @@ const AS_TARGET: readonly Repl[] = [
 /** Milliseconds; less than `down` waits for a silent disk. */
 const LONGEST_HOLD = 5000;
 
+export const DISK_GONE = 'the disk has failed or was detached, or the daemon is being reloaded';
+
 export const sizeOf = ({ statistics }: DeviceSnapshot): number => (statistics?.size ?? 0) * 512;
 
 /** Only protocol C keeps the order of writes on a Secondary that does not keep that of epochs. */
@@ -25,17 +27,18 @@ const mixesEpochs = ({ statistics, connections }: ResourceSnapshot): boolean =>
   statistics?.writeOrdering === WriteOrdering.None &&
   connections.some(({ info, options }) => info.role === Role.Primary && (options.protocol ?? 'C') !== 'C');
 
-/** Why a backup of this volume cannot begin, or go on with its `size`. */
+/** Why a backup of this volume cannot begin, or go on with the `size` at which it has begun. */
 export function obstacleTo(
   resource: ResourceSnapshot,
   volume: number,
   takesInconsistent: boolean,
-  size = 1,
+  size: number | undefined,
 ): string | undefined {
   const name = `${resource.name}/${volume}`;
   const device = resource.devices.find((each) => each.volume === volume);
   if (device === undefined) return `there is no volume ${name}`;
   const { disk } = device.info;
+  if (disk < DiskState.Inconsistent && size !== undefined) return DISK_GONE;
   if (disk < DiskState.Inconsistent)
     return `${name} has no usable disk here (${diskStateName(disk)}). Take the backup on a node that is UpToDate`;
   const isTarget = resource.connections.some(({ peerDevices }) =>
@@ -44,7 +47,8 @@ export function obstacleTo(
   if (isTarget) return `${name} is the target of a resync. Take the backup after that, or on the sync source`;
   if (disk === DiskState.Inconsistent && !takesInconsistent)
     return `the disk of ${name} is Inconsistent. Take the backup on a node that is UpToDate, or give --inconsistent`;
-  return sizeOf(device) < size ? `${name} has shrunk, or has no size yet` : undefined;
+  if (sizeOf(device) === 0) return `${name} has no size yet`;
+  return sizeOf(device) < (size ?? 0) ? `${name} has shrunk` : undefined;
 }
 
 /** Besides those, at the moment of the backup. */

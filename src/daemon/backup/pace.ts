@@ -1,17 +1,27 @@
-/** The backup gives way to the application: after a read during which that has written, it rests for longer than it has read. */
+/**
+ * The backup gives way to the application. It keeps the disk's queue short, and after a read during which the application
+ * has written, it rests for longer than it has read.
+ */
 import { type Scheduler } from '../../engine/ports';
 
 /** Times the duration of the read. */
 const REST = 5;
 /** Milliseconds. A disk that has stalled once does not stop the backup for long. */
 const LONGEST_REST = 500;
+/** Bytes under way at which no further read begins. */
+const MOST_BYTES = 4 << 20;
 
-type Read = (ended: () => void) => void;
+interface Read {
+  readonly length: number;
+  readonly begin: (ended: () => void) => void;
+}
 
 export class Pace {
   private readonly waiting: Read[] = [];
-  private lastEnd = 0;
+  private bytesUnderWay = 0;
+  private isResting = false;
   private restsUntil = 0;
+  private lastEnd = 0;
   private seenChanges = 0;
 
   /** `changes`: how many the disk has had so far. */
@@ -20,15 +30,28 @@ export class Pace {
     private readonly changes: () => number,
   ) {}
 
-  whenDue(read: Read): void {
-    if (this.waiting.push(read) === 1) this.onTimer();
+  /** `begin` calls `ended` in a later input. */
+  whenDue(length: number, begin: Read['begin']): void {
+    this.waiting.push({ length, begin });
+    this.goOn();
   }
   onTimer(): void {
-    const began = this.scheduler.now();
-    if (began < this.restsUntil) this.scheduler.after(this.restsUntil - began, this);
-    else for (const read of this.waiting.splice(0)) read(() => this.ended(began));
+    this.isResting = false;
+    this.goOn();
   }
-  private ended(began: number): void {
+  private goOn(): void {
+    const now = this.scheduler.now();
+    if (this.isResting) return;
+    this.isResting = now < this.restsUntil;
+    if (this.isResting) return void this.scheduler.after(this.restsUntil - now, this);
+    while (this.bytesUnderWay < MOST_BYTES) {
+      const read = this.waiting.shift();
+      if (read === undefined) return;
+      this.bytesUnderWay += read.length;
+      read.begin(() => this.ended(read, now));
+    }
+  }
+  private ended({ length }: Read, began: number): void {
     const now = this.scheduler.now();
     // Reads overlap: each counts from the end of the one before.
     const rest = REST * (now - Math.max(began, this.lastEnd));
@@ -36,5 +59,7 @@ export class Pace {
       this.restsUntil = Math.min(Math.max(this.restsUntil, now) + rest, now + LONGEST_REST);
     this.lastEnd = now;
     this.seenChanges = this.changes();
+    this.bytesUnderWay -= length;
+    this.goOn();
   }
 }

@@ -254,6 +254,16 @@ test.each([
   expect(await rig.read(0, BLOCK)).toBe(Errno.EIO);
 });
 
+test('few reads of the backup queue at the disk, however many are asked for', async () => {
+  const rig = afterCut(16 * MiB);
+  const errors: number[] = [];
+  for (let at = 0; at < rig.size; at += MiB)
+    rig.image.read(at, Buffer.alloc(MiB), { onIoDone: (error) => void errors.push(error) });
+  expect(rig.calls).toHaveLength(4);
+  await rig.run();
+  expect(errors).toEqual(Array(16).fill(0));
+});
+
 test('a disk is closed only after the reads of the backup', async () => {
   const rig = afterCut();
   const reading = rig.read(0, BLOCK);
