@@ -21,8 +21,7 @@ const FOR_CI = [
 const RUNS = [
   ...(process.env.UDRBD_RELEASE === undefined ? FOR_CI : FOR_RELEASE),
   oneStep('tiebreaker'),
-  // docs/internals/simulation.md says how that resize fails.
-  `${oneStep('three-disks-io-error')} --without resize`,
+  oneStep('three-disks-io-error'),
 ];
 
 const program = path.join(__dirname, '../dist/explore.cjs');

@@ -9,6 +9,8 @@ import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
+import { nodeBit } from '../node-mask';
+import { sendCurrentUuid } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 
@@ -34,6 +36,10 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   );
   setExposedUuid(device, uuid);
   device.exposedUuidPredecessor = 0n;
+  // A peer that remembers the unused UUID would never call its disk UpToDate again.
+  for (const peer of device.peerDevices)
+    if (peer.now.repl >= ReplicationState.Established && peer.reportedDisk !== DiskState.UpToDate)
+      sendCurrentUuid(peer, device.exposedUuid, nodeBit(peer.peerNodeId));
   device.newUuid.need();
   device.resource.host.actions.restartAllWrites(device.resource);
 }

@@ -1,5 +1,5 @@
 /** The shortest histories in which two or three faults once lost a write, read old data, needed an operator or cost a full sync. */
-import { promisedLayouts } from '../../../src/simulation/explorer/layouts';
+import { layouts, promisedLayouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
@@ -40,4 +40,13 @@ test.each([
   expect(
     playHistory(parseHistory([...(promisedLayouts.get(layout) ?? []), steps].join('; '))),
   ).toBeUndefined();
+});
+
+test.each([
+  ['three-disks-io-error', 'resize a'],
+  ['four-disks-client-two-copies', 'reload e'],
+  ['tiebreaker-io-error', 'fail a; reload a; mend a'],
+  ['two-disks-client-both', 'isolate a,; fail b; heal a c; mend b; heal a b'],
+])('with all options and the promise of availability, %s: %s', (layout, steps) => {
+  expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
