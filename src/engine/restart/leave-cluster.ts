@@ -52,19 +52,6 @@ function isCopyForDisklessPrimary({ options, devices, connections }: ResourceSna
   });
 }
 
-/** It would come back as one that knows no UUID (facts/blind-voter.ts), and the last disk would stay Outdated. */
-function wouldVoteBlindly({ options, devices, connections }: ResourceSnapshot): boolean {
-  if (resourceOptions(options).quorum === QUORUM_OFF) return false;
-  return devices.some(({ volume, info: own }) => {
-    const peers = connections.flatMap(({ peerDevices }) =>
-      peerDevices.filter((peer) => peer.volume === volume),
-    );
-    const disks = peers.filter(({ info }) => info.intentionalDiskless !== true);
-    const hasFailed = own.disk === DiskState.Diskless && !own.intentionalDiskless;
-    return hasFailed && disks.length === 1 && peers.length > 1;
-  });
-}
-
 /** Why it cannot leave at this moment; undefined if it can try. */
 export function whyNotNow(snapshot: ResourceSnapshot): string | undefined {
   if (isOnlyDataOfPrimary(snapshot)) return 'the Primary has no other UpToDate data';
@@ -74,7 +61,6 @@ export function whyNotNow(snapshot: ResourceSnapshot): string | undefined {
   if (!isInUse(snapshot)) return undefined;
   const { suspUser, suspNoData, suspFencing, suspQuorum } = snapshot.info;
   if (suspUser || suspNoData || suspFencing || suspQuorum) return 'its I/O is suspended';
-  if (wouldVoteBlindly(snapshot)) return 'its disk is detached, and only one other is left';
   const isSettled = snapshot.devices.every(
     ({ info: { disk } }) => disk === DiskState.UpToDate || disk === DiskState.Diskless,
   );

@@ -223,11 +223,18 @@ test('nor is one that a Primary with a failed disk needs', () => {
   cluster.expectAllWritten();
 });
 
-test('nor is such a Primary itself, beside one disk and a tiebreaker', () => {
-  const [cluster, host] = writing(layouts['two disks and a tiebreaker that suspend I/O']);
+test.each([
+  'two disks and a tiebreaker that suspend I/O',
+  'two disks and a tiebreaker that fail I/O',
+] as const)('%s: a Primary with a failed disk is reloaded', (name) => {
+  const [cluster, host] = writing(layouts[name]);
   host.machine.faults('/dev/sda').writeError = 1;
   cluster.until(() => host.disk === DiskState.Diskless);
-  expect(cluster.endOf(cluster.reload(host))).toMatch(/^refused: its disk is detached/);
+  cluster.world.run(500);
+  cluster.expectResumed(cluster.reload(host));
+  host.machine.faults('/dev/sda').writeError = 0;
+  host.reattach();
+  cluster.expectAllWritten();
 });
 
 test('a Primary that loses quorum by its reload fences nobody', () => {
