@@ -141,18 +141,21 @@ describe('the log', () => {
     expect(fs.readFileSync(file, 'utf8')).toBe('1970-01-01T00:00:00.000Z info: drbd r0: one\n');
     expect(log.recent()).toHaveLength(2);
   });
-  test('does not drown in lines, but errors always pass', async () => {
+  test('does not drown in lines, but errors and lines of another level pass', async () => {
     const file = path.join(folder, 'log');
     let now = 0;
     const log = new DaemonLog({ file, toStandardError: false, verbose: false, clock: () => now });
     for (let i = 0; i < 10_000; i++) log.write('info', 'again');
     log.write('error', 'the disk is gone');
+    log.write('notice', 'r0 is back');
     now = 10_000;
     log.write('info', 'later');
     await log.written(60_000);
     const lines = fs.readFileSync(file, 'utf8').trim().split('\n');
     expect(lines.length).toBeLessThan(2100);
-    expect(lines.slice(-3).join('\n')).toMatch(/8000 lines suppressed\n.* the disk is gone\n.* later$/);
+    expect(lines.slice(-4).join('\n')).toMatch(
+      /8000 lines suppressed\n.* the disk is gone\n.* r0 is back\n.* later$/,
+    );
   });
   test('a directory that is not there is no reason to fail', () => {
     const log = new DaemonLog({ file: '/nonexistent/log', toStandardError: false, verbose: false });

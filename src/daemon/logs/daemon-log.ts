@@ -9,7 +9,7 @@ import { KernelLog } from './kernel-log';
 import { LogFile, type LogTarget, standardError } from './log-targets';
 
 const RING_LINES = 400;
-/** Lines that may come at once, and how many a second in the long run; errors always pass. */
+/** Lines of one level that may come at once, and how many a second in the long run; errors always pass. */
 const BURST = 2000;
 const PER_SECOND = 200;
 
@@ -31,8 +31,7 @@ export interface LogSettings {
 export class DaemonLog implements Log {
   private readonly ring: string[] = [];
   private readonly targets: readonly LogTarget[];
-  private allowance = BURST;
-  private refilled: number;
+  private readonly allowances = new Map<LogLevel, { readonly lines: number; readonly at: number }>();
   private suppressed = 0;
   private readonly clock: () => number;
   private readonly kernelLog: KernelLog | undefined;
@@ -40,7 +39,6 @@ export class DaemonLog implements Log {
 
   constructor(private readonly settings: LogSettings) {
     this.clock = settings.clock ?? Date.now;
-    this.refilled = this.clock();
     this.kernelLog = settings.kernelLog === undefined ? undefined : new KernelLog(settings.kernelLog);
     this.journal = journalOf(path.dirname(settings.file));
     const file = new LogFile(settings.file);
@@ -53,7 +51,7 @@ export class DaemonLog implements Log {
     const text = `${new Date(this.clock()).toISOString()} ${level}: ${line.replaceAll('\n', '\n  ')}\n`;
     if (this.ring.push(text) > RING_LINES) this.ring.shift();
     if (level === 'debug' && !this.settings.verbose) return;
-    if (level !== 'alert' && level !== 'error' && !this.mayWrite()) {
+    if (level !== 'alert' && level !== 'error' && !this.mayWrite(level)) {
       this.suppressed++;
       return;
     }
@@ -78,13 +76,12 @@ export class DaemonLog implements Log {
     for (const target of this.targets) target.writeRest();
   }
 
-  private mayWrite(): boolean {
+  private mayWrite(level: LogLevel): boolean {
     const now = this.clock();
-    this.allowance = Math.min(BURST, this.allowance + ((now - this.refilled) / 1000) * PER_SECOND);
-    this.refilled = now;
-    if (this.allowance < 1) return false;
-    this.allowance--;
-    return true;
+    const before = this.allowances.get(level) ?? { lines: BURST, at: now };
+    const lines = Math.min(BURST, before.lines + ((now - before.at) / 1000) * PER_SECOND);
+    this.allowances.set(level, { lines: lines < 1 ? lines : lines - 1, at: now });
+    return lines >= 1;
   }
   private put(text: string): void {
     for (const target of this.targets) target.add(text);
