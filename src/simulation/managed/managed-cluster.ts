@@ -80,7 +80,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     const until = (condition: () => boolean): boolean =>
       this.world.runUntil(() => idle() && nodes.every(linked) && condition(), 4 * this.patience, 50);
     for (const node of nodes) node.start();
-    if (!until(() => true)) return false;
+    if (!until(() => disks.every((node) => node.diskState === DiskState.Inconsistent))) return false;
     // The disks are empty: no initial sync is needed, if the source can tell all of them so.
     if (disks.length > 1 && disks.every((node) => node === source || source.peers.includes(node)))
       source.ask(clearBitmapRequest);
