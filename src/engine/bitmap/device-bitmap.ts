@@ -99,7 +99,7 @@ export class DeviceBitmap {
     if (this.count(slot) > 0) this.replaced[slot] = true;
   }
   /** The slot gets a new bitmap UUID. */
-  beginGeneration(slot: number): void {
+  noteNewBitmapUuid(slot: number): void {
     if (slot < this.slots) this.partial[slot] = false;
   }
 

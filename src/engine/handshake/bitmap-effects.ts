@@ -13,7 +13,7 @@ import {
 } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { slotsOfGeneration } from '../uuid/slots-of-generation';
+import { slotsWithSameUuid } from '../uuid/slots-with-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { type Strategy } from './strategy';
 
@@ -36,7 +36,7 @@ export function prepareBitmap(
       const own = device.backing?.slotOf(strategy.node) ?? -1;
       // For nodes without a slot of their own an unused slot stands in: it has all changes since day 0.
       const slot = own < 0 && device.backing ? unusedBitmapIndex(device.backing.superblock) : own;
-      const alike = slotsOfGeneration(device, strategy.node, peerDevice.peerNodeId);
+      const alike = slotsWithSameUuid(device, strategy.node, peerDevice.peerNodeId);
       if (own >= 0 && alike.some((other) => isPartialSlot(device, other))) {
         const text = `Setting all bitmap bits, some were cleared for node_id=${strategy.node}`;
         logLine(peerDevice, 'info', text);
@@ -74,7 +74,7 @@ export function setsAllBits({ device, peerNodeId }: PeerDevice, strategy: Strate
   if (strategy.kind !== 'source' || device.backing === undefined) return false;
   if (strategy.how !== 'copy-other-bitmap') return strategy.how === 'set-bitmap';
   if (device.backing.slotOf(strategy.node) < 0) return unusedBitmapIndex(device.backing.superblock) < 0;
-  return slotsOfGeneration(device, strategy.node, peerNodeId).some((slot) => isPartialSlot(device, slot));
+  return slotsWithSameUuid(device, strategy.node, peerNodeId).some((slot) => isPartialSlot(device, slot));
 }
 
 function setBitmap(

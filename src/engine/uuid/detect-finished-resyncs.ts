@@ -21,7 +21,7 @@ import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { hasNode, MAX_NODES } from '../node-mask';
 import { hasBasis, noteCalledInSync, noteCaughtUp } from '../out-of-sync/bitmap-basis';
 import { clearByUuids, copySlot } from '../out-of-sync/clear-bits';
-import { slotsOfGeneration } from './slots-of-generation';
+import { slotsWithSameUuid } from './slots-with-uuid';
 import { pushHistory, setBitmapUuid, setBitmapUuidWithHistory } from './stored-uuids';
 import { logOwnUuids } from './uuid-log';
 
@@ -174,7 +174,7 @@ function followNode(device: Device, from: number, to: number): void {
   const source = slotOf(superblock, from);
   const target = slotOf(superblock, to);
   const previous = target.bitmapUuid;
-  const slots = slotsOfGeneration(device, from, to);
+  const slots = slotsWithSameUuid(device, from, to);
   setBitmapUuid(device, to, source.bitmapUuid, source.bitmapDagtag);
   pushHistory(device, previous);
   noteCaughtUp(device, to);

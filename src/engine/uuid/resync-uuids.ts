@@ -54,7 +54,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   if (uuids === undefined) return NO_NODES;
   const goesBack = isOlderThanOurs(peerDevice, uuids);
   // Our UUID stays, so no node gets a bitmap UUID: what differs is set out of sync.
-  const isWithinGeneration = sameUuid(peerDevice.rsStartUuid, uuids.currentUuid);
+  const keepsItsUuid = sameUuid(peerDevice.rsStartUuid, uuids.currentUuid);
   pushHistoryOf(device, uuids);
   let behind = NO_NODES;
   for (let node = 0; node < MAX_NODES; node++) {
@@ -71,7 +71,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     } else if (atSource === 'in-sync' || differs || isOnCurrent(peerDevice, node)) {
       if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
       noteCalledInSync(device, node);
-    } else if (bitmapUuid === 0n && !goesBack && !isWithinGeneration) {
+    } else if (bitmapUuid === 0n && !goesBack && !keepsItsUuid) {
       // A slot in use has an older bitmap UUID already: recorded kernels leave it alone.
       setBitmapUuid(device, node, peerDevice.rsStartUuid);
       behind |= nodeBit(node);

@@ -9,7 +9,7 @@ import { type Device } from '../model/objects';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { setBitmapUuid } from './stored-uuids';
 
-function previousGeneration(device: Device): bigint {
+function previousUuid(device: Device): bigint {
   const { currentUuid } = superblockOf(device);
   if (currentUuid !== UUID_JUST_CREATED) return currentUuid;
   const uuid = device.resource.host.ports.random.u64();
@@ -27,7 +27,7 @@ export function rotateIntoBitmapSlots(
   dagtag: number | bigint = device.resource.dagtag,
 ): NodeMask {
   const superblock = superblockOf(device);
-  const previous = previousGeneration(device);
+  const previous = previousUuid(device);
   const blocked = (uuid: bigint): boolean => isOlder(uuid, previous);
   const usedIndexes = new Set<number>();
   let got = NO_NODES;
@@ -48,7 +48,7 @@ export function rotateIntoBitmapSlots(
 function leaveBehind(device: Device, node: number, previous: bigint, dagtag: number | bigint): void {
   const { bitmapUuid, bitmapIndex } = slotOf(superblockOf(device), node);
   if (bitmapUuid === 0n && !hasNode(device.resource.members, node)) device.mayHaveMetOthers &= ~nodeBit(node);
-  if (bitmapUuid === 0n && bitmapIndex >= 0) device.backing?.bitmap.beginGeneration(bitmapIndex);
+  if (bitmapUuid === 0n && bitmapIndex >= 0) device.backing?.bitmap.noteNewBitmapUuid(bitmapIndex);
   setBitmapUuid(device, node, previous, dagtag);
 }
 

@@ -91,7 +91,7 @@ export class DiskPositions {
       this.history.end(record);
       return `write ${record.id} was acknowledged although no disk is UpToDate`;
     }
-    this.beginGeneration(first, nodes);
+    this.noteNewBitmapUuid(first, nodes);
     const before = this.current(first);
     const apart = nodes.find((node) => !samePosition(this.current(node), before));
     const after = this.history.acknowledge(record, before);
@@ -110,7 +110,7 @@ export class DiskPositions {
    * A write on `winner` means a generation that the absent disks do not know: its data wins over theirs, also over
    * that of a crashed Primary, and if it is a crashed Primary itself over what others saw of it.
    */
-  private beginGeneration(winnerName: string, present: readonly string[]): void {
+  private noteNewBitmapUuid(winnerName: string, present: readonly string[]): void {
     const winner = this.disk(winnerName);
     const seen = present.map((name) => this.disk(name).possible);
     for (const [name, disk] of this.disks) {

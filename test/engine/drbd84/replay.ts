@@ -8,7 +8,7 @@ import { UUID_JUST_CREATED } from '../../../src/metadata/superblock-flags';
 import { type Stream } from '../../../src/wire/packet-table';
 import { DP, ID_SYNCER_HALF, type Packet } from '../../../src/wire/packets';
 import { type Dialect, type Replay, replayEvents } from '../hosts/one-sided-player';
-import { deedsOf, type RecordedDeed } from '../hosts/recorded-commands';
+import { operationsOf, type RecordedOperation } from '../hosts/recorded-commands';
 import { type RecordedEvent, recordedEvents } from '../hosts/recorded-events';
 import { comparable } from '../hosts/recorded-packets';
 import { Commands84 } from './recorded-commands';
@@ -42,18 +42,18 @@ class Dialect84 implements Dialect {
     this.uuids = ownUuids(events, node);
   }
 
-  deedsOf(line: string): RecordedDeed[] {
-    return deedsOf(this.commands.translate(line)).map((deed) =>
-      deed.kind === 'write' && deed.pieces.some(({ length }) => length > LARGEST_WRITE)
+  operationsOf(line: string): RecordedOperation[] {
+    return operationsOf(this.commands.translate(line)).map((operation) =>
+      operation.kind === 'write' && operation.pieces.some(({ length }) => length > LARGEST_WRITE)
         ? {
-            ...deed,
+            ...operation,
             together: true,
-            pieces: deed.pieces.flatMap((piece) => [
+            pieces: operation.pieces.flatMap((piece) => [
               piece.subarray(0, LARGEST_WRITE),
               piece.subarray(LARGEST_WRITE),
             ]),
           }
-        : deed,
+        : operation,
     );
   }
 

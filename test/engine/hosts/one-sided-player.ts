@@ -24,7 +24,7 @@ import { UUID_JUST_CREATED } from '../../../src/metadata/superblock-flags';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog, createMetadata } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
-import { deedsOf, type RecordedDeed } from './recorded-commands';
+import { operationsOf, type RecordedOperation } from './recorded-commands';
 import { Said } from './said';
 import { initial, ScriptStream } from './script-stream';
 import { eventsFor } from './events-for-node';
@@ -39,7 +39,7 @@ const PATIENCE = 1500;
 /** How the recordings of one version of DRBD are read. */
 export interface Dialect {
   readonly agreed: WireContext;
-  deedsOf(line: string): RecordedDeed[];
+  operationsOf(line: string): RecordedOperation[];
   comparable(packet: Packet): string;
   /** Recorded packets that are neither expected nor delivered, because `answer` stands in for them. */
   isLeftOut?(packet: Packet, isOwn: boolean): boolean;
@@ -55,7 +55,7 @@ export interface Dialect {
 
 const drbd9: Dialect = {
   agreed: { protocol: OFFER.protocolMax, features: OFFER.features },
-  deedsOf,
+  operationsOf,
   comparable,
 };
 
@@ -107,7 +107,7 @@ class OneSidedPlayer implements Replay, Network {
   private readonly listeners = new Map<number, IncomingWaiter>();
   private readonly streams = new Map<string, ScriptStream>();
   private readonly ids = new BlockIds();
-  private readonly deeds: RecordedDeed[] = [];
+  private readonly operations: RecordedOperation[] = [];
   private busy = false;
   private isRunning = false;
   private readonly sessions = new Map<string, number>();
@@ -169,7 +169,7 @@ class OneSidedPlayer implements Replay, Network {
     this.listeners.clear();
     this.devices.clear();
     this.helpers.length = 0;
-    this.deeds.length = 0;
+    this.operations.length = 0;
     this.busy = false;
   }
   private randomPort(real: Random): Random {
@@ -386,36 +386,42 @@ class OneSidedPlayer implements Replay, Network {
 
   private command(text: string): void {
     this.waitForAnswers();
-    this.deeds.push(...this.dialect.deedsOf(text));
+    this.operations.push(...this.dialect.operationsOf(text));
     this.next();
     this.world.run(2);
   }
   private next(): void {
     if (this.busy) return;
-    const deed = this.deeds.shift();
-    if (deed === undefined) return;
+    const operation = this.operations.shift();
+    if (operation === undefined) return;
     this.busy = true;
     const done = (): void => {
       this.busy = false;
       this.world.later(0.01, () => this.next());
     };
-    switch (deed.kind) {
+    switch (operation.kind) {
       case 'create-md':
-        createMetadata({ medium: this.machine.medium(deed.disk), index: INDEX_INTERNAL }, deed.peers);
+        createMetadata(
+          { medium: this.machine.medium(operation.disk), index: INDEX_INTERNAL },
+          operation.peers,
+        );
         return done();
       case 'request':
-        return this.request(deed.request, done);
+        return this.request(operation.request, done);
       case 'write':
-        return this.write(deed, done);
+        return this.write(operation, done);
       case 'read':
-        return this.read(deed, done);
+        return this.read(operation, done);
       case 'discard':
-        return this.withOpener(deed.minor, done, (opener, waiter) =>
-          opener.discard(deed.offset, deed.length, waiter),
+        return this.withOpener(operation.minor, done, (opener, waiter) =>
+          opener.discard(operation.offset, operation.length, waiter),
         );
     }
   }
-  private request(request: Extract<RecordedDeed, { kind: 'request' }>['request'], done: () => void): void {
+  private request(
+    request: Extract<RecordedOperation, { kind: 'request' }>['request'],
+    done: () => void,
+  ): void {
     if (request.command === 'attach')
       applyActivityLog({ medium: this.machine.medium(request.backingDevice), index: INDEX_INTERNAL });
     if (request.command === 'new-path') {
@@ -424,9 +430,9 @@ class OneSidedPlayer implements Replay, Network {
     }
     this.machine.input(() => handleRequest(this.host, request, done));
   }
-  private write(deed: Extract<RecordedDeed, { kind: 'write' }>, done: () => void): void {
-    let at = deed.offset;
-    const pieces = [...deed.pieces];
+  private write(operation: Extract<RecordedOperation, { kind: 'write' }>, done: () => void): void {
+    let at = operation.offset;
+    const pieces = [...operation.pieces];
     const step = (opener: Opener, waiter: IoWaiter): void => {
       const piece = pieces.shift();
       if (piece === undefined) return waiter.onIoDone(0);
@@ -446,17 +452,17 @@ class OneSidedPlayer implements Replay, Network {
         at += piece.length;
       }
     };
-    this.withOpener(deed.minor, done, deed.together === true ? all : step);
+    this.withOpener(operation.minor, done, operation.together === true ? all : step);
   }
-  private read(deed: Extract<RecordedDeed, { kind: 'read' }>, done: () => void): void {
-    let at = deed.offset;
+  private read(operation: Extract<RecordedOperation, { kind: 'read' }>, done: () => void): void {
+    let at = operation.offset;
     const step = (opener: Opener, waiter: IoWaiter): void => {
-      if (at === deed.offset + deed.length) return waiter.onIoDone(0);
+      if (at === operation.offset + operation.length) return waiter.onIoDone(0);
       const offset = at;
-      at += deed.block;
-      opener.read(offset, new Uint8Array(deed.block), { onIoDone: () => step(opener, waiter) });
+      at += operation.block;
+      opener.read(offset, new Uint8Array(operation.block), { onIoDone: () => step(opener, waiter) });
     };
-    this.withOpener(deed.minor, done, step, false);
+    this.withOpener(operation.minor, done, step, false);
   }
   private withOpener(
     minor: number,

@@ -3,7 +3,7 @@ import { type ControlRequest } from '../../../src/control/contract/requests';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 
 type Option = string | number | boolean;
-export type RecordedDeed =
+export type RecordedOperation =
   | { readonly kind: 'request'; readonly request: ControlRequest }
   | { readonly kind: 'create-md'; readonly disk: string; readonly peers: number }
   | {
@@ -41,10 +41,10 @@ function endpoint(text: string): { family: 'ipv4'; host: string; port: number } 
 const minorOf = (device: string): number => Number(device.replace('/dev/drbd', ''));
 
 /** What one command line does, in order; nothing for what only waits or looks. */
-export function deedsOf(line: string): RecordedDeed[] {
+export function operationsOf(line: string): RecordedOperation[] {
   return expandLoops(line)
     .split(/;|&&/)
-    .flatMap((part) => deed(withoutShell(part.trim()).split(/\s+/)) ?? []);
+    .flatMap((part) => operation(withoutShell(part.trim()).split(/\s+/)) ?? []);
 }
 
 /** `(COMMAND) >/dev/null 2>&1 & sleep 1`: in the background. */
@@ -63,7 +63,7 @@ function expandLoops(line: string): string {
   );
 }
 
-function deed(words: readonly string[]): RecordedDeed | undefined {
+function operation(words: readonly string[]): RecordedOperation | undefined {
   switch (words[0]) {
     case 'drbdsetup': {
       const request = requestOf(words.slice(1));
@@ -94,7 +94,14 @@ function deed(words: readonly string[]): RecordedDeed | undefined {
 }
 
 /** `wr DEVICE OFFSET LENGTH BLOCKSIZE LABEL`: what `yes "LABEL OFFSET+LENGTH"` says, in blocks. */
-function write([, device = '', at = '', size = '', block = '', label = '']: readonly string[]): RecordedDeed {
+function write([
+  ,
+  device = '',
+  at = '',
+  size = '',
+  block = '',
+  label = '',
+]: readonly string[]): RecordedOperation {
   const length = Number(size);
   const text = `${label} ${at}+${size}\n`;
   const bytes = Buffer.from(text.repeat(Math.ceil(length / text.length))).subarray(0, length);
@@ -104,7 +111,7 @@ function write([, device = '', at = '', size = '', block = '', label = '']: read
   return { kind: 'write', minor, offset: Number(at), pieces: pieces(bytes, Number(block)) };
 }
 /** `yes LABEL | head -c LENGTH | dd of=DEVICE bs=4096 seek=BLOCK conv=...`: the page cache writes page by page. */
-function dd(words: readonly string[]): RecordedDeed {
+function dd(words: readonly string[]): RecordedOperation {
   const value = (name: string): string =>
     words.find((word) => word.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
   const length = Number(words[words.indexOf('-c') + 1]);

@@ -8,7 +8,7 @@ import { type Device } from '../model/objects';
  * Nodes with equal UUIDs need not hold the same data: the last writes may have reached only one, and we do not know
  * from which of them `to` took its data.
  */
-export function slotsOfGeneration(device: Device, from: number, to: number): readonly number[] {
+export function slotsWithSameUuid(device: Device, from: number, to: number): readonly number[] {
   const { peers } = superblockOf(device);
   const { bitmapIndex, bitmapUuid } = peers[from] ?? { bitmapIndex: -1, bitmapUuid: 0n };
   if (bitmapIndex < 0) return [];

@@ -374,7 +374,7 @@ test('a node that reached the generation of two others gets the marks of both', 
   returned.uuids = peerUuids(0x5000n);
   returned.session.uuidsReceived = true;
   for (const index of [0, 1, 2]) {
-    device.backing?.bitmap.beginGeneration(index);
+    device.backing?.bitmap.noteNewBitmapUuid(index);
     device.backing?.bitmap.setBits(index, index, index + 1);
   }
   expect(detectFinishedResyncs(returned)).toBe(true);
