@@ -6,7 +6,7 @@ import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { equivalentUuids, skippedUuids } from '../facts/unused-uuid';
 import { remembers, sameUuid } from '../model/lineage';
 import { hex16, logLine } from '../model/object-log';
-import { type PeerDevice } from '../model/objects';
+import { type PeerDevice, wantsBitmap } from '../model/objects';
 import { noteVolumeRefusal } from '../model/refusals';
 import { nodeBit } from '../node-mask';
 import { sendCurrentUuid } from '../send/announce';
@@ -67,8 +67,9 @@ export function disklessHandshake(
   if ((uuids.flags & UUID_FLAG.UNUSED_CURRENT) !== 0n) return 'retry';
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
   noteVolumeRefusal(peerDevice, 'not-exposed-data');
-  // Our own disk may know that UUID when it is attached again.
-  return device.options.intentionalDiskless ? 'disconnect' : 'retry';
+  // Our own disk may know that UUID when it is attached again, and so may a disk that we have not met.
+  const hasMetAll = device.peerDevices.every((other) => !wantsBitmap(other) || other.uuids !== undefined);
+  return device.options.intentionalDiskless && hasMetAll ? 'disconnect' : 'retry';
 }
 
 const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>

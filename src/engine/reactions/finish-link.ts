@@ -3,6 +3,7 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { setUnackedBitsForSource, setUnackedBitsForTarget } from '../data/writes/receive-writes';
 import { isDisconnectReason, isSuspended, isSyncTarget } from '../facts/derived';
 import { noteLostPrimary } from '../handshake/lost-primary';
+import { type Connection } from '../model/objects';
 import { type LinkChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
@@ -29,8 +30,7 @@ export function finishLink(change: StateChange, link: LinkChange): void {
       connection.resource.host.actions.endAttempt(connection);
     if (connectionLost) {
       endSession(connection);
-      connection.reconnect = true;
-      connection.lastPeerRole = link.old.peerRole;
+      noteFormerConnection(connection, link.old.peerRole);
       connection.leftInOrder = !byAccident;
       askAboutLostPeer(connection);
       const { onPeerClosed } = connection.resource.host.settings;
@@ -45,6 +45,11 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     if (now.repl === ReplicationState.WFBitMapS) setUnackedBitsForTarget(peerDevice);
     if (now.repl === ReplicationState.WFBitMapT) setUnackedBitsForSource(peerDevice);
   }
+}
+
+export function noteFormerConnection(connection: Connection, peerRole: Role): void {
+  connection.reconnect = true;
+  connection.lastPeerRole = peerRole;
 }
 
 /** We have ended the connection ourselves, by force: writes were under way as in an accident. */

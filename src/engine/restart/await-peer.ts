@@ -1,11 +1,13 @@
 /**
  * A peer that ends its connection may only be restarting its daemon. A Primary that needs it for quorum or for
- * data suspends I/O for that moment, whatever `on-no-quorum` and `on-no-data-accessible` say.
+ * data suspends I/O for that moment, whatever `on-no-quorum` and `on-no-data-accessible` say, and a tiebreaker that is back
+ * in time gives it its vote again.
  */
 import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
 import { type Connection, type Resource } from '../model/objects';
 import { logLine } from '../model/object-log';
 import { changeState } from '../state/transaction';
+import { regainTiebreaker } from './recall-state';
 
 /** Milliseconds from the close: for the peer to connect, also on a busy host, and for its resync to end. */
 const [CONNECT_WAIT, RESYNC_WAIT] = [15_000, 30_000];
@@ -39,8 +41,7 @@ export function awaitPeer(connection: Connection): void {
   const { scheduler } = resource.host.ports;
   const peers = awaited.get(resource) ?? new Set();
   if (resource.now.role !== Role.Primary) return;
-  const { onNoQuorum, onNoDataAccessible } = resource.options.configured ?? resource.options;
-  if (![onNoQuorum, onNoDataAccessible].includes('io-error')) return;
+
   if (peers.has(connection) || !canServe(resource)) return;
   awaited.set(resource, peers.add(connection));
   let since = scheduler.now();
@@ -49,6 +50,7 @@ export function awaitPeer(connection: Connection): void {
   const look = (): void => {
     const isPrimary = resource.now.role === Role.Primary;
     const isHere = isBack(connection);
+    if (isHere && isPrimary) regainTiebreaker(resource);
     if (hangs() && canServe(resource)) since = scheduler.now();
     const isLate = scheduler.now() - since >= (isHere ? RESYNC_WAIT : CONNECT_WAIT);
     if (isPrimary && !isLate && !(isHere && canServe(resource)))

@@ -1,10 +1,11 @@
 /** What a resource knew before a restart of its daemon, and its meta-data do not say. */
 import { fromHex64 } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isUnknownTo } from '../facts/data-trust';
 import { type Device, type Resource } from '../model/objects';
+import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion } from '../roles/after-role-change';
-import { setExposedUuid } from '../state/exposed-uuid';
+import { recallExposedUuid } from '../state/exposed-uuid';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type ResourceRecord, volumeOf } from './resource-record';
@@ -22,15 +23,36 @@ function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): 
   }
 }
 
+function recallExposedUuids(devices: readonly Device[], record: ResourceRecord): void {
+  for (const device of devices) {
+    const uuid = volumeOf(record, device.minor)?.exposedUuid;
+    if (uuid !== undefined) recallExposedUuid(device, fromHex64(uuid));
+  }
+}
+
+/**
+ * A Secondary returns to its Primary as after a lost connection: its disks have all that it acknowledged, flushed or not, and as a
+ * tiebreaker it knows which data had its vote.
+ */
+export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): void {
+  const primaries = (record.primaries ?? []).flatMap((node) => resource.connectionTo(node) ?? []);
+  for (const connection of primaries) noteFormerConnection(connection, Role.Primary);
+  if (primaries.length > 0)
+    recallExposedUuids(
+      resource.devices.filter(({ options }) => options.intentionalDiskless),
+      record,
+    );
+}
+
 /**
  * After a reload, before it connects. Its peers are Outdated, so it is still the Primary, one that has lost its peers for a moment: it
  * needs no quorum to be that. Without a disk it exposes the UUID that makes those disks UpToDate again.
  */
 export function recallRole(resource: Resource, record: ResourceRecord, done: () => void): void {
-  for (const device of resource.devices) {
-    const uuid = volumeOf(record, device.minor)?.exposedUuid;
-    if (device.backing === undefined && uuid !== undefined) setExposedUuid(device, fromHex64(uuid), true);
-  }
+  recallExposedUuids(
+    resource.devices.filter(({ backing }) => backing === undefined),
+    record,
+  );
   changeState(resource, { tag: 'reload', verbose: true, isIoHeld: true }, () => {
     recallOutdatedPeers(resource, record);
     resource.next.role = Role.Primary;
@@ -50,19 +72,17 @@ export function recallUpToDate(device: Device): void {
 }
 
 /**
- * A tiebreaker keeps quorum and never grants it. The disk that was away cannot have had it from the same tiebreaker meanwhile: that
- * would know a newer UUID. To be called when the peers that were connected are back.
+ * A tiebreaker keeps quorum and never grants it, but a restart, its own or ours, is not to take it away. The other disk cannot have been
+ * written to with its vote meanwhile if it names a UUID that our disk has had.
  */
-export function recallTiebreaker(resource: Resource, record: ResourceRecord): void {
-  const isOvertaken = (device: Device): boolean =>
-    device.peerDevices.some(
-      ({ connection, uuids }) =>
-        connection.now.cstate === ConnectionState.Connected && isUnknownTo(device, uuids?.currentUuid ?? 0n),
-    );
-  const mayHaveIt = (device: Device): boolean =>
-    record.snapshot.devices.some(({ minor, info }) => minor === device.minor && info.hasQuorum) &&
-    device.now.disk === DiskState.UpToDate &&
-    !isOvertaken(device);
+export function regainTiebreaker(resource: Resource): void {
+  const mayHaveIt = (device: Device): boolean => {
+    const named = device.peerDevices
+      .filter(({ now }) => now.repl !== ReplicationState.Off)
+      .map(({ uuids }) => uuids?.currentUuid ?? 0n);
+    const areOurs = named.length > 0 && named.every((uuid) => uuid !== 0n && !isUnknownTo(device, uuid));
+    return device.now.disk === DiskState.UpToDate && areOurs;
+  };
   const lacking = resource.devices.filter(({ now }) => !now.haveQuorum);
   if (lacking.length > 0 && lacking.every(mayHaveIt))
     changeState(resource, { tag: 'restart', forceRecalc: true, hadQuorum: true }, () => undefined);

@@ -4,7 +4,7 @@ import { Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
-import { type Device, type Resource } from '../model/objects';
+import { type Connection, type Device, type Resource } from '../model/objects';
 import { resourceSnapshot } from '../notify/snapshot';
 
 export interface DiskRecord {
@@ -23,6 +23,8 @@ export interface ResourceRecord {
   readonly explicitPrimary: boolean;
   /** Missing in the records of a daemon without a supervisor. */
   readonly volumes?: readonly VolumeRecord[];
+  /** Node ids of the peers that are Primary, or were when they were lost. Missing there, too. */
+  readonly primaries?: readonly number[];
 }
 
 function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): DiskRecord[] {
@@ -36,10 +38,14 @@ const volumeRecord = ({ minor, exposedUuid, backing }: Device): VolumeRecord => 
   disks: backing === undefined ? [] : diskRecords(backing),
 });
 
+const isOrWasPrimary = ({ now, reconnect, lastPeerRole }: Connection): boolean =>
+  (now.peerRole === Role.Unknown && reconnect ? lastPeerRole : now.peerRole) === Role.Primary;
+
 export const recordOf = (resource: Resource): ResourceRecord => ({
   snapshot: resourceSnapshot(resource),
   explicitPrimary: resource.explicitPrimary,
   volumes: resource.devices.map(volumeRecord),
+  primaries: resource.connections.filter(isOrWasPrimary).map(({ peerNodeId }) => peerNodeId),
 });
 
 export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>

@@ -5,7 +5,7 @@ import { type Host } from '../host';
 import { type Connection, type Device, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
 import { type TimerHandle } from '../ports';
-import { recallRole, recallTiebreaker, recallUpToDate } from './recall-state';
+import { recallPrimaryPeers, recallRole, recallUpToDate, regainTiebreaker } from './recall-state';
 import { isInUse, type ResourceRecord } from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
@@ -86,7 +86,11 @@ export class Resumption {
     const { resource, data } = this;
     this.look();
     this.hasLostDisk = resource !== undefined && data.doWithoutFailedDisks(resource);
-    if (resource === undefined || !this.wasPrimary || data.doubt !== undefined) return done();
+    if (resource === undefined || data.doubt !== undefined) return done();
+    if (!this.wasPrimary) {
+      if (data.areDisksAttached) recallPrimaryPeers(resource, this.record);
+      return done();
+    }
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);
     if (this.after === 'crash' || !data.areDisksAttached) return done();
     this.promoter = 'us';
@@ -147,7 +151,8 @@ export class Resumption {
     if (stage.kind !== 'waiting') return;
     this.look();
     const missing = data.missingPeers(resource, ConnectionState.Connected);
-    if (resource !== undefined && missing.length === 0) recallTiebreaker(resource, this.record);
+    if (resource !== undefined && this.record.snapshot.devices.every(({ info }) => info.hasQuorum))
+      regainTiebreaker(resource);
     const now = this.host.ports.scheduler.now();
     this.decideIn(LOOK);
     if (now >= stage.peersUntil && resource?.connections.some(isHeldUp))

@@ -7,9 +7,18 @@ import { type DeviceChange, type StateChange } from '../model/state-change';
 
 const JUST_CREATED = 4n;
 
+/** A diskless node takes its first UUID only with quorum, so the UUID that a tiebreaker names proves who had its vote last. */
+const staysWithoutUuid = ({ exposedUuid, options, now }: Device): boolean =>
+  exposedUuid === 0n && options.intentionalDiskless && !now.haveQuorum;
+
+/** What the previous daemon exposed. */
+export function recallExposedUuid(device: Device, uuid: bigint): void {
+  device.exposedUuid = withoutPrimaryBit(uuid);
+}
+
 /** Returns whether it changed. The lowest bit tells whether we are Primary. */
 export function setExposedUuid(device: Device, uuid: bigint, log = false): boolean {
-  if (sameUuid(device.exposedUuid, uuid) || uuid === JUST_CREATED) return false;
+  if (sameUuid(device.exposedUuid, uuid) || uuid === JUST_CREATED || staysWithoutUuid(device)) return false;
   const primary = device.resource.now.role === Role.Primary;
   device.exposedUuid = primary ? uuid | 1n : withoutPrimaryBit(uuid);
   device.resource.host.settings.onUuidExposed?.(device.minor);

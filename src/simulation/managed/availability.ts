@@ -36,17 +36,14 @@ function disksNeeded({ layout }: ManagedNode, nodes: readonly ManagedNode[]): nu
     : { off: 1, majority: (disks >> 1) + 1, all: disks }[redundancy];
 }
 
-function isEnough({ primary, members, disksNeeded: needed, nodes, disks, links, cause }: Support): boolean {
-  // A tiebreaker helps to keep quorum, not to gain it.
-  const votes = (group: readonly ManagedNode[]): number =>
-    group.filter(({ layout }) => cause !== 'crash of the Primary' || !layout.diskless).length;
+function isEnough({ primary, members, disksNeeded: needed, nodes, disks, links }: Support): boolean {
   const areLinked = (group: readonly ManagedNode[]): boolean =>
     2 * links.filter((link) => link.every((node) => group.includes(node))).length ===
     group.length * (group.length - 1);
   return subsetsOf(nodes).some(
     (group) =>
       group.includes(primary) &&
-      2 * votes(group) > votes(members) &&
+      2 * group.length > members.length &&
       group.filter((node) => disks.includes(node)).length >= needed &&
       areLinked(group),
   );

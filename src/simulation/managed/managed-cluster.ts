@@ -47,6 +47,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   /** When a status last changed. */
   lastChange = 0;
   lastRefusal = '';
+  failedCommits = 0;
   private readonly hashes: number[] = [];
 
   constructor(layout: Layout, traceSink?: (line: string) => void) {
@@ -112,7 +113,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       () => `${node.letter} application: write ${write.id} ${ok ? 'is flushed' : 'failed'}`,
     );
     this.watcher?.commitEnded(node, write, ok);
-    if (!ok) return;
+    if (!ok) return void this.failedCommits++;
     this.ledger.flushed(write);
     this.availability.checkCopies(node, write);
     // A former Primary that has not noticed yet must not serve what is old now.

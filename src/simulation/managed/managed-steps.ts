@@ -1,6 +1,7 @@
 /** The steps of a history with `manager`. Roles and writes are the manager's business. */
 import { isDone } from '../cluster/node';
 import { detachRequest, downRequest, resourceOptionsRequest, toPeer } from '../cluster/requests';
+import { Violation } from '../cluster/violation';
 import { commonSteps, onHost, type Steps } from '../history/steps';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
@@ -83,6 +84,9 @@ export const managedSteps: Steps<ManagedCluster> = {
     cluster.commit();
     const end = world.now() + patience;
     while (!nodes.some(({ application }) => application.isFlushing) && world.step(end));
+  },
+  'expect-no-errors': ({ cluster: { failedCommits } }) => {
+    if (failedCommits > 0) throw new Violation(`expected no I/O error, found ${failedCommits}`);
   },
   'break-fencing': (args) => void (args.cluster.fenceAgent.brokenAnswer = args.number()),
   'mend-fencing': ({ cluster }) => void (cluster.fenceAgent.brokenAnswer = undefined),

@@ -51,12 +51,10 @@ function diskFaults(cluster: MountedCluster, host: LabHost, random: RandomStream
     await cluster.must(host, 'drbdadm', 'attach', 'r0');
   };
   const delay = random.pick([30, 150, 400]);
-  // A limit in docs/restarts.md: the Primary's disk hangs, and the only other one is restarted.
-  const others = cluster.withDisks.filter((other) => other !== host);
-  const spared = host === cluster.primary && others.length === 1 ? others[0] : undefined;
+
   return [
     { kind: 'slow-disk', host, begin: () => disk('slow', delay), end: () => disk('mend') },
-    { kind: 'hanging-disk', host, spared, begin: () => disk('slow', 3_600_000), end: replace },
+    { kind: 'hanging-disk', host, begin: () => disk('slow', 3_600_000), end: replace },
     { kind: 'failing-disk', host, begin: () => disk('fail-writes'), end: replace },
   ];
 }

@@ -3,11 +3,14 @@
  * accept the next flush when it is attached again.
  */
 import { DiskState, Role } from '../../../control/contract/states';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { peerSays } from '../../facts/derived';
+import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
 import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
-import { type DeviceChange } from '../../model/state-change';
+import { type DeviceChange, type PeerDeviceChange } from '../../model/state-change';
 import { type WriteRequest } from '../../model/write-request';
 
 export function noteCachedWrite({ device: { io }, backing, localOk, fua }: WriteRequest): void {
@@ -26,6 +29,15 @@ export function mayHaveLostCache(device: Device): boolean {
 /** A peer was lost with completed writes in its cache, and others may have taken its data for ours since. */
 const mayPeersLackWrites = ({ peerDevices, exposedUuid }: Device): boolean =>
   peerDevices.some(({ io }) => io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, exposedUuid));
+
+/** It only lost the connection, or its daemon, and with the exposed UUID it has acknowledged every completed write. */
+const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): boolean =>
+  old.pdsk !== DiskState.UpToDate &&
+  now.pdsk === DiskState.UpToDate &&
+  peerDevice.connection.options.protocol === 'C' &&
+  peerDevice.refusedWrite === undefined &&
+  peerSays(peerDevice, UUID_FLAG.RECONNECT) &&
+  !peerMayLackWrites(peerDevice);
 
 /** After every change of state. With an UpToDate peer nothing is in doubt: it has all completed writes, and resyncs the disk. */
 export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
@@ -48,4 +60,5 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
       logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
   }
   if (isAttached) io.cachedOn = undefined;
+  else if (now.disk === DiskState.Diskless && peers.some(returnsWithAllWrites)) io.failsNextFlush = false;
 }
