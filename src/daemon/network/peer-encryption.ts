@@ -20,34 +20,65 @@ export type KeyFiles = Pick<Encryption, 'authorities' | 'certificate' | 'private
 /** Bytes on their way to the network at which the writer waits. */
 const FULL = 1024 * 1024;
 
-function readPem(option: string, file: string): Buffer {
-  if (!file.startsWith('/')) throw new Error(`${option} is not the absolute path of a PEM file: "${file}"`);
-  try {
-    return fs.readFileSync(file);
-  } catch (error) {
-    throw new Error(`${option}: cannot read ${file}: ${errorText(error)}`, { cause: error });
-  }
-}
+type Pems = Readonly<Record<keyof KeyFiles, Buffer>>;
+const OPTIONS = {
+  authorities: 'tls-keyring',
+  certificate: 'tls-certificate',
+  privateKey: 'tls-privkey',
+} as const;
 
-/** Read for each connection: certificates are renewed. Throws an Error that says what is wrong. */
-function readKeys({ authorities, certificate, privateKey }: KeyFiles): tls.SecureContextOptions {
-  const keyring = readPem('tls-keyring', authorities);
+function pathOf(files: KeyFiles, kind: keyof KeyFiles): string {
+  if (files[kind].startsWith('/')) return files[kind];
+  throw new Error(`${OPTIONS[kind]} is not the absolute path of a PEM file: "${files[kind]}"`);
+}
+const unreadable = (files: KeyFiles, kind: keyof KeyFiles, cause: unknown): Error =>
+  new Error(`${OPTIONS[kind]}: cannot read ${files[kind]}: ${errorText(cause)}`, { cause });
+
+/** Throws an Error that says what is wrong. */
+function checkedKeys(files: KeyFiles, pems: Pems, keyMode: number): tls.SecureContextOptions {
   const keys: tls.SecureContextOptions = {
-    ca: keyring,
-    crl: revocationLists(keyring),
-    cert: readPem('tls-certificate', certificate),
-    key: readPem('tls-privkey', privateKey),
+    ca: pems.authorities,
+    crl: revocationLists(pems.authorities),
+    cert: pems.certificate,
+    key: pems.privateKey,
     minVersion: 'TLSv1.3',
   };
-  if ((fs.statSync(privateKey).mode & 0o004) !== 0)
-    throw new Error(`tls-privkey: every user can read ${privateKey}: make it private with chmod o-r`);
+  if ((keyMode & 0o004) !== 0)
+    throw new Error(`tls-privkey: every user can read ${files.privateKey}: make it private with chmod o-r`);
   tls.createSecureContext(keys);
   return keys;
 }
 
+/** For each connection, since certificates are renewed; in a thread, since their file system may hang. */
+async function readKeys(files: KeyFiles): Promise<tls.SecureContextOptions> {
+  const read = (kind: keyof KeyFiles): Promise<Buffer> =>
+    fs.promises
+      .readFile(pathOf(files, kind))
+      .catch((error: unknown) => Promise.reject(unreadable(files, kind, error)));
+  const pems = {
+    authorities: await read('authorities'),
+    certificate: await read('certificate'),
+    privateKey: await read('privateKey'),
+  };
+  return checkedKeys(files, pems, (await fs.promises.stat(files.privateKey)).mode);
+}
+
 export function whyNotEncrypted(files: KeyFiles): string | undefined {
+  const read = (kind: keyof KeyFiles): Buffer => {
+    const file = pathOf(files, kind);
+    try {
+      return fs.readFileSync(file);
+    } catch (error) {
+      throw unreadable(files, kind, error);
+    }
+  };
   try {
-    readKeys(files);
+    const pems = {
+      authorities: read('authorities'),
+      certificate: read('certificate'),
+      privateKey: read('privateKey'),
+    };
+    checkedKeys(files, pems, fs.statSync(files.privateKey).mode);
     return undefined;
   } catch (error) {
     return errorMessage(error);
@@ -139,8 +170,8 @@ export function encryptStream(
     if (wrong !== undefined) onError(wrong);
     else end(() => waiter.onEncrypted(new TlsStream(queue, socket, stream.local, stream.remote, stream)));
   };
-  try {
-    const keys = readKeys(encryption);
+  const shakeHands = (keys: tls.SecureContextOptions): void => {
+    if (over) return;
     if (isServer) {
       // The kernel module ends a connection on which anything but data follows the handshake.
       const server = withoutSessionTickets(() =>
@@ -155,7 +186,8 @@ export function encryptStream(
       );
       socket.on('error', onError);
     }
-  } catch (error) {
-    fail(errorMessage(error), true);
-  }
+  };
+  readKeys(encryption)
+    .then(shakeHands)
+    .catch((error: unknown) => fail(errorMessage(error), true));
 }
