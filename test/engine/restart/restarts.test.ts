@@ -269,9 +269,10 @@ test('without shared memory the whole activity log is resynced', () => {
   expect(resyncs(host)).toEqual([16384, 16384]);
 });
 
-test('a tiebreaker does not give quorum back to a Primary that lost its peer by the crash', () => {
+test("a Primary that loses its peer during a crash keeps the tiebreaker's vote", () => {
   const [cluster, host] = writing(layouts['two disks and a tiebreaker that fail I/O']);
   const start = cluster.crashDaemon(host);
   cluster.cut(host, cluster.named[1]);
-  expect(cluster.endOf(start())).toMatch(/^failed: bravo did not connect in time/);
+  cluster.expectResumed(start());
+  expect(cluster.logs()).toContain('Would lose quorum, but using tiebreaker logic to keep');
 });
