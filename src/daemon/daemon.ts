@@ -14,7 +14,7 @@ import { belowBackups, withBackups } from './backup/backup-disk';
 import { BackupServer } from './backup/backup-server';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
 import { BlockDevices } from './block-device/block-devices';
-import { factsOf } from './block-device/engine-facts';
+import { factsOf, withBlockDevices } from './block-device/engine-facts';
 import { afterClosing } from './exports/closing-devices';
 import { type DaemonLog } from './logs/daemon-log';
 import { DeviceExports } from './exports/device-exports';
@@ -98,7 +98,7 @@ export class Daemon {
           blockDevices?.putBackNodes();
           return longTurns.during('reporting the state of resources', () => host.snapshots(scope));
         },
-        facts: (resource) => host.facts(resource),
+        facts: (resource) => withBlockDevices(host, host.facts(resource), blockDevices),
         openers: () => host.openers(),
         fileSpace: () => ports.files.space(),
         // Events that nobody reads are not made.

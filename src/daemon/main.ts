@@ -21,6 +21,7 @@ import {
   chooseBlockDevices,
   whatIsMissing,
 } from './block-device/block-device-settings';
+import { chooseDriver } from './block-device/choose-driver';
 import { requestTimeoutWarning } from './block-device/request-timeouts';
 import { Daemon } from './daemon';
 import { enlargeThreadPool } from './disk/thread-share';
@@ -89,15 +90,21 @@ function openLog(directory: string, options: Options): DaemonLog {
 }
 
 /** Undefined: none. */
-function blockDevicesOf(choice: BlockDeviceChoice, log: DaemonLog): BlockDeviceSettings | undefined {
+async function blockDevicesOf(
+  choice: BlockDeviceChoice,
+  log: DaemonLog,
+): Promise<BlockDeviceSettings | undefined> {
   if (choice.kind === 'refused') throw new ControlError('not-permitted', choice.reason);
   if (choice.kind === 'off') {
     if (choice.reason !== undefined) log.write('info', `drbdd makes no block devices: ${choice.reason}`);
     return undefined;
   }
-  const timeouts = requestTimeoutWarning();
+  const found = await chooseDriver(choice.driver);
+  if ('refusal' in found) throw new ControlError('not-permitted', found.refusal);
+  log.write('info', `drbdd makes block devices with ${found.text}`);
+  const timeouts = found.driver === 'loop' ? requestTimeoutWarning() : undefined;
   if (timeouts !== undefined) log.write('warning', timeouts);
-  return choice.settings;
+  return { deviceDirectory: choice.deviceDirectory, driver: found.driver };
 }
 
 async function serve(options: Options): Promise<void> {
@@ -123,7 +130,8 @@ async function serve(options: Options): Promise<void> {
   process.umask(0o077);
   optimiseEarlyOnceDataFlows();
   const log = openLog(directory, options);
-  const blockDevices = blockDevicesOf(choice, log);
+  const signals = new StopSignals();
+  const blockDevices = await blockDevicesOf(choice, log);
   const [wait, stopWait] = [readRestartWait(env.UDRBD_RESTART_WAIT), readStopWait(env.UDRBD_STOP_WAIT)];
   const worker = {
     pid: process.pid,
@@ -133,7 +141,6 @@ async function serve(options: Options): Promise<void> {
     deviceDirectory: blockDevices?.deviceDirectory,
   };
   const supervisor = new SupervisorLink(directory, worker, log);
-  const signals = new StopSignals();
   const daemon = await Daemon.start({
     ...{ directory, nodeName, release, log, blockDevices, supervisor, control },
     helper: env.UDRBD_USERMODE_HELPER ?? ownHelper(directory, env)?.launcher ?? 'disabled',

@@ -9,7 +9,8 @@ import { majorOf } from './block-store';
 import { type DiskInDaemon } from './host';
 import { refuse, type Tool } from './tool';
 
-const LOOP_MAJOR = 7;
+/** Of loop and of ublk devices. */
+const DAEMON_MAJORS = [7, 259];
 
 const statOf = (file: string): fs.Stats | undefined => {
   try {
@@ -40,7 +41,8 @@ export async function refuseDiskOfDaemon(tool: Tool): Promise<void> {
   if (!tool.modifies || host.disks === undefined || host.handover !== undefined) return;
   const disk = statOf(deviceName);
   if (disk === undefined) return;
-  const mayBeUsed = disk.isBlockDevice() && (majorOf(disk.rdev) === LOOP_MAJOR || isBusy(deviceName));
+  const mayBeUsed =
+    disk.isBlockDevice() && (DAEMON_MAJORS.includes(majorOf(disk.rdev)) || isBusy(deviceName));
   if (index < 0 && !mayBeUsed) return;
   const overlaps = ({ data, meta, metaIndex }: DiskInDaemon): boolean =>
     isSame(disk, statOf(data)) ||

@@ -4,6 +4,8 @@ import { cFunction, checked, ffi } from './libc';
 
 const [F_SETFD, F_DUPFD_CLOEXEC, FD_CLOEXEC] = [2, 1030, 1];
 const MFD_CLOEXEC = 1;
+/** Milliseconds. */
+const EXECVE_PATIENCE = 2_000;
 
 const fcntl = cFunction<[number, number, number]>('int fcntl(int, int, long)');
 const memfdCreate = cFunction<[string, number]>('int memfd_create(const char *, unsigned int)');
@@ -53,6 +55,23 @@ export function programArguments(argv: readonly string[], env: NodeJS.ProcessEnv
     value === undefined ? [] : `${name}=${value}`,
   );
   return [stringArray(argv), stringArray(variables)];
+}
+
+/**
+ * As `replaceProgram`, but from another thread: the process keeps its id, and for the kernel its main thread has died.
+ * The event loop stands still meanwhile, unless the call fails.
+ */
+export async function replaceProgramFromThread(
+  ...[argv, env, kept]: Parameters<typeof replaceProgram>
+): Promise<void> {
+  const [program = ''] = argv;
+  const fds = [0, 1, 2, ...kept];
+  closeOnExec(fds, false);
+  const call = execve.onThread(program, ...programArguments(argv, env));
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, EXECVE_PATIENCE);
+  const result = await call;
+  closeOnExec(fds, true);
+  checked(result, 'execve', program);
 }
 
 /** Makes this process another program, with standard input and output and `kept`. Comes back only by throwing. */

@@ -5,7 +5,7 @@ import { processor } from './processor';
 import { mapFile, viewAt } from './shared-memory';
 import { type DescriptorWatch, watchDescriptor } from './watch-descriptor';
 
-const [SETUP_CQSIZE, SETUP_COOP_TASKRUN] = [1 << 3, 1 << 8];
+const [SETUP_CQSIZE, SETUP_COOP_TASKRUN, SETUP_SQE128] = [1 << 3, 1 << 8, 1 << 10];
 const REGISTER_IOWQ_MAX_WORKERS = 19;
 const ENTER_GETEVENTS = 1;
 const SQ_CQ_OVERFLOW = 2;
@@ -20,6 +20,7 @@ const MOST_KERNEL_WORKERS = 16384;
 /** Milliseconds until a submission that the kernel had no memory for is tried again. */
 const RETRY = 10;
 const TWO_32 = 2 ** 32;
+const NO_COMMAND = new Uint32Array(4);
 
 const withPointer = cFunction<[number, number, Uint32Array]>('long syscall(long, long, void *)');
 const register = cFunction<[number, number, number, Uint32Array, number]>(
@@ -29,7 +30,7 @@ const enter = cFunction<[number, number, number, number, number, number, number]
   'long syscall(long, long, long, long, long, long, long)',
 );
 
-export const RingOperation = { fsync: 3, fallocate: 17, read: 22, write: 23 } as const;
+export const RingOperation = { fsync: 3, fallocate: 17, read: 22, write: 23, command: 46 } as const;
 
 /** One operation. It must not change until its result has come. */
 export interface RingRequest {
@@ -37,12 +38,15 @@ export interface RingRequest {
   readonly fd: number;
   /** Done by a kernel worker from the start. Otherwise it begins within `submit`, which may then wait for a file system. */
   readonly onWorker: boolean;
+  /** For a command its number. */
   readonly offset: number;
   /** The buffer; for fallocate the length. */
   readonly address: number;
   /** For fallocate the mode. */
   readonly length: number;
   readonly flags: number;
+  /** What a command tells its driver: 4 words, or up to 20 in a wide ring. */
+  readonly command: Uint32Array | undefined;
   /** What the system call would have returned, or a negative errno. */
   onResult(result: number): void;
 }
@@ -65,12 +69,12 @@ export class IoRing {
 
   /**
    * Throws where io_uring is forbidden or older than Linux 5.15. `onCompletions` is called when there is something to
-   * `reap`.
+   * `reap`. A wide ring is for long commands only.
    */
-  static open(onCompletions: () => void): IoRing {
+  static open(onCompletions: () => void, width?: 'wide'): IoRing {
     const parameters = new Uint32Array(30);
     const setUp = (flags: number): number => {
-      parameters.fill(0).set([0, COMPLETIONS, flags]);
+      parameters.fill(0).set([0, COMPLETIONS, flags | (width ? SETUP_SQE128 : 0)]);
       return withPointer(processor().calls.io_uring_setup, SUBMISSIONS, parameters);
     };
     let fd = setUp(SETUP_CQSIZE | SETUP_COOP_TASKRUN);
@@ -82,7 +86,7 @@ export class IoRing {
         register(processor().calls.io_uring_register, fd, REGISTER_IOWQ_MAX_WORKERS, workers, 2),
         'io_uring_register',
       );
-      return new IoRing(fd, parameters, onCompletions);
+      return new IoRing(fd, width ? 32 : 16, parameters, onCompletions);
     } catch (error) {
       fs.closeSync(fd);
       throw error;
@@ -91,6 +95,7 @@ export class IoRing {
 
   private constructor(
     private readonly fd: number,
+    private readonly entryWords: number,
     parameters: Uint32Array,
     onCompletions: () => void,
   ) {
@@ -107,7 +112,7 @@ export class IoRing {
     const mapped = (offset: number, length: number): ArrayBuffer =>
       viewAt(mapFile(fd, offset, length), length);
     this.words = new Int32Array(mapped(0, 4 * Math.max(array + SUBMISSIONS, cqes + COMPLETIONS * 4)));
-    this.entries = new Uint32Array(mapped(OFFSET_OF_ENTRIES, SUBMISSIONS * 64));
+    this.entries = new Uint32Array(mapped(OFFSET_OF_ENTRIES, SUBMISSIONS * entryWords * 4));
     for (let index = 0; index < SUBMISSIONS; index++) this.words[array + index] = index;
     this.watch = watchDescriptor(fd, onCompletions);
     this.keepAlive();
@@ -122,8 +127,8 @@ export class IoRing {
     const number = this.freeNumbers.pop() ?? this.requests.length;
     this.requests[number] = request;
     const { entries } = this;
-    const { offset, address } = request;
-    const at = (this.tail & (SUBMISSIONS - 1)) * 16;
+    const { offset, address, command = NO_COMMAND } = request;
+    const at = (this.tail & (SUBMISSIONS - 1)) * this.entryWords;
     this.tail = (this.tail + 1) | 0;
     entries[at] = request.operation | (request.onWorker ? SQE_ASYNC << 8 : 0);
     entries[at + 1] = request.fd;
@@ -134,6 +139,7 @@ export class IoRing {
     entries[at + 6] = request.length;
     entries[at + 7] = request.flags;
     entries[at + 8] = number;
+    for (let word = 0; word < command.length; word++) entries[at + 12 + word] = command[word] ?? 0;
   }
   private get unsubmitted(): number {
     return (this.tail - Atomics.load(this.words, this.at.sqHead)) | 0;

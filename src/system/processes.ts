@@ -6,6 +6,7 @@ import { cFunction, checked } from './libc';
 const [PR_SET_IO_FLUSHER, PR_GET_IO_FLUSHER] = [57, 58];
 const MLOCK_ONFAULT = 1;
 const WNOHANG = 1;
+const [CAPABILITY_VERSION_3, CAP_SYS_ADMIN] = [0x20080522, 1 << 21];
 
 const c = {
   spawn: cFunction<[Int32Array, string, null, null, ArrayBufferView, ArrayBufferView]>(
@@ -13,6 +14,8 @@ const c = {
   ),
   prctl: cFunction<[number, number, number, number, number]>('int prctl(int, long, long, long, long)'),
   mlock2: cFunction<[bigint, number, number]>('int mlock2(uintptr_t, size_t, unsigned int)'),
+  capget: cFunction<[Uint32Array, Uint32Array]>('int capget(void *, void *)'),
+  capset: cFunction<[Uint32Array, Uint32Array]>('int capset(void *, void *)'),
   setsid: cFunction<[]>('int setsid()'),
   waitpid: cFunction<[number, null, number]>('int waitpid(int, void *, int)'),
 };
@@ -56,5 +59,19 @@ export function lockProgramPages(): boolean {
   } catch {
     // The C library is too old for mlock2.
     return false;
+  }
+}
+
+/** Runs `action` while this thread does not have CAP_SYS_ADMIN in effect. */
+export function withoutAdminCapability(action: () => void): void {
+  const header = Uint32Array.of(CAPABILITY_VERSION_3, 0);
+  const sets = new Uint32Array(6);
+  checked(c.capget(header, sets), 'capget');
+  const lesser = sets.map((bits, index) => (index === 0 ? bits & ~CAP_SYS_ADMIN : bits));
+  checked(c.capset(header, lesser), 'capset');
+  try {
+    action();
+  } finally {
+    checked(c.capset(header, sets), 'capset');
   }
 }

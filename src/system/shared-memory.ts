@@ -1,7 +1,7 @@
 /** Parts of a file in memory that several processes have mapped. They take memory only once they are used. */
 import { cFunction, checked, ffi } from './libc';
 
-const [PROT_READ_WRITE, MAP_SHARED] = [0x3, 0x1];
+const [PROT_READ, PROT_READ_WRITE, MAP_SHARED] = [0x1, 0x3, 0x1];
 const [MADV_REMOVE, MADV_POPULATE_READ] = [9, 22];
 const LAST_ERRNO = 4095;
 
@@ -14,8 +14,8 @@ const c = {
 };
 
 /** Returns the address. */
-export function mapFile(fd: number, offset: number, length: number): number {
-  const address = c.mmap(null, length, PROT_READ_WRITE, MAP_SHARED, fd, offset);
+export function mapFile(fd: number, offset: number, length: number, mode?: 'read-only'): number {
+  const address = c.mmap(null, length, mode ? PROT_READ : PROT_READ_WRITE, MAP_SHARED, fd, offset);
   // On 32-bit machines a high address is a negative number, too.
   if (address >= -LAST_ERRNO) checked(address, 'mmap');
   return address < 0 ? address >>> 0 : address;

@@ -75,6 +75,15 @@ export interface OtherSectorSize {
   readonly theirs: number;
 }
 
+export interface BlockDeviceFacts {
+  /** Full path. */
+  readonly node: string;
+  /** `ublk` or `loop`. */
+  readonly driver: string;
+  /** It is smaller than the volume, and cannot grow while it is in use. */
+  readonly growsWhenClosed?: boolean;
+}
+
 export interface VolumeFacts {
   readonly volume: number;
   readonly refusal?: DeviceRefusal;
@@ -89,6 +98,7 @@ export interface VolumeFacts {
   readonly otherSectorSizes?: readonly OtherSectorSize[];
   /** Milliseconds for which the oldest request to the disk has been under way. */
   readonly diskWait?: number;
+  readonly blockDevice?: BlockDeviceFacts;
 }
 
 /** A `connect` with one of these flags, whose handshake has not ended yet. */

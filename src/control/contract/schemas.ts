@@ -369,6 +369,7 @@ export const serverMessageSchema: Schema = {
           'differingNodes?': list(count),
           'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
           'diskWait?': count,
+          'blockDevice?': object({ node: text, driver: text, 'growsWhenClosed?': flag }),
         }),
       ),
       connections: list(object({ peerNodeId: count, refusal: refusalSchema(connectionRefusals) })),

@@ -8,6 +8,7 @@ import { divergenceFindings } from './diverged-data';
 import { type Case, type Finding, Weight } from './finding';
 import { hangingFindings } from './hanging-io';
 import { caseOf, type HostState, isStandby } from './host-state';
+import { lateGrowthFindings } from './late-growth';
 import { promotionFindings } from './promotion';
 import { readerFindings } from './readers';
 import { refusedCommandFindings } from './refused-commands';
@@ -31,6 +32,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...connectionFindings(subject),
     ...resyncFindings(subject),
     ...sectorSizeFindings(subject),
+    ...lateGrowthFindings(subject),
     ...readerFindings(subject),
     ...promotionFindings(subject),
     ...refusedCommandFindings(subject),

@@ -4,12 +4,16 @@ import fs from 'node:fs';
 /** The run directory of the machine's own host: block devices are on by default only there. */
 const OWN_HOST = '/run/udrbd';
 
+export type BlockDriver = 'ublk' | 'loop';
+const WISHES = ['auto', 'ublk', 'loop'] as const;
+
 export interface BlockDeviceSettings {
+  readonly driver: BlockDriver;
   /** For device nodes and the directory `drbd` of links. */
   readonly deviceDirectory: string;
 }
 export type BlockDeviceChoice =
-  | { readonly kind: 'on'; readonly settings: BlockDeviceSettings }
+  | { readonly kind: 'on'; readonly deviceDirectory: string; readonly driver: BlockDriver | 'auto' }
   /** `reason` is set if they would be on but for something that this machine lacks. */
   | { readonly kind: 'off'; readonly reason: string | undefined }
   /** They were asked for and cannot be had. */
@@ -39,12 +43,12 @@ function ownStatus(): string {
   }
 }
 
-/** What FUSE file and loop device need; undefined if everything is there. */
-export function whatIsMissing(): string | undefined {
+/** Undefined if everything is there. What ublk needs beyond that is in choose-driver.ts. */
+export function whatIsMissing(driver: BlockDriver | 'auto' = 'auto'): string | undefined {
   if (process.geteuid?.() !== 0) return 'only root may make block devices';
   const capability = missingCapability(ownStatus());
   if (capability !== undefined) return `this process lacks the capability ${capability}`;
-  for (const file of ['/dev/fuse', '/dev/loop-control'])
+  for (const file of driver === 'ublk' ? [] : ['/dev/fuse', '/dev/loop-control'])
     if (!fs.existsSync(file)) return `${file} does not exist`;
   return undefined;
 }
@@ -53,7 +57,7 @@ export function whatIsMissing(): string | undefined {
 export function chooseBlockDevices(
   env: Readonly<Record<string, string | undefined>>,
   runDirectory: string,
-  missing: () => string | undefined,
+  missing: typeof whatIsMissing,
 ): BlockDeviceChoice {
   const wish = env.UDRBD_BLOCK_DEVICES ?? '';
   if (!['', 'yes', 'no'].includes(wish))
@@ -62,9 +66,14 @@ export function chooseBlockDevices(
   const directory = env.UDRBD_DEVICE_DIR || '/dev';
   if (!directory.startsWith('/'))
     return { kind: 'refused', reason: `UDRBD_DEVICE_DIR is '${directory}': not a full path` };
-  const lack = missing();
-  if (lack === undefined)
-    return { kind: 'on', settings: { deviceDirectory: directory.replace(/(?<=.)\/+$/, '') } };
+  const driver = WISHES.find((one) => one === (env.UDRBD_BLOCK_DRIVER || 'auto'));
+  if (driver === undefined)
+    return {
+      kind: 'refused',
+      reason: `UDRBD_BLOCK_DRIVER is '${env.UDRBD_BLOCK_DRIVER}': use auto, ublk or loop`,
+    };
+  const lack = missing(driver);
+  if (lack === undefined) return { kind: 'on', deviceDirectory: directory.replace(/(?<=.)\/+$/, ''), driver };
   if (wish === '') return { kind: 'off', reason: lack };
   return { kind: 'refused', reason: `UDRBD_BLOCK_DEVICES=yes asks for block devices, but ${lack}` };
 }

@@ -2,20 +2,22 @@
  * The block devices of a host. They follow the engine's devices, one step after the other for each minor, and the
  * answers to requests wait for them: when `drbdadm up` returns the nodes are there, when `down` returns they are gone.
  */
+import { type BlockDeviceFacts } from '../../control/contract/refusals';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { type ExportedDevice, type ExportListener } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { OpenEvents } from '../../system/open-events';
 import { type InputQueue } from '../network/input-queue';
-import { type BlockDeviceSettings } from './block-device-settings';
+import { type BlockDeviceSettings, type BlockDriver } from './block-device-settings';
 import { type DeviceUse } from './device-use';
 import { HolderWatch } from './holder-watch';
-import { fuseName } from './fuse-block-device';
+import { keptName } from './front-end';
 import { type Holder, usersAmong } from './holders';
 import { inTime, SEARCH_PATIENCE } from './in-time';
 import { type SupervisorLink } from '../restart/supervisor-link';
 import { type DeviceContext, type DeviceFacts, type KeptBlockDevice, ServedDevice } from './served-device';
-import { fuseFile, removeKeptDevice, removeStaleDevices } from './stale-devices';
+import { deviceFile, removeKeptDevice, removeStaleDevices } from './stale-devices';
+import { failGivenUp } from './ublk-block-device';
 
 /** Milliseconds that a request or its answer waits for block devices at most. */
 const PATIENCE = 10_000;
@@ -24,10 +26,7 @@ const PATIENCE = 10_000;
 const usersMatter = (request: ControlRequest): boolean =>
   ['secondary', 'down', 'detach', 'del-minor', 'disconnect', 'primary'].includes(request.command);
 
-export interface InheritedBlockDevice extends KeptBlockDevice {
-  /** Of its FUSE connection. */
-  readonly fd: number;
-}
+export type InheritedBlockDevice = KeptBlockDevice & { readonly fd: number };
 
 export class BlockDevices implements ExportListener {
   private readonly served = new Map<number, ServedDevice>();
@@ -37,6 +36,8 @@ export class BlockDevices implements ExportListener {
   private readonly leaving = new Map<number, Promise<void>>();
   private readonly context: DeviceContext;
   private readonly watch: HolderWatch;
+  /** Of new devices. One that is inherited keeps its own. */
+  private readonly driver: BlockDriver;
   private steps = 0;
   private cleaning = false;
   private held = false;
@@ -46,7 +47,7 @@ export class BlockDevices implements ExportListener {
   /** `onChanged`: what `survivor` says of a minor has changed. */
   constructor(
     private readonly runDirectory: string,
-    { deviceDirectory }: BlockDeviceSettings,
+    { deviceDirectory, driver }: BlockDeviceSettings,
     queue: InputQueue,
     log: Log,
     facts: DeviceFacts,
@@ -54,6 +55,7 @@ export class BlockDevices implements ExportListener {
     onChanged: (minor: number) => void,
   ) {
     const { services } = supervisor;
+    this.driver = driver;
     this.watch = new HolderWatch(
       () => (this.held ? [] : [...this.served.values()]),
       queue,
@@ -98,12 +100,13 @@ export class BlockDevices implements ExportListener {
 
   onDeviceAppeared(device: ExportedDevice): void {
     const inherited = this.inherited.get(device.minor);
-    if (inherited === undefined) this.serve(device, fuseFile(this.runDirectory, device.minor)).start();
+    if (inherited === undefined)
+      this.serve(device, deviceFile(this.runDirectory, device.minor), this.driver).start();
     else inherited.device = device;
   }
-  private serve(device: ExportedDevice, file: string): ServedDevice {
+  private serve(device: ExportedDevice, file: string, driver: BlockDriver): ServedDevice {
     const after = this.leaving.get(device.minor) ?? Promise.resolve();
-    const served = new ServedDevice(device, file, this.context, after);
+    const served = new ServedDevice(device, file, driver, this.context, after);
     this.served.set(device.minor, served);
     return served;
   }
@@ -177,19 +180,26 @@ export class BlockDevices implements ExportListener {
     for (const served of this.served.values()) served.putBackNode();
   }
 
+  facts(minor: number): BlockDeviceFacts | undefined {
+    const served = this.served.get(minor);
+    if (served?.block.device === undefined) return undefined;
+    const { node, driver, block, device } = served;
+    return { node: node.path, driver, ...(block.size < device.size && { growsWhenClosed: true }) };
+  }
+
   /** Who uses the devices at this moment. */
   async uses(): Promise<readonly DeviceUse[]> {
     const all = [...this.served.values()];
     if (all.length === 0) return [];
-    const loops = all.map(({ block }) => block.loop ?? -1);
-    const found = await inTime<Holder[][]>(this.context.services.findHolders(loops), [], SEARCH_PATIENCE);
-    return all.flatMap(({ block: { loop }, device, node, requests, holder }, index) => {
-      if (loop === undefined) return [];
+    const devices = all.map(({ block }) => block.device ?? -1);
+    const found = await inTime<Holder[][]>(this.context.services.findHolders(devices), [], SEARCH_PATIENCE);
+    return all.flatMap(({ block: { device: kernelDevice }, device, node, requests, holder }, index) => {
+      if (kernelDevice === undefined) return [];
       const seen = usersAmong(found[index] ?? (holder && [holder]));
       // While it is open the watch has not yet heard from the kernel that nobody claims it.
       const holders = seen.length === 0 && requests.isOpen && holder?.pid === 0 ? [holder] : seen;
       const busy = !requests.isQuiet || (holders.length === 0 && requests.isWritable);
-      return [{ device, node: node.path, loop, holders, requests: requests.taken, busy }];
+      return [{ device, node: node.path, kernelDevice, holders, requests: requests.taken, busy }];
     });
   }
 
@@ -258,14 +268,15 @@ export class BlockDevices implements ExportListener {
     const { kept, device } = this.inherited.get(minor) ?? {};
     if (kept === undefined || device === undefined) return this.abandon(minor);
     this.inherited.delete(minor);
-    this.serve(device, kept.file).adopt(kept, kept.fd);
+    this.serve(device, kept.file, kept.ublk === undefined ? 'loop' : 'ublk').adopt(kept, kept.fd);
   }
   /** Its users get I/O errors; the minor gets a new block device. */
   abandon(minor: number): void {
     const { kept, device } = this.inherited.get(minor) ?? {};
     if (kept === undefined) return;
     this.inherited.delete(minor);
-    this.context.kept.drop(fuseName(minor));
+    this.context.kept.drop(keptName(minor));
+    failGivenUp(kept.file);
     const removal = removeKeptDevice(kept, this.context.deviceDirectory).then((problems) =>
       this.complain(problems),
     );

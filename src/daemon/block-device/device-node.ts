@@ -2,9 +2,16 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { makeBlockNode } from '../../system/device-files';
-import { LOOP_MAJOR, loopFile, majorOf, minorOf } from './loop-device';
-
-export { majorOf, minorOf };
+import {
+  deviceNumbered,
+  EXTENDED_MAJOR,
+  type KernelDevice,
+  LOOP_MAJOR,
+  majorOf,
+  minorOf,
+  numbersOf,
+} from './kernel-device';
+import { loopFile } from './loop-device';
 
 const identityOf = ({ dev, ino, rdev }: fs.Stats): string => `${dev}:${ino}:${rdev}`;
 
@@ -15,7 +22,7 @@ export class DeviceNode {
   readonly path: string;
   readonly links: string[] = [];
 
-  /** What the node was when we made it: the number of a loop device may be another's by now. */
+  /** What the node was when we made it: the number of its device may be another's by now. */
   private readonly record: string;
 
   /** `ownFiles`: loop devices over files in this directory are ours. */
@@ -37,30 +44,34 @@ export class DeviceNode {
     const stat = fs.lstatSync(this.path, { throwIfNoEntry: false });
     if (stat === undefined) return undefined;
     if (!stat.isBlockDevice()) return `${this.path} exists and is not a block device`;
-    if (majorOf(stat.rdev) !== LOOP_MAJOR)
-      return `${this.path} belongs to another driver (major number ${majorOf(stat.rdev)})`;
-    const file = loopFile(minorOf(stat.rdev));
-    if (file === undefined || path.dirname(file) === this.ownFiles || this.wasMadeAs(stat)) return undefined;
-    return `${this.path} belongs to another daemon (it shows ${file}); set UDRBD_DEVICE_DIR to a directory of its own`;
+    const [major, minor] = [majorOf(stat.rdev), minorOf(stat.rdev)];
+    const leadsNowhere = major === EXTENDED_MAJOR && !fs.existsSync(`/sys/dev/block/${major}:${minor}`);
+    if (leadsNowhere || this.wasMadeAs(stat)) return undefined;
+    const device = deviceNumbered(major, minor);
+    if (device === undefined) return `${this.path} belongs to another driver (major number ${major})`;
+    const shown = typeof device === 'number' ? loopFile(device) : device;
+    if (shown === undefined || path.dirname(shown) === this.ownFiles) return undefined;
+    return `${this.path} belongs to another daemon (it shows ${shown}); set UDRBD_DEVICE_DIR to a directory of its own`;
   }
   /** Whether a killed daemon has left it, whose loop devices these are. */
   isLeftBy(loops: readonly number[]): boolean {
     const stat = fs.lstatSync(this.path, { throwIfNoEntry: false });
     if (stat === undefined) return true;
+    if (this.wasMadeAs(stat)) return true;
     if (!stat.isBlockDevice() || majorOf(stat.rdev) !== LOOP_MAJOR) return false;
     const loop = minorOf(stat.rdev);
-    return loops.includes(loop) || loopFile(loop) === undefined || this.wasMadeAs(stat);
+    return loops.includes(loop) || loopFile(loop) === undefined;
   }
-  /** A node with the numbers of the loop device. Throws if there may be none. */
-  create(loop: number): void {
+  /** A node with the numbers of the device. Throws if there may be none. */
+  create(device: KernelDevice): void {
     const objection = this.objection();
     if (objection !== undefined) throw new Error(objection);
     fs.rmSync(this.path, { force: true });
-    this.make(loop);
+    this.make(device);
   }
-  private make(loop: number): void {
+  private make(device: KernelDevice): void {
     makeDirectory(this.directory);
-    makeBlockNode(this.path, 0o600, LOOP_MAJOR, loop);
+    makeBlockNode(this.path, 0o600, ...numbersOf(device));
     fs.chmodSync(this.path, 0o660);
     fs.writeFileSync(this.record, identityOf(fs.lstatSync(this.path)));
   }
@@ -68,9 +79,9 @@ export class DeviceNode {
    * Makes node and links again if somebody has removed the node; whether it had to. All at once: who is answered next
    * finds them.
    */
-  putBack(loop: number): boolean {
+  putBack(device: KernelDevice): boolean {
     if (fs.lstatSync(this.path, { throwIfNoEntry: false }) !== undefined) return false;
-    this.make(loop);
+    this.make(device);
     for (const link of this.links.splice(0)) this.makeLink(link);
     return true;
   }

@@ -1,5 +1,5 @@
 /**
- * The requests of one block device on their way to the engine. A loop device does not tell about open and close
+ * The requests of one block device on their way to the engine. Neither front end tells about open and close
  * (openers.ts), so the first request opens the device, for writing if somebody has it open for writing; a write
  * through a reader makes a writer of it (auto-promote). Requests wait meanwhile.
  */
@@ -13,22 +13,22 @@ import {
 import { Errno, type ErrnoCode } from '../../engine/ports';
 import { dataFlows } from '../process/optimise-early';
 import { type InputQueue } from '../network/input-queue';
-import { type FileServer, type Transfer } from './fuse-session';
+import { type Transfer, type TransferServer } from './front-end';
 import { type Holder } from './holders';
 
 /** Milliseconds after a refusal in which the same program does not wait for auto-promote-timeout again. */
 const REFUSAL_LASTS = 10_000;
 
-const changesData = ({ kind }: Transfer): boolean => kind === 'write' || kind === 'punch' || kind === 'zero';
+const changesData = ({ kind }: Transfer): boolean => kind !== 'read' && kind !== 'flush';
 
 export interface RequestsOwner {
   /** Who has the block device open now; if nobody, the mount(8) that may be reading it. `done` is an input. */
   findHolders(done: (holders: readonly Holder[], mounter?: OpenerIdentity) => void): void;
   /** Whether the disk below discards. Else only zeroes by name are served, and mkfs does not zero whole disks. */
-  canDiscard(): boolean;
+  canDiscard(kind: 'discard' | 'punch'): boolean;
   /** Why the resource cannot be promoted; undefined if it can, or is Primary. */
   obstacle(): string | undefined;
-  /** Undefined unless the loop device's read-only flag is just being changed. */
+  /** Undefined unless the device's read-only flag is just being changed. */
   flagSettled(): Promise<void> | undefined;
   /** It was opened, closed, or has got a writer. */
   onUseChanged(): void;
@@ -41,7 +41,7 @@ export interface Use {
   readonly write: boolean;
 }
 
-export class DeviceRequests implements FileServer {
+export class DeviceRequests implements TransferServer {
   private opener: Opener | undefined;
   /** The engine keeps this object, and so names whom it names now. */
   private readonly identity = { command: 'kernel', pid: 0 };
@@ -52,7 +52,6 @@ export class DeviceRequests implements FileServer {
   private readonly waiting: Transfer[] = [];
   private inFlight = 0;
   private gone = false;
-  private inInput = false;
   /** Requests so far: tells whether there were any between two looks. */
   taken = 0;
   /** Those of them that change data. */
@@ -91,21 +90,17 @@ export class DeviceRequests implements FileServer {
     return { identity: this.identity, write: this.isWritable };
   }
 
-  transfer(request: Transfer): void {
+  serves(kind: 'discard' | 'punch'): boolean {
+    return this.discardGranularity > 0 && this.owner.canDiscard(kind);
+  }
+  transferNow(request: Transfer): void {
     dataFlows();
     this.taken++;
     if (request.kind !== 'read') this.changes++;
-    if (this.inInput) this.take(request);
-    else this.queue.input(() => this.take(request));
+    this.take(request);
   }
   together(action: () => void): void {
-    this.queue.data({
-      run: () => {
-        this.inInput = true;
-        action();
-        this.inInput = false;
-      },
-    });
+    this.queue.data({ run: action });
   }
   private take(request: Transfer): void {
     const error = this.objection(request);
@@ -129,13 +124,12 @@ export class DeviceRequests implements FileServer {
   private objection({ kind, offset, length }: Transfer): ErrnoCode {
     if (this.gone) return Errno.EIO;
     if (kind === 'flush') return 0;
-    if (kind === 'punch' && (this.discardGranularity === 0 || !this.owner.canDiscard()))
-      return Errno.EOPNOTSUPP;
+    if ((kind === 'punch' || kind === 'discard') && !this.serves(kind)) return Errno.EOPNOTSUPP;
     if (offset + length > this.device.size) return Errno.EIO;
     return offset % 512 === 0 && length % 512 === 0 ? 0 : Errno.EINVAL;
   }
   private start(opener: Opener, request: Transfer): void {
-    const { kind, offset, length, data } = request;
+    const { kind, offset, length, data, fua = false } = request;
     this.inFlight++;
     const waiter: IoWaiter = {
       onIoDone: (error) => {
@@ -144,10 +138,11 @@ export class DeviceRequests implements FileServer {
       },
     };
     if (kind === 'read' && data !== undefined) opener.read(offset, data, waiter);
-    else if (kind === 'write' && data !== undefined) opener.write(offset, data, false, waiter);
+    else if (kind === 'write' && data !== undefined) opener.write(offset, data, fua, waiter);
     else if (kind === 'flush') opener.flush(waiter);
+    else if (kind === 'discard') opener.discard(offset, length, waiter);
     // The loop driver asks for both discards and zeroes by punching holes: only zeroes serve both.
-    else opener.zeroOut(offset, length, kind === 'punch', waiter);
+    else opener.zeroOut(offset, length, kind !== 'zero', waiter);
   }
 
   /** Opens the device for a request, or for a holder that was found without one. */

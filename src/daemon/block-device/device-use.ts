@@ -1,6 +1,6 @@
 /** Who uses a block device, in words, and having the kernel write what it keeps for it. */
 import { type ExportedDevice } from '../../engine/application-io';
-import { loopPath } from './loop-device';
+import { devicePath, type KernelDevice } from './kernel-device';
 import { FLUSHER, type Holder } from './holders';
 import { runProgram } from './run-program';
 
@@ -8,8 +8,7 @@ export interface DeviceUse {
   readonly device: ExportedDevice;
   /** Full path of the device node. */
   readonly node: string;
-  /** Number of its loop device. */
-  readonly loop: number;
+  readonly kernelDevice: KernelDevice;
   readonly holders: readonly Holder[];
   /** So far. */
   readonly requests: number;
@@ -27,18 +26,18 @@ function nameOf({ command, pid, mountPoint }: Holder): string {
 export const usersOf = ({ holders }: DeviceUse): string[] => [...new Set(holders.map(nameOf))];
 
 /** Writes back and drops what the page cache holds of the device itself; false if that failed. */
-export const flushPageCache = (loop: number): Promise<boolean> =>
-  runProgram(FLUSHER, ['--flushbufs', loopPath(loop)]).then(
+export const flushPageCache = (device: KernelDevice): Promise<boolean> =>
+  runProgram(FLUSHER, ['--flushbufs', devicePath(device)]).then(
     () => true,
     () => false,
   );
 
 /** Has written what file systems and the page cache above the device still keep. Resolves however that ends. */
-export async function writeBack(loop: number, holders: readonly Holder[]): Promise<void> {
+export async function writeBack(device: KernelDevice, holders: readonly Holder[]): Promise<void> {
   const places = holders.flatMap(({ pid, mountPoint }) =>
     mountPoint === undefined ? [] : [`/proc/${pid}/root${mountPoint}`],
   );
   const steps = places.map((place) => runProgram('sync', ['-f', place]));
   // The file system, too, where it is mounted nowhere any more.
-  await Promise.allSettled([...steps, flushPageCache(loop)]);
+  await Promise.allSettled([...steps, flushPageCache(device)]);
 }

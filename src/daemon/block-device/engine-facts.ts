@@ -1,4 +1,5 @@
 /** What block devices read from the engine's state. */
+import { type BlockDeviceFacts, type ResourceFacts } from '../../control/contract/refusals';
 import { DiskState, Role } from '../../control/contract/states';
 import { type Host } from '../../engine/host';
 import { type Device, type Resource } from '../../engine/model/objects';
@@ -20,14 +21,32 @@ function writeObstacle({ now, options, connections, devices }: Resource): string
   return devices.every((device) => device.now.haveQuorum) ? undefined : 'it has no quorum';
 }
 
+/** The engine's facts for `drbdadm why`, with those of the block devices. */
+export function withBlockDevices(
+  host: Host,
+  resources: readonly ResourceFacts[],
+  devices: { facts(minor: number): BlockDeviceFacts | undefined } | undefined,
+): ResourceFacts[] {
+  return resources.map((resource) => ({
+    ...resource,
+    volumes: resource.volumes.map((facts) => {
+      const device = host.resources.get(resource.name)?.volume(facts.volume);
+      const blockDevice = device && devices?.facts(device.minor);
+      return blockDevice === undefined ? facts : { ...facts, blockDevice };
+    }),
+  }));
+}
+
 export function factsOf(host: () => Host): DeviceFacts {
   const device = (minor: number): Device | undefined => host().minors.get(minor);
   return {
     backing: (minor) => device(minor)?.backing?.dataDisk.path ?? '',
-    canDiscard: (minor) => {
+    canDiscard: (minor, kind) => {
       const disk = device(minor)?.backing?.dataDisk.port;
-      // The block device's discards arrive as zeroing.
-      return disk === undefined || (disk.canDiscard && disk.zeroingFillsPool !== true);
+      // A loop device's discards arrive as zeroing.
+      return (
+        disk === undefined || (disk.canDiscard && (kind === 'discard' || disk.zeroingFillsPool !== true))
+      );
     },
     openCount: (minor) => device(minor)?.openCount ?? 0,
     resyncedSectors: (minor) => device(minor)?.io.resyncWrittenSectors ?? 0,

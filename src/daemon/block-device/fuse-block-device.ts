@@ -1,53 +1,22 @@
 /** One `/dev/drbdN` made of a FUSE file, a loop device with direct I/O over it, and a node with the loop's number. */
-import { setTimeout as pause } from 'node:timers/promises';
-import { type DeviceNode } from './device-node';
-import { FuseSession, type FileServer, type SessionEvents } from './fuse-session';
 import { dirtyPageLimit } from '../process/memory-protection';
+import { type DeviceNode } from './device-node';
+import {
+  type FrontEnd,
+  type FrontEndOwner,
+  type KeptFrontEnd,
+  keptName,
+  type TransferServer,
+} from './front-end';
+import { FuseSession, type SessionEvents } from './fuse-session';
 import { loopFile } from './loop-device';
-import { type KeptDescriptors } from '../restart/supervisor-link';
-import { type Services } from '../supervisor/services';
+import { ReadOnlyFlag } from './read-only-flag';
 
-/** Milliseconds that anybody waits for the read-only flag. */
-const FLAG_PATIENCE = 1_000;
-
-export interface LoopOverFile {
-  readonly file: string;
-  readonly loop: number;
-  readonly blockSize: number;
-  /** Missing in the records of a daemon without a supervisor. */
-  readonly readOnlyBy?: ReadOnlyBy;
-}
-/** The loop device has one flag for `blockdev --setro` and for us. One that we find set is the user's, and stays. */
-type ReadOnlyBy = 'nobody' | 'daemon' | 'user';
-
-/** The name under which the supervisor keeps a minor's FUSE descriptor. */
-export const fuseName = (minor: number): string => `fuse/${minor}`;
-
-export interface BlockDeviceOwner {
-  readonly minor: number;
-  readonly services: Services;
-  readonly kept: KeptDescriptors;
-  /** Afterwards `rebuild` helps. */
-  onLost(loss: Loss): void;
-  /** What `describe` says has changed. */
-  onChanged(): void;
-  /** Of a step that the device can do without. */
-  onError(error: unknown): void;
-}
-
-/** `aborted`: the kernel has ended the FUSE connection. `detached`: somebody has taken the file from the loop device. */
-export type Loss = 'aborted' | 'detached';
-
-/** `start`, `rebuild`, `adoptSize` and `stop` come one at a time. The first two leave nothing behind when they reject. */
-export class FuseBlockDevice {
+export class FuseBlockDevice implements FrontEnd {
   private session: FuseSession | undefined;
   private attached: number | undefined;
-  /** Bytes; of the loop device. */
   blockSize = 0;
-  /** As last asked for; undefined if it is not known. */
-  private readOnly: boolean | undefined;
-  private readOnlyBy: ReadOnlyBy = 'nobody';
-  private flagging: Promise<void> | undefined;
+  readonly flag: ReadOnlyFlag;
   private isEmpty = true;
   private hasNode = false;
   /** The name under which the kernel showed our file behind the loop device. */
@@ -56,7 +25,8 @@ export class FuseBlockDevice {
     // What has never worked is not tried again and again.
     onEnded: () => {
       this.dropDescriptor();
-      if (this.hasNode) this.owner.onLost('aborted');
+      const cause = `the kernel has ended the FUSE connection of ${this.node.path} (aborted, or a request took too long)`;
+      if (this.hasNode) this.owner.onLost(cause);
     },
     onClosed: () => this.lookAtLoop(),
   };
@@ -64,31 +34,37 @@ export class FuseBlockDevice {
   /** `file`: where the FUSE file is to be. */
   constructor(
     private readonly file: string,
-    private readonly server: FileServer,
+    private readonly server: TransferServer,
     private readonly node: DeviceNode,
-    private readonly owner: BlockDeviceOwner,
-  ) {}
+    private readonly owner: FrontEndOwner,
+  ) {
+    this.flag = new ReadOnlyFlag(owner);
+  }
 
-  get loop(): number | undefined {
+  get device(): number | undefined {
     return this.attached;
   }
-  /** Whether the kernel can send requests again that a killed daemon had read. */
+  get size(): number {
+    return this.server.size;
+  }
   get canResend(): boolean {
     return this.session?.canResend === true;
   }
   /** Without `canResend`, such requests would wait for ever. */
   private keepDescriptor(): void {
-    if (this.session?.canResend === true) this.owner.kept.keep(fuseName(this.owner.minor), this.session.fd);
+    if (this.session?.canResend === true) this.owner.kept.keep(keptName(this.owner.minor), this.session.fd);
   }
   private dropDescriptor(): void {
-    this.owner.kept.drop(fuseName(this.owner.minor));
+    this.owner.kept.drop(keptName(this.owner.minor));
   }
-  describe(): LoopOverFile | undefined {
-    const { file, attached, blockSize, readOnlyBy } = this;
-    return attached === undefined ? undefined : { file, loop: attached, blockSize, readOnlyBy };
+  describe(): KeptFrontEnd | undefined {
+    const { file, attached, blockSize, flag } = this;
+    return attached === undefined ? undefined : { file, loop: attached, blockSize, readOnlyBy: flag.by };
   }
-  adopt({ loop, blockSize, readOnlyBy = 'daemon' }: LoopOverFile, fd: number): void {
-    this.readOnlyBy = readOnlyBy;
+  async adopt(kept: KeptFrontEnd, fd: number): Promise<void> {
+    if (kept.ublk !== undefined) throw new Error('a ublk device is no loop device');
+    const { loop, blockSize, readOnlyBy = 'daemon' } = kept;
+    this.flag.by = readOnlyBy;
     this.attached = loop;
     this.blockSize = blockSize;
     this.isEmpty = false;
@@ -102,7 +78,7 @@ export class FuseBlockDevice {
     if (this.attached === undefined || loopFile(this.attached) === this.shownAs) return;
     this.attached = undefined;
     this.node.removeNode();
-    this.owner.onLost('detached');
+    this.owner.onLost(`another program has detached the loop device of ${this.node.path}`);
   }
   hold(held: boolean): void {
     this.session?.hold(held);
@@ -112,37 +88,6 @@ export class FuseBlockDevice {
     this.session = undefined;
     this.attached = undefined;
     return session?.giveUp();
-  }
-
-  /** Undefined if there is nothing to do. */
-  setReadOnly(readOnly: boolean): Promise<void> | undefined {
-    const { attached } = this;
-    if (attached === undefined || readOnly === this.readOnly) return undefined;
-    this.readOnly = readOnly;
-    const set = (this.flagging ?? Promise.resolve()).then(() => this.changeFlag(attached, readOnly));
-    const flagging = set
-      .catch(() => undefined)
-      .then(() => {
-        if (this.flagging === flagging) this.flagging = undefined;
-      });
-    this.flagging = flagging;
-    return set;
-  }
-  /** The next daemon must not take our flag for the user's, so it is recorded as ours for as long as it may be set. */
-  private async changeFlag(loop: number, readOnly: boolean): Promise<void> {
-    const { services } = this.owner;
-    if (readOnly && this.readOnlyBy === 'nobody') {
-      this.readOnlyBy = (await services.isReadOnly(loop)) ? 'user' : 'daemon';
-      this.owner.onChanged();
-    }
-    if (readOnly || this.readOnlyBy === 'daemon') await services.setReadOnly(loop, readOnly);
-    if (readOnly) return;
-    this.readOnlyBy = 'nobody';
-    this.owner.onChanged();
-  }
-  /** Undefined if the flag is as it was asked for. */
-  flagSettled(): Promise<void> | undefined {
-    return this.flagging && Promise.race([this.flagging, pause(FLAG_PATIENCE, undefined, { ref: false })]);
   }
 
   async start(): Promise<void> {
@@ -156,8 +101,7 @@ export class FuseBlockDevice {
         this.owner.services.attachLoop(this.file, this.blockSize, dirtyPageLimit()),
       );
       this.shownAs = loopFile(this.attached);
-      this.readOnly = false;
-      this.readOnlyBy = 'nobody';
+      this.flag.reset();
       this.hasNode = true;
       this.node.create(this.attached);
       this.keepDescriptor();
@@ -179,7 +123,7 @@ export class FuseBlockDevice {
     session?.close();
     this.session = undefined;
     this.attached = undefined;
-    await this.flagging;
+    await this.flag.changing;
     try {
       await this.start();
     } finally {
@@ -214,7 +158,7 @@ export class FuseBlockDevice {
       );
     if (this.hasNode) this.node.remove();
     this.hasNode = false;
-    await this.flagging;
+    await this.flag.changing;
     // Somebody may have detached it; the number is the next one's then.
     if (attached !== undefined && loopFile(attached) === this.file)
       await attempt(this.owner.services.detachLoop(attached));

@@ -1,11 +1,12 @@
 /**
  * One regular file served by FUSE: mounted over an empty file, so that a loop device can sit on it. Requests that move
- * data go to `FileServer`; the rest is answered here.
+ * data go to `TransferServer`; the rest is answered here.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { Errno } from '../../engine/ports';
 import { type Slab } from '../network/receive-memory';
+import { type Transfer, type TransferKind, type TransferServer } from './front-end';
 import { FuseChannel, openFuse } from './fuse-channel';
 import {
   attributesChanged,
@@ -32,29 +33,6 @@ const ENOSYS = 38;
 /** Requests in flight at which no further one is read; the kernel gives 64 and those of synchronous readers. */
 const MAX_IN_FLIGHT = 128;
 
-export type TransferKind = 'read' | 'write' | 'flush' | 'punch' | 'zero';
-
-/** A request of the kernel that moves or changes data. */
-export interface Transfer {
-  readonly kind: TransferKind;
-  readonly offset: number;
-  readonly length: number;
-  /** What is written; for a read, what is to be filled. */
-  readonly data: Uint8Array | undefined;
-  /** 0 or a positive errno; once. */
-  answer(error: number): void;
-}
-export interface FileServer {
-  /** Bytes, as things are now. */
-  readonly size: number;
-  readonly blockSize: number;
-  /** Bytes; 0: no discards. */
-  readonly discardGranularity: number;
-  transfer(request: Transfer): void;
-  /** Runs `action`, which calls `transfer` for all requests that were read in one go. */
-  together(action: () => void): void;
-}
-
 export interface SessionEvents {
   /** The kernel has ended the connection without having been asked by us; whoever uses the file gets errors. */
   onEnded(): void;
@@ -76,7 +54,7 @@ export class FuseSession {
   private constructor(
     readonly fd: number,
     readonly file: string,
-    private readonly server: FileServer,
+    private readonly server: TransferServer,
     private readonly events: SessionEvents,
   ) {
     this.channel = new FuseChannel(fd, {
@@ -89,7 +67,7 @@ export class FuseSession {
   }
 
   /** Mounts over `file`, which is made if need be. Rejects with what mount(2) says. */
-  static async mount(file: string, server: FileServer, events: SessionEvents): Promise<FuseSession> {
+  static async mount(file: string, server: TransferServer, events: SessionEvents): Promise<FuseSession> {
     fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
     fs.closeSync(fs.openSync(file, 'a', 0o600));
     const fd = await openFuse('udrbd', file, 'rootmode=100600');
@@ -97,7 +75,7 @@ export class FuseSession {
   }
 
   /** Serves what another daemon has mounted. Requests that it had read and not answered come again. */
-  static adopt(fd: number, file: string, server: FileServer, events: SessionEvents): FuseSession {
+  static adopt(fd: number, file: string, server: TransferServer, events: SessionEvents): FuseSession {
     const session = new FuseSession(fd, file, server, events);
     session.canResend = session.channel.writeOne(resendNotice());
     return session;
@@ -197,7 +175,7 @@ export class FuseSession {
     }
     const kept = kind === 'write' ? slab : undefined;
     if (kept !== undefined) kept.users++;
-    this.server.transfer(new FuseTransfer(this, request, kind, wanted, data, kept));
+    this.server.transferNow(new FuseTransfer(this, request, kind, wanted, data, kept));
   }
   finished(kept: Slab | undefined): void {
     this.inFlight--;

@@ -77,12 +77,12 @@ export class HolderWatch {
    * Those who hold a device without having used it are noticed.
    */
   private async adjust(candidates: readonly ServedDevice[], afresh: boolean): Promise<void> {
-    const quiet = candidates.filter(({ block, requests }) => block.loop !== undefined && requests.isQuiet);
+    const quiet = candidates.filter(({ block, requests }) => block.device !== undefined && requests.isQuiet);
     const unsure = afresh ? quiet : await this.withoutKnownHolder(quiet);
     if (unsure.length === 0) return;
     const before = unsure.map(({ requests: { changes }, opens }) => ({ changes, opens }));
-    const loops = unsure.map(({ block }) => block.loop ?? -1);
-    const found = await inTime<Holder[][]>(this.services.findHolders(loops), [], SEARCH_PATIENCE);
+    const devices = unsure.map(({ block }) => block.device ?? -1);
+    const found = await inTime<Holder[][]>(this.services.findHolders(devices), [], SEARCH_PATIENCE);
     const settle = async (served: ServedDevice, index: number): Promise<void> => {
       const [holders, { changes = -1, opens } = {}] = [found[index], before[index]];
       if (holders === undefined) return;
@@ -103,7 +103,7 @@ export class HolderWatch {
     const known = devices.flatMap((served) => {
       const { holder, requests, block } = served;
       if (holder === undefined || (requests.isWritable && !holder.write)) return [];
-      return [{ served, question: [block.loop ?? -1, holder] as const }];
+      return [{ served, question: [block.device ?? -1, holder] as const }];
     });
     if (known.length === 0) return devices;
     const questions = known.map(({ question }) => question);
@@ -121,7 +121,7 @@ export class HolderWatch {
       // Only the last close writes back: what the writer has left must not come after the demotion.
       if (
         holder !== undefined &&
-        !(await inTime(this.services.flushPageCache(served.block.loop ?? -1), false, PATIENCE))
+        !(await inTime(this.services.flushPageCache(served.block.device ?? -1), false, PATIENCE))
       )
         return;
       const isUsedAgain = holder === undefined && requests.changes !== changes;
@@ -146,8 +146,8 @@ async function strongestHolder(
   const seen = holders.find(({ write }) => write) ?? holders[0];
   const isExplained = holders.some(({ write, mountPoint }) => write || mountPoint !== undefined);
   const matters = seen === undefined ? requests.isOpen : requests.isWritable;
-  if (isExplained || !matters || block.loop === undefined) return seen;
-  const claimed = await inTime(services.isClaimed(block.loop, block.blockSize), true, PATIENCE);
+  if (isExplained || !matters || block.device === undefined) return seen;
+  const claimed = await inTime(services.isClaimed(block.device, block.blockSize), true, PATIENCE);
   return claimed ? unseenClaimant(requests.isWritable) : seen;
 }
 

@@ -6,8 +6,17 @@ import { ioctl } from '../../system/device-files';
 import { errorCode } from '../../control/program/system-error';
 import { checked } from '../../system/libc';
 import { blockIoctl } from '../../system/processor';
+import {
+  deviceIoctl,
+  devicePath,
+  majorOf,
+  minorOf,
+  pageSettings,
+  setReadOnly,
+  tune,
+  withOpen,
+} from './kernel-device';
 
-export const LOOP_MAJOR = 7;
 const BLOCKS = '/sys/block';
 
 const Request = {
@@ -31,28 +40,8 @@ const ATTACH_TRIES = 256;
 const { EBUSY, EINVAL } = os.constants.errno;
 const { O_RDONLY, O_RDWR, O_DIRECT, O_EXCL } = fs.constants;
 
-/** As stat(2) packs device numbers. */
-export const majorOf = (rdev: number): number => (rdev >>> 8) & 0xfff;
-export const minorOf = (rdev: number): number => (rdev & 0xff) | ((rdev >>> 12) & 0xfff00);
-
-export const loopPath = (loop: number): string => `/dev/loop${loop}`;
-
-async function withOpen<T>(file: string, flags: number, use: (fd: number) => Promise<T>): Promise<T> {
-  const handle = await fs.promises.open(file, flags);
-  try {
-    return await use(handle.fd);
-  } finally {
-    await handle.close();
-  }
-}
-async function command(
-  loop: number,
-  name: keyof typeof Request | 'BLKROSET' | 'BLKROGET',
-  argument?: number | Buffer,
-): Promise<void> {
-  const request = name === 'BLKROSET' || name === 'BLKROGET' ? blockIoctl(name) : Request[name];
-  const result = await withOpen(loopPath(loop), O_RDONLY, (fd) => ioctl(fd, request, argument));
-  checked(result, `ioctl ${name}`, loopPath(loop));
+async function command(loop: number, name: keyof typeof Request, argument?: number | Buffer): Promise<void> {
+  checked(await deviceIoctl(loop, Request[name], argument), `ioctl ${name}`, devicePath(loop));
 }
 
 let ioctlTellsClaims: boolean | undefined;
@@ -66,29 +55,18 @@ export async function attachLoop(file: string, blockSize: number, mostDirty = 0)
   );
   lastAttach = attached.catch(() => undefined);
   const loop = await attached;
-  // Pages under way to the device must not change, or replicas differ. Older kernels do not offer it.
-  await fs.promises
-    .writeFile(path.join(BLOCKS, `loop${loop}`, 'queue/stable_writes'), '1')
-    .catch(() => undefined);
-  if (mostDirty > 0) await limitDirtyPages(loop, { max_bytes: mostDirty, strict_limit: 1 });
+  await tune(loop, pageSettings(mostDirty));
   // Found out now, while the exclusive open that it takes can be in nobody's way.
-  if (ioctlTellsClaims === undefined) await isClaimed(loop, blockSize).catch(() => undefined);
+  if (ioctlTellsClaims === undefined) await isLoopClaimed(loop, blockSize).catch(() => undefined);
   return loop;
-}
-/** From Linux 6.2 on. The settings outlive the device's user. */
-async function limitDirtyPages(loop: number, settings: Readonly<Record<string, number>>): Promise<void> {
-  for (const [name, value] of Object.entries(settings))
-    await fs.promises
-      .writeFile(path.join(BLOCKS, `loop${loop}`, 'bdi', name), String(value))
-      .catch(() => undefined);
 }
 async function attachToFree(file: string, backing: number, blockSize: number): Promise<number> {
   for (let tries = 1; ; tries++) {
     const free = await withOpen('/dev/loop-control', O_RDWR, (fd) => ioctl(fd, Request.GET_FREE));
     const loop = checked(free, 'ioctl GET_FREE', '/dev/loop-control');
-    const result = await withOpen(loopPath(loop), O_RDWR, (fd) => configure(fd, file, backing, blockSize));
+    const result = await withOpen(devicePath(loop), O_RDWR, (fd) => configure(fd, file, backing, blockSize));
     if (result === -EBUSY && tries < ATTACH_TRIES) continue;
-    checked(result, 'ioctl CONFIGURE', loopPath(loop));
+    checked(result, 'ioctl CONFIGURE', devicePath(loop));
     return loop;
   }
 }
@@ -116,7 +94,8 @@ async function configure(fd: number, file: string, backing: number, blockSize: n
 /** Lets go of the file; a loop device in use does so when it is closed for the last time. */
 export async function detachLoop(loop: number): Promise<void> {
   await setReadOnly(loop, false);
-  await limitDirtyPages(loop, { strict_limit: 0, max_ratio: 100 });
+  // The settings outlive the device's user.
+  await tune(loop, { 'bdi/strict_limit': 0, 'bdi/max_ratio': 100 });
   await command(loop, 'CLR_FD');
 }
 /** Changes the logical block size, bytes, of a loop device that nobody uses. */
@@ -124,27 +103,23 @@ export const setLoopBlockSize = (loop: number, blockSize: number): Promise<void>
   command(loop, 'SET_BLOCK_SIZE', blockSize);
 /** Makes the loop device as large as its file is now. */
 export const adoptFileSize = (loop: number): Promise<void> => command(loop, 'SET_CAPACITY');
-export async function isReadOnly(loop: number): Promise<boolean> {
-  const flag = Buffer.alloc(4);
-  await command(loop, 'BLKROGET', flag);
-  return flag.readInt32LE() !== 0;
-}
-/** While it is read-only, write(2) fails at once and nothing gets into the page cache. */
-export const setReadOnly = (loop: number, readOnly: boolean): Promise<void> =>
-  command(loop, 'BLKROSET', Buffer.from(new Int32Array([Number(readOnly)]).buffer));
 
 /**
  * Whether a file system, swap space, a device on top or an O_EXCL opener has claimed the device or a partition of it. An
  * exclusive open tells, but makes a mount fail that comes at the same moment. Newer kernels also refuse to set the block
  * size of a claimed device, even to what it is, which disturbs nobody.
  */
-export function isClaimed(loop: number, blockSize: number): Promise<boolean> {
-  return withOpen(loopPath(loop), O_RDONLY, async (fd) => {
+export function isLoopClaimed(loop: number, blockSize: number): Promise<boolean> {
+  return withOpen(devicePath(loop), O_RDONLY, async (fd) => {
     const isRefused = async (): Promise<boolean> =>
       (await ioctl(fd, Request.SET_BLOCK_SIZE, blockSize)) === -EBUSY;
     if (ioctlTellsClaims === true) return isRefused();
     try {
-      await withOpen(loopPath(loop), O_RDONLY | O_EXCL, async () => (ioctlTellsClaims ??= await isRefused()));
+      await withOpen(
+        devicePath(loop),
+        O_RDONLY | O_EXCL,
+        async () => (ioctlTellsClaims ??= await isRefused()),
+      );
       return false;
     } catch (error) {
       if (errorCode(error) === 'EBUSY') return true;

@@ -1,13 +1,14 @@
 /**
- * Who has a loop device open. A loop device does not tell its server about open and close, so /proc is looked at:
+ * Who has a device open. Neither a loop device nor ublk tells its server about open and close, so /proc is looked at:
  * descriptors of processes, mounts in every mount namespace, swap space, and devices stacked on top. A device is known by its
  * number, whatever its node is called. This can wait for the device itself, and runs in a thread of the supervisor.
  */
 import fs from 'node:fs';
 import { blockDeviceAt } from '../../system/device-files';
 import { commandOf, type Holder } from './holders';
-import { allLoops, LOOP_MAJOR, loopFile } from './loop-device';
-import { mountedLoops, mountedLoopsOfAll, unescapeMount } from './mounted-loops';
+import { type KernelDevice, kernelName, sysfsFolder } from './kernel-device';
+import { allLoops, loopFile } from './loop-device';
+import { mountedDevices, mountedDevicesOfAll, unescapeMount } from './mounted-devices';
 
 const [O_ACCMODE, O_NONBLOCK, O_PATH] = [3, 0o4000, 0o10000000];
 
@@ -31,39 +32,38 @@ const allPids = (): readonly number[] =>
     .filter((name) => /^\d+$/.test(name))
     .map(Number);
 
-/** Tells which of the loop devices a file is, or is a partition of. */
-type Match = (file: string) => number | undefined;
-function matcher(loops: readonly number[]): Match {
+/** Tells which of the devices a file is, or is a partition of. */
+type Match = (file: string) => KernelDevice | undefined;
+function matcher(devices: readonly KernelDevice[]): Match {
   const numbers = new Map(
-    loops.flatMap((loop) => {
-      const folder = `/sys/block/loop${loop}`;
-      const partitions = list(folder).filter((name) => name.startsWith(`loop${loop}p`));
-      const others = ['', ...partitions].map((name) => readText(`${folder}/${name}/dev`).trim());
-      return [`${LOOP_MAJOR}:${loop}`, ...others].map((number) => [number, loop] as const);
+    devices.flatMap((device) => {
+      const folder = sysfsFolder(device);
+      const partitions = list(folder).filter((name) => name.startsWith(`${kernelName(device)}p`));
+      return ['', ...partitions].map((name) => [readText(`${folder}/${name}/dev`).trim(), device] as const);
     }),
   );
   return (file) => numbers.get(blockDeviceAt(file) ?? 'none');
 }
 
-function descriptor(pid: number, fd: string, match: Match): [number, Holder] | undefined {
-  const loop = match(`/proc/${pid}/fd/${fd}`);
-  if (loop === undefined) return undefined;
+function descriptor(pid: number, fd: string, match: Match): [KernelDevice, Holder] | undefined {
+  const device = match(`/proc/${pid}/fd/${fd}`);
+  if (device === undefined) return undefined;
   const flags = /^flags:\s*([0-7]+)$/m.exec(readText(`/proc/${pid}/fdinfo/${fd}`))?.[1];
   const bits = Number.parseInt(flags ?? '0', 8);
   if (flags === undefined || (bits & O_PATH) !== 0) return undefined;
   const [write, nonBlocking] = [(bits & O_ACCMODE) !== 0, (bits & O_NONBLOCK) !== 0];
-  return [loop, { command: commandOf(pid) ?? '?', pid, write, nonBlocking, fd }];
+  return [device, { command: commandOf(pid) ?? '?', pid, write, nonBlocking, fd }];
 }
-const descriptorsOf = (pid: number, match: Match): [number, Holder][] =>
+const descriptorsOf = (pid: number, match: Match): [KernelDevice, Holder][] =>
   list(`/proc/${pid}/fd`).flatMap((fd) => {
     const found = descriptor(pid, fd, match);
     return found === undefined ? [] : [found];
   });
 
 /** Swap space, and device mapper, RAID or loop devices on top. */
-function usersInKernel(loops: readonly number[], match: Match): [number, Holder][] {
-  const user = (loop: number | undefined, write: boolean): [number, Holder][] =>
-    loop === undefined ? [] : [[loop, { command: 'kernel', pid: 0, write, nonBlocking: false }]];
+function usersInKernel(devices: readonly KernelDevice[], match: Match): [KernelDevice, Holder][] {
+  const user = (device: KernelDevice | undefined, write: boolean): [KernelDevice, Holder][] =>
+    device === undefined ? [] : [[device, { command: 'kernel', pid: 0, write, nonBlocking: false }]];
   const swaps = readText('/proc/swaps').match(/^\/\S+/gm) ?? [];
   return [
     ...allLoops().flatMap((upper) => {
@@ -71,33 +71,36 @@ function usersInKernel(loops: readonly number[], match: Match): [number, Holder]
       return user(below, below !== undefined && readText(`/sys/block/loop${upper}/ro`).trim() !== '1');
     }),
     ...swaps.flatMap((file) => user(match(unescapeMount(file)), true)),
-    ...loops.flatMap((loop) => (list(`/sys/block/loop${loop}/holders`).length > 0 ? user(loop, true) : [])),
+    ...devices.flatMap((device) =>
+      list(`${sysfsFolder(device)}/holders`).length > 0 ? user(device, true) : [],
+    ),
   ];
 }
 
-/** Holders of each loop device, in one pass over /proc. Descriptors of the process `ignored` do not count. */
-function findHolders(loops: readonly number[], ignored = process.pid): Holder[][] {
-  const found = new Map<number, Holder[]>(loops.map((loop) => [loop, []]));
-  const match = matcher(loops);
+/** Holders of each device, in one pass over /proc. Descriptors of the process `ignored` do not count. */
+function findHolders(devices: readonly KernelDevice[], ignored = process.pid): Holder[][] {
+  const found = new Map<KernelDevice, Holder[]>(devices.map((device) => [device, []]));
+  const match = matcher(devices);
   const pids = allPids();
-  const mounts = mountedLoopsOfAll(pids.map((pid) => `/proc/${pid}`));
+  const mounts = mountedDevicesOfAll(pids.map((pid) => `/proc/${pid}`));
   for (const pid of pids) {
     if (pid !== ignored)
-      for (const [loop, holder] of descriptorsOf(pid, match)) found.get(loop)?.push(holder);
-    for (const { loop, write, point } of mounts.get(`/proc/${pid}`) ?? [])
-      found.get(loop)?.push({ command: 'mount', pid, write, nonBlocking: false, mountPoint: point });
+      for (const [device, holder] of descriptorsOf(pid, match)) found.get(device)?.push(holder);
+    for (const { device, write, point } of mounts.get(`/proc/${pid}`) ?? [])
+      found.get(device)?.push({ command: 'mount', pid, write, nonBlocking: false, mountPoint: point });
   }
-  for (const [loop, holder] of usersInKernel(loops, match)) found.get(loop)?.push(holder);
-  return loops.map((loop) => found.get(loop) ?? []);
+  for (const [device, holder] of usersInKernel(devices, match)) found.get(device)?.push(holder);
+  return devices.map((device) => found.get(device) ?? []);
 }
 
 /** At a fraction of the cost of finding it. */
-function isStillThere(loop: number, { pid, fd, write, mountPoint }: Holder): boolean {
-  if (mountPoint !== undefined) return mountedLoops(`/proc/${pid}`).some((mounted) => mounted.loop === loop);
-  const match = matcher([loop]);
+function isStillThere(device: KernelDevice, { pid, fd, write, mountPoint }: Holder): boolean {
+  if (mountPoint !== undefined)
+    return mountedDevices(`/proc/${pid}`).some((mounted) => mounted.device === device);
+  const match = matcher([device]);
   // The descriptor's number may have been used again.
   return fd === undefined
-    ? usersInKernel([loop], match).length > 0
+    ? usersInKernel([device], match).length > 0
     : descriptor(pid, fd, match)?.[1].write === write;
 }
 
@@ -111,8 +114,8 @@ function findMounter(name: string): { command: string; pid: number } | undefined
 export const searches = {
   findHolders,
   findMounter,
-  areStillThere: (holders: readonly (readonly [loop: number, holder: Holder])[]): boolean[] =>
-    holders.map(([loop, holder]) => isStillThere(loop, holder)),
-  hasOpenForWriting: (pid: number, loop: number): boolean =>
-    descriptorsOf(pid, matcher([loop])).some(([, { write }]) => write),
+  areStillThere: (holders: readonly (readonly [device: KernelDevice, holder: Holder])[]): boolean[] =>
+    holders.map(([device, holder]) => isStillThere(device, holder)),
+  hasOpenForWriting: (pid: number, device: KernelDevice): boolean =>
+    descriptorsOf(pid, matcher([device])).some(([, { write }]) => write),
 };

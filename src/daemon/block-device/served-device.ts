@@ -1,15 +1,18 @@
-/** One minor as a block device: its FUSE file, loop device and names, kept in step with the engine's device. */
+/** One minor as a block device: its front end and names, kept in step with the engine's device. */
 import path from 'node:path';
 import { errorMessage } from '../../control/program/system-error';
 import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { type OpenEvent, type OpenEvents } from '../../system/open-events';
 import { type InputQueue } from '../network/input-queue';
+import { type BlockDriver } from './block-device-settings';
 import { DeviceNode } from './device-node';
 import { DeviceRequests, type Use } from './device-requests';
-import { FuseBlockDevice, type LoopOverFile, type Loss } from './fuse-block-device';
+import { type FrontEnd, type FrontEndOwner, type KeptFrontEnd } from './front-end';
+import { FuseBlockDevice } from './fuse-block-device';
 import { inTime, SEARCH_PATIENCE } from './in-time';
 import { commandOf, type Holder, usersAmong } from './holders';
+import { UblkBlockDevice } from './ublk-block-device';
 import { type KeptDescriptors } from '../restart/supervisor-link';
 import { type Services } from '../supervisor/services';
 
@@ -20,7 +23,7 @@ const MOST_NAMES = 64;
 export interface DeviceFacts {
   /** Path of the disk below, '' without one. */
   backing(minor: number): string;
-  canDiscard(minor: number): boolean;
+  canDiscard(minor: number, kind: 'discard' | 'punch'): boolean;
   openCount(minor: number): number;
   /** Changes when a resync has written to the disk. */
   resyncedSectors(minor: number): number;
@@ -47,16 +50,16 @@ export interface DeviceContext {
   onNodeClosed(): void;
 }
 
-/** A block device as another daemon needs it, together with the descriptor of its FUSE connection. */
-export interface KeptBlockDevice extends LoopOverFile {
+/** A block device as another daemon needs it, together with the descriptor of its front end. */
+export type KeptBlockDevice = KeptFrontEnd & {
   readonly minor: number;
   readonly links: readonly string[];
   readonly use: Use | undefined;
-}
+};
 
 export class ServedDevice {
   readonly requests: DeviceRequests;
-  readonly block: FuseBlockDevice;
+  readonly block: FrontEnd;
   readonly node: DeviceNode;
   /** One who has it open, a writer if there is one. */
   holder: Holder | undefined;
@@ -64,16 +67,19 @@ export class ServedDevice {
   /** Of its node, so far: tells whether there were any during a search for openers. */
   opens = 0;
   private gone = false;
+  private steps = 0;
   private obstacle: string | undefined;
   private resyncedSectors = 0;
   private readonly names = new Map<number, string>();
   private lastRefusal = '';
+  private toldOfSize = 0;
   private stopWatching = (): void => undefined;
 
   /** `chain`: what the steps of this device wait for; afterwards, the steps so far. */
   constructor(
     readonly device: ExportedDevice,
     file: string,
+    readonly driver: BlockDriver,
     private readonly context: DeviceContext,
     public chain: Promise<void>,
   ) {
@@ -83,29 +89,34 @@ export class ServedDevice {
     this.requests = new DeviceRequests(device, context.queue, {
       findHolders: (done) =>
         void this.findOpener().then((found) => context.queue.input(() => done(...found))),
-      canDiscard: () => facts.canDiscard(minor),
+      canDiscard: (kind) => facts.canDiscard(minor, kind),
       obstacle: () => facts.obstacle(minor),
-      flagSettled: () => this.block.flagSettled(),
+      flagSettled: () => this.block.flag.settled(),
       onUseChanged: () => {
         context.onUseChanged(this);
-        // Sectors that the peers agreed on while somebody had the device open.
-        if (this.block.blockSize !== device.blockSize) this.resized();
+        // What the peers agreed on while somebody had the device open.
+        if (this.block.blockSize !== device.blockSize || this.block.size !== device.size) this.resized();
       },
       onRefused: (identity, write) => this.logRefusal(identity, write),
     });
-    this.block = new FuseBlockDevice(file, this.requests, this.node, {
+    const owner: FrontEndOwner = {
       minor,
       services: context.services,
       kept: context.kept,
-      onLost: (loss) => this.onLost(loss),
+      onLost: (cause) => this.onLost(cause),
+      onNewNode: () => this.watchNode(),
       onChanged: () => context.onChanged(minor),
       onError: (error) => this.logError(error),
-    });
+    };
+    this.block =
+      driver === 'ublk'
+        ? new UblkBlockDevice(file, this.requests, this.node, owner, context.queue)
+        : new FuseBlockDevice(file, this.requests, this.node, owner);
   }
 
   private async holders(): Promise<readonly Holder[]> {
-    const { loop } = this.block;
-    return loop === undefined ? [] : ((await this.context.services.findHolders([loop]))[0] ?? []);
+    const { device } = this.block;
+    return device === undefined ? [] : ((await this.context.services.findHolders([device]))[0] ?? []);
   }
   /** Requests go on whatever becomes of the search. */
   private async findOpener(): Promise<[readonly Holder[], OpenerIdentity | undefined]> {
@@ -128,18 +139,19 @@ export class ServedDevice {
   /** Goes on where another daemon has stopped. The engine counts its opener before this returns to the event loop. */
   adopt(kept: KeptBlockDevice, fd: number): void {
     this.node.adoptLinks(kept.links);
-    this.block.adopt(kept, fd);
+    const adopted = this.block.adopt(kept, fd).catch((error: unknown) => this.logError(error));
+    this.step(() => adopted);
     this.watchNode();
     const { use } = kept;
     if (use !== undefined) this.context.queue.input(() => this.requests.reopen(use));
     this.resized();
   }
-  /** Undefined while there is no loop device. */
+  /** Undefined while the kernel has no device. */
   describe(): KeptBlockDevice | undefined {
-    const loop = this.block.describe();
-    return loop && { ...loop, minor: this.device.minor, links: this.node.links, use: this.requests.use };
+    const kept = this.block.describe();
+    return kept && { ...kept, minor: this.device.minor, links: this.node.links, use: this.requests.use };
   }
-  /** Closes the device in the engine and leaves everything else as it is. Returns the FUSE descriptor. */
+  /** Closes the device in the engine and leaves everything else as it is. Returns the front end's descriptor. */
   giveUp(): number | undefined {
     this.gone = true;
     this.stopWatching();
@@ -158,30 +170,39 @@ export class ServedDevice {
   }
   private async follow(): Promise<void> {
     const { block, node, device, requests } = this;
-    if (block.loop === undefined) return;
+    if (this.gone || block.device === undefined) return;
     // The flag first: nothing can be written before there is a size.
     this.followState();
-    await block.flagSettled();
+    await block.flag.settled();
     await block.adoptSize(async () => requests.isOpen || usersAmong(await this.holders()).length > 0);
+    // The state may have changed while there was no device.
+    this.followState();
+    this.tellOfLateGrowth();
     const backing = this.context.facts.backing(device.minor);
     if (backing !== '') node.linkDisk(backing);
     this.context.onChanged(device.minor);
   }
+  private tellOfLateGrowth(): void {
+    const { block, device, node } = this;
+    if (this.gone || block.size >= device.size || this.toldOfSize === device.size) return;
+    this.toldOfSize = device.size;
+    this.say('warning', `${node.path} grows when it is closed: before Linux 6.16 ublk cannot do that sooner`);
+  }
 
   /**
-   * The loop device is read-only while the resource cannot be promoted, or buffered writes would seem to succeed and could
+   * The device is read-only while the resource cannot be promoted, or buffered writes would seem to succeed and could
    * reach the disk later. What the page cache holds by then is dropped: a peer is about to write, or has written.
    * So it is after a resync, during which the resource may have been promotable all the time.
    */
   followState(): void {
     const { block, context, device } = this;
-    const { loop } = block;
-    if (this.gone || loop === undefined) return;
+    const kernelDevice = block.device;
+    if (this.gone || kernelDevice === undefined) return;
     const obstacle = context.facts.obstacle(device.minor);
     const changed = obstacle !== this.obstacle;
     this.obstacle = obstacle;
     if (changed) this.requests.forgetRefusals();
-    const flagged = block.setReadOnly(obstacle !== undefined && device.size > 0);
+    const flagged = block.flag.set(kernelDevice, obstacle !== undefined && device.size > 0);
     if (flagged !== undefined) context.track(flagged.catch((error: unknown) => this.logError(error)));
     const mayBeCached = this.requests.isOpen || this.names.size > 0;
     const resynced = context.facts.resyncedSectors(device.minor);
@@ -189,8 +210,8 @@ export class ServedDevice {
       (changed && obstacle !== undefined) || (resynced !== this.resyncedSectors && !this.requests.isWritable);
     this.resyncedSectors = resynced;
     if (isStale && mayBeCached)
-      void Promise.resolve(block.flagSettled())
-        .then(() => context.services.flushPageCache(loop))
+      void Promise.resolve(block.flag.settled())
+        .then(() => context.services.flushPageCache(kernelDevice))
         .catch((error: unknown) => this.logError(error));
   }
 
@@ -198,7 +219,8 @@ export class ServedDevice {
   putBackNode(): void {
     const { block, node } = this;
     try {
-      if (block.loop === undefined || !node.putBack(block.loop)) return;
+      // A step may have removed it on purpose.
+      if (block.device === undefined || this.steps > 0 || !node.putBack(block.device)) return;
       this.watchNode();
       this.say('warning', `${node.path} had been removed, and is there again`);
     } catch (error) {
@@ -213,7 +235,7 @@ export class ServedDevice {
   }
   private onNodeEvent({ pid, opened, closed }: OpenEvent): void {
     const { names, requests, context } = this;
-    const { loop } = this.block;
+    const kernelDevice = this.block.device;
     if (opened) this.opens++;
     // At once: a program whose write is refused is gone in a moment.
     const command = (opened ? commandOf(pid) : undefined) ?? names.get(pid) ?? 'a program';
@@ -223,8 +245,8 @@ export class ServedDevice {
     if (closed === 'writer' && this.obstacle !== undefined) this.logRefusal({ command, pid }, true);
     if (closed !== undefined && requests.isOpen) context.onNodeClosed();
     // As with DRBD, the open promotes: what is written may stay in the page cache for long.
-    if (!opened || loop === undefined || requests.isWritable || this.obstacle !== undefined) return;
-    context.services.hasOpenForWriting(pid, loop).then(
+    if (!opened || kernelDevice === undefined || requests.isWritable || this.obstacle !== undefined) return;
+    context.services.hasOpenForWriting(pid, kernelDevice).then(
       (writes) => writes && !this.gone && context.queue.input(() => requests.noticeHolder(true)),
       (error: unknown) => this.logError(error),
     );
@@ -242,23 +264,17 @@ export class ServedDevice {
     );
   }
 
-  /** Aborted by somebody, or by the kernel because a request took too long. */
-  private onLost(loss: Loss): void {
+  private onLost(cause: string): void {
     const { block, node } = this;
     if (this.gone) return;
-    this.say(
-      'warning',
-      loss === 'detached'
-        ? `another program has detached the loop device of ${node.path}: creating the device again`
-        : `the kernel has ended the FUSE connection of ${node.path} (aborted, or a request took too long): ` +
-            'creating the device again; programs that have it open get I/O errors until they open it again',
-    );
+    const effect = 'programs that have it open get I/O errors until they open it again';
+    this.say('warning', `${cause}: creating the device again; ${effect}`);
     this.step(async () => {
       if (this.gone) return;
       await block.rebuild();
       this.watchNode();
       this.followState();
-      // Whoever holds the old loop device does not use this one.
+      // Whoever holds the old device does not use this one.
       this.holder = undefined;
       this.context.onUseChanged(this);
       this.say('notice', `${node.path} works again`);
@@ -266,7 +282,11 @@ export class ServedDevice {
   }
 
   private step(action: () => Promise<void>): void {
-    this.chain = this.chain.then(action).catch((error: unknown) => this.logError(error));
+    this.steps++;
+    this.chain = this.chain
+      .then(action)
+      .catch((error: unknown) => this.logError(error))
+      .finally(() => this.steps--);
     this.context.track(this.chain);
   }
   private logError(error: unknown): void {

@@ -5,7 +5,8 @@
  */
 import fs from 'node:fs';
 import { errorMessage } from '../../control/program/system-error';
-import { mountedLoops } from './mounted-loops';
+import { type KernelDevice } from './kernel-device';
+import { mountedDevices } from './mounted-devices';
 import { runProgram } from './run-program';
 
 /** Milliseconds between two attempts. */
@@ -23,10 +24,10 @@ export class ShutdownUnmounts {
   private next = 0;
 
   /** Call it again and again; does nothing unless the machine is being shut down. Resolves with what `umount` has complained of. */
-  async attempt(loops: readonly number[]): Promise<string[]> {
+  async attempt(devices: readonly KernelDevice[]): Promise<string[]> {
     if (this.trying || performance.now() < this.next) return [];
     // The last one mounted may be in the way of the others.
-    const points = mountedLoops('/proc/self').filter(({ loop }) => loops.includes(loop));
+    const points = mountedDevices('/proc/self').filter(({ device }) => devices.includes(device));
     if (points.length === 0) return [];
     this.trying = true;
     const complaints: string[] = [];

@@ -1,22 +1,24 @@
-/** What a killed daemon has left: FUSE mounts without a server, loop devices over them, nodes and links. */
+/** What a killed daemon has left: FUSE mounts without a server, loop devices over them, ublk devices, nodes and links. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorMessage } from '../../control/program/system-error';
 import { detachMount } from '../../system/mounts';
 import { DeviceNode } from './device-node';
+import { type KeptFrontEnd } from './front-end';
 import { detachLoop, deviceBehind, loopFile, loopsBelow } from './loop-device';
-import { unescapeMount } from './mounted-loops';
+import { unescapeMount } from './mounted-devices';
+import { removeUblk, ublksIn } from './ublk-device';
 
 /** Of this process: hosts in containers have the same paths, and the kernel shows whose loop device it is by path only. */
 const session = randomBytes(8).toString('hex');
 
 const allSessions = (runDirectory: string): string => path.join(fs.realpathSync(runDirectory), 'block');
 /**
- * Where FUSE files are, below the run directory, as the kernel shows it: without symbolic links.
+ * Where the files of devices are, below the run directory, as the kernel shows it: without symbolic links.
  */
 export const fileDirectory = (runDirectory: string): string => path.join(allSessions(runDirectory), session);
-export const fuseFile = (runDirectory: string, minor: number): string =>
+export const deviceFile = (runDirectory: string, minor: number): string =>
   path.join(fileDirectory(runDirectory), `minor-${minor}`);
 
 /** Mount points in `directory`, from the text of /proc/PID/mountinfo. */
@@ -67,6 +69,10 @@ class Removal {
     }
     for (const loop of loops) await this.attempt(detachLoop(loop));
   }
+  /** After their nodes: the numbers go to the next disk of the machine. */
+  async ublks(found: ReturnType<typeof ublksIn>): Promise<void> {
+    await Promise.all(found.map(({ file, id }) => this.attempt(removeUblk(file, id))));
+  }
   async file(point: string): Promise<void> {
     await this.attempt(
       detachMount(point, { abort: true }).then(() => fs.promises.rm(point, { force: true })),
@@ -74,7 +80,7 @@ class Removal {
   }
 }
 
-/** Call this only while no other daemon serves the run directory. `kept`: FUSE files that stay. Yields what went wrong. */
+/** Call this only while no other daemon serves the run directory. `kept`: files of devices that stay. Yields what went wrong. */
 export async function removeStaleDevices(
   runDirectory: string,
   deviceDirectory: string,
@@ -90,6 +96,7 @@ export async function removeStaleDevices(
     const minors = minorsIn(directory).filter((minor) => !keptNames.has(`minor-${minor}`));
     const loops = loopsIn(directory).filter((loop) => !kept.includes(loopFile(loop) ?? ''));
     await removal.devices(directory, minors, loops);
+    await removal.ublks(ublksIn(directory).filter(({ file }) => !kept.includes(file)));
   }
   for (const point of mountsBelow(top, ownMounts())) if (!kept.includes(point)) await removal.file(point);
   const unused =
@@ -100,16 +107,46 @@ export async function removeStaleDevices(
 
 /** One device that was inherited and cannot be served. */
 export async function removeKeptDevice(
-  { file, minor, loop, fd }: { file: string; minor: number; loop: number; fd: number },
+  kept: KeptFrontEnd & { readonly minor: number; readonly fd: number },
   deviceDirectory: string,
 ): Promise<readonly string[]> {
   const removal = new Removal(deviceDirectory);
-  const loops = loopFile(loop) === file ? [loop] : [];
+  const { file, minor, fd } = kept;
+  if (kept.ublk !== undefined) {
+    fs.closeSync(fd);
+    await removal.devices(path.dirname(file), [minor], []);
+    await removal.ublks([{ file, id: kept.ublk }]);
+    fs.rmSync(file, { force: true });
+    return removal.problems;
+  }
+  const loops = loopFile(kept.loop) === file ? [kept.loop] : [];
   // First, for whoever closes the loop device may be waiting for requests.
   await removal.file(file);
   fs.closeSync(fd);
   await removal.devices(path.dirname(file), [minor], loops);
   return removal.problems;
+}
+
+/**
+ * When a worker has died. I/O on a FUSE file fails with its last descriptor; a ublk device that is not to wait has to be removed.
+ * Undefined if there is none.
+ */
+export function removeUblkDevices(
+  runDirectory: string,
+  deviceDirectory: string,
+  waits: (minor: number) => boolean,
+): Promise<unknown> | undefined {
+  if (!fs.existsSync(path.join(runDirectory, 'block'))) return undefined;
+  const top = allSessions(runDirectory);
+  const removal = new Removal(deviceDirectory);
+  const all = sessionsIn(top).flatMap((name) => ublksIn(path.join(top, name)));
+  const work = all.flatMap((one) => {
+    const minor = Number(path.basename(one.file).slice('minor-'.length));
+    return waits(minor)
+      ? []
+      : removal.devices(path.dirname(one.file), [minor], []).then(() => removal.ublks([one]));
+  });
+  return work.length === 0 ? undefined : Promise.allSettled(work);
 }
 
 /** Names only: the files' servers are dead, or ourselves. */

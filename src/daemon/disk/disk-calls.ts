@@ -3,10 +3,11 @@ import fs from 'node:fs';
 import { type Log } from '../../engine/ports';
 import { errorCode, errorMessage } from '../../control/program/system-error';
 import { allocate, RWF_DSYNC, writeDurably } from '../../system/file-calls';
-import { IoRing, RingOperation, type RingRequest } from '../../system/io-ring';
+import { RingOperation, type RingRequest } from '../../system/io-ring';
 import { type AlignedMemory } from '../../system/memory';
-import { type InputQueue, type RoundEnd } from '../network/input-queue';
+import { type InputQueue } from '../network/input-queue';
 import { errnoOf } from '../os-error';
+import { DaemonRing } from './daemon-ring';
 import { type ThreadShare } from './thread-share';
 
 /** Gets the result of the system call or a negative errno, as an input of the engine's queue. */
@@ -81,34 +82,16 @@ export class ThreadCalls implements DiskCalls {
   }
 }
 
-/** The daemon's one ring. What the inputs of a round ask for is submitted together, after the packets that writes wait for. */
-export class DiskRing implements RoundEnd {
-  private readonly ring = IoRing.open(() => this.queue.data(this.reaping));
-  private readonly reaping = { run: () => this.ring.reap(), what: 'completions of disks' };
-  private isDue = false;
-
-  /** Undefined, and a line in the log, where io_uring cannot be used. */
-  static open(queue: InputQueue, log: Log | undefined): DiskRing | undefined {
-    try {
-      return new DiskRing(queue);
-    } catch (error) {
-      log?.write(
-        'info',
-        `io_uring is not available (${errorCode(error) || errorMessage(error)}): disks are served by threads`,
-      );
-      return undefined;
-    }
-  }
-  private constructor(private readonly queue: InputQueue) {}
-
-  add(request: RingRequest): void {
-    this.ring.add(request);
-    if (!this.isDue) this.queue.afterWriters(this);
-    this.isDue = true;
-  }
-  endRound(): void {
-    this.isDue = false;
-    this.ring.submit();
+/** Undefined, and a line in the log, where io_uring cannot be used. */
+export function ringForDisks(queue: InputQueue, log: Log | undefined): DaemonRing | undefined {
+  try {
+    return DaemonRing.of(queue);
+  } catch (error) {
+    log?.write(
+      'info',
+      `io_uring is not available (${errorCode(error) || errorMessage(error)}): disks are served by threads`,
+    );
+    return undefined;
   }
 }
 
@@ -116,8 +99,10 @@ const FSYNC_DATASYNC = 1;
 const [EINTR, EAGAIN] = [4, 11];
 
 class RingCall implements RingRequest {
+  readonly command = undefined;
+
   constructor(
-    private readonly ring: DiskRing,
+    private readonly ring: DaemonRing,
     readonly fd: number,
     public onWorker: boolean,
     readonly operation: number,
@@ -141,7 +126,7 @@ export class RingCalls implements DiskCalls {
    */
   constructor(
     private readonly fd: number,
-    private readonly ring: DiskRing,
+    private readonly ring: DaemonRing,
     private readonly onWorker: boolean,
   ) {}
 

@@ -14,7 +14,8 @@ import {
 } from '../../engine/ports';
 import { dropCleanPages, setOpenFlag } from '../../system/file-calls';
 import { type InputQueue } from '../network/input-queue';
-import { DiskRing, RingCalls, ThreadCalls } from './disk-calls';
+import { type DaemonRing } from './daemon-ring';
+import { RingCalls, ringForDisks, ThreadCalls } from './disk-calls';
 import { claimFile } from './disk-claim';
 import { DiskErrorLog } from './disk-error-log';
 import { type Geometry, geometryOf } from './disk-geometry';
@@ -100,7 +101,7 @@ export class FileDisks implements Disks {
   private readonly opened = new Map<OpenedFile, OpenedDisk>();
   private readonly errors: DiskErrorLog | undefined;
   /** Opened for the first disk that needs it. */
-  private ring: { readonly opened: DiskRing | undefined } | undefined;
+  private ring: { readonly opened: DaemonRing | undefined } | undefined;
 
   constructor(
     private readonly queue: InputQueue,
@@ -216,8 +217,8 @@ export class FileDisks implements Disks {
     this.log?.write('info', `disk ${path}: using the page cache, because ${reason}`);
     return false;
   }
-  private openRing(): DiskRing | undefined {
-    this.ring ??= { opened: DiskRing.open(this.queue, this.log) };
+  private openRing(): DaemonRing | undefined {
+    this.ring ??= { opened: ringForDisks(this.queue, this.log) };
     return this.ring.opened;
   }
 }

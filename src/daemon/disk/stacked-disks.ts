@@ -19,7 +19,7 @@ import {
   type SeekWaiter,
 } from '../../engine/ports';
 import { giveBack, pooledCopy, pooledMemory } from '../../engine/disk/buffer-pool';
-import { majorOf } from '../block-device/device-node';
+import { majorOf } from '../block-device/kernel-device';
 import { type InputQueue } from '../network/input-queue';
 
 /** Major number of the kernel module's devices: what has it is none of ours. */

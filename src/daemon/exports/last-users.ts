@@ -96,7 +96,7 @@ function unmounter(services: Services, log: Parting['log']): (uses: readonly Dev
   };
   return (uses) =>
     void services
-      .unmountAtShutdown(uses.map(({ loop }) => loop))
+      .unmountAtShutdown(uses.map(({ kernelDevice }) => kernelDevice))
       .then(complain, (error: unknown) => complain([errorMessage(error)]));
 }
 
@@ -119,7 +119,9 @@ const nameOf = ({ resourceName, volume }: ExportedDevice): string => `${resource
 
 async function writeAll(uses: readonly DeviceUse[], services: Services): Promise<void> {
   const used = uses.filter((use) => usersOf(use).length > 0);
-  await Promise.allSettled(used.map(({ loop, holders }) => services.writeBack(loop, holders)));
+  await Promise.allSettled(
+    used.map(({ kernelDevice, holders }) => services.writeBack(kernelDevice, holders)),
+  );
 }
 async function atMost(ms: number, action: Promise<void>): Promise<void> {
   const limit = new AbortController();

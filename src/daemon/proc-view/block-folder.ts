@@ -1,15 +1,16 @@
-/** /sys/block with the names of our devices, which are loop devices: `/sys/block/drbd0/size` is there for who looks. */
+/** /sys/block with the names of our devices, which are loop or ublk devices: `/sys/block/drbd0/size` is there for who looks. */
 import fs from 'node:fs';
+import { deviceNumbered, kernelName, majorOf, minorOf } from '../block-device/kernel-device';
 import { type Behind } from './folder-view';
 
 const NAME = /^drbd\d+$/;
 
-/** The low and the high part of a minor number, as Linux keeps it in 64 bits. */
-const minorOf = (device: number): number => (device & 0xff) | (Math.floor(device / 0x1000) & 0xfff00);
-
-function loopOf(name: string, devices: string): string | undefined {
+function kernelNameOf(name: string, devices: string): string | undefined {
   const found = NAME.test(name) ? fs.statSync(`${devices}/${name}`, { throwIfNoEntry: false }) : undefined;
-  return found?.isBlockDevice() === true ? `loop${minorOf(found.rdev)}` : undefined;
+  const device = found?.isBlockDevice()
+    ? deviceNumbered(majorOf(found.rdev), minorOf(found.rdev))
+    : undefined;
+  return device === undefined ? undefined : kernelName(device);
 }
 
 /** `real` is another name of /sys/block, `devices` the folder with the nodes. */
@@ -17,13 +18,13 @@ export function blockFolder(real: string, devices: string): Behind {
   /** The links of /sys/block are relative to it. */
   const target = (name: string): string | undefined => {
     try {
-      return fs.readlinkSync(`${real}/${loopOf(name, devices) ?? name}`).replace(/^\.\.\//, '/sys/');
+      return fs.readlinkSync(`${real}/${kernelNameOf(name, devices) ?? name}`).replace(/^\.\.\//, '/sys/');
     } catch {
       return undefined;
     }
   };
   const names = (): readonly string[] => [
-    ...fs.readdirSync(devices, 'latin1').filter((name) => loopOf(name, devices) !== undefined),
+    ...fs.readdirSync(devices, 'latin1').filter((name) => kernelNameOf(name, devices) !== undefined),
     ...fs.readdirSync(real, 'latin1'),
   ];
   return { names, target };

@@ -4,6 +4,7 @@ Environment (all variables are in drbdd(8)):
   UDRBD_RUN_DIR               run directory
   __DRBD_NODE__               name of this host
   UDRBD_BLOCK_DEVICES         yes or no: create /dev/drbdN (needs root)
+  UDRBD_BLOCK_DRIVER          auto, ublk or loop: what /dev/drbdN is
   UDRBD_DEVICE_DIR            directory to use instead of /dev
   UDRBD_NBD_LISTEN            HOST:PORT on which to serve all volumes over NBD
   UDRBD_NBD_ALLOW             addresses and networks that may connect there

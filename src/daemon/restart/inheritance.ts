@@ -4,7 +4,13 @@
  */
 import fs from 'node:fs';
 import { type KeptControl } from '../../control/channel/server';
-import { closeOnExec, memoryFile, readMemoryFile, replaceProgram } from '../../system/descriptors';
+import {
+  closeOnExec,
+  memoryFile,
+  readMemoryFile,
+  replaceProgram,
+  replaceProgramFromThread,
+} from '../../system/descriptors';
 import { type KeptExports } from '../exports/device-exports';
 import { STARTED_BY_SUPERVISOR } from '../supervisor/messages';
 import { type KeptDisk } from './kept-disks';
@@ -41,10 +47,20 @@ const descriptorsOf = ({ exports, control, disks = [], supervisor }: Inheritance
 ];
 
 /** Comes back only by throwing. */
-export function become(command: readonly string[], env: NodeJS.ProcessEnv, inheritance: Inheritance): void {
+export async function become(
+  command: readonly string[],
+  env: NodeJS.ProcessEnv,
+  inheritance: Inheritance,
+): Promise<void> {
   const file = memoryFile(JSON.stringify(inheritance));
+  // Linux 6.12 hands a ublk device on only when the thread that served it has died.
+  const hasUblk = inheritance.exports.blockDevices.some(({ ublk }) => ublk !== undefined);
   try {
-    replaceProgram(command, { ...env, [VARIABLE]: String(file) }, [file, ...descriptorsOf(inheritance)]);
+    await (hasUblk ? replaceProgramFromThread : replaceProgram)(
+      command,
+      { ...env, [VARIABLE]: String(file) },
+      [file, ...descriptorsOf(inheritance)],
+    );
   } finally {
     fs.closeSync(file);
   }

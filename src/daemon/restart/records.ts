@@ -11,7 +11,7 @@ import {
   withoutUsers,
 } from '../../engine/restart/resource-record';
 import { type KeptBlockDevice } from '../block-device/served-device';
-import { fuseName } from '../block-device/fuse-block-device';
+import { keptName } from '../block-device/front-end';
 import { type KeptExports, listenerName } from '../exports/device-exports';
 import { type KeptNamespace } from '../namespaces/path-namespaces';
 import { PLACE, RESOURCE } from '../supervisor/messages';
@@ -69,7 +69,7 @@ export function readRemains(
   const minors = records.flatMap(({ snapshot }) => snapshot.devices.map(({ minor }) => minor));
   const devices = blockDevices === undefined ? [] : records.flatMap((record) => record.blockDevices);
   const exports: KeptExports = {
-    blockDevices: devices.flatMap((device) => take(fuseName(device.minor), (fd) => ({ ...device, fd }))),
+    blockDevices: devices.flatMap((device) => take(keptName(device.minor), (fd) => ({ ...device, fd }))),
     sockets: minors.flatMap((minor) =>
       take(listenerName(minor), (listener) => ({ minor, listener, clients: [] })),
     ),
@@ -165,7 +165,7 @@ export class Records {
         : { ...withoutUsers(record), order, blockDevices: [] };
     const isOpen =
       whole.blockDevices.some(({ use }) => use !== undefined) && (record.below ?? []).length === 0;
-    const needs = devices.flatMap(({ minor }) => [fuseName(minor), bitmapName(minor)]);
+    const needs = devices.flatMap(({ minor }) => [keptName(minor), bitmapName(minor)]);
     const all = isOpen ? [...needs, ...diskPathsOf(record).map(diskName)] : undefined;
     this.parts.supervisor.keepText(RESOURCE + name, JSON.stringify(whole), all);
   }

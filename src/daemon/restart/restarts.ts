@@ -189,7 +189,7 @@ export class Restarts {
       if (refusal === undefined && !this.isEnding) {
         const { records, exports, disks } = former;
         const descriptors = { control: parts.control.describe(), supervisor: parts.supervisor.descriptor };
-        become([...command, ...settings.options], settings.environment, {
+        await become([...command, ...settings.options], settings.environment, {
           records,
           exports,
           disks,

@@ -6,11 +6,11 @@ import {
   adoptFileSize,
   attachLoop,
   detachLoop,
-  isClaimed,
-  isReadOnly,
+  isLoopClaimed,
   setLoopBlockSize,
-  setReadOnly,
 } from '../block-device/loop-device';
+import { isReadOnly, type KernelDevice, setReadOnly } from '../block-device/kernel-device';
+import { isUblkClaimed, removeUblk, tuneUblk } from '../block-device/ublk-device';
 import { ShutdownUnmounts } from '../block-device/shutdown-unmounts';
 import { HandlerPrograms, ownHelper } from '../handlers/handler-programs';
 import { ResidentTools } from '../process/resident-tools';
@@ -33,11 +33,22 @@ export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.Process
     onCommandEnded: (): void => resident?.onCommandEnded(),
     notify: (text: string): void => notify(NOTIFY_SOCKET ?? '', text),
     whyItDoesNotStart: (command: readonly string[]) => whyItDoesNotStart(command, directory, environment),
-    ...{ attachLoop, detachLoop, setLoopBlockSize, adoptFileSize, isReadOnly, setReadOnly, isClaimed },
+    ...{
+      attachLoop,
+      detachLoop,
+      setLoopBlockSize,
+      adoptFileSize,
+      isReadOnly,
+      setReadOnly,
+      tuneUblk,
+      removeUblk,
+    },
+    isClaimed: (device: KernelDevice, blockSize: number): Promise<boolean> =>
+      typeof device === 'number' ? isLoopClaimed(device, blockSize) : isUblkClaimed(device),
     /** Makes the kernel ask for the size of a FUSE file. */
     lookAtFile: async (file: string): Promise<void> => void (await fs.promises.stat(file)),
     ...{ flushPageCache, writeBack },
-    unmountAtShutdown: (loops: readonly number[]) => unmounts.attempt(loops),
+    unmountAtShutdown: (devices: readonly KernelDevice[]) => unmounts.attempt(devices),
     ...openerSearch,
   };
 }

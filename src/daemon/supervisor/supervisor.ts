@@ -8,7 +8,8 @@ import { errorMessage } from '../../control/program/system-error';
 import { closeOnExec, memoryFile, readMemoryFile, replaceProgram } from '../../system/descriptors';
 import { acceptForMessages, listenForMessages } from '../../system/message-socket';
 import { watchDescriptor } from '../../system/watch-descriptor';
-import { removeStaleDevices } from '../block-device/stale-devices';
+import { keptName } from '../block-device/front-end';
+import { removeStaleDevices, removeUblkDevices } from '../block-device/stale-devices';
 import { Channel } from './channel';
 import { KeptThings } from './kept-things';
 import {
@@ -124,20 +125,33 @@ export class Supervisor {
   private onWorkerGone(): void {
     const { settings, kept, directory } = this;
     this.link = undefined;
-    if (this.status !== undefined || settings === undefined) return this.exit(this.status ?? 1);
+    if (this.status !== undefined || settings === undefined) return this.leave(this.status ?? 1);
     const staysDead = !fs.existsSync(directory) || fs.existsSync(noRestartFile(directory));
     if (staysDead) kept.dropUnused();
     const isWanted = kept.resources.length > 0 || (this.isMainProcess && !staysDead && settings.wait > 0);
-    if (!isWanted) return this.exit(1);
+    if (!isWanted) return this.leave(1);
     this.deadline ??= performance.now() + settings.wait;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => void this.giveUp(), this.deadline - performance.now());
-    if (staysDead) return;
+    if (staysDead) return void this.failDropped();
     this.noteBroughtBack();
     const again = (): void => {
       if (this.link === undefined) this.startWorker(settings.command, settings.environment);
     };
     setTimeout(again, this.lastStart + START_AGAIN - performance.now());
+  }
+
+  /** Makes I/O fail on the ublk devices that are not kept; undefined if there are none. */
+  private failDropped(): Promise<unknown> | undefined {
+    const devices = this.settings?.deviceDirectory;
+    const isKept = (minor: number): boolean => this.kept.descriptor(keptName(minor)) !== undefined;
+    return devices === undefined ? undefined : removeUblkDevices(this.directory, devices, isKept);
+  }
+  private leave(status: number): void {
+    this.kept.dropAll();
+    const failed = this.failDropped();
+    if (failed === undefined) this.exit(status);
+    void failed.then(() => this.link === undefined && this.exit(status));
   }
 
   private noteBroughtBack(): void {

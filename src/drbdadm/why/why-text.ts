@@ -85,12 +85,19 @@ function eventsText(
   return told.length === 0 ? '' : `\nHow it came about:\n${told.slice(-EVENTS).join('')}`;
 }
 
+function devicesText({ facts }: HostState): string {
+  const lines = (facts?.volumes ?? []).flatMap(({ blockDevice: one }) =>
+    one === undefined ? [] : `${printable(one.node)} is a ${printable(one.driver)} device.\n`,
+  );
+  return lines.length === 0 ? '' : `\n${lines.join('')}`;
+}
+
 export function whyText(state: HostState, columns: number): string {
   const { name, host, events, resource } = state;
   const findings = diagnoseHost(state);
   const title = `${name} on ${host}:`;
-  if (findings.length === 0)
-    return `${title} all is as it should be.\n${eventsText(events, resource, columns)}`;
+  const rest = devicesText(state) + eventsText(events, resource, columns);
+  if (findings.length === 0) return `${title} all is as it should be.\n${rest}`;
   const texts = findings.map((finding) => findingText(finding, host, columns));
-  return `${title}\n\n${texts.join('\n')}${eventsText(events, resource, columns)}`;
+  return `${title}\n\n${texts.join('\n')}${rest}`;
 }

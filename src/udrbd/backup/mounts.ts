@@ -1,6 +1,7 @@
 /** Which file systems lie on devices of udrbd, also through partitions, LVM or LUKS. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { runDirectoryPath } from '../../control/channel/run-directory';
 import { blockDeviceAt } from '../../system/device-files';
 
 interface Mount {
@@ -21,12 +22,22 @@ function attempt<Result>(look: () => Result): Result | undefined {
   }
 }
 
+/** The daemon of this host has a link to the file for each of its ublk devices. */
+function ublkFile(folder: string): string | undefined {
+  const top = path.join(runDirectoryPath(process.env), 'block');
+  return (attempt(() => fs.readdirSync(top)) ?? [])
+    .map((session) => path.join(top, session, path.basename(folder)))
+    .map((link) => attempt(() => fs.realpathSync(link)))
+    .find((file) => file !== undefined);
+}
+
 /** `block`: a device's folder in sysfs. */
 function filesBelow(block: string): readonly string[] {
   const folder = attempt(() => fs.realpathSync(block));
   if (folder === undefined) return [];
   if (fs.existsSync(`${folder}/partition`)) return filesBelow(path.dirname(folder));
-  const file = attempt(() => fs.readFileSync(`${folder}/loop/backing_file`, 'utf8').trimEnd());
+  const file =
+    attempt(() => fs.readFileSync(`${folder}/loop/backing_file`, 'utf8').trimEnd()) ?? ublkFile(folder);
   if (file !== undefined) return DEVICE_FILE.test(file) ? [file] : [];
   const slaves = attempt(() => fs.readdirSync(`${folder}/slaves`)) ?? [];
   return slaves.flatMap((slave) => filesBelow(`${folder}/slaves/${slave}`));

@@ -77,8 +77,7 @@ export function guestImage(drbd9?: string): GuestImage {
 }
 
 /** Adds busybox and modules of a kernel to the archive, and ends it. */
-function withKernel(archive: Cpio, name: string, wanted: readonly string[]): BootImage {
-  const kernel = unpacked(name);
+function withKernel(archive: Cpio, kernel: string, wanted: readonly string[]): BootImage {
   const modules = fileOf(kernel, 'lib/modules');
   const [release = ''] = fs.readdirSync(modules);
   archive.file('bin/busybox', fs.readFileSync(fileOf(unpacked('busybox-static'), 'bin/busybox')));
@@ -86,11 +85,16 @@ function withKernel(archive: Cpio, name: string, wanted: readonly string[]): Boo
   return { kernel: fileOf(kernel, `boot/vmlinuz-${release}`), initramfs: archive.end() };
 }
 
-/** A guest that has this machine's files, and so Node and udrbd, below /host. Boot it with `hostFiles`. */
-export function stockImage(series: keyof typeof STOCK_KERNELS, wanted: readonly string[]): BootImage {
+/** A guest that has this machine's files, and so Node and udrbd, below /host. Boot it with `hostFiles`. `own`: another kernel's package, unpacked. */
+export function stockImage(
+  series: keyof typeof STOCK_KERNELS,
+  wanted: readonly string[],
+  own?: string,
+): BootImage {
   const archive = new Cpio();
   addScripts(archive, 'host-files');
-  return withKernel(archive, STOCK_KERNELS[series], [...FOR_HOST_FILES, ...wanted]);
+  const kernel = own ?? unpacked(STOCK_KERNELS[series]);
+  return withKernel(archive, kernel, [...FOR_HOST_FILES, ...wanted]);
 }
 
 /** A guest without an agent. Its shell does `work` once /dev/vda is there. */
@@ -103,5 +107,5 @@ mkdir -p /dev /proc /tmp; mount -t devtmpfs dev /dev; mount -t proc proc /proc
 for module in $(cat /modules/order); do insmod /modules/$module.ko; done
 until [ -b /dev/vda ]; do sleep 0.1; done`;
   archive.file('init', `${start}\n${work}\npoweroff -f\n`);
-  return withKernel(archive, STOCK_KERNEL, []);
+  return withKernel(archive, unpacked(STOCK_KERNEL), []);
 }

@@ -15,6 +15,8 @@ export interface Hardware {
   readonly forwards: readonly { readonly outside: number; readonly inside: number }[];
   /** The guest can read all files of this machine, and has the memory to run its programs. */
   readonly hostFiles?: boolean;
+  /** While the guest works, its clock advances 1 ns for each instruction: a busy machine lets no time limit in it run out. */
+  readonly countsInstructions?: boolean;
 }
 
 /** Short of time, the emulated clocks drift apart; the kernel must not draw conclusions from that. */
@@ -57,6 +59,7 @@ export function qemuArguments(hardware: Hardware, kernel: string, initramfs: str
       '-m',
       hardware.hostFiles ? '1536' : '256',
     ],
+    ...(hardware.countsInstructions ? ['-icount', 'shift=0'] : []),
     ...['-nodefaults', '-no-user-config', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
     ...['-kernel', kernel, '-initrd', initramfs, '-append', `${QUICK} ${PATIENT} ${parameters}`],
     ...['-chardev', `socket,id=monitor,fd=${MONITOR_FD}`, '-mon', 'chardev=monitor,mode=readline'],

@@ -1,11 +1,11 @@
-/** Loop devices with a file system mounted, read from the mount table of a process. */
+/** Loop and ublk devices with a file system mounted, read from the mount table of a process. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { blockDeviceAt } from '../../system/device-files';
-import { LOOP_MAJOR } from './loop-device';
+import { deviceNumbered, type KernelDevice } from './kernel-device';
 
-export interface MountedLoop {
-  readonly loop: number;
+export interface MountedDevice {
+  readonly device: KernelDevice;
   /** Unless mounted read-only. */
   readonly write: boolean;
   readonly point: string;
@@ -19,16 +19,16 @@ export const unescapeMount = (text: string): string =>
  * `proc`: the process's directory in /proc. Btrfs shows a number of its own (major 0) instead of the device's: there the
  * name counts that was mounted, as that process sees it.
  */
-export function mountedLoops(proc: string): readonly MountedLoop[] {
-  return loopsIn(mountTable(proc), proc);
+export function mountedDevices(proc: string): readonly MountedDevice[] {
+  return devicesIn(mountTable(proc), proc);
 }
 
 /**
  * The same for many processes, by the first of those that see the same. A table shows only what is below its process's
  * root, so one does not speak for its namespace: it may be in a chroot, and a thread of the kernel may see nothing.
  */
-export function mountedLoopsOfAll(procs: readonly string[]): ReadonlyMap<string, readonly MountedLoop[]> {
-  const found = new Map<string, readonly MountedLoop[]>();
+export function mountedDevicesOfAll(procs: readonly string[]): ReadonlyMap<string, readonly MountedDevice[]> {
+  const found = new Map<string, readonly MountedDevice[]>();
   const seen = new Set<string>();
   for (const proc of procs) {
     const view = viewOf(proc);
@@ -36,7 +36,7 @@ export function mountedLoopsOfAll(procs: readonly string[]): ReadonlyMap<string,
     const table = mountTable(proc);
     if (table === '') continue;
     seen.add(view);
-    found.set(proc, loopsIn(table, proc));
+    found.set(proc, devicesIn(table, proc));
   }
   return found;
 }
@@ -54,16 +54,17 @@ function mountTable(proc: string): string {
     return '';
   }
 }
-function loopsIn(table: string, proc: string): readonly MountedLoop[] {
-  const lines = table.matchAll(/^\d+ \d+ (7|0):(\d+) \S+ (\S+) .* - \S+ (\S+) (\S+)$/gm);
+function devicesIn(table: string, proc: string): readonly MountedDevice[] {
+  const lines = table.matchAll(/^\d+ \d+ (7|259|0):(\d+) \S+ (\S+) .* - \S+ (\S+) (\S+)$/gm);
   return [...lines].flatMap(([, major, minor, point = '', source = '', options = '']) => {
-    const loop = major === '7' ? Number(minor) : loopOfSource(proc, source);
-    if (loop === undefined) return [];
-    return [{ loop, write: options.split(',')[0] !== 'ro', point: unescapeMount(point) }];
+    const device =
+      major === '0' ? deviceOfSource(proc, source) : deviceNumbered(Number(major), Number(minor));
+    if (device === undefined) return [];
+    return [{ device, write: options.split(',')[0] !== 'ro', point: unescapeMount(point) }];
   });
 }
-function loopOfSource(proc: string, source: string): number | undefined {
+function deviceOfSource(proc: string, source: string): KernelDevice | undefined {
   const device = source.startsWith('/') ? blockDeviceAt(`${proc}/root${unescapeMount(source)}`) : undefined;
-  const [major, minor] = (device ?? '').split(':').map(Number);
-  return major === LOOP_MAJOR ? minor : undefined;
+  const [major = 0, minor = 0] = (device ?? '').split(':').map(Number);
+  return deviceNumbered(major, minor);
 }

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { whatIsMissing } from '../../../src/daemon/block-device/block-device-settings';
-import { mountedLoops, mountedLoopsOfAll } from '../../../src/daemon/block-device/mounted-loops';
+import { mountedDevices, mountedDevicesOfAll } from '../../../src/daemon/block-device/mounted-devices';
 
 const missing = whatIsMissing();
 if (missing !== undefined) process.stderr.write(`SKIPPED: no test of mounted devices: ${missing}\n`);
@@ -23,11 +23,11 @@ test('a loop device is known by its number, with the place where it is mounted',
     '32 20 8:1 / / rw - ext4 /dev/sda1 rw',
     '33 20 0:50 / /run rw - tmpfs tmpfs rw',
   );
-  expect(mountedLoops(proc)).toEqual([
-    { loop: 3, write: true, point: '/srv/my data' },
-    { loop: 4, write: false, point: '/mnt' },
+  expect(mountedDevices(proc)).toEqual([
+    { device: 3, write: true, point: '/srv/my data' },
+    { device: 4, write: false, point: '/mnt' },
   ]);
-  expect(mountedLoops(path.join(proc, 'gone'))).toEqual([]);
+  expect(mountedDevices(path.join(proc, 'gone'))).toEqual([]);
 });
 
 function processIn(name: string, namespace: number, root: string, table: string): string {
@@ -41,7 +41,7 @@ function processIn(name: string, namespace: number, root: string, table: string)
 
 test('a process that sees only a part of its namespace does not hide the rest', () => {
   const whole = '30 20 7:3 / /srv rw - ext4 /dev/drbd0 rw\n';
-  const found = mountedLoopsOfAll([
+  const found = mountedDevicesOfAll([
     path.join(proc, 'gone'),
     processIn('kernel-thread', 1, '/', ''),
     processIn('in-a-chroot', 1, '/jail', '33 20 0:50 / /run rw - tmpfs tmpfs rw\n'),
@@ -65,5 +65,5 @@ onMachine('Btrfs, which shows a number of its own, is known by the device that w
     '31 20 0:45 / /other rw,relatime - btrfs /dev/sdb rw,space_cache=v2',
     '32 20 0:46 / /none rw,relatime - btrfs /dev/drbd6 rw,space_cache=v2',
   );
-  expect(mountedLoops(proc)).toEqual([{ loop: 5, write: true, point: '/srv' }]);
+  expect(mountedDevices(proc)).toEqual([{ device: 5, write: true, point: '/srv' }]);
 });
