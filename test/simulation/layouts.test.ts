@@ -22,7 +22,7 @@ test.each(ofInit)('%s has the options that init writes, and no others', (name, l
     disk: diskless.has(id) ? undefined : '/dev/sdb',
   }));
   const manager = name.endsWith('-io-error') ? 'reactor' : undefined;
-  const notes = { revision: 1, size: undefined, mount: '/mnt', services: [], removed: [] };
+  const notes = { revision: 1, size: 2 ** 30, mount: '/mnt', services: [], removed: [] };
   const text = resourceFile({ name: 'r0', nodes, secret: 'secret', tls: undefined, manager, ...notes });
   const written = [...text.matchAll(/^ +([a-z].*);$/gm)].map(([, line = '']) => line.replaceAll('"', ''));
   const played = lines.filter((line) => isOption(line) && !DEFAULTS.includes(line));

@@ -112,6 +112,12 @@ test.each<[Partial<InitArguments>, RegExp]>([
   [{ port: '70000' }, /--port takes/],
 ])('%j is refused', (given, message) => expect(() => plan(given)).toThrow(message));
 
+test('a disk that the default activity log may not cover gets the largest one that fits', () => {
+  const extents = (size?: string): string | undefined =>
+    /al-extents (\d+);/.exec(resourceFile(plan({ node: nodes(2), disk: ['/srv/r0.img'], size })))?.[1];
+  expect(['4G', '5G', undefined].map(extents)).toEqual([undefined, '6433', '6433']);
+});
+
 test('a change keeps the secret and the node ids, and never gives an id to another node', () => {
   const first = plan({ node: nodes(2) });
   const second = changedCluster({ ...nothing, node: nodes(1, 3) }, first);

@@ -8,6 +8,7 @@
  *
  * `al-extents` may change at any time. Extents never change their slots, so the ring is valid at every moment: a larger
  * log gets further slots, and a smaller one keeps its slots and frees the surplus by ordinary transactions.
+ * So are extents freed that have long been idle. Those ahead of a sequential writer are activated before it needs them.
  */
 import {
   AL_BLOCK_BYTES,
@@ -23,7 +24,7 @@ import {
 } from '../../metadata/activity-log';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
-import { type DiskWaiter, type ErrnoCode, type Task } from '../ports';
+import { type DiskWaiter, type ErrnoCode, type Task, type TimerHandle } from '../ports';
 import { type BitmapWriter } from './bitmap-writer';
 import { WhenDone } from './disk-batch';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
@@ -31,6 +32,11 @@ import { flushBefore, type MetaDataTarget } from './meta-data-target';
 /** Sectors of one extent. */
 export const AL_EXTENT_SECTORS = 8192;
 export const extentOfSector = (sector: number): number => Math.floor(sector / AL_EXTENT_SECTORS);
+
+/** Extents that are activated at once ahead of a writer that has written as many in a row, and the fewest for that. */
+const [MOST_AHEAD, LEAST_AHEAD] = [16, 2];
+/** An extent is dropped when it has been idle for so many ticks of so many milliseconds, unless the log has only `FEW`. */
+const [IDLE_TICKS, TICK, FEW] = [10, 60_000, 256];
 
 export interface ExtentWaiter {
   /** The extents are in the log on stable storage and referenced; or, with an error, none of that. */
@@ -45,6 +51,8 @@ class Slot {
   pending = false;
   /** The data disk's flush mark when the last write to the extent had ended. */
   idleSince = 0;
+  /** The log's tick at that moment. */
+  idleTick = 0;
   newer: Slot | undefined;
   older: Slot | undefined;
   constructor(public index: number) {}
@@ -105,6 +113,15 @@ export class ActivityLog implements Task {
   private place: ActivityLogPlace;
   private held = false;
   private holder: Task | undefined;
+  /** What the transactions so far have put into each slot; undefined: to be found out again. */
+  private written: Uint32Array | undefined;
+  /** Sectors that the last writes have covered, one behind the other. */
+  private runStart = 0;
+  private runEnd = 0;
+  /** The extent up to which that run was activated ahead. */
+  private aheadUpTo = 0;
+  private tick = 0;
+  private ticker: TimerHandle | 'stopped' | undefined;
   private readonly block = new Uint8Array(AL_BLOCK_BYTES);
 
   constructor(
@@ -141,9 +158,26 @@ export class ActivityLog implements Task {
   private get hasWork(): boolean {
     return this.queue.length > 0 || this.hasSurplus;
   }
-  /** More extents than allowed, and some of them can be evicted now. */
+  /** More extents than allowed or needed, and some of them can be evicted now. */
   private get hasSurplus(): boolean {
-    return this.byExtent.size > this.limit && this.unreferenced > 0 && this.broken === 0;
+    const { oldest, byExtent } = this;
+    if (oldest === undefined || this.broken !== 0) return false;
+    const isStale = this.tick - oldest.idleTick > IDLE_TICKS && this.ticker !== 'stopped';
+    return byExtent.size > (isStale ? Math.min(FEW, this.limit) : this.limit);
+  }
+  private keepTicking(): void {
+    if (this.byExtent.size > FEW) this.ticker ??= this.target.scheduler.after(TICK, this);
+  }
+  onTimer(): void {
+    this.ticker = undefined;
+    this.tick++;
+    this.keepTicking();
+    if (this.hasWork) this.schedule();
+  }
+  /** The disk is being detached: it is not written to for the sake of idle extents. */
+  stop(): void {
+    if (this.ticker !== 'stopped') this.ticker?.cancel();
+    this.ticker = 'stopped';
   }
   /** The option al-extents has changed. */
   resize(slots: number): void {
@@ -151,6 +185,7 @@ export class ActivityLog implements Task {
     if (this.held) return;
     this.limit = Math.min(slots, alMaxExtents(this.place.geometry));
     while (this.capacity < this.limit) this.spare.push(this.capacity++);
+    this.written = undefined;
     if (this.hasWork) this.schedule();
   }
   /** Some extent of the range is referenced by a write. */
@@ -167,6 +202,32 @@ export class ActivityLog implements Task {
    * called, as a later input.
    */
   begin(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
+    const isActive = this.take(sector, sectors, waiter);
+    if (sector !== this.runEnd) {
+      this.runStart = sector;
+      this.aheadUpTo = 0;
+    }
+    this.runEnd = sector + sectors;
+    if (sector - this.runStart >= LEAST_AHEAD * AL_EXTENT_SECTORS) this.activateAhead();
+    return isActive;
+  }
+  /** As a write of nothing, which ends at once. It begins while the writer still has half of the last ones to go. */
+  private activateAhead(): void {
+    const next = extentOfSector(this.runEnd - 1) + 1;
+    const count = Math.min(MOST_AHEAD, extentOfSector(this.runEnd - this.runStart));
+    const hasRoom = (this.referenced + AL_UPDATES_PER_TRANSACTION + count) * 2 <= this.limit;
+    if (this.aheadUpTo - next > count / 2 || !hasRoom) return;
+    const first = Math.max(next, this.aheadUpTo);
+    this.aheadUpTo = next + count;
+    const sector = first * AL_EXTENT_SECTORS;
+    const sectors = Math.min(this.aheadUpTo * AL_EXTENT_SECTORS, this.bitmap().sectors) - sector;
+    const last = extentOfSector(sector + sectors - 1);
+    if (sectors <= 0 || this.allActive(first, last)) return;
+    const waiter = { onExtentsActive: (error: ErrnoCode) => error === 0 && this.end(sector, sectors) };
+    this.queue.push({ sector: 0, sectors: 0, first, last, waiter });
+    this.schedule();
+  }
+  private take(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
     const first = extentOfSector(sector);
     const last = extentOfSector(sector + Math.max(sectors, 1) - 1);
     if (this.mayOvertake && this.broken === 0 && this.target.isPrimaryFlagStored()) {
@@ -200,8 +261,11 @@ export class ActivityLog implements Task {
         throw new RangeError(`extent ${extent} is not referenced`);
       if (--slot.references > 0) continue;
       slot.idleSince = this.target.dataDisk.flushMark;
+      slot.idleTick = this.tick;
       this.pushNewest(slot);
-      this.bitmap().writesEnded(extent * AL_EXTENT_SECTORS, AL_EXTENT_SECTORS);
+      // The device may have shrunk while the extent was activated ahead.
+      const from = extent * AL_EXTENT_SECTORS;
+      if (from < this.bitmap().sectors) this.bitmap().writesEnded(from, AL_EXTENT_SECTORS);
       this.onExtentIdle(extent);
     }
     if (this.hasWork) this.schedule();
@@ -210,6 +274,7 @@ export class ActivityLog implements Task {
   abort(error: ErrnoCode): void {
     // The disk is being detached: it need not be written to for the sake of a smaller log.
     this.limit = this.capacity;
+    this.stop();
     const waiting = this.queue;
     this.queue = [];
     for (const { waiter } of waiting) waiter.onExtentsActive(error);
@@ -310,6 +375,7 @@ export class ActivityLog implements Task {
   private renumber(): void {
     this.capacity = this.untouched = this.slotCount;
     this.spare = [];
+    this.written = undefined;
     for (const slot of this.byExtent.values()) slot.index = --this.untouched;
   }
 
@@ -324,7 +390,7 @@ export class ActivityLog implements Task {
     const updates: AlUpdate[] = [];
     const evicted: number[] = [];
     const granted: Waiting[] = [];
-    const before = this.extents();
+    const before = (this.written ??= this.extents());
     for (;;) {
       const request = this.queue[granted.length];
       if (request === undefined || !this.admit(request, updates, evicted)) break;
@@ -431,7 +497,8 @@ export class ActivityLog implements Task {
 
   private finish(granted: readonly Waiting[], updates: readonly AlUpdate[], error: ErrnoCode): void {
     this.writing = false;
-    for (const { extent } of updates) {
+    for (const { slot, extent } of updates) {
+      if (this.written !== undefined) this.written[slot] = extent;
       const taken = this.byExtent.get(extent);
       if (taken) taken.pending = false;
     }
@@ -444,6 +511,7 @@ export class ActivityLog implements Task {
       if (error === 0) this.bitmap().writeBegins(sector, sectors);
       waiter.onExtentsActive(error);
     }
+    this.keepTicking();
     this.checkHeld();
     if (this.hasWork) this.schedule();
     else if (!this.writing) this.target.writerPaused();

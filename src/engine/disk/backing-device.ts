@@ -278,6 +278,7 @@ export class BackingDevice implements MetaDataTarget {
     this.bitmap.setComplete(false);
     this.owner.unshare?.();
     this.superblockWriter.stop();
+    this.activityLog.stop();
     const batch = new DiskBatch(done);
     this.dataDisk.close(batch.add());
     if (this.metaDisk !== this.dataDisk) this.metaDisk.close(batch.add());

@@ -43,6 +43,17 @@ function resourceOptions(cluster: Cluster): string[] {
   ];
 }
 
+/** Extents of 4 MiB: DRBD's default, and the most that the 32 KiB of log in the usual meta-data can hold. */
+const [USUAL_EXTENTS, MOST_EXTENTS] = [1237, 6433];
+
+function activityLog({ size = Infinity }: Cluster): string[] {
+  if (size <= USUAL_EXTENTS * 4 * 1024 ** 2) return [];
+  return [
+    '# Up to 25 GiB can be in use without waits for the activity log. A crash resyncs what was in use.',
+    `al-extents ${MOST_EXTENTS};`,
+  ];
+}
+
 function netOptions({ nodes, secret = '', tls }: Cluster): string[] {
   return [
     '# A write is complete when every connected disk has it.',
@@ -93,6 +104,7 @@ export function resourceFile(cluster: Cluster): string {
     ...section('disk', [
       '# A disk that hangs for 60 seconds is detached, and I/O goes on with the others.',
       'disk-timeout 600;',
+      ...activityLog(cluster),
     ]),
     ...section('net', netOptions(cluster)),
     ...nodes.flatMap(hostSection),

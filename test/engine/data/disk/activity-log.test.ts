@@ -221,3 +221,41 @@ test('a write to an active extent does not wait for the transactions of others',
   expect(backing.activityLog.begin(AL_EXTENT_SECTORS, 8, waiter)).toBe(false);
   expect(backing.activityLog.begin(8, 8, waiter)).toBe(true);
 });
+
+test('a sequential writer waits for the log only at first, and nothing beyond the end is activated', () => {
+  const { clock, disk, backing } = machine(1, 1237, 60);
+  const log = backing.activityLog;
+  const waited: number[] = [];
+  for (let sector = 0; sector + 2048 <= backing.bitmap.sectors; sector += 2048) {
+    if (!log.begin(sector, 2048, { onExtentsActive: () => undefined }))
+      waited.push(sector / AL_EXTENT_SECTORS);
+    clock.settle();
+    expect(hotAfterCrash(disk.stable, backing)).toContain(Math.floor(sector / AL_EXTENT_SECTORS));
+    log.end(sector, 2048);
+  }
+  expect(waited).toEqual([0, 1, 2]);
+  expect(log.writes).toBeLessThan(20);
+  expect([log.referenced, Math.max(...hotAfterCrash(disk.stable, backing))]).toEqual([0, 59]);
+});
+
+test('extents that have been idle for ten minutes leave a large log, and their bits are stored first', () => {
+  const { clock, disk, backing } = machine(1, 1237, 300);
+  const log = backing.activityLog;
+  const write = (extent: number): void => {
+    log.begin(extent * AL_EXTENT_SECTORS, 8, { onExtentsActive: () => undefined });
+    clock.settle();
+    log.end(extent * AL_EXTENT_SECTORS, 8);
+  };
+  for (let extent = 0; extent < 290; extent++) write(extent);
+  backing.bitmap.setRange(0, AL_EXTENT_SECTORS, 8);
+  const { bitmapByte } = backing.layout;
+  const hasBits = (): boolean =>
+    disk.stable.subarray(bitmapByte, bitmapByte + 4096).some((byte) => byte !== 0);
+  clock.advance(9 * 60_000);
+  write(0);
+  expect([hotAfterCrash(disk.stable, backing).size, hasBits()]).toEqual([290, false]);
+  clock.advance(3 * 60_000);
+  clock.settle();
+  const hot = hotAfterCrash(disk.stable, backing);
+  expect([hot.size, hot.has(0), hot.has(1), hasBits()]).toEqual([256, true, false, true]);
+});
