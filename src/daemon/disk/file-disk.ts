@@ -7,6 +7,7 @@ import { flushUnsupported } from '../../engine/data/disk/disk-errors';
 import { type DiskWaiter, Errno, type ErrnoCode, type TimerHandle } from '../../engine/ports';
 import { dropCleanPages, setOpenFlag } from '../../system/file-calls';
 import { clearRange, type ClearingDisk, type RangeKind } from './clear-range';
+import { CommitPattern } from './commit-pattern';
 import { type CallWaiter, type DiskCalls } from './disk-calls';
 import { OpenedDisk, type OpenedFile } from './opened-disk';
 import { SharedFlushes } from './shared-flushes';
@@ -20,6 +21,7 @@ const IGNORED: DiskWaiter = { onDiskDone: () => undefined };
 export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk {
   private readonly transfers: TransferQueue;
   private readonly flushes: SharedFlushes;
+  private readonly commits = new CommitPattern();
   private writeBack: TimerHandle | undefined;
   /** Why the page cache has dropped acknowledged writes; every later operation fails so. */
   private lostWrites: ErrnoCode = 0;
@@ -46,8 +48,9 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
       this.transfers.add(new Transfer(this, 'read', offset, into, false, this.alignment, waiter));
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
-    if (this.beginRange('write', offset, from.length, waiter))
-      this.transfers.add(new Transfer(this, 'write', offset, from, fua, this.alignment, waiter));
+    if (!this.beginRange('write', offset, from.length, waiter)) return;
+    const isDurable = fua || (this.commits.onWrite() && this.isDirect && !this.flushes.isNeeded);
+    this.transfers.add(new Transfer(this, 'write', offset, from, isDurable, this.alignment, waiter));
   }
   transferred(transfer: Transfer, error: ErrnoCode): void {
     const { kind, fua } = transfer;
@@ -60,6 +63,7 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
 
   flush(waiter: DiskWaiter): void {
     this.begin('flush');
+    this.commits.onFlush();
     this.flushes.flush((error) => {
       this.noteFlushError(error);
       this.complete('flush', undefined, error || this.lostWrites, waiter);
