@@ -8,6 +8,7 @@
  * S: SQLite on ext4, on our block device with two hosts against a loop device on a file (root).
  * With --disk, on files of 8 GiB in that folder of a real disk, with a cold page cache (and then only these, unless --only says otherwise):
  * L: one host against qemu-nbd with direct I/O, and against fio on the bare file. Q: two hosts against QEMU's quorum with direct I/O.
+ * Ours have the activity log that `udrbd init` gives. H: as Q, on 100 GiB (only with --only).
  * P: pgbench on ext4, two hosts against a loop device (root). T: seconds for mkfs.ext4 and fstrim of 100 GiB, the same way (root).
  * With --profile, each row is followed by what an operation costs: the servers' time in user space and in the kernel, and the
  * whole machine's context switches and requests to the disk.
@@ -37,6 +38,8 @@ const warmUp = Number(argument('warm-up', 5));
 const only = argument('only', '');
 const against = argument('against', '');
 const profiles = process.argv.includes('--profile');
+/** As `udrbd init` sets it for a disk of more than 4.8 GiB. */
+const LOG_OF_INIT = 6433;
 const realDisk = argument('disk', '');
 /** Of the group that is running: where its files are, and their size in GiB. */
 let folder, gibibytes;
@@ -170,6 +173,8 @@ const ours =
     if (hosts > 1) exec('drbdadm', 'new-current-uuid', '--clear-bitmap', 'r0/0');
     else exec('drbdadm', 'primary', '--force', 'r0');
     exec('drbdadm', 'primary', 'r0');
+    if (gibibytes > 4)
+      for (const host of names) on(host, 'drbdsetup', 'disk-options', '0', `--al-extents=${LOG_OF_INIT}`);
     prepare(exec);
     const run = (host) => path.join(directory, host, 'run');
     const pids = names.map((host) => Number(fs.readFileSync(path.join(run(host), 'drbdd.pid'), 'latin1')));
@@ -289,6 +294,16 @@ const groups = [
       ['Q1, on 4 GiB of it', hot(committed(1, 1)), 'ours', ''],
       ['Q2: real disk, replicated, 1m write qd8', seq, 'ours', '1.0'],
       ['Q3: real disk, replicated, 4k write qd32, a flush every 256', committed(32, 256), 'ours', ''],
+    ],
+  },
+  {
+    key: 'H',
+    realGibibytes: 100,
+    isExtra: true,
+    needs: ['fio', 'qemu-nbd', 'qemu-storage-daemon'],
+    servers: { ours: ours(2), theirs: others(() => quorum(true), 2) },
+    rows: [
+      ['H1: real disk, replicated, 4k write and flush in turn, 100 GiB', committed(1, 1), 'ours', '1.0'],
     ],
   },
   {
@@ -435,7 +450,7 @@ function measure(server, kind, runtime = seconds) {
 }
 const median = (values) => [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
 
-function run({ key, needs, servers, rows }) {
+function run({ key, needs, servers, rows, isExtra }) {
   const missing = needs.filter((program) => spawnSync('which', [program]).status !== 0);
   if (missing.length > 0 || ('BGSPT'.includes(key) && process.getuid() !== 0)) {
     process.stderr.write(`SKIPPED ${key}: ${missing.length > 0 ? `no ${missing.join(', ')}` : 'not root'}\n`);
@@ -443,7 +458,7 @@ function run({ key, needs, servers, rows }) {
   }
   const running = Object.fromEntries(Object.entries(servers).map(([name, start]) => [name, start()]));
   // The first touch of a page costs more than the write.
-  if (rows.every(([, { custom }]) => custom === undefined))
+  if (!isExtra && rows.every(([, { custom }]) => custom === undefined))
     for (const server of Object.values(running)) if (server) measure(server, fill);
   for (const [name, kind, own, target, other = 'theirs'] of rows) {
     const pair = [running[own], running[other]];
@@ -500,7 +515,7 @@ process.stdout.write(
 );
 for (const group of groups) {
   const isReal = group.realGibibytes !== undefined;
-  if (only === '' ? isReal !== (realDisk !== '') : !only.includes(group.key)) continue;
+  if (only === '' ? group.isExtra || isReal !== (realDisk !== '') : !only.includes(group.key)) continue;
   if (isReal && realDisk === '') throw new Error(`${group.key} needs --disk FOLDER`);
   folder = fs.mkdtempSync(path.join(isReal ? path.resolve(realDisk) : '/dev/shm', 'udrbd-bench-'));
   gibibytes = group.realGibibytes ?? 1;

@@ -1,0 +1,98 @@
+'use strict';
+/*
+ * Many resources in one worker: node bench/neighbours.cjs [RESOURCES] [FOLDER]
+ * Two hosts with 50 resources of 128 MiB, on /dev/shm unless FOLDER is given. The rate of all at once; then the commits of a quiet one,
+ * 100 a second, alone and beside a neighbour that writes flat out or resyncs. Three rounds of 2 s. Needs fio.
+ */
+const fs = require('node:fs');
+const path = require('node:path');
+const { execFileSync } = require('node:child_process');
+
+const count = Number(process.argv[2] ?? 50);
+const folder = fs.mkdtempSync(path.join(process.argv[3] ?? '/dev/shm', 'udrbd-bench-'));
+const HOSTS = ['alpha', 'beta'];
+const minors = Array.from({ length: count }, (_, minor) => minor);
+const [MIB, PORT, ROUNDS] = [128, 10940, 3];
+const disk = (host, minor) => `${folder}/${host}-${minor}.img`;
+
+function on(host, program, ...words) {
+  const own = {
+    __DRBD_NODE__: host,
+    UDRBD_RUN_DIR: `${folder}/${host}`,
+    UDRBD_CONFIG: `${folder}/drbd.conf`,
+  };
+  const options = { env: { ...process.env, ...own }, stdio: 'pipe' };
+  return execFileSync(path.join(__dirname, '../bin', program), words, options).toString();
+}
+function setUp() {
+  const section = (minor) => (host, id) =>
+    `on ${host} { node-id ${id}; address 127.0.0.${id + 1}:${PORT + minor}; disk ${disk(host, minor)}; }`;
+  const resource = (minor) =>
+    `resource r${minor} { device minor ${minor}; meta-disk internal; ${HOSTS.map(section(minor)).join(' ')} }`;
+  const global = 'global { usage-count no; cmd-timeout-short 60; }';
+  fs.writeFileSync(`${folder}/drbd.conf`, [global, ...minors.map(resource)].join('\n'));
+  for (const host of HOSTS) {
+    execFileSync('truncate', ['-s', `${MIB + 1}M`, ...minors.map((minor) => disk(host, minor))]);
+    on(host, 'drbdadm', 'create-md', '--force', 'all');
+    on(host, 'drbdadm', 'up', 'all');
+  }
+  on('alpha', 'drbdadm', 'wait-connect', 'all');
+  on('alpha', 'drbdadm', 'new-current-uuid', '--clear-bitmap', 'all');
+  on('alpha', 'drbdadm', 'primary', 'all');
+}
+
+const job = (minor, options) =>
+  `--name=r${minor} --uri=nbd+unix:///?socket=${folder}/alpha/drbd${minor}.sock ${options}`.split(' ');
+function fio(seconds, ...jobs) {
+  const common = `--ioengine=nbd --thread --time_based --runtime=${seconds} --norandommap --output-format=json`;
+  const text = execFileSync('fio', [...common.split(' '), ...jobs.flat()], { maxBuffer: 2 ** 26 }).toString();
+  return JSON.parse(text.slice(text.indexOf('{'))).jobs;
+}
+const RANDOM = '--rw=randwrite --bs=4k --size=8M';
+const rateOfAll = (options) => () =>
+  fio(2, ...minors.map((minor) => job(minor, `${RANDOM} ${options}`))).reduce(
+    (sum, { write }) => sum + write.iops,
+    0,
+  );
+/** Milliseconds: the longest write and the longest flush, added. */
+function worstCommit(seconds, ...neighbours) {
+  const [{ write, sync }] = fio(seconds, job(0, `${RANDOM} --fsync=1 --rate_iops=100`), ...neighbours);
+  return (write.lat_ns.max + sync.lat_ns.max) / 1e6;
+}
+/** The default rates let it take longer than fio runs. */
+function besideResync() {
+  on('beta', 'drbdadm', 'invalidate', 'r1');
+  const worst = worstCommit(1);
+  on('beta', 'drbdadm', 'wait-sync', 'r1');
+  return worst;
+}
+
+const ROWS = [
+  [`${count} resources, 4k writes at depth 4`, 'iops', rateOfAll('--iodepth=4')],
+  [`${count} resources, 4k write and flush in turn`, 'iops', rateOfAll('--fsync=1')],
+  ['worst commit of a quiet one', 'ms', () => worstCommit(2)],
+  ['beside 4k writes at depth 32', 'ms', () => worstCommit(2, job(1, `${RANDOM} --iodepth=32`))],
+  [
+    'beside 1 MiB writes at depth 8',
+    'ms',
+    () => worstCommit(2, job(1, `--rw=write --bs=1M --iodepth=8 --size=${MIB}M`)),
+  ],
+  ['beside a resync', 'ms', besideResync],
+];
+
+try {
+  setUp();
+  for (const [name, unit, measure] of ROWS) {
+    measure();
+    const values = Array.from({ length: ROUNDS }, measure).sort((a, b) => a - b);
+    const [least, median, most] = values.map((value) => value.toFixed(unit === 'ms' ? 1 : 0));
+    process.stdout.write(`| ${name} | ${median} ${unit} (${least} to ${most}) |\n`);
+  }
+} finally {
+  for (const file of HOSTS.map((host) => `${folder}/${host}/drbdd.pid`).filter((one) => fs.existsSync(one))) {
+    const pid = Number(fs.readFileSync(file, 'latin1'));
+    process.kill(pid);
+    execFileSync('sh', ['-c', `while [ -e /proc/${pid}/exe ]; do sleep 0.05; done`]);
+  }
+  fs.rmSync(folder, { recursive: true, force: true });
+}
