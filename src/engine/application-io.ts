@@ -8,6 +8,8 @@ import { type ErrnoCode } from './ports';
 export interface IoWaiter {
   /** 0 or an errno. For a read the buffer is filled when the error is 0. */
   onIoDone(error: ErrnoCode): void;
+  /** Asked whenever a write is about to be admitted, which may be more than once. True: it ends with EAGAIN instead. */
+  isObsolete?(): boolean;
 }
 export interface OpenWaiter {
   onOpened(opener: Opener): void;

@@ -22,7 +22,7 @@ export function wakeConflicts(device: Device): void {
 const isResyncRequest = (interval: Interval): interval is ResyncRequest =>
   interval.intervalKind === IntervalKind.ResyncRequest;
 
-const NOTED = IntervalKind.ResyncRequest | IntervalKind.Verify;
+const NOTED = IntervalKind.ResyncRequest | IntervalKind.Verify | IntervalKind.Watch;
 /**
  * A write is going to disk where a resync request is on its way: the reply may be older than the write and must not
  * overwrite it. What the source itself sends is in the order of its own writes: a reply that comes after one of `sender`'s has that,
@@ -37,5 +37,9 @@ export function noteOverwritten(device: Device, { sector, sectors }: SectorRange
   });
   device.io.intervals.forEach(sector, sectors, IntervalKind.Verify, (interval) => {
     if ('skipped' in interval) interval.skipped = true;
+  });
+  device.io.intervals.forEach(sector, sectors, IntervalKind.Watch, (interval) => {
+    if ('overwritten' in interval && Array.isArray(interval.overwritten))
+      interval.overwritten.push({ sector, sectors });
   });
 }

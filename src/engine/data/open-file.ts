@@ -147,6 +147,9 @@ class AppIo implements IoWaiter, Task {
     this.waitingFor++;
     return this;
   }
+  isObsolete(): boolean {
+    return this.waiter.isObsolete?.() === true;
+  }
   started(): void {
     if (this.waitingFor === 1) this.fail(0);
     else this.waitingFor--;

@@ -27,8 +27,9 @@ import { positionWentBack } from '../out-of-sync/dagtag-dependency';
 import { peersInSync } from '../out-of-sync/peers-in-sync';
 import { setBitsByPeer } from '../out-of-sync/set-bits';
 import { ackFlagsOf, integrityDigest, sendBlockAck } from '../send/packet-sender';
+import { readAnswered } from './reads/ask-peer';
 import { dagtagReached, type ReadPurpose, type RequestedBlock, serveRead } from './reads/peer-read';
-import { readAnswered, readRefused } from './reads/read-request';
+import { readRefused } from './reads/read-request';
 import { receiveBitmapPiece } from './resync/bitmap-exchange';
 import {
   findRequest,
@@ -228,6 +229,7 @@ function resyncAnswer(
       act(peerDevice, request);
       return 'ok';
     }
+    if (readRefused(peerDevice, idHigh, idLow, sector)) return 'ok';
     const verify = verifyOf(peerDevice);
     const block = verify?.find(sector, size, idHigh, idLow);
     if (verify === undefined || block === undefined) return unexpected(peerDevice, sector, size);
@@ -239,6 +241,7 @@ function resyncAnswer(
 function verifyDigest(name: 'P_OV_REPLY' | 'P_OV_DAGTAG_REPLY'): VolumeRow {
   return onVolume(name, (peerDevice, packet) => {
     const { sector, size, idHigh, idLow, digest } = packet;
+    if (readAnswered(peerDevice, idHigh, idLow, sector, digest)) return 'ok';
     const verify = verifyOf(peerDevice);
     const block = verify?.find(sector, size, idHigh, idLow);
     if (verify === undefined || block === undefined) return unexpected(peerDevice, sector, size);

@@ -21,6 +21,8 @@ export const IntervalKind = {
   Verify: 32,
   /** An application write that is over for the local disk, or has none, and waits for peers. */
   AppWriteAtPeers: 64,
+  /** Copies are being compared (data/reads/copies.ts). Nothing waits for it. */
+  Watch: 128,
 } as const;
 export type IntervalKind = (typeof IntervalKind)[keyof typeof IntervalKind];
 

@@ -1,4 +1,4 @@
-/** One read of the application (engine.md 10.10). */
+/** One read of the application (engine.md 10.10), or of one peer's copy (data/reads/copies.ts). */
 import { type IoWaiter } from '../application-io';
 import { type BackingDevice } from '../disk/backing-device';
 import { type DiskWaiter, type ErrnoCode, type Task } from '../ports';
@@ -26,6 +26,7 @@ export class ReadRequest implements DiskWaiter, Task {
     readonly sectors: number,
     readonly into: Uint8Array,
     readonly waiter: IoWaiter,
+    readonly wanted: 'any-disk' | 'copy' | 'digest' = 'any-disk',
   ) {
     this.began = device.resource.host.ports.scheduler.now();
   }

@@ -20,9 +20,9 @@ import { type DiskWaiter } from '../../ports';
 import { requestPing } from '../../send/keep-alive';
 import { sendBlockAck, sendDataPacket } from '../../send/packet-sender';
 import { wakeConflicts } from '../conflicts';
-import { handleDiskError } from '../disk/disk-errors';
 import { holeHint, knowsHoles } from '../resync/source-holes';
 import { verifyOf } from '../verify/verify-run';
+import { handleReadError } from './read-errors';
 
 export type ReadPurpose = 'application' | 'resync' | 'verify';
 
@@ -51,6 +51,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private data: Uint8Array = new Uint8Array(0);
   private backing: BackingDevice | undefined;
   private readonly life: number;
+  /** As of the request: a scrub asks for digests, too, and they are not owed to a verify that begins meanwhile. */
+  private readonly verify: ReturnType<typeof verifyOf>;
   private finished = false;
   /** Undefined: the block has data. Else it is zeros, and so many blocks behind it are a hole. */
   private holeBehind: number | undefined;
@@ -62,6 +64,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     this.sector = block.sector;
     this.sectors = block.sectors;
     this.life = peerDevice.connection.io.life;
+    this.verify = verifyOf(peerDevice);
   }
 
   start(): void {
@@ -160,17 +163,17 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private finishRead(error: number): void {
     const { device } = this.peerDevice;
     const failed = error !== 0 || this.backing?.aborted === true;
-    if (failed) {
-      this.backing?.setInAllSlots(this.sector, this.sectors);
-      handleDiskError(device, 'drbd_endio_read_sec_final', 'data');
-    }
-    this.conclude(failed);
+    const { backing } = this;
+    this.conclude(
+      failed,
+      failed && backing && handleReadError(device, backing, this, 'drbd_endio_read_sec_final'),
+    );
     this.backing?.release();
   }
-  private conclude(failed: boolean): void {
+  private conclude(failed: boolean, isBeingRepaired = false): void {
     const { connection } = this.peerDevice;
     if (this.life === connection.io.life && isConnected(connection)) {
-      if (failed) this.refuse();
+      if (failed) this.refuse(isBeingRepaired);
       else this.reply();
     }
     this.end();
@@ -202,14 +205,14 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { sector, sectors, idHigh, idLow } = this.block;
     sendBlockAck(this.peerDevice, name, sector, idHigh, idLow, sectors * 512);
   }
-  private refuse(): void {
+  private refuse(isBeingRepaired = false): void {
     const { peerDevice } = this;
     const { purpose } = this.block;
     const paused = peerDevice.now.repl === ReplicationState.PausedSyncS;
     if (purpose === 'application') {
       logLine(peerDevice, 'error', "Can not satisfy peer's read request, no local data.");
       this.ack('P_NEG_DREPLY');
-    } else if (purpose === 'verify' || paused) this.ack('P_RS_CANCEL');
+    } else if (purpose === 'verify' || paused || isBeingRepaired) this.ack('P_RS_CANCEL');
     else this.ack('P_NEG_RS_DREPLY');
     this.end();
   }
@@ -264,7 +267,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     }
     const digest = hash.digest(this.data);
     giveBack(this.data);
-    verifyOf(peerDevice)?.peerAsked();
+    this.verify?.peerAsked();
     const common = { volume: device.vnr, sector, idHigh, idLow, size: sectors * 512, digest };
     const { nodeId, dagtag } = verifiedPosition(peerDevice);
     if (usesDagtags(peerDevice))

@@ -8,8 +8,8 @@ import { type Connection, type Device, type PeerDevice } from '../../model/objec
 import { type ReadRequest } from '../../model/read-request';
 import { bitOf } from '../../node-mask';
 import { Errno, type ErrnoCode } from '../../ports';
-import { handleDiskError } from '../disk/disk-errors';
-import { watchRequests } from '../writes/request-timer';
+import { answer, askPeer, leavePeer } from './ask-peer';
+import { handleReadError } from './read-errors';
 import { awaitReadLease, holdsReadLease } from './read-lease';
 
 /** Milliseconds between two tries, and at most until a peer that refuses reads has said what it has. */
@@ -37,7 +37,7 @@ function submitRead(request: ReadRequest): void {
   const { device, sector, sectors } = request;
   const local = request.localTried ? undefined : locallyReadable(device, sector, sectors);
   const peer = pickPeer(request, local !== undefined);
-  if (peer) readFromPeer(request, peer);
+  if (peer) askPeer(request, peer);
   else if (local) readLocally(request, local);
   else if (device.resource.cachedSuspended) awaitAdmission(request);
   else if (isNewsAwaited(request)) tryAgainSoon(request);
@@ -134,61 +134,19 @@ export function localReadDone(request: ReadRequest, error: ErrnoCode): void {
   const failed = error !== 0 || backing?.aborted === true;
   if (failed) {
     request.localTried = true;
-    backing?.setInAllSlots(request.sector, request.sectors);
-    handleDiskError(device, 'drbd_request_endio', 'data');
+    if (backing) handleReadError(device, backing, request, 'drbd_request_endio');
     submitRead(request);
   } else answer(request, 0);
 }
 
-function readFromPeer(request: ReadRequest, peerDevice: PeerDevice): void {
-  const { connection, device } = peerDevice;
-  const { io } = device.resource;
-  request.tried |= bitOf(connection.peerNodeId);
-  request.peerDevice = peerDevice;
-  request.submittedAt = device.resource.host.ports.scheduler.now();
-  io.reads.add(request);
-  peerDevice.io.pending++;
-  watchRequests(device.resource);
-  const { sector, idHigh, idLow, sectors } = request;
-  connection.link.sendData({
-    type: 'P_DATA_REQUEST',
-    volume: device.vnr,
-    sector,
-    idHigh,
-    idLow,
-    size: sectors * 512,
-  });
-}
-function leavePeer(request: ReadRequest): void {
-  request.device.resource.io.reads.remove(request);
-  if (request.peerDevice) request.peerDevice.io.pending--;
-  request.peerDevice = undefined;
-}
-
-/** P_DATA_REPLY without its digest. False: it answers no request. */
-export function readAnswered(
-  peerDevice: PeerDevice,
-  idHigh: number,
-  idLow: number,
-  sector: number,
-  data: Uint8Array,
-): boolean {
-  const request = peerDevice.resource.io.reads.find(idHigh, idLow);
-  if (request?.peerDevice !== peerDevice || request.sector !== sector) return false;
-  if (data.length !== request.into.length) return false;
-  request.into.set(data);
-  peerDevice.io.receivedSectors += request.sectors;
-  leavePeer(request);
-  answer(request, 0);
-  return true;
-}
-/** P_NEG_DREPLY: the next candidate is asked. */
+/** P_NEG_DREPLY, or P_RS_CANCEL in place of a digest: the next candidate is asked. */
 export function readRefused(peerDevice: PeerDevice, idHigh: number, idLow: number, sector: number): boolean {
   const request = peerDevice.resource.io.reads.find(idHigh, idLow);
   if (request?.peerDevice !== peerDevice || request.sector !== sector) return false;
   logLine(peerDevice.device, 'error', `Got NegDReply; Sector ${sector}s, len ${request.sectors * 512}.`);
   leavePeer(request);
-  submitRead(request);
+  if (request.wanted === 'any-disk') submitRead(request);
+  else answer(request, Errno.EIO);
   return true;
 }
 /** The connection is gone: its reads are tried elsewhere. */
@@ -198,11 +156,7 @@ export function loseReads(connection: Connection): void {
     leavePeer(request);
     // It has refused nothing, and may be back before the others are lost.
     request.tried &= ~bitOf(connection.peerNodeId);
-    startRead(request);
+    if (request.wanted === 'any-disk') startRead(request);
+    else answer(request, Errno.EIO);
   }
-}
-
-function answer(request: ReadRequest, error: ErrnoCode): void {
-  request.error = error;
-  request.device.resource.host.ports.scheduler.soon(request);
 }

@@ -19,7 +19,7 @@ import { nextSequence } from '../../send/packet-sender';
 import { runHelper } from '../../send/run-helper';
 import { changeState } from '../../state/transaction';
 import { wakeConflicts } from '../conflicts';
-import { handleDiskError } from '../disk/disk-errors';
+import { handleReadError } from '../reads/read-errors';
 import { Finding } from './verify-findings';
 
 const BLOCK_SECTORS = 8;
@@ -288,10 +288,9 @@ class VerifyRun implements TimerWaiter {
     backing.dataDisk.read(block.sector * 512, data, {
       onDiskDone: (error) => {
         this.working--;
-        if (error !== 0 || backing.aborted) {
-          backing.setInAllSlots(block.sector, block.sectors);
-          handleDiskError(device, 'drbd_endio_read_sec_final', 'data');
-        }
+        if (error !== 0 || backing.aborted)
+          block.skipped =
+            handleReadError(device, backing, block, 'drbd_endio_read_sec_final') || block.skipped;
         if (this.running) {
           const own = hash.digest(data);
           const equal = error === 0 && own.length === digest.length && own.every((b, i) => b === digest[i]);

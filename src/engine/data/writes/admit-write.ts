@@ -30,6 +30,7 @@ export function startWrite(request: WriteRequest): void {
     logLine(device, 'error', 'Rejected WRITE request, not in Primary role.');
     answer(request, Errno.EIO);
   } else if (device.cachedErrIo) answer(request, Errno.EIO);
+  else if (request.waiter.isObsolete?.()) answer(request, Errno.EAGAIN);
   else if (isBlocked(device)) device.io.waiting.push(request);
   else if (isSendBufferFull(device)) awaitNetwork(request);
   else if (device.newUuid.isNeeded) {

@@ -1,0 +1,151 @@
+/**
+ * What each disk holds in a range, for the repair of read errors and for the scrub. Nothing is locked: a `RangeWatch` tells
+ * afterwards where the copies should have been equal.
+ */
+import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { type BackingDevice } from '../../disk/backing-device';
+import { isConnected, isVerify } from '../../facts/derived';
+import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
+import { type Device, type PeerDevice } from '../../model/objects';
+import { ReadRequest } from '../../model/read-request';
+import { type SectorRange } from '../../model/sector-range';
+import { type WaiterHandle, whenStateChanges } from '../../model/waiters';
+import { type ErrnoCode } from '../../ports';
+import { noteOverwritten, wakeConflicts } from '../conflicts';
+import { handleDiskError } from '../disk/disk-errors';
+import { askPeer } from './ask-peer';
+
+/** Undefined: it could not be read. */
+type CopyDone = (bytes: Uint8Array | undefined) => void;
+
+export const upToDateBacking = ({ now, backing }: Device): BackingDevice | undefined =>
+  now.disk === DiskState.UpToDate ? backing : undefined;
+
+export const upToDatePeers = ({ peerDevices }: Device): PeerDevice[] =>
+  peerDevices.filter(
+    ({ now: { repl, pdsk }, connection }) =>
+      pdsk === DiskState.UpToDate &&
+      isConnected(connection) &&
+      (repl === ReplicationState.Established || isVerify(repl)),
+  );
+
+export function readOwnCopy(backing: BackingDevice, sector: number, into: Uint8Array, done: CopyDone): void {
+  backing.hold();
+  backing.dataDisk.read(sector * 512, into, {
+    onDiskDone: (error) => {
+      done(error === 0 && !backing.aborted ? into : undefined);
+      backing.release();
+    },
+  });
+}
+
+/** If `into` is shorter than the range, it gets the digest of verify-alg: only a peer with VERIFIES_PIECES may be asked for that. */
+export function readPeerCopy(peer: PeerDevice, range: SectorRange, into: Uint8Array, done: CopyDone): void {
+  const waiter = { onIoDone: (error: ErrnoCode) => done(error === 0 ? into : undefined) };
+  const wanted = into.length < range.sectors * 512 ? 'digest' : 'copy';
+  askPeer(
+    new ReadRequest(() => undefined, peer.device, range.sector, range.sectors, into, waiter, wanted),
+    peer,
+  );
+}
+
+/**
+ * The data of all UpToDate peers. A Primary is asked last: its reply follows, in one stream, every write that
+ * another peer may have shown, so the watch has seen these.
+ */
+export function readPeerCopies(
+  device: Device,
+  range: SectorRange,
+  done: (copies: ReadonlyMap<PeerDevice, Uint8Array | undefined>) => void,
+): void {
+  const copies = new Map<PeerDevice, Uint8Array | undefined>();
+  const ask = (role: Role, then: () => void): void => {
+    const peers = upToDatePeers(device).filter(({ connection }) => connection.now.peerRole === role);
+    let left = peers.length;
+    if (left === 0) device.resource.host.ports.scheduler.soon({ run: then });
+    for (const peer of peers)
+      readPeerCopy(peer, range, new Uint8Array(range.sectors * 512), (bytes) => {
+        copies.set(peer, bytes);
+        if (--left === 0) then();
+      });
+  };
+  ask(Role.Secondary, () => ask(Role.Primary, () => done(copies)));
+}
+
+const WRITES = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite;
+const overlap = (one: SectorRange, two: SectorRange): boolean =>
+  one.sector < two.sector + two.sectors && two.sector < one.sector + one.sectors;
+
+/** Where in a range the UpToDate disks may differ for a reason, at any time since this object was made. */
+export class RangeWatch implements Interval {
+  readonly intervalKind = IntervalKind.Watch;
+  serial = 0;
+  readonly sector: number;
+  readonly sectors: number;
+  /** `noteOverwritten` adds to it; a change of state adds the whole range. */
+  readonly overwritten: SectorRange[];
+  private readonly waiter: WaiterHandle;
+
+  constructor(
+    readonly device: Device,
+    { sector, sectors }: SectorRange,
+  ) {
+    [this.sector, this.sectors] = [sector, sectors];
+    this.overwritten = this.unsettled();
+    device.io.intervals.insert(this);
+    this.waiter = whenStateChanges(device.resource, () => this.overwritten.push(this) > 0);
+  }
+  close(): void {
+    this.overwritten.push(this);
+    this.device.io.intervals.remove(this);
+    this.waiter.remove();
+  }
+  /** As of this input: is a part of the range one in which no disk has changed, and all should be equal? */
+  quietness(): (part: SectorRange) => boolean {
+    const busy = [...this.overwritten, ...this.unsettled()];
+    return (part) => !busy.some((other) => overlap(other, part));
+  }
+
+  /** Writes of which it is not known yet that every disk has them, and out-of-sync bits. */
+  private unsettled(): SectorRange[] {
+    const { device, sector, sectors } = this;
+    const { resource, backing, io } = device;
+    if (resource.twopc.remoteActive || io.suspendCount > 0 || io.repeating > 0) return [this];
+    const found: SectorRange[] = [];
+    io.intervals.forEach(sector, sectors, WRITES, (write) => found.push(write));
+    for (let write = resource.io.logHead; write; write = write.next)
+      if (write.device === device && overlap(write, this)) found.push(write);
+    for (const connection of resource.connections)
+      for (const write of connection.io.unacked.all())
+        if (write.peerDevice.device === device && overlap(write, this)) found.push(write);
+    for (const { bitmapSlot } of upToDatePeers(device))
+      if (bitmapSlot >= 0 && backing?.bitmap.anyInRange(bitmapSlot, sector, sectors)) found.push(this);
+    return found;
+  }
+}
+
+/** Puts what the other disks hold on ours, where a watch has been quiet up to this input. Other writes wait for it. */
+export function rewriteOwnCopy(
+  device: Device,
+  backing: BackingDevice,
+  sector: number,
+  data: Uint8Array,
+  done: (error: ErrnoCode) => void,
+): void {
+  const write = { intervalKind: IntervalKind.PeerWrite, serial: 0, sector, sectors: data.length / 512 };
+  noteOverwritten(device, write);
+  device.io.intervals.insert(write);
+  backing.hold();
+  backing.dataDisk.write(sector * 512, data, true, {
+    onDiskDone: (error) => {
+      device.io.intervals.remove(write);
+      wakeConflicts(device);
+      if (error !== 0) {
+        backing.setInAllSlots(sector, write.sectors);
+        handleDiskError(device, 'drbd_endio_write_sec_final', 'data');
+      }
+      done(error);
+      backing.release();
+    },
+  });
+}
