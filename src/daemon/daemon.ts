@@ -34,6 +34,7 @@ import { SharedBitmaps } from './restart/shared-bitmaps';
 import { type SupervisorLink } from './restart/supervisor-link';
 import { PLACE } from './supervisor/messages';
 import { type RestartSettings, Restarts } from './restart/restarts';
+import { ScrubServer } from './scrub/scrub-server';
 import { StackedDisks } from './disk/stacked-disks';
 
 export interface DaemonSettings {
@@ -74,7 +75,7 @@ export class Daemon {
     private readonly blockDevices: BlockDevices | undefined,
     private readonly removeParameter: (() => Promise<void>) | undefined,
     private readonly restarts: Restarts,
-    private readonly backups: BackupServer,
+    private readonly servers: readonly (BackupServer | ScrubServer)[],
   ) {}
 
   /** Undefined if another daemon serves the run directory. Throws ControlError if that cannot be used. */
@@ -107,7 +108,7 @@ export class Daemon {
           stopPublishing = followed ? host.subscribe((event) => control?.publish(event)) : undefined;
         },
         beforeSending: () => both(log.written(), supervisor.dropped()),
-        reload: (command) => restarts.reload(command),
+        reload: (command) => scrubs.without(() => restarts.reload(command)),
         onLeft: () => {
           supervisor.services.onCommandEnded().catch(() => undefined);
           restarts.onCommandEnded();
@@ -120,7 +121,8 @@ export class Daemon {
     }
     ports.helpers.publish(directory);
     lab?.listen();
-    const backups = new BackupServer(parts);
+    const scrubs: ScrubServer = new ScrubServer(parts);
+    const servers = [new BackupServer(parts), scrubs];
     const restarts: Restarts = new Restarts({ ...parts, control }, settings.restart);
     await restarts.begin();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
@@ -133,7 +135,7 @@ export class Daemon {
       blockDevices,
       removeParameter,
       restarts,
-      backups,
+      servers,
     );
   }
 
@@ -150,7 +152,7 @@ export class Daemon {
     await this.restarts.beforeEnd();
     await afterLastUsers(devices, parting);
     this.restarts.end();
-    this.backups.close();
+    for (const server of this.servers) server.close();
     await this.exports.closeAll();
     const stubborn: string[] = [];
     // What was made last may be stacked on what was made before.

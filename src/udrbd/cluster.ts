@@ -26,6 +26,8 @@ export interface JoinNotes {
   readonly mount: string | undefined;
   readonly services: readonly string[];
   readonly manager: Manager | undefined;
+  /** Whether the timer of `udrbd scrub` is on; undefined: it is left as it is. */
+  readonly scrub?: boolean | undefined;
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
 }
 

@@ -17,13 +17,14 @@ export function sizeText(bytes: number): string {
   return `${bytes / 1024 ** power}${['', 'K', 'M', 'G', 'T'][power]}`;
 }
 
-export function noteLines({ revision, size, mount, services, manager, removed }: JoinNotes): string[] {
+export function noteLines({ revision, size, mount, services, manager, scrub, removed }: JoinNotes): string[] {
   return [
     `revision ${revision}`,
     ...(size === undefined ? [] : [`size ${sizeText(size)}`]),
     ...(mount === undefined ? [] : [`mount ${mount}`]),
     ...services.map((service) => `service ${service}`),
     ...(manager === undefined ? [] : [`manager ${manager}`]),
+    ...(scrub === undefined ? [] : [`scrub ${scrub ? 'yes' : 'no'}`]),
     ...removed.map(({ id, name }) => `removed ${id} ${name}`),
   ].map((note) => `# udrbd: ${note}`);
 }
@@ -44,7 +45,7 @@ export const isEdited = (text: string): boolean =>
 
 export const isFromInit = (text: string): boolean => notesIn(text).some(([key]) => key === 'checksum');
 
-const KEYS = ['revision', 'size', 'mount', 'service', 'manager', 'removed', 'checksum'];
+const KEYS = ['revision', 'size', 'mount', 'service', 'manager', 'scrub', 'removed', 'checksum'];
 
 export function readNotes(text: string, file: string): JoinNotes {
   const notes = notesIn(text);
@@ -60,6 +61,7 @@ export function readNotes(text: string, file: string): JoinNotes {
     mount: all('mount', (value) => (value.startsWith('/') ? value : undefined))[0],
     services: all('service', (value) => (/^\w/.test(value) ? value : undefined)),
     manager: all('manager', (value) => MANAGERS.find((name) => name === value))[0],
+    scrub: all('scrub', (value) => (/^(yes|no)$/.test(value) ? value === 'yes' : undefined))[0],
     removed: all('removed', (value) => {
       const [, id, name] = /^(\d+)\s+(\w\S*)$/.exec(value) ?? [];
       return name === undefined ? undefined : { id: Number(id), name };

@@ -16,6 +16,7 @@ import { restoreCommand } from './backup/restore-command';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
 import { removeCommand } from './remove/remove-command';
+import { scrubCommand } from './scrub/scrub-command';
 import { unitsCommand } from './units-command';
 import { SetupError } from './setup-error';
 import { ControlError } from '../control/channel/control-error';
@@ -46,7 +47,7 @@ function describe(): Command {
   program.addCommand(initCommand());
   for (const command of [applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
     program.addCommand(command);
-  program.addCommand(backupCommand()).addCommand(restoreCommand());
+  program.addCommand(backupCommand()).addCommand(restoreCommand()).addCommand(scrubCommand());
   program.addCommand(nodeCommand(), { hidden: true });
   program
     .command('demo')

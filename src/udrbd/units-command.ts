@@ -24,7 +24,7 @@ function systemFiles(): ReadonlyMap<string, string> {
   const placed = (name: string): string =>
     fs
       .readFileSync(path.join(packaging, name), 'utf8')
-      .replace(/\/usr\/bin\/(?=drbd)/g, `${bin}/`)
+      .replace(/\/usr\/bin\/(?=u?drbd)/g, `${bin}/`)
       .replace(/^\[Service\]\n/m, `$&Environment=PATH=${searchPath}\n`)
       .replace(/^#!.*\n/, `$&PATH=${searchPath}\n`) + MARK;
   // A daemon without root is set up by hand (packaging/README.md).

@@ -14,6 +14,7 @@ import { readerFindings } from './readers';
 import { refusedCommandFindings } from './refused-commands';
 import { refusedOpenFindings } from './refused-opens';
 import { resyncFindings } from './resyncs';
+import { scrubFindings } from './scrub-findings';
 import { suspensionFindings } from './suspended-io';
 import { engineDefect } from './engine-defect';
 import { sectorSizeFindings } from './sector-sizes';
@@ -31,6 +32,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...driftFindings(subject),
     ...connectionFindings(subject),
     ...resyncFindings(subject),
+    ...scrubFindings(subject),
     ...sectorSizeFindings(subject),
     ...lateGrowthFindings(subject),
     ...readerFindings(subject),

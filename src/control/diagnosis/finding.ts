@@ -4,6 +4,7 @@ import { type DeviceOpener } from '../contract/openers';
 import { type ResourceFacts } from '../contract/refusals';
 import { type ConnectionSnapshot, type DeviceSnapshot, type ResourceSnapshot } from '../contract/snapshot';
 import { ConnectionState } from '../contract/states';
+import { type VolumeRecord } from '../scrub/findings';
 import { drbdadm } from './commands';
 import { type VolumeSpace } from './disk-space';
 import { type Configured } from './host-state';
@@ -55,6 +56,8 @@ export interface Case {
   readonly openers?: readonly DeviceOpener[] | undefined;
   /** Of the volumes whose disk is a file. */
   readonly space?: readonly VolumeSpace[] | undefined;
+  /** Of the scrubs that ran on this host. */
+  readonly scrub?: readonly VolumeRecord[] | undefined;
   /** When the host was asked, in milliseconds since 1970 by its own clock. */
   readonly at?: number | undefined;
 }
@@ -69,8 +72,10 @@ export const changedHere = ({ peerDevices }: ConnectionSnapshot): number =>
   peerDevices.reduce((sum, { statistics }) => sum + (statistics?.outOfSync ?? 0), 0);
 
 /** `r0`, or with more than one volume `r0/1`. */
-export const volumeName = ({ resource }: Case, { volume }: DeviceSnapshot | { volume: number }): string =>
-  resource.devices.length === 1 ? resource.name : `${resource.name}/${volume}`;
+export const volumeName = (
+  { resource }: Pick<Case, 'resource'>,
+  { volume }: DeviceSnapshot | { volume: number },
+): string => (resource.devices.length === 1 ? resource.name : `${resource.name}/${volume}`);
 
 /** ` of volume 1`, or nothing where there is only one. */
 export const ofVolume = ({ resource }: Case, volume: number): string =>

@@ -7,6 +7,8 @@ import { type ControlServerCallbacks } from '../channel/served-client';
 import { byResource } from '../contract/openers';
 import { diagnose } from '../diagnosis/diagnose';
 import { type FileSpace, spaceFinder } from '../diagnosis/disk-space';
+import { type VolumeRecord } from '../scrub/findings';
+import { readAllScrubRecords } from '../scrub/records';
 import { serveMetrics } from './metrics-http';
 import { type MetricsPlace } from './metrics-place';
 import { MetricsText } from './metrics-text';
@@ -25,8 +27,21 @@ const SLICE = 4;
 /** Milliseconds for which an answer is good for others, too. */
 const FRESH = 500;
 
-/** Milliseconds for which a scrape waits for the free space of file systems. */
+/** Milliseconds for which a scrape waits for a file system. */
 const PATIENCE = 2000;
+
+/** One at a time: a file system that hangs must not take a thread with every scrape. */
+function patiently<Result>(
+  look: () => Promise<Result> | undefined,
+  otherwise: Result,
+): () => Promise<Result> {
+  let running: Promise<Result> | undefined;
+  return () => {
+    running ??= look()?.finally(() => (running = undefined));
+    const late = new Promise<Result>((resolve) => setTimeout(resolve, PATIENCE, otherwise).unref());
+    return Promise.race([running ?? otherwise, late]);
+  };
+}
 
 /** Standard error is the daemon's log, or that of its service manager. */
 function complain(text: string): void {
@@ -40,8 +55,11 @@ function complain(text: string): void {
 export class MetricsServer {
   private readonly server: http.Server;
   private latest: { readonly at: number; readonly text: Promise<string> } | undefined;
-  /** One at a time: a file system that hangs must not take a thread with every scrape. */
-  private look: Promise<readonly FileSpace[]> | undefined;
+  private readonly fileSpace = patiently<readonly FileSpace[]>(() => this.source.fileSpace?.(), []);
+  private readonly scrubs = patiently<ReadonlyMap<string, readonly VolumeRecord[]>>(
+    () => readAllScrubRecords(this.source.directory),
+    new Map(),
+  );
 
   constructor(
     private readonly source: MetricsSource,
@@ -63,16 +81,11 @@ export class MetricsServer {
     return this.latest.text;
   }
 
-  private fileSpace(): Promise<readonly FileSpace[]> {
-    this.look ??= this.source.fileSpace?.().finally(() => (this.look = undefined));
-    const late = new Promise<[]>((resolve) => setTimeout(resolve, PATIENCE, []).unref());
-    return Promise.race([this.look ?? [], late]);
-  }
-
   private async collect(): Promise<string> {
     const { directory, nodeName, release } = this.source;
     const metrics = new MetricsText(release);
-    const spaceOf = spaceFinder(await this.fileSpace());
+    const [space, scrubs] = await Promise.all([this.fileSpace(), this.scrubs()]);
+    const spaceOf = spaceFinder(space);
     const openers = byResource(this.source.openers?.() ?? []);
     let began = performance.now();
     for (const resource of this.source.snapshots()) {
@@ -87,6 +100,7 @@ export class MetricsServer {
         facts: this.source.facts?.(resource.name)[0],
         openers: openers.get(resource.name),
         space: resource.devices.flatMap(({ volume, disk }) => spaceOf(volume, disk?.backingDevice)),
+        scrub: scrubs.get(resource.name),
         at: Date.now(),
       };
       metrics.add(subject, diagnose(subject));

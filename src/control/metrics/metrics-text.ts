@@ -14,6 +14,7 @@ import {
 } from '../contract/states';
 import { type VolumeSpace } from '../diagnosis/disk-space';
 import { type Case, type Finding } from '../diagnosis/finding';
+import { blocksIn, type VolumeRecord } from '../scrub/findings';
 
 const SECTOR = 512;
 
@@ -56,6 +57,10 @@ const descriptions = {
     'gauge',
     'By how much the sparse disks on that file system can still grow',
   ],
+  udrbd_scrub_last_finished_timestamp_seconds: ['gauge', 'When the last whole scrub on this node ended'],
+  udrbd_scrub_found_blocks: ['gauge', 'Damaged blocks that it found'],
+  udrbd_scrub_damaged_blocks: ['gauge', 'Blocks that scrubs on this node have found, and not seen repaired'],
+  udrbd_scrub_repaired_blocks_total: ['counter', 'Blocks that scrubs on this node have repaired'],
   udrbd_resource_problem: ['gauge', "1 for each problem that 'drbdadm why' explains"],
 } as const;
 type Name = keyof typeof descriptions;
@@ -76,7 +81,7 @@ export class MetricsText {
     this.put('drbd_version', labelsOf({ kmod: release, utils: release }), 1);
   }
 
-  add({ resource, facts, space }: Case, findings: readonly Finding[]): void {
+  add({ resource, facts, space, scrub }: Case, findings: readonly Finding[]): void {
     this.resources += 1;
     const { info, name } = resource;
     const labels = labelsOf({ name });
@@ -95,6 +100,7 @@ export class MetricsText {
       const wait = facts?.volumes.find((one) => one.volume === volume)?.diskWait ?? 0;
       this.put('udrbd_device_disk_wait_seconds', ofDevice, wait / 1000);
       for (const one of space ?? []) if (one.volume === volume) this.space(ofDevice, one);
+      for (const one of scrub ?? []) if (one.volume === volume) this.scrub(ofDevice, one);
     }
     for (const problem of new Set(findings.map(({ id }) => id)))
       this.put('udrbd_resource_problem', labelsOf({ name, problem }), 1);
@@ -133,6 +139,14 @@ export class MetricsText {
     this.put('udrbd_device_filesystem_free_bytes', labels, free);
     this.put('udrbd_device_filesystem_size_bytes', labels, total);
     this.put('udrbd_device_filesystem_promised_bytes', labels, promised);
+  }
+
+  private scrub(labels: string, { last, damaged, repairedTotal }: VolumeRecord): void {
+    this.put('udrbd_scrub_damaged_blocks', labels, blocksIn(damaged));
+    this.put('udrbd_scrub_repaired_blocks_total', labels, repairedTotal);
+    if (last === undefined) return;
+    this.put('udrbd_scrub_last_finished_timestamp_seconds', labels, last.finishedAt / 1000);
+    this.put('udrbd_scrub_found_blocks', labels, last.found);
   }
 
   private device(labels: string, { info, statistics }: DeviceSnapshot): void {

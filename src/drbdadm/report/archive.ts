@@ -11,7 +11,7 @@ const octal = (value: number, digits: number): string => value.toString(8).padSt
 
 function header(name: string, size: number, time: number): Buffer {
   const block = Buffer.alloc(BLOCK);
-  block.write(FOLDER + name, 0);
+  block.write(name, 0);
   block.write(
     [
       '0000600',
@@ -34,12 +34,14 @@ function header(name: string, size: number, time: number): Buffer {
   return block;
 }
 
+/** `name`: 100 bytes at most. */
+export const archiveMember = (name: string, bytes: Buffer, time: number): Buffer =>
+  Buffer.concat([header(name, bytes.length, time), bytes, Buffer.alloc(padded(bytes.length) - bytes.length)]);
+export const ARCHIVE_END = Buffer.alloc(2 * BLOCK);
+
 export function packArchive(files: ReadonlyMap<string, string>, time: number): Buffer {
-  const parts = [...files].flatMap(([name, text]) => {
-    const bytes = Buffer.from(text);
-    return [header(name, bytes.length, time), bytes, Buffer.alloc(padded(bytes.length) - bytes.length)];
-  });
-  return zlib.gzipSync(Buffer.concat([...parts, Buffer.alloc(2 * BLOCK)]));
+  const parts = [...files].map(([name, text]) => archiveMember(FOLDER + name, Buffer.from(text), time));
+  return zlib.gzipSync(Buffer.concat([...parts, ARCHIVE_END]));
 }
 
 /** By the names of the files without their folders. Throws where it is not gzipped, or too large. */

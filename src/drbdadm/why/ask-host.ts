@@ -3,12 +3,14 @@ import { type LoadResult } from '../../config/load-types';
 import { type Resource } from '../../config/model';
 import { connectToDaemon, type ControlClient } from '../../control/channel/client';
 import { ControlError } from '../../control/channel/control-error';
+import { runDirectoryPath } from '../../control/channel/run-directory';
 import { byResource } from '../../control/contract/openers';
 import { type ResourceFacts } from '../../control/contract/refusals';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { spaceFinder } from '../../control/diagnosis/disk-space';
 import { hangingDisks } from '../../control/diagnosis/hanging-io';
 import { type HostState } from '../../control/diagnosis/host-state';
+import { readScrubRecords } from '../../control/scrub/records';
 import { configuredOf, mayHang, utf8 } from './configured';
 import { fileSpace } from './file-space';
 import { type runDrbdmeta } from '../../drbdmeta/run';
@@ -117,6 +119,7 @@ export class HostQuestions {
         facts: facts.get(name),
         openers: openers.get(name),
         space: space?.get(name),
+        scrub: resource && (await readScrubRecords(runDirectoryPath(env), name)),
         at: Date.now(),
         configured:
           wanted && (await configuredOf(wanted, running, facts.get(name), drbdmeta && { env, drbdmeta })),

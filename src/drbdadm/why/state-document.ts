@@ -1,6 +1,7 @@
 /** The states of a host as JSON: what `why --state` prints for `why --cluster`, and what a report keeps. */
 import { decodeServerMessage } from '../../control/channel/message-codec';
 import { type HostState } from '../../control/diagnosis/host-state';
+import { isVolumeRecord } from '../../control/scrub/records';
 
 const FORMAT = 1;
 
@@ -61,6 +62,7 @@ const isState = shape({
   facts: optional(sentAs((facts) => ({ type: 'facts', facts: [facts] }))),
   openers: optional(sentAs((openers) => ({ type: 'openers', openers }))),
   space: optional(listOf(isSpace)),
+  scrub: optional(listOf(isVolumeRecord)),
   at: optional(Number.isSafeInteger),
   configured: optional(
     shape({

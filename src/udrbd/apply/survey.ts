@@ -46,6 +46,9 @@ function otherChanges(joining: Joining, { installation, state, isMoved }: SetUp)
   const texts = [
     !isSame && `install revision ${cluster.revision} as ${target}`,
     hasNewKeys && 'install certificates',
+    cluster.scrub !== undefined &&
+      cluster.scrub !== installed?.scrub &&
+      `turn the scrub's timer ${cluster.scrub ? 'on' : 'off'}`,
     isMoved && `change the address to ${endpoint(me)}`,
     state === undefined && `bring ${cluster.name} up`,
     state !== undefined && isSame && !isAdjusted && `adjust ${cluster.name} to its file`,

@@ -1,30 +1,38 @@
-/** One line on a terminal that says how far a copy is. */
+/** One line on a terminal that says how far a copy or a scrub is. */
+import { durationText } from '../../control/diagnosis/quantities';
 import { isTerminal } from '../../control/program/terminal';
 import { writeOutput } from '../../control/program/write-output';
 import { roughSize } from '../sparse-files';
 
 /** Milliseconds. */
-const EVERY = 500;
+const EVERY = 400;
+/** Characters. */
+const BAR = 20;
 
 export class Progress {
   private readonly isShown = isTerminal(2);
   private readonly began = performance.now();
   private shownAt = this.began;
 
-  /** `total`: bytes, if they are known. */
+  /** `total`: bytes, if they are known; `before`: those that were done when it began. */
   constructor(
     private readonly name: string,
     private readonly total: number | undefined,
+    private readonly before = 0,
   ) {}
 
   reach(bytes: number): void {
+    const { name, total, before, began } = this;
     if (!this.isShown || performance.now() < this.shownAt + EVERY) return;
     this.shownAt = performance.now();
-    const part =
-      this.total === undefined
-        ? ''
-        : ` of ${roughSize(this.total)} (${Math.floor((100 * bytes) / this.total)}%)`;
-    this.show(`${this.name}: ${roughSize(bytes)}${part}`);
+    if (total === undefined) return this.show(`${name}: ${roughSize(bytes)}`);
+    const share = Math.min(1, bytes / total);
+    const bar = '#'.repeat(Math.floor(BAR * share)).padEnd(BAR, '.');
+    const left = (((total - bytes) / (bytes - before)) * (this.shownAt - began)) / 1000;
+    const time = Number.isFinite(left) ? `, ${durationText(left)} to go` : '';
+    this.show(
+      `${name}: [${bar}] ${roughSize(bytes)} of ${roughSize(total)} (${Math.floor(100 * share)}%)${time}`,
+    );
   }
   end(): void {
     if (this.shownAt > this.began) this.show('');

@@ -19,6 +19,7 @@ export interface InitArguments {
   readonly minor?: string;
   readonly port?: string;
   readonly tls?: boolean;
+  readonly scrub?: boolean;
   readonly newCertificates?: boolean;
   readonly from?: string;
   readonly output?: string;

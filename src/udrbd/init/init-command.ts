@@ -154,6 +154,8 @@ export function initCommand(): Command {
     )
     .addOption(repeated('--service <unit>', 'a systemd service that runs on the Primary'))
     .option('--tls', 'encrypt replication; creates a certificate authority and certificates')
+    .option('--scrub', "turn on a systemd timer that runs 'udrbd scrub' every 30 days")
+    .option('--no-scrub', 'with --from: turn it off')
     .option('--minor <number>', 'minor number, the N of /dev/drbdN (default: the first free one)')
     .option('--port <number>', 'TCP port (default: the first free one from 7789)')
     .option(

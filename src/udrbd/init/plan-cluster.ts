@@ -133,6 +133,7 @@ function changed(
     mount: given.mount === undefined ? before.mount : mountPoint(given.mount),
     services: [...new Set([...before.services, ...given.service.map(serviceUnit)])],
     manager: given.manager ?? before.manager,
+    scrub: given.scrub ?? before.scrub,
   };
   checkNodes(cluster);
   checkLayout(cluster);
@@ -179,6 +180,7 @@ export function onSameNodes(given: InitArguments, model: Cluster): InitArguments
   return {
     ...given,
     ...(manager !== undefined && { manager }),
+    ...(given.scrub === undefined && model.scrub === true && { scrub: true }),
     node: [...texts(true), ...given.node],
     tiebreaker: [...texts(false), ...given.tiebreaker],
     tls: given.tls === true || model.tls !== undefined,

@@ -1,9 +1,9 @@
 /** Who brings the resource up after a boot, and who mounts it: systemd's units, drbd-reactor or Pacemaker. */
 import fs from 'node:fs';
 import { say } from '../../lab/say';
-import { listed, type Manager } from '../cluster';
+import { type Cluster, listed, type Manager } from '../cluster';
 import { SetupError } from '../setup-error';
-import { resourceTarget } from '../systemd-names';
+import { resourceTarget, scrubTimer } from '../systemd-names';
 import { deviceOf, hasUnits, type Joining } from './joining';
 import { planPacemaker } from './pacemaker';
 import { ask, enableAndStart, isInstalled, run } from './programs';
@@ -70,6 +70,26 @@ function enableResource(name: string): void {
     );
 }
 
+/** Also ends a scrub that it has started. */
+export function disableScrubTimer(resource: string): void {
+  const timer = scrubTimer(resource);
+  if (!hasUnits() || ask('systemctl', 'is-enabled', timer) !== 'enabled') return;
+  run('systemctl', 'disable', '--now', timer);
+  run('systemctl', 'stop', timer.replace(/timer$/, 'service'));
+}
+
+/** On a tiebreaker too: it may be the Primary one day, and then no other node can scrub. */
+function setScrubTimer({ name, scrub }: Cluster): void {
+  if (scrub === false) disableScrubTimer(name);
+  if (scrub !== true) return;
+  if (hasUnits() && hasUnit('drbd-scrub@.timer')) enableAndStart(scrubTimer(name));
+  else
+    say(
+      1,
+      `# no systemd timer scrubs this resource: run 'udrbd scrub --every 30 ${name}' each night; or see 'udrbd install-units'`,
+    );
+}
+
 /** The manager starts them from now on. Where the file system is mounted, it has done so. */
 function handOver(joining: Joining): void {
   if (isMountedHere(joining)) return;
@@ -96,6 +116,7 @@ export function planServices(joining: Joining): () => void {
   return () => {
     // Pacemaker brings the resource up itself.
     if (manager !== 'pacemaker') enableResource(name);
+    setScrubTimer(cluster);
     if (me.disk !== undefined) {
       if (mount !== undefined && !fs.existsSync(mount)) run('mkdir', '-p', mount);
       handOver(joining);

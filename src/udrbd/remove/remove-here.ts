@@ -5,6 +5,7 @@ import { sameHost } from '../../config/host-names';
 import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
+import { scrubFileOf } from '../../control/scrub/records';
 import { type Change, type Survey } from '../apply/node-messages';
 import { besides, type Cluster, type ClusterNode } from '../cluster';
 import { isFromInit } from '../join-notes';
@@ -17,6 +18,7 @@ import { wipeData, wipeMetaData } from '../join/prepare-disk';
 import { ask, run } from '../join/programs';
 import { putFile, readIfThere, removeFiles } from '../join/put-file';
 import { resourceState } from '../join/resource-state';
+import { disableScrubTimer } from '../join/services';
 import { installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { resourceTarget } from '../systemd-names';
@@ -123,6 +125,7 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
     ...['.crm', '.corosync.conf', '.toml', '.mkfs-begun'].map((suffix) => besides(file, suffix)),
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
+    ...['.json', '.lock'].map((suffix) => scrubFileOf(runDirectoryPath(process.env), name, suffix)),
   );
   const main = mainConfigFile();
   const [before, line] = [
@@ -139,6 +142,7 @@ export function removeHere(wanted: Cluster, deleteData: boolean): void {
   if (installed === undefined) return;
   const { cluster, me } = installed;
   dismantleCluster(cluster, !isNamedIn(wanted));
+  disableScrubTimer(cluster.name);
   const unit = resourceTarget(cluster.name);
   if (hasUnits() && ask('systemctl', 'is-enabled', unit) === 'enabled') run('systemctl', 'disable', unit);
   if (hasUnits() && ask('systemctl', 'is-active', unit) !== undefined)

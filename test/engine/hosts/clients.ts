@@ -9,11 +9,16 @@ export function expectClient(server: TestHost, client: TestHost): void {
   const on = { ...r0, peerNodeId: client.nodeId, volume: 0, setDefaults: true };
   server.must({ command: 'peer-device-options', ...on, options: { bitmap: false } });
 }
-export function upClient(client: TestHost, servers: readonly TestHost[], resource: object): void {
+export function upClient(
+  client: TestHost,
+  servers: readonly TestHost[],
+  resource: object,
+  net: object = {},
+): void {
   client.must({ command: 'new-resource', ...r0, nodeId: client.nodeId, options: resource });
   client.must({ command: 'new-minor', ...r0, minor: 0, volume: 0, options: { diskless: true } });
   for (const { name, nodeId: peerNodeId, address } of servers) {
-    client.must({ command: 'new-peer', ...r0, peerNodeId, options: { _name: name } });
+    client.must({ command: 'new-peer', ...r0, peerNodeId, options: { _name: name, ...net } });
     const local = { family: 'ipv4', host: client.address, port: 7788 } as const;
     client.must({ command: 'new-path', ...r0, peerNodeId, local, remote: { ...local, host: address } });
   }

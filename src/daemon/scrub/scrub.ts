@@ -1,0 +1,221 @@
+/**
+ * One order of `udrbd scrub`. It compares digests of large pieces, and inspects those that differ. It changes no state of the
+ * resource and uses only packets of reads and writes, so it can end at any moment. It does no I/O but the engine's.
+ */
+import { listed } from '../../control/diagnosis/finding';
+import { BLOCK, endOf, joined, type Range, type ReadError } from '../../control/scrub/findings';
+import { type OldData, type ScrubNews, type ScrubOrder } from '../../control/scrub/scrub-line';
+import { type Host } from '../../engine/host';
+import { type Device } from '../../engine/model/objects';
+import { whenStateChanges } from '../../engine/model/waiters';
+import { type Scheduler } from '../../engine/ports';
+import { comparedHosts, diskfulHosts, lostPrimaryDoubt, runningCopy, whyNotHere } from './disks';
+import { Inspection, type Inspector } from './inspection';
+import { Pace } from './pace';
+import { type Copies, readFingerprints } from './read-copies';
+import { Rewriter } from './rewriter';
+import { Pending, runSteps, sleep, type Steps, wait } from './steps';
+
+/** Milliseconds: of a stretch; between two looks while it waits; for a disk to return; for the command to save blocks. */
+const [STRETCH, LOOK, RETURN_PATIENCE, SAVE_PATIENCE] = [500, 100, 20_000, 60_000];
+/** Pieces that differ, after which a stretch ends. */
+const MOST_DOUBTS = 16;
+
+class Stop extends Error {}
+
+/** Its methods are called within inputs. */
+export class Scrub {
+  private readonly stop: () => void;
+  private run: Run | undefined;
+
+  /** `tell` gets `done` or `failed` last, unless it is cancelled. */
+  constructor(host: Host, order: ScrubOrder, tell: (news: ScrubNews) => void) {
+    const device = host.resources.get(order.resource)?.volume(order.volume);
+    if (device === undefined) tell({ type: 'failed', reason: 'it is not up on this node' });
+    else this.run = new Run(host, device, order, tell);
+    this.stop = this.run === undefined ? () => undefined : runSteps(this.run.steps());
+  }
+  /** The answer to `save`. */
+  saved(): void {
+    this.run?.onSaved?.(true);
+  }
+  cancel(): void {
+    this.stop();
+  }
+}
+
+class Run implements Inspector {
+  readonly scheduler: Scheduler;
+  readonly rewriter: Rewriter;
+  onSaved: ((isSaved: boolean) => void) | undefined;
+  private readonly pace: Pace;
+  /** The disks of the last piece. */
+  private hosts: readonly string[];
+  /** Of the stretch. */
+  private missing = new Set<string>();
+  private changedAt: number;
+  /** Reads that have failed. A disk that goes away refuses them too: it was a read error if the next one succeeds in the same state. */
+  private refused: ReadError[] = [];
+  private readErrors: ReadError[] = [];
+
+  constructor(
+    host: Host,
+    readonly device: Device,
+    readonly order: ScrubOrder,
+    private readonly tell: (news: ScrubNews) => void,
+  ) {
+    this.scheduler = host.ports.scheduler;
+    this.rewriter = new Rewriter(host, device);
+    this.pace = new Pace(device, order.rate);
+    this.hosts = order.awaited;
+    this.changedAt = this.scheduler.now();
+  }
+
+  *steps(): Steps {
+    const { device } = this;
+    const waiter = whenStateChanges(device.resource, () => {
+      [this.changedAt, this.refused] = [this.scheduler.now(), []];
+      return false;
+    });
+    try {
+      device.backing?.dataDisk.dropCache();
+      yield* this.awaitDisks();
+      for (const range of this.order.ranges) {
+        const end = (): number => Math.min(Math.ceil(endOf(range) / BLOCK) * BLOCK, device.size * 512);
+        for (let at = range.offset; at < end();) at = yield* this.stretch(at, end);
+      }
+      this.tell({ type: 'done' });
+    } catch (error) {
+      if (!(error instanceof Stop)) throw error;
+      this.tell({ type: 'failed', reason: error.message });
+    } finally {
+      waiter.remove();
+      this.rewriter.release();
+    }
+  }
+
+  /** Returns where it has ended. */
+  private *stretch(offset: number, end: () => number): Steps<number> {
+    this.missing = new Set();
+    yield* this.awaitDisks();
+    const { reached, doubts } = yield* this.sweep(offset, end);
+    const inspections = doubts.map((piece) => new Inspection(this, piece));
+    for (const [index, inspection] of inspections.entries()) {
+      yield* this.pace.rest(doubts[index]?.length ?? 0);
+      yield* inspection.run();
+    }
+    this.rewriter.release();
+    this.tell({
+      type: 'stretch',
+      offset,
+      length: reached - offset,
+      compared: this.hosts,
+      missing: [...this.missing].sort(),
+      repaired: joined(inspections.flatMap(({ repaired }) => repaired)),
+      damaged: joined(inspections.flatMap(({ damaged }) => damaged)),
+      readErrors: this.readErrors.splice(0),
+      busy: inspections.flatMap(({ busy }) => busy),
+    });
+    this.refused = [];
+    return reached;
+  }
+  /** Equal copies need no second look, whatever was being written. */
+  private *sweep(from: number, end: () => number): Steps<{ reached: number; doubts: Range[] }> {
+    const { device, pace, scheduler } = this;
+    const deadline = scheduler.now() + STRETCH;
+    const underWay: Pending<void>[] = [];
+    const doubts: Range[] = [];
+    let offset = from;
+    pace.restart();
+    do {
+      yield* pace.rest(pace.piece);
+      const piece = { offset, length: Math.min(pace.piece, end() - offset) };
+      if (piece.length <= 0 || !this.hasSameDisks) break;
+      const compare = (copies: Copies): void => {
+        this.noteReads(piece, copies);
+        if (!areEqual([...copies.values()])) doubts.push(piece);
+      };
+      underWay.push(
+        new Pending((done) => readFingerprints(device, piece, (copies) => done(compare(copies)))),
+      );
+      offset += piece.length;
+      while (underWay.length >= pace.depth) yield* underWay.shift()?.value() ?? [];
+    } while (offset < end() && doubts.length < MOST_DOUBTS && scheduler.now() < deadline);
+    for (const piece of underWay) yield* piece.value();
+    yield* pace.rest(0);
+    return { reached: offset, doubts };
+  }
+  private get hasSameDisks(): boolean {
+    const { device } = this;
+    const isFree = !device.unregistered && runningCopy(device) === undefined;
+    return isFree && comparedHosts(device).join('\n') === this.hosts.join('\n');
+  }
+
+  /** A disk that was compared gets time to return, as after a reload of its daemon. Then it goes on without. */
+  private *awaitDisks(): Steps {
+    const { device, scheduler } = this;
+    for (let since = scheduler.now(), told = ''; ; yield* this.pause(LOOK)) {
+      if (device.unregistered) throw new Stop('it was taken down');
+      const [hosts, copy, problem] = [comparedHosts(device), runningCopy(device), whyNotHere(device)];
+      const gone = this.hosts.filter((host) => !hosts.includes(host));
+      if (copy !== undefined) since = scheduler.now();
+      const isPatient = this.hosts.length > 0 && scheduler.now() - since < RETURN_PATIENCE;
+      const awaited = copy ?? (isPatient && gone.length > 0 ? `the disk of ${listed(gone)}` : undefined);
+      if (awaited === undefined) {
+        if (problem !== undefined) throw new Stop(problem);
+        for (const host of diskfulHosts(device)) if (!hosts.includes(host)) this.missing.add(host);
+        this.hosts = hosts;
+        return;
+      }
+      if (awaited !== told) this.tell({ type: 'waiting', reason: (told = awaited) });
+    }
+  }
+  private *pause(milliseconds: number): Steps {
+    this.rewriter.release();
+    yield* sleep(this.scheduler, milliseconds);
+    this.pace.restart();
+  }
+
+  *awaitJudgement(): Steps<readonly string[]> {
+    for (;;) {
+      yield* this.awaitDisks();
+      const left = this.changedAt + lostPrimaryDoubt(this.device) - this.scheduler.now();
+      if (left <= 0) return this.hosts;
+      this.tell({ type: 'waiting', reason: 'news of the Primary that was lost' });
+      yield* this.pause(left);
+    }
+  }
+  noteReads(range: Range, copies: Copies): void {
+    const isRead = ({ host, ...failed }: ReadError): boolean =>
+      copies.get(host) !== undefined && failed.offset < endOf(range) && range.offset < endOf(failed);
+    const isKnown = (host: string): boolean =>
+      this.refused.some(
+        (one) => one.host === host && one.offset <= range.offset && endOf(range) <= endOf(one),
+      );
+    this.readErrors.push(...this.refused.filter(isRead));
+    this.refused = this.refused.filter((one) => !isRead(one));
+    const present = comparedHosts(this.device);
+    for (const [host, bytes] of copies)
+      if (bytes === undefined && present.includes(host) && !isKnown(host))
+        this.refused.push({ host, ...range });
+  }
+  *save(old: readonly OldData[]): Steps {
+    const timer = this.scheduler.after(SAVE_PATIENCE, { onTimer: () => this.onSaved?.(false) });
+    try {
+      const isSaved = yield* wait<boolean>((done) => {
+        this.onSaved = done;
+        this.tell({ type: 'save', old });
+      });
+      if (!isSaved) throw new Stop(`the old blocks were not saved within ${SAVE_PATIENCE / 1000} s`);
+    } finally {
+      this.onSaved = undefined;
+      timer.cancel();
+    }
+  }
+}
+
+const areEqual = (copies: readonly (Uint8Array | undefined)[]): boolean =>
+  copies.every((copy, at) => {
+    const [first] = copies;
+    return copy !== undefined && first !== undefined && (at === 0 || Buffer.compare(first, copy) === 0);
+  });

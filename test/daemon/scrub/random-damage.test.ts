@@ -1,0 +1,280 @@
+/**
+ * Random damage on one of three disks, while an application writes, scrubs start and end on any node, links break and hosts
+ * lose their power. No scrub may accuse a good block, undo a write or copy damage, and the last one leaves all disks right.
+ */
+import { DiskState } from '../../../src/control/contract/states';
+import { type Opener } from '../../../src/engine/application-io';
+import { RandomStream } from '../../../src/simulation/world/random-stream';
+import { isRelease } from '../../depth';
+import { setLink } from '../../engine/hosts/clients';
+import { BLOCK, BLOCKS, blocksIn, ROT, RottingCluster, type RottingHost, ScrubRun } from './rotting-cluster';
+
+const SEEDS = Number(process.env.UDRBD_SCRUB_SEEDS ?? (isRelease ? 600 : 16));
+const FIRST = Number(process.env.UDRBD_SCRUB_FIRST ?? 1);
+const STEPS = 14;
+/** The application writes to every tenth block, so that it meets the repairs. */
+const HOT = Array.from({ length: BLOCKS / 10 }, (_, index) => 10 * index);
+
+const counts = new Map<string, number>();
+const count = (what: string, more = 1): void => void counts.set(what, (counts.get(what) ?? 0) + more);
+
+/** Writes a counter into whole blocks, and reads them back. */
+class Application {
+  /** By block; absent: zeros. */
+  readonly written = new Map<number, number>();
+  readonly problems: string[] = [];
+  private readonly busy = new Set<number>();
+  private opener: Opener | undefined;
+  private serial = 0;
+
+  constructor(private readonly random: RandomStream) {}
+
+  static data(serial = 0): Uint8Array {
+    const data = new Uint8Array(BLOCK);
+    // Digits below ROT.
+    for (let at = 0; at < BLOCK; at += 512) data.set([serial % 200, Math.floor(serial / 200)], at);
+    return data;
+  }
+  get isIdle(): boolean {
+    return this.busy.size === 0;
+  }
+  /** The last Primary may have lost writes with its power: all are repeated. */
+  start(host: RottingHost, hasLostWrites: boolean): void {
+    const opener = (this.opener = host.open(true));
+    this.busy.clear();
+    for (const block of hasLostWrites ? HOT : [])
+      if (host.write(opener, block * BLOCK, Application.data(this.written.get(block))) !== 0)
+        this.problems.push('a write has failed');
+    const next = (): void => {
+      if (this.opener !== opener) return;
+      this.request(opener, this.random.pick(HOT));
+      const pause = this.random.chance(0.05) ? 300 : 25;
+      host.engine.ports.scheduler.after(this.random.fraction() * pause, { onTimer: next });
+    };
+    host.machine.input(next);
+  }
+  /** Returns what is still open. */
+  stop(): Opener | undefined {
+    const { opener } = this;
+    this.opener = undefined;
+    return opener;
+  }
+  private request(opener: Opener, block: number): void {
+    if (this.busy.has(block)) return;
+    this.busy.add(block);
+    const isWrite = this.random.chance(0.6);
+    const data = Application.data(isWrite ? ++this.serial : 0);
+    if (isWrite) this.written.set(block, this.serial);
+    const expected = Application.data(this.written.get(block));
+    const onIoDone = (error: number): void => {
+      this.busy.delete(block);
+      const isRight = data.every((byte, at) => byte === expected[at] || byte === ROT);
+      if (error !== 0 || !isRight) this.problems.push(`block ${block}: error ${error}, right: ${isRight}`);
+    };
+    if (isWrite) opener.write(block * BLOCK, data, false, { onIoDone });
+    else opener.read(block * BLOCK, data, { onIoDone });
+  }
+}
+
+class Play {
+  private readonly random: RandomStream;
+  private readonly cluster: RottingCluster;
+  private readonly application: Application;
+  private readonly victim: RottingHost;
+  private readonly damaged = new Set<number>();
+  private readonly scrubs: ScrubRun[] = [];
+  private primary: RottingHost;
+  /** After a crash a resync copies whole extents, right or wrong (docs/known-issues.md). The majority means nothing then. */
+  private isSpreadByResync = false;
+
+  constructor(seed: number) {
+    const random = (this.random = RandomStream.fromSeed(seed).split('scrub'));
+    const net = {
+      protocol: random.pick(['C', 'C', 'A']),
+      'verify-alg': random.pick(['crc32c', 'crc32c', '']),
+    };
+    this.cluster = new RottingCluster(seed, { disks: 3, hasClient: random.chance(0.2), net });
+    this.application = new Application(random.split('application'));
+    this.victim = random.pick(this.cluster.disks);
+    this.primary = random.pick(this.cluster.hosts);
+    for (const host of this.cluster.disks)
+      host.onWrite = (offset, data) => {
+        if (!data.includes(ROT) || this.isSpreadByResync) return;
+        if (host.disk === DiskState.Inconsistent) this.isSpreadByResync = true;
+        else this.application.problems.push(`damage was written to ${host.name} at ${offset}`);
+      };
+  }
+
+  play(): void {
+    const { cluster, application, random } = this;
+    application.start(this.primary, false);
+    for (let step = 0; step < STEPS && !this.isSpreadByResync; step++) {
+      this.damage();
+      if (random.chance(0.8)) this.startScrub(random.chance(0.6) ? this.primary : random.pick(cluster.hosts));
+      cluster.world.run(random.fraction() * random.pick([5, 30, 400]));
+      this.fault();
+    }
+    if (this.isSpreadByResync) return count('runs that ended early: a resync had copied damage');
+    this.heal();
+    for (const run of this.scrubs) run.cancel();
+    const last = this.startScrub(this.primary, true);
+    cluster.world.runUntil(() => last.end !== undefined, 120_000, 5);
+    application.stop();
+    cluster.world.run(3000);
+    if (this.isSpreadByResync) return count('runs that ended early: a resync had copied damage');
+    expect({ end: last.end, left: last.all('damaged'), missing: last.all('missing') }).toEqual({
+      end: 'done',
+      left: [],
+      missing: [],
+    });
+    // Under load it may leave out what is being written.
+    const busy = last.all('busy');
+    if (busy.length > 0)
+      this.scrubs.push(
+        this.primary.scrub({ repair: true, ranges: busy.toSorted((a, b) => a.offset - b.offset) }),
+      );
+    count('busy ranges in the last scrub', busy.length);
+    this.checkFindings();
+    this.checkDisks();
+    count('runs');
+  }
+  get problems(): readonly string[] {
+    return [...this.application.problems, ...this.cluster.hosts.flatMap((host) => host.peerFaults)].filter(
+      (text) => !text.startsWith('no-answer'),
+    );
+  }
+  get logs(): string {
+    return this.cluster.logs;
+  }
+
+  private damage(): void {
+    const { random, victim } = this;
+    const first = random.chance(0.5) ? random.pick(HOT) : random.below(BLOCKS);
+    for (let block = first; block < Math.min(BLOCKS, first + random.pick([1, 1, 2, 12])); block++) {
+      this.damaged.add(block);
+      victim.rot(block, random.below(8));
+    }
+  }
+  private startScrub(host: RottingHost, repair = this.random.chance(0.7)): ScrubRun {
+    const run = new ScrubRun(host, { repair });
+    run.savingTakes = this.random.pick([1, 20, 200]);
+    this.scrubs.push(run);
+    return run;
+  }
+  private fault(): void {
+    const { cluster, random } = this;
+    const [one, two] = [random.pick(cluster.hosts), random.pick(cluster.disks)];
+    const faults: Readonly<Record<string, () => void>> = {
+      'scrubs ended': () => this.scrubs.forEach((run) => random.chance(0.5) && run.cancel()),
+      'slow links': () => {
+        const { lag } = cluster.world.network.link(one.address, two.address);
+        lag[random.pick(['data', 'control'] as const)] = random.pick([0, 20, 150]);
+      },
+      'cut links': () => {
+        if (one === two) return;
+        setLink(cluster.world, one, two, false);
+        cluster.world.run(random.pick([300, 13_000]));
+        this.heal();
+      },
+      'unreadable blocks': () => {
+        if (!cluster.isInSync) return;
+        this.victim.unreadable.add(random.below(BLOCKS));
+      },
+      'changes of the Primary': () => this.movePrimary(one),
+      'power cuts': () => random.chance(0.3) && this.cutPower(one),
+    };
+    const name = random.pick(Object.keys(faults));
+    count(name);
+    faults[name]?.();
+  }
+  private heal(): void {
+    const { cluster } = this;
+    for (const one of cluster.hosts) for (const two of cluster.hosts) setLink(cluster.world, one, two, true);
+    // A read error without a peer at hand detaches the disk, as it always did.
+    const isWell = (): boolean => cluster.isInSync || this.victim.disk === DiskState.Diskless;
+    for (cluster.world.runUntil(isWell, 120_000, 5); this.victim.disk === DiskState.Diskless;) {
+      count('detached for a read error');
+      this.victim.unreadable.clear();
+      cluster.world.run(15_000);
+      this.victim.reattach();
+    }
+    cluster.awaitSync();
+  }
+  /** A scrub may have the device open for a moment, and may promote while no other node is Primary. */
+  private promote(next: RottingHost, hasLostWrites: boolean): void {
+    const primary = { command: 'primary', resource: 'r0', force: false } as const;
+    const secondary = { command: 'secondary', resource: 'r0', force: false } as const;
+    for (let tries = 0; next.request(primary).code <= 0; tries++) {
+      if (tries > 200) throw new Error(`${next.name} cannot be promoted`);
+      for (const host of this.cluster.hosts) if (host !== next && host.machine.alive) host.request(secondary);
+      this.cluster.world.run(200);
+    }
+    this.application.start((this.primary = next), hasLostWrites);
+  }
+  private movePrimary(next: RottingHost): void {
+    const { cluster, application } = this;
+    this.heal();
+    const opener = application.stop();
+    cluster.world.runUntil(() => application.isIdle, 60_000, 5);
+    this.primary.machine.input(() => opener?.close());
+    this.primary.request({ command: 'secondary', resource: 'r0', force: false });
+    cluster.world.run(this.random.pick([10, 1000]));
+    this.promote(next, false);
+  }
+  private cutPower(host: RottingHost): void {
+    const { cluster } = this;
+    this.heal();
+    host.machine.stop('power-lost');
+    for (const run of this.scrubs) if (run.host === host) run.cancel();
+    if (host === this.primary) this.application.stop();
+    cluster.world.run(15_000);
+    if (host === this.primary)
+      this.promote(this.random.pick(cluster.disks.filter((one) => one !== host)), true);
+    cluster.boot(host);
+    this.heal();
+  }
+
+  private checkFindings(): void {
+    const { victim, damaged } = this;
+    for (const run of this.scrubs) {
+      const found = [...run.all('damaged'), ...run.all('repaired')];
+      expect(blocksIn(found).filter((block) => !damaged.has(block))).toEqual([]);
+      expect(found.flatMap(({ wrong }) => wrong).filter((host) => host !== victim.name)).toEqual([]);
+      expect(run.all('readErrors').filter(({ host }) => host !== victim.name)).toEqual([]);
+      expect(run.saved.filter((old) => !Buffer.from(old.base64, 'base64').includes(ROT))).toEqual([]);
+      count('blocks repaired', blocksIn(run.all('repaired')).length);
+      count('read errors met by scrubs', run.all('readErrors').length);
+      count('scrubs');
+    }
+  }
+  private checkDisks(): void {
+    for (const host of this.cluster.disks) {
+      const wrong = Array.from({ length: BLOCKS }, (_, block) => block).filter(
+        (block) =>
+          Buffer.compare(host.block(block), Application.data(this.application.written.get(block))) !== 0,
+      );
+      expect({ host: host.name, wrong, unreadable: [...host.unreadable] }).toEqual({
+        host: host.name,
+        wrong: [],
+        unreadable: [],
+      });
+    }
+  }
+}
+
+test.each(Array.from({ length: SEEDS }, (_, index) => FIRST + index))('seed %i', (seed) => {
+  const play = new Play(seed);
+  try {
+    play.play();
+    expect(play.problems).toEqual([]);
+  } catch (error) {
+    process.stderr.write(`seed ${seed}: ${play.problems.join('; ')}\n${play.logs}\n`);
+    throw error;
+  }
+});
+
+test('most runs came to their end, and had something to repair', () => {
+  process.stderr.write(`${[...counts].map(([what, times]) => `${what}: ${times}`).join('\n')}\n`);
+  expect(counts.get('runs')).toBeGreaterThan(0.7 * SEEDS);
+  expect(counts.get('blocks repaired')).toBeGreaterThan(10 * SEEDS);
+});
