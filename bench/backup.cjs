@@ -1,9 +1,10 @@
 'use strict';
 /*
- * udrbd backup on two hosts whose disks are files in FOLDER, which should be on a real disk:
- *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 3]
+ * udrbd backup and udrbd scrub on two hosts whose disks are files in FOLDER, which should be on a real disk:
+ *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 3] [--only backup|scrub]
  * Its speed against nbdcopy from the bare file, both from a cold cache to stable storage; fio on the Primary with and without
- * backups from the Secondary; and a disk of 1 TiB that is nearly all holes. Medians. Needs fio and nbdcopy.
+ * backups from the Secondary; and a disk of 1 TiB that is nearly all holes. A scrub on the Primary against dd on both
+ * copies at once, and fio with and without scrubs. Medians. Needs fio and nbdcopy.
  */
 const { execFileSync, spawn } = require('node:child_process');
 const fs = require('node:fs');
@@ -14,7 +15,13 @@ const { withPlainDaemons } = require('./plain-daemons.cjs');
 
 const given = (otherwise) => ({ type: 'string', default: otherwise });
 const { values } = parseArgs({
-  options: { disk: given('/var/tmp'), gibibytes: given('2'), rounds: given('3'), seconds: given('3') },
+  options: {
+    disk: given('/var/tmp'),
+    gibibytes: given('2'),
+    rounds: given('3'),
+    seconds: given('3'),
+    only: given(''),
+  },
 });
 const udrbd = path.join(__dirname, '../bin/udrbd');
 const folder = fs.mkdtempSync(path.join(path.resolve(values.disk), 'udrbd-bench-'));
@@ -35,7 +42,7 @@ function fio(...job) {
 }
 
 async function withLab(size, use) {
-  lab('up', '--size', size);
+  lab('up', '--size', size, '--option', 'verify-alg=sha256');
   try {
     withPlainDaemons(directory, ['alpha', 'beta'], (...words) => lab('exec', ...words));
     lab('exec', 'alpha', 'drbdadm', 'primary', 'r0');
@@ -63,15 +70,47 @@ async function inTurn(one, other) {
   return [ones, others];
 }
 
+const diskOf = (host) =>
+  JSON.parse(lab('exec', host, 'drbdsetup', 'show', '--json'))[0]._this_host.volumes[0]['backing-disk'];
+const rate = (seconds) => `${Math.round((Number(values.gibibytes) * 1024) / seconds)} MiB/s`;
+const scrubWords = [`UDRBD_RUN_DIR=${directory}/alpha/run`, udrbd, 'scrub', '--restart', 'r0'];
+
+async function scrubSpeed() {
+  const both = 'for disk; do dd "if=$disk" of=/dev/null bs=1M iflag=direct & done; wait';
+  const disks = ['alpha', 'beta'].map(diskOf);
+  const times = await inTurn(
+    () => secondsOf('env', ...scrubWords),
+    () => secondsOf('sh', '-c', both, '-', ...disks),
+  );
+  const [ours, theirs] = times.map(median);
+  row('scrub', rate(ours), `dd on both copies at once: ${rate(theirs)}`, (theirs / ours).toFixed(2));
+}
+
+/** One scrub after the other, from before `work` until after it. */
+async function duringScrubs(work) {
+  const scrubs = spawn('sh', ['-c', 'while env "$@"; do :; done', '-', ...scrubWords], {
+    env,
+    detached: true,
+  });
+  const closed = new Promise((resolve) => scrubs.once('close', resolve));
+  // The first one has ended, and the second is at work.
+  await Promise.race([closed, new Promise((resolve) => scrubs.stdout.once('data', resolve))]);
+  await new Promise((resolve) => setTimeout(resolve, 300));
+  const result = work();
+  await new Promise((resolve) => setTimeout(resolve, 10));
+  if (scrubs.exitCode !== null) throw new Error(`a scrub has failed: ${scrubs.stderr.read()}`);
+  process.kill(-scrubs.pid, 'SIGKILL');
+  scrubs.stderr.resume();
+  await closed;
+  return result;
+}
+
 async function speed() {
-  const bare = JSON.parse(lab('exec', 'beta', 'drbdsetup', 'show', '--json'))[0]._this_host.volumes[0][
-    'backing-disk'
-  ];
+  const bare = diskOf('beta');
   const cold = (...words) => {
     run('dd', `if=${bare}`, 'iflag=nocache', 'count=0');
     return secondsOf(...words);
   };
-  const rate = (seconds) => `${Math.round((Number(values.gibibytes) * 1024) / seconds)} MiB/s`;
   const times = await inTurn(
     () => secondsOf(udrbd, ...backupWords, image),
     () => cold('nbdcopy', '--flush', bare, image),
@@ -104,19 +143,14 @@ async function duringBackups(work) {
   return result;
 }
 
-async function application(name, ...job) {
+async function application(name, beside, ...job) {
   // Each run writes other blocks, as an application would.
   const measure = () => fio(...job, '--randrepeat=0', '--time_based', `--runtime=${values.seconds}`);
-  const [during, alone] = await inTurn(() => duringBackups(measure), measure);
+  const [during, alone] = await inTurn(() => beside(measure), measure);
   const iops = (runs) => median(runs.map((one) => one.iops));
   const text = (runs) =>
     `${Math.round(iops(runs))} iops, longest write ${Math.round(median(runs.map((one) => one.clat_ns.max)) / 1e6)} ms`;
-  row(
-    `${name} during a backup`,
-    text(during),
-    `alone: ${text(alone)}`,
-    (iops(during) / iops(alone)).toFixed(2),
-  );
+  row(name, text(during), `alone: ${text(alone)}`, (iops(during) / iops(alone)).toFixed(2));
 }
 
 function holes() {
@@ -139,11 +173,17 @@ async function main() {
   row('---', '---:', '---', '---:');
   await withLab(`${values.gibibytes}G`, async () => {
     fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
-    await speed();
-    await application('4k write and flush in turn', '--rw=randwrite', '--bs=4k', '--fsync=1');
-    await application('4k write, depth 32', '--rw=randwrite', '--bs=4k', '--iodepth=32', '--fsync=256');
+    for (const [what, alone, beside] of [
+      ['backup', speed, duringBackups],
+      ['scrub', scrubSpeed, duringScrubs],
+    ].filter(([what]) => what.startsWith(values.only))) {
+      const writes = [beside, '--rw=randwrite', '--bs=4k'];
+      await alone();
+      await application(`4k write and flush in turn, during a ${what}`, ...writes, '--fsync=1');
+      await application(`4k write, depth 32, during a ${what}`, ...writes, '--iodepth=32', '--fsync=256');
+    }
   });
-  await withLab('1024G', holes);
+  if (values.only !== 'scrub') await withLab('1024G', holes);
 }
 
 void main().finally(() => fs.rmSync(folder, { recursive: true }));

@@ -1,8 +1,8 @@
 /** Blocks that a verify has found different: which disk is the damaged one, and how to overwrite it. */
 import { type ConnectionSnapshot, type PeerDeviceSnapshot } from '../contract/snapshot';
 import { DiskState, Role } from '../contract/states';
-import { drbdadm, inTurn } from './commands';
-import { type Case, type Finding, listed, peerName, type Step } from './finding';
+import { drbdadm, inTurn, udrbd } from './commands';
+import { type Case, type Finding, listed, peerName, type Step, volumeName } from './finding';
 import { saveHosts, saveNodes } from './save-first';
 
 type Advice = Pick<Finding, 'data' | 'steps'>;
@@ -28,6 +28,22 @@ export const overwriteStep = (
 });
 
 export function adviceAfterVerify(
+  subject: Case,
+  connection: ConnectionSnapshot,
+  peerDevice: PeerDeviceSnapshot,
+): Advice {
+  const advice = adviceByResync(subject, connection, peerDevice);
+  const primary = subject.resource.connections.find(({ info }) => info.role === Role.Primary);
+  const scrub: Step = {
+    ...(primary !== undefined && { where: peerName(primary) }),
+    command: udrbd('scrub', volumeName(subject, peerDevice), '--repair'),
+    effect:
+      'compares all disks, and repairs where most of them agree; elsewhere it changes nothing, and prints the choices',
+  };
+  return { ...advice, steps: [scrub, ...advice.steps] };
+}
+
+function adviceByResync(
   subject: Case,
   connection: ConnectionSnapshot,
   { volume }: PeerDeviceSnapshot,

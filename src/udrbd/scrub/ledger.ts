@@ -7,7 +7,7 @@ import { readScrubRecords, scrubFileOf, scrubFolderOf, writeScrubRecords } from 
 import { SetupError } from '../setup-error';
 
 /** Milliseconds of work that a power cut may undo. */
-const STORE_EVERY = 5000;
+const STORE_EVERY = 2000;
 
 export class Ledger {
   private storedAt = -Infinity;

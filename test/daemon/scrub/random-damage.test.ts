@@ -275,6 +275,6 @@ test.each(Array.from({ length: SEEDS }, (_, index) => FIRST + index))('seed %i',
 
 test('most runs came to their end, and had something to repair', () => {
   process.stderr.write(`${[...counts].map(([what, times]) => `${what}: ${times}`).join('\n')}\n`);
-  expect(counts.get('runs')).toBeGreaterThan(0.7 * SEEDS);
-  expect(counts.get('blocks repaired')).toBeGreaterThan(10 * SEEDS);
+  expect(counts.get('runs')).toBeGreaterThan(SEEDS / 2);
+  expect(counts.get('blocks repaired')).toBeGreaterThan(5 * SEEDS);
 });

@@ -2,8 +2,27 @@
 import { listed, peerName } from '../finding';
 import { caseOf, type HostState } from '../host-state';
 import { saveHosts } from '../save-first';
+import { scrubFindings } from '../scrub-findings';
 import { overwriteStep } from '../verify-differences';
 import { type ClusterView, connectionTo, isPrimary, type PlanStep } from './cluster-view';
+
+/** What a scrub has found. A plan is followed step by step, so a choice between disks is left to `why` on that host. */
+export function afterScrub(view: ClusterView): { notes: string[]; steps: PlanStep[] } | undefined {
+  for (const subject of view.hosts.flatMap((host) => caseOf(host) ?? [])) {
+    const [finding] = scrubFindings(subject);
+    if (finding === undefined) continue;
+    const steps = finding.steps.filter(({ command }) => !command.includes(' --keep '));
+    const choice = `Where there is no majority, 'drbdadm why' on ${subject.host} prints a command for each choice.`;
+    return {
+      notes: [
+        `On ${subject.host}, ${finding.meaning}`,
+        ...(steps.length < finding.steps.length ? [choice] : []),
+      ],
+      steps: steps.map((step) => ({ ...step, where: step.where ?? subject.host })),
+    };
+  }
+  return undefined;
+}
 
 export function afterVerify(
   view: ClusterView,

@@ -15,7 +15,7 @@ import { hangingSteps } from './hanging-steps';
 import { closeReaders, harmlessSteps, networkRemedy } from './harmless-steps';
 import { initializeDisks, isCopying, lastResorts } from './last-resorts';
 import { restartSteps } from '../engine-defect';
-import { afterVerify } from './after-verify';
+import { afterScrub, afterVerify } from './after-verify';
 
 export interface Wishes {
   /** Hosts that will not come back; what only they have may be given up. */
@@ -118,7 +118,7 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   if (network.length > 0) return only(network);
   if (isCopying(view)) return { notes: ['A resync or verify is under way, and ends by itself.'], steps: [] };
   if (keep === undefined && !view.hosts.some((host) => view.hasData(host))) return firstSource(view);
-  const differences = wishes.gone.length === 0 ? afterVerify(view, keep) : undefined;
+  const differences = wishes.gone.length === 0 ? (afterScrub(view) ?? afterVerify(view, keep)) : undefined;
   return differences ?? only(lastResorts(view, wishes.gone, keep));
 }
 

@@ -1,0 +1,137 @@
+/** The decisions of a scrub, and the repair of read errors, on simulated hosts. */
+import { DiskState, Role } from '../../../src/control/contract/states';
+import { setLink } from '../../engine/hosts/clients';
+import { BLOCK, blocksIn, filled, RottingCluster, ScrubRun, type Shape } from './rotting-cluster';
+
+function clusterOf(shape: Shape, primary?: number) {
+  const cluster = new RottingCluster(7, shape);
+  if (primary !== undefined) cluster.host(primary).primary();
+  const rotten = (): number[][] => cluster.disks.map((host) => host.rotten);
+  return { cluster, world: cluster.world, a: cluster.host(0), b: cluster.host(1), rotten };
+}
+
+test('the majority decides block by block, and nothing changes without --repair', () => {
+  const { cluster, a, b, rotten } = clusterOf({ disks: 3 }, 0);
+  a.rot(1);
+  b.rot(2);
+  b.rot(3, 1);
+  cluster.host(2).rot(3, 2);
+  const verdicts = (run: ScrubRun) => run.all('damaged').map(({ offset, wrong }) => [offset / BLOCK, wrong]);
+  expect(verdicts(a.scrub())).toEqual([
+    [1, ['alpha']],
+    [2, ['bravo']],
+    [3, []],
+  ]);
+  expect(rotten()).toEqual([[1], [2, 3], [3]]);
+  expect(verdicts(a.scrub({ repair: true }))).toEqual([[3, []]]);
+  expect(rotten()).toEqual([[], [3], [3]]);
+});
+
+test.each([undefined, 101])('with two disks only --keep decides (protocol %s)', (protocolMax) => {
+  const { a, rotten } = clusterOf({ disks: 2, protocolMax }, 0);
+  a.rot(599);
+  expect(a.scrub({ repair: true }).saved).toEqual([]);
+  expect(rotten()).toEqual([[599], []]);
+  expect(blocksIn(a.scrub({ repair: true, keep: 'bravo' }).all('repaired'))).toEqual([599]);
+  expect(rotten()).toEqual([[], []]);
+});
+
+test('a missing disk is named, and two of four are no majority', () => {
+  const { cluster, world, a, b, rotten } = clusterOf({ disks: 4 }, 0);
+  cluster.host(3).machine.stop('power-lost');
+  world.run(15_000);
+  b.rot(5);
+  const run = a.scrub({ repair: true });
+  expect([run.end, run.all('missing')[0], run.all('damaged')[0]?.wrong]).toEqual(['done', 'delta', []]);
+  expect(rotten()).toEqual([[], [5], [], []]);
+});
+
+test('a Secondary repairs its own disk, and others only if it can be promoted for a moment', () => {
+  const { cluster, world, a, b, rotten } = clusterOf({ disks: 3 }, 0);
+  b.rot(1);
+  cluster.host(2).rot(2);
+  expect(blocksIn(b.scrub({ repair: true }).all('damaged'))).toEqual([2]);
+  a.secondary();
+  expect(blocksIn(b.scrub({ repair: true }).all('repaired'))).toEqual([2]);
+  world.run(1000);
+  expect([rotten(), b.engine.resources.get('r0')?.now.role]).toEqual([[[], [], []], Role.Secondary]);
+});
+
+test.each([0, 1])('what is written while the old blocks of host %i are saved stays', (victim) => {
+  const { cluster, world, a } = clusterOf({ disks: 3 }, 0);
+  cluster.host(victim).rot(4);
+  const run = new ScrubRun(a, { repair: true });
+  run.savingTakes = 1000;
+  world.runUntil(() => run.saved.length > 0, 10_000, 1);
+  a.write(a.open(true), 4 * BLOCK, filled(9));
+  world.runUntil(() => run.end !== undefined, 10_000, 1);
+  expect(cluster.disks.map((host) => host.block(4)[0])).toEqual([9, 9, 9]);
+});
+
+test('writes on their way to a Secondary are no finding there', () => {
+  const { world, a, b } = clusterOf({ disks: 3, net: { protocol: 'A', 'verify-alg': 'crc32c' } }, 0);
+  world.network.link(a.address, b.address).lag.data = 300;
+  a.write(a.open(true), 4 * BLOCK, filled(9));
+  const run = b.scrub({ repair: true });
+  expect([run.end, run.saved, run.all('damaged'), run.all('repaired')]).toEqual(['done', [], [], []]);
+});
+
+test('a verify that begins during a scrub ends on both sides, and so does the scrub', () => {
+  const { cluster, world, a, b } = clusterOf({ disks: 2 }, 0);
+  b.machine.faults('/dev/sda').slowest = 50;
+  const run = new ScrubRun(a, {});
+  a.must({ command: 'verify', resource: 'r0', peerNodeId: 1, volume: 0 });
+  expect(world.runUntil(() => run.end === 'done' && cluster.isInSync, 120_000, 5)).toBe(true);
+});
+
+describe('a read error', () => {
+  function withBadBlocks(shape: Shape, ...blocks: readonly number[]) {
+    const all = clusterOf(shape, 0);
+    const opener = all.a.open(true);
+    all.a.write(opener, 3 * BLOCK, filled(5));
+    for (const block of blocks) all.a.unreadable.add(block);
+    const read = (): number | undefined => {
+      const byte = all.a.read(opener, 0, 100 * BLOCK)[3 * BLOCK];
+      all.world.run(10_000);
+      return byte;
+    };
+    return { ...all, read };
+  }
+
+  test('is served from the peer, and only its block is written back', () => {
+    const { a, b, read, rotten } = withBadBlocks({ disks: 2 }, 3);
+    a.rot(3);
+    b.rot(4);
+    expect([read(), a.disk, a.unreadable.size, rotten()]).toEqual([5, DiskState.UpToDate, 0, [[], [4]]]);
+    expect(a.kernelLog()).toContain('Read error repaired from a peer: sector 24+8');
+  });
+  test('detaches the disk if it stays', () => {
+    const { a, read } = withBadBlocks({ disks: 2 }, 3);
+    a.replacesSectors = false;
+    expect([read(), a.disk]).toEqual([5, DiskState.Diskless]);
+  });
+  test('detaches the disk if there are many', () => {
+    const { a, read } = withBadBlocks({ disks: 2 }, ...Array.from({ length: 70 }, (_, block) => block));
+    expect([read(), a.disk]).toEqual([5, DiskState.Diskless]);
+    expect(a.kernelLog()).toContain('More than 64 read errors');
+  });
+  test('detaches the disk if the peers differ there', () => {
+    const { a, b, read, rotten } = withBadBlocks({ disks: 3 }, 7);
+    b.rot(7);
+    expect([read(), a.disk, rotten()]).toEqual([5, DiskState.Diskless, [[], [7], []]]);
+  });
+  test('detaches the disk if the peer is lost before it answers', () => {
+    const { world, a, b } = clusterOf({ disks: 2 }, 0);
+    a.unreadable.add(3);
+    setLink(world, a, b, false);
+    expect(a.scrub().end).toMatch(/it takes two connected UpToDate disks/);
+    expect(a.disk).toBe(DiskState.Diskless);
+  });
+  test('of a Secondary decides between two disks in a scrub', () => {
+    const { a, b, rotten } = clusterOf({ disks: 2 }, 0);
+    b.rot(9);
+    b.unreadable.add(9);
+    expect(a.scrub().all('readErrors')).toMatchObject([{ host: 'bravo' }]);
+    expect([b.disk, b.unreadable.size, rotten()]).toEqual([DiskState.UpToDate, 0, [[], []]]);
+  });
+});

@@ -1,0 +1,126 @@
+/** `udrbd scrub` on real daemons: three hosts, of which alpha is Primary. The release check repeats the test under load. */
+import { execFileSync, spawn } from 'node:child_process';
+import fs from 'node:fs';
+import { readScrubRecords } from '../../src/control/scrub/records';
+import { forgetConnections } from '../../src/drbdsetup/connections';
+import { disksOf, hostEnvironment } from '../../src/lab/lab-host';
+import { RandomStream } from '../../src/simulation/world/random-stream';
+import { type Report } from '../../src/udrbd/scrub/report';
+import { isRelease } from '../depth';
+import { until } from '../until';
+import { block, QuickLab, well } from './quick-lab';
+
+const [BLOCK, BLOCKS, ROT] = [4096, 2048, 0xee];
+const HOSTS = ['alpha', 'beta', 'gamma'] as const;
+const lab = new QuickLab({ size: (BLOCKS + 256) * BLOCK, option: ['verify-alg=sha256'] });
+jest.setTimeout(120_000);
+
+function start(host: string, script: string) {
+  const env = hostEnvironment(lab.host(host), lab.configFile);
+  const child = spawn('sh', ['-c', `exec ${script}`], { env });
+  const said = { stdout: '', stderr: '' };
+  child.stdout.on('data', (text: Buffer) => (said.stdout += text.toString()));
+  child.stderr.on('data', (text: Buffer) => (said.stderr += text.toString()));
+  const ended = new Promise<{ status: number | null } & typeof said>((resolve) =>
+    child.on('close', (status) => resolve({ status, ...said })),
+  );
+  return { child, ended };
+}
+const run = (host: string, script: string) => start(host, script).ended;
+
+const diskOf = (host: string): string => disksOf(lab.host(host))[0] ?? '';
+function rot(host: string, at: number): void {
+  const fd = fs.openSync(diskOf(host), 'r+');
+  fs.writeSync(fd, block(ROT), 0, BLOCK, at * BLOCK);
+  fs.fsyncSync(fd);
+  fs.closeSync(fd);
+}
+const rotten = (): string[] => HOSTS.filter((host) => lab.onDisk(host, BLOCKS).includes(ROT));
+const untilBegun = (): Promise<void> =>
+  until('the scrub has begun', async () => {
+    const [record] = (await readScrubRecords(lab.host('alpha').runDirectory, 'r0')) ?? [];
+    return (record?.unfinished?.position ?? 0) > 0;
+  });
+
+beforeEach(async () => {
+  await lab.beginScene();
+  await lab.until(...well);
+  await lab.on('alpha', 'primary', 'r0');
+});
+afterAll(async () => {
+  await lab.down();
+  forgetConnections();
+});
+
+test('a Secondary finds the damage, why reports it, and its commands repair it and save the old block', async () => {
+  rot('alpha', 3);
+  const found = await run('beta', 'udrbd scrub r0');
+  const repair = 'udrbd scrub r0 --repair --only 12288+4096';
+  expect([found.status, rotten()]).toEqual([2, ['alpha']]);
+  expect(found.stdout).toContain(`12288+4096: wrong on alpha; beta and gamma agree\nOn alpha: ${repair}\n`);
+  expect((await run('beta', 'drbdadm why r0')).stdout).toContain(repair);
+  const repaired = await run('alpha', `${repair} --json`);
+  const { result, saved = '' } = JSON.parse(repaired.stdout) as Report;
+  expect([repaired.status, result, rotten()]).toEqual([0, 'repaired', []]);
+  expect(execFileSync('tar', ['xOf', saved, 'alpha/0/12288']).equals(block(ROT))).toBe(true);
+  // The timer's command scrubs only on the Primary, and elsewhere looks at what was found.
+  expect(await run('beta', 'udrbd scrub --every 30 -- r0')).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining('compared 4 KiB'),
+  });
+  expect((await run('beta', 'drbdadm why r0')).stdout).not.toContain('scrub');
+});
+
+test('it goes on after a signal, and through a reload of its daemon', async () => {
+  rot('gamma', BLOCKS - 1);
+  const first = start('alpha', 'udrbd scrub r0 --rate 64K');
+  await untilBegun();
+  first.child.kill('SIGINT');
+  expect(await first.ended).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('goes on from there'),
+  });
+  const second = start('alpha', 'udrbd scrub r0 --repair --rate 1M');
+  expect((await run('alpha', 'drbdd --reload')).status).toBe(0);
+  expect(await second.ended).toMatchObject({ status: 0, stderr: expect.stringContaining('going on at') });
+  expect(rotten()).toEqual([]);
+});
+
+test('it ends what a verify has found', async () => {
+  rot('beta', 9);
+  await lab.drbdadm('alpha', 'verify', 'r0:beta');
+  await lab.untilLogged('beta', /Online verify found/);
+  await lab.until(...well);
+  expect((await run('alpha', 'drbdadm why r0')).stdout).toContain('udrbd scrub');
+  expect((await run('alpha', 'udrbd scrub r0 --repair')).status).toBe(0);
+  await lab.until(...well);
+  for (const host of HOSTS)
+    expect(await lab.on(host, 'status', '-vs', 'r0')).not.toMatch(/out-of-sync:[1-9]/);
+});
+
+test.each(Array.from({ length: isRelease ? 30 : 1 }, (_, seed) => seed))(
+  'random damage is repaired under load, and no write is undone (seed %i)',
+  async (seed) => {
+    const random = RandomStream.fromSeed(seed);
+    const expected = [...lab.onDisk('alpha', BLOCKS)];
+    for (let count = 0; count < 200; count++) rot(HOSTS[seed % 3] ?? '', random.below(BLOCKS));
+    const scrub = start('alpha', 'udrbd scrub r0 --repair --json');
+    const write = async (lane: number): Promise<void> => {
+      const device = await lab.open('alpha');
+      while (scrub.child.exitCode === null) {
+        // Half of the blocks are left to the scrub.
+        const at = 8 * random.below(BLOCKS / 8) + lane;
+        await device.write(at * BLOCK, block((expected[at] = random.below(200))));
+      }
+      await device.close();
+    };
+    await Promise.all([0, 1, 2, 3].map(write));
+    const { status, stdout } = await scrub.ended;
+    const [volume] = (JSON.parse(stdout) as Report).volumes;
+    expect([status, new Set(volume?.repaired.flatMap(({ wrong }) => wrong))]).toEqual([
+      0,
+      new Set([HOSTS[seed % 3]]),
+    ]);
+    for (const host of HOSTS) expect(lab.onDisk(host, BLOCKS)).toEqual(expected);
+  },
+);
