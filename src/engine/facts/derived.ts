@@ -28,14 +28,15 @@ export function hasAccessibleData(node: DeviceChange, side: Side): boolean {
 
 /**
  * A peer has returned with the data that this diskless device exposes, and is about to report UpToDate. The quorum that
- * it brings comes a moment earlier.
+ * it brings comes a moment earlier. One that is still Outdated in its first state after the connect stays so.
  */
 const awaitsData = (node: DeviceChange, side: Side): boolean =>
   !hasAccessibleData(node, side) &&
   node.peers.some(
     ({ peerDevice, [side]: { repl, pdsk } }) =>
       repl === ReplicationState.Established &&
-      (pdsk === DiskState.Consistent || pdsk === DiskState.Outdated) &&
+      (pdsk === DiskState.Consistent ||
+        (pdsk === DiskState.Outdated && peerDevice.session.lastReplState < ReplicationState.Established)) &&
       sameUuid(peerDevice.uuids?.currentUuid ?? 0n, node.device.exposedUuid),
   );
 

@@ -171,7 +171,9 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     : voters;
   const minimumAt = votesNeeded(input.minimumRedundancy, countedDisks);
   const byOwnCount = visible >= quorumAt && counts.upToDate >= minimumAt;
-  const have = counts.quoratePeers > 0 || byOwnCount;
+  // A peer may reach copies that a diskless node does not write to.
+  const hasOwnCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, counts.upToDate);
+  const have = (counts.quoratePeers > 0 && hasOwnCopies) || byOwnCount;
   const byTiebreaker =
     !have &&
     voters !== 0 &&

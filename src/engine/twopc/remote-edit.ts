@@ -1,7 +1,8 @@
 /** What the changes of a two-phase commit do to the state of a node (engine.md 5.4, 6.4, 7.3). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { isDetached, hasReconcileHold } from '../facts/data-trust';
+import { hasReconcileHold, isDetached } from '../facts/data-trust';
+import { isStartingSync } from '../facts/derived';
 import { votesNeeded } from '../facts/quorum';
 import { changedField } from '../model/change-words';
 import { sameUuid } from '../model/lineage';
@@ -93,25 +94,31 @@ export function becomeUpToDate(resource: Resource): void {
 /** Two others are about to sync: who is going to be Outdated? */
 function foreseenTarget({ resource, packet }: RemoteEdit): PeerDevice | undefined {
   const conn = changedField(packet, 'conn');
-  if (conn !== ReplicationState.WFBitMapS && conn !== ReplicationState.WFBitMapT) return undefined;
-  const target = conn === ReplicationState.WFBitMapT ? packet.initiatorNodeId : packet.targetNodeId;
+  const { WFBitMapS, WFBitMapT, StartingSyncS, StartingSyncT } = ReplicationState;
+  const isTarget = conn === WFBitMapT || conn === StartingSyncT;
+  if (!isTarget && conn !== WFBitMapS && conn !== StartingSyncS) return undefined;
+  const target = isTarget ? packet.initiatorNodeId : packet.targetNodeId;
   return resource.volume(packet.volume)?.peerDeviceOf(target);
 }
-/** A Primary with a disk refuses if it would lose quorum. */
+/** The Primary refuses if it would lose quorum, or its last data. */
 function foreseeTarget(edit: RemoteEdit): void {
   const target = foreseenTarget(edit);
   if (target && target.next.pdsk > DiskState.Outdated) target.next.pdsk = DiskState.Outdated;
 }
-/**
- * So does one without: its peers tell it whether they have quorum, and they would not have enough copies. If it can suspend I/O it waits
- * for the resync instead: its peers settle their out-of-sync bits only after they have connected, and would never get another chance.
- */
+/** A diskless Primary that can suspend I/O waits for a resync by bitmap: its peers settle their bits only once, after they have connected. */
+export function waitsForResyncOfPeers(edit: RemoteEdit): boolean {
+  const target = foreseenTarget(edit);
+  if (target === undefined || isStartingSync(changedField(edit.packet, 'conn') ?? 0)) return false;
+  return isDetached(target.device.now.disk) && edit.resource.options.onNoQuorum === 'suspend-io';
+}
+
+/** A diskless Primary has quorum as long as its peers report it, so it counts the copies that they would be left with. */
 export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
   const { now, options } = edit.resource;
   const target = foreseenTarget(edit);
   if (now.role !== Role.Primary || target === undefined || !target.device.now.haveQuorum) return false;
   const { device } = target;
-  if (!isDetached(device.now.disk) || options.onNoQuorum === 'suspend-io') return false;
+  if (!isDetached(device.now.disk) || waitsForResyncOfPeers(edit)) return false;
   const voters = device.peerDevices.filter(wantsBitmap);
   const left = voters.filter((peer) => peer !== target && peer.now.pdsk === DiskState.UpToDate);
   return left.length < votesNeeded(options.quorumMinimumRedundancy, voters.length);
@@ -166,5 +173,20 @@ export function isOfferOfOtherData({ packet, word }: RemoteEdit, initiator: Conn
       device.backing !== undefined &&
       uuids !== undefined &&
       !sameUuid(device.backing.superblock.currentUuid, uuids.currentUuid),
+  );
+}
+
+/** A Primary writes to our disk, and may have lost the initiator, which would overwrite that. */
+export function isOfferOfOldData({ packet, word, resource }: RemoteEdit, initiator: Connection): boolean {
+  const conn = changedField(word, 'conn');
+  if (conn !== ReplicationState.WFBitMapT && conn !== ReplicationState.StartingSyncT) return false;
+  const source = initiator.peerDevice(packet.volume);
+  const hasOtherPrimary = resource.connections.some(
+    (other) => other !== initiator && other.now.peerRole === Role.Primary,
+  );
+  return (
+    hasOtherPrimary &&
+    source?.device.now.disk === DiskState.UpToDate &&
+    source.now.pdsk !== DiskState.UpToDate
   );
 }

@@ -8,7 +8,13 @@ import { noteRefusal } from '../model/refusals';
 import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
-import { editRemoteChange, isOfferOfOtherData, takesCopiesFromPrimary } from './remote-edit';
+import {
+  editRemoteChange,
+  isOfferOfOldData,
+  isOfferOfOtherData,
+  takesCopiesFromPrimary,
+  waitsForResyncOfPeers,
+} from './remote-edit';
 import { voteOnResize } from './remote-resize';
 
 /** Would the change be possible here? (engine.md 7.3 step 5) */
@@ -26,13 +32,19 @@ export function validate(remote: RemoteTransaction): Vote {
         : StateCode.Success;
     return vote(remote, code);
   }
-  if (affected !== undefined && isOfferOfOtherData(remote.edit, affected)) return 'no';
+  if (
+    affected !== undefined &&
+    (isOfferOfOtherData(remote.edit, affected) || isOfferOfOldData(remote.edit, affected))
+  )
+    return 'no';
   if (affected === undefined && takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
   const code = changeState(
     resource,
     { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
     () => editRemoteChange(remote.edit, 'prepare', undefined),
   );
+  if (code === StateCode.NoQuorum && affected === undefined && waitsForResyncOfPeers(remote.edit))
+    return 'yes';
   if (code === StateCode.PrimaryReader && remote.isConnect && affected !== undefined)
     noteRefusal(affected, { kind: 'held-open' });
   // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.

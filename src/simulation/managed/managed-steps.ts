@@ -64,7 +64,9 @@ export const managedSteps: Steps<ManagedCluster> = {
     down: ifIdle(down),
     adjust: ifIdle(adjust),
     remove: ifIdle(remove),
-    add: (node) => node.absence === 'removed' && add(node),
+    // The administrator's commands have ended, and a daemon that restarts holds the next ones back.
+    add: (node) =>
+      node.absence === 'removed' && node.cluster.nodes.every(({ pending }) => pending === 0) && add(node),
     detach: ifIdle((node) => {
       node.absence = 'detached';
       node.ask(detachRequest());
