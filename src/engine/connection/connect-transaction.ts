@@ -26,10 +26,10 @@ export function beginConnecting(connection: Connection): void {
 
 function attemptAfter(connection: Connection, delay: number): void {
   const { link, resource } = connection;
-  link.connectTimer?.cancel();
-  link.connectTimer = resource.host.ports.scheduler.after(delay, {
-    onTimer: () => attemptConnect(connection),
-  });
+  link.setTimer(
+    'connect',
+    resource.host.ports.scheduler.after(delay, { onTimer: () => attemptConnect(connection) }),
+  );
 }
 
 function attemptConnect(connection: Connection): void {
@@ -117,8 +117,7 @@ function demoteForNewerData(connection: Connection): void {
 
 export function handshakeCommitted(connection: Connection): void {
   const { link } = connection;
-  link.dataReceiveTimer?.cancel();
-  link.dataReceiveTimer = undefined;
+  link.setTimer('data-wait', undefined);
   link.endTurn();
   link.repeatedHandshakes = 0;
   connection.discardMyData = false;

@@ -107,9 +107,10 @@ export class Receiver {
     connection.disconnectExpected = false;
     if (!link.pauseBeforeRetry) return this.establish(connection);
     link.pauseBeforeRetry = false;
-    link.retryTimer = this.host.ports.scheduler.after(RETRY_PAUSE, {
-      onTimer: () => this.establish(connection),
-    });
+    link.setTimer(
+      'retry',
+      this.host.ports.scheduler.after(RETRY_PAUSE, { onTimer: () => this.establish(connection) }),
+    );
   }
   private establish(connection: Connection): void {
     const { link } = connection;
@@ -317,9 +318,7 @@ export class Receiver {
     });
   }
   private limitDataWait(connection: Connection, wait: number, onTimer: () => void): void {
-    const { link } = connection;
-    link.dataReceiveTimer?.cancel();
-    link.dataReceiveTimer = this.host.ports.scheduler.after(wait, { onTimer });
+    connection.link.setTimer('data-wait', this.host.ports.scheduler.after(wait, { onTimer }));
   }
 
   private onDataClosed(connection: Connection, error: ErrnoCode): void {

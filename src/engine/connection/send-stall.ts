@@ -26,9 +26,10 @@ export function watchSending(connection: Connection): void {
     arm();
   };
   const arm = (): void => {
-    link.stallTimer = resource.host.ports.scheduler.after(connection.options.timeout * 100, {
-      onTimer: look,
-    });
+    link.setTimer(
+      'stall',
+      resource.host.ports.scheduler.after(connection.options.timeout * 100, { onTimer: look }),
+    );
   };
   arm();
 }

@@ -199,7 +199,7 @@ const handleResyncData = onVolume('P_RS_DATA_REPLY', (peerDevice, packet) => {
   if (isFault(data)) return data;
   const request = findRequest(peerDevice, sector, data.length, idHigh, idLow);
   if (request === undefined) return unexpected(peerDevice, sector, data.length);
-  resyncDataArrived(peerDevice, request, data);
+  resyncDataArrived(request, data);
   return 'ok';
 });
 
@@ -214,7 +214,7 @@ function resyncDeallocated(
 ): HandlerResult {
   const request = findRequest(peerDevice, sector, size, idHigh, idLow);
   if (request === undefined) return unexpected(peerDevice, sector, size);
-  resyncZerosArrived(peerDevice, request, holeBehind);
+  resyncZerosArrived(request, holeBehind);
   return 'ok';
 }
 
@@ -226,7 +226,7 @@ function resyncAnswer(
     const { sector, size, idHigh, idLow } = packet;
     const request = findRequest(peerDevice, sector, size, idHigh, idLow);
     if (request) {
-      act(peerDevice, request);
+      act(request);
       return 'ok';
     }
     if (readRefused(peerDevice, idHigh, idLow, sector)) return 'ok';

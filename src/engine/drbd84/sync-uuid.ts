@@ -97,7 +97,7 @@ function finishAsSource(peerDevice: PeerDevice): void {
 // --- the target
 
 export function awaitSyncUuid(peerDevice: PeerDevice): void {
-  peerDevice.io.bitmapReceived = false;
+  peerDevice.session.peerBitmap.awaitNext();
   changeState(peerDevice.resource, { hard: true, verbose: true, tag: 'start-sync' }, () => {
     peerDevice.next.repl = WFSyncUUID;
   });

@@ -11,8 +11,7 @@ const PATIENCE_MILLISECONDS = 10_000;
 
 const exchangesBitmaps = ({ now }: PeerDevice): boolean =>
   now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.WFBitMapT;
-const waits = (peer: PeerDevice): boolean =>
-  exchangesBitmaps(peer) && peer.io.bitmapReceiver === undefined && !peer.io.bitmapReceived;
+const waits = (peer: PeerDevice): boolean => exchangesBitmaps(peer) && peer.session.peerBitmap.isAwaited;
 
 /** Without one they connect again, which compares everything afresh. */
 export function expectBitmap(connection: Connection, peerDevices: readonly PeerDevice[]): void {

@@ -4,6 +4,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { mayReturnToUpToDate } from '../facts/data-trust';
 import { isOrBecomesSyncTarget, isSyncTarget } from '../facts/derived';
 import { type Device, type PeerDevice } from '../model/objects';
+import { targetRunOf } from '../model/resync-run';
 import { committedDevice } from '../model/state-change';
 import { sendUuids } from '../send/announce';
 import { raiseDisk } from '../state/raise-disk';
@@ -49,7 +50,7 @@ export function tryToGetResync(device: Device): void {
     });
   } else if (
     !isOrBecomesSyncTarget(peer.now.repl) ||
-    (isSyncTarget(peer.now.repl) && peer.io.resync?.isSourceUnstable === true)
+    (isSyncTarget(peer.now.repl) && targetRunOf(peer)?.isSourceUnstable === true)
   ) {
     sendUuids(peer, UUID_FLAG.RESYNC | UUID_FLAG.DISKLESS_PRIMARY);
     resyncAfterUnstable(peer, true);

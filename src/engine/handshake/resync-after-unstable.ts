@@ -48,8 +48,8 @@ export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boo
  * crossed with ours.
  */
 function waitNoLonger(peerDevice: PeerDevice): void {
-  const { now, io, session, resource } = peerDevice;
-  if (now.repl !== ReplicationState.WFBitMapT || io.bitmapReceived) return;
+  const { now, session, resource } = peerDevice;
+  if (now.repl !== ReplicationState.WFBitMapT || session.peerBitmap.isReceived) return;
   if (session.lastReplState === ReplicationState.WFBitMapS) return;
   changeState(resource, { tag: 'after-unstable', verbose: true }, () => {
     peerDevice.next.repl = ReplicationState.Established;

@@ -1,5 +1,4 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
-import { type BitmapReceiver } from '../../wire/bitmap-transfer';
 import { type OpenerIdentity } from '../application-io';
 import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
 import { type TimerHandle } from '../ports';
@@ -9,7 +8,7 @@ import { type ReadRequest } from './read-request';
 import { RecentWrites } from './recent-writes';
 import { RequestDepth } from './request-depth';
 import { Fifo, RequestTable } from './request-lists';
-import { type ResyncRun } from './resync-run';
+import { type ResyncRequest, type ResyncRun } from './resync-run';
 import { type SectorRange } from './sector-range';
 import { SentReplies } from './sent-replies';
 import { type WriteRequest } from './write-request';
@@ -187,10 +186,11 @@ export class PeerDeviceIo {
   /** Requests of the peer that are not answered. */
   unacked = 0;
   readonly repliesOut = new SentReplies<PeerRead>();
-  bitmapReceiver: BitmapReceiver | undefined;
-  /** The bitmap was received while entering the resync: a second one is ignored. */
-  bitmapReceived = false;
+
+  /** The running resync, or the last one. */
   resync: ResyncRun | undefined;
+  /** Of that one and of those before, until they are answered. */
+  readonly resyncRequests = new RequestTable<ResyncRequest>();
   /** The UUID of writes that the peer had acknowledged, but not flushed, when it was lost; 0: there were none. */
   unflushedUuid = 0n;
   /** The peer has told us of blocks out of sync, which may not be on disk yet. */

@@ -45,6 +45,8 @@ export interface StreamLevel {
   readonly queued: number;
 }
 
+type LinkTimer = 'retry' | 'connect' | 'data-wait' | 'ping' | 'stall';
+
 const SCRATCH_BYTES = 4096;
 
 export class PeerLink {
@@ -67,8 +69,7 @@ export class PeerLink {
   pauseBeforeRetry = false;
   /** Since it was last Connected. */
   repeatedHandshakes = 0;
-  connectTimer: TimerHandle | undefined;
-  retryTimer: TimerHandle | undefined;
+
   /** From the peer's P_SYNC_PARAM89. */
 
   peerVerifyAlg = '';
@@ -80,12 +81,11 @@ export class PeerLink {
   pingInFlight: { readonly sentAt: number; readonly isProbe: boolean } | undefined;
   /** Scheduler time. The peer had this connection then, or later. */
   answeredPingSentAt = -Infinity;
-  pingTimer: TimerHandle | undefined;
+
   readonly pingWaiters: (() => void)[] = [];
   /** Scheduler time by which something must come on the control stream. */
   controlDeadline = 0;
-  dataReceiveTimer: TimerHandle | undefined;
-  stallTimer: TimerHandle | undefined;
+
   koCount = 0;
   /** The reader stands at a data packet whose handler wants to see it again. */
   retryPacket = false;
@@ -94,6 +94,8 @@ export class PeerLink {
   attempt = 0;
   /** Bumped whenever the streams are dropped: late callbacks compare it. */
   generation = 0;
+  /** All end with the streams. */
+  private readonly timers = new Map<LinkTimer, TimerHandle>();
   private data: ByteStream | undefined;
   private control: ByteStream | undefined;
   private dataBytes = 0;
@@ -227,20 +229,14 @@ export class PeerLink {
     this.turn = undefined;
     turn?.end();
   }
+  /** In place of the one of that name; undefined only cancels it. */
+  setTimer(name: LinkTimer, timer: TimerHandle | undefined): void {
+    this.timers.get(name)?.cancel();
+    if (timer !== undefined) this.timers.set(name, timer);
+  }
   cancelTimers(): void {
-    for (const timer of [
-      this.connectTimer,
-      this.pingTimer,
-      this.dataReceiveTimer,
-      this.stallTimer,
-      this.retryTimer,
-    ])
-      timer?.cancel();
-    this.connectTimer = undefined;
-    this.pingTimer = undefined;
-    this.dataReceiveTimer = undefined;
-    this.stallTimer = undefined;
-    this.retryTimer = undefined;
+    for (const timer of this.timers.values()) timer.cancel();
+    this.timers.clear();
   }
 
   private forget(): void {

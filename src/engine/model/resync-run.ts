@@ -6,7 +6,6 @@ import { type Interval, IntervalKind } from './interval-set';
 import { LinkWindow } from './link-window';
 import { type PeerDevice } from './objects';
 import { emptyPlan, type RatePlan, type RateSettings } from './rate-controller';
-import { RequestTable } from './request-lists';
 import { addRange, type SectorRange } from './sector-range';
 
 const MOST_DATA_SECTORS = 2048;
@@ -33,10 +32,8 @@ export class ResyncRequest extends ResyncInterval {
   /** Newer writes went to these places since: what the reply says of them is not to be written. */
   readonly overwritten: SectorRange[] = [];
   readonly setAgain: SectorRange[] = [];
-  /** Of a resync that is over: the source answers it all the same. */
-  abandoned = false;
   constructor(
-    readonly source: PeerDevice,
+    readonly run: TargetRun,
     readonly sector: number,
     readonly sectors: number,
     /** `DeviceIo.lostWrites` when it was made. */
@@ -45,6 +42,13 @@ export class ResyncRequest extends ResyncInterval {
     readonly thin: boolean,
   ) {
     super();
+  }
+  get source(): PeerDevice {
+    return this.run.peerDevice;
+  }
+  /** Another resync has begun since: the source answers it all the same. */
+  get abandoned(): boolean {
+    return this.source.io.resync !== this.run;
   }
   /** For a hole of the source (source-holes.ts): too large to be answered with data. */
   get isForHole(): boolean {
@@ -90,9 +94,10 @@ export class ProgressMarks {
   }
 }
 
-export class ResyncRun {
-  /** Bits set at the start. */
-  total: number;
+export type ResyncRun = SourceRun | TargetRun;
+
+/** What `status` and the log show of a resync on both sides. */
+abstract class CountedRun {
   /** Blocks. */
   failed = 0;
   sameChecksum = 0;
@@ -100,88 +105,183 @@ export class ResyncRun {
   pausedMilliseconds = 0;
   pausedSince: number | undefined;
   readonly marks: ProgressMarks;
-  /** Sectors that others had read and written on this disk at the last look. */
-  othersBefore = 0;
 
-  // --- source
+  constructor(
+    readonly peerDevice: PeerDevice,
+    /** Bits set at the start. */
+    readonly total: number,
+    readonly useChecksums: boolean,
+  ) {
+    this.startTime = this.now;
+    this.marks = new ProgressMarks(this.startTime, total);
+  }
+  protected get now(): number {
+    return this.peerDevice.resource.host.ports.scheduler.now();
+  }
+  noteFailed(sectors: number): void {
+    this.failed += Math.ceil(sectors / 8);
+  }
+  noteEqual(sectors: number): void {
+    this.sameChecksum += sectors / 8;
+  }
+  pause(): void {
+    this.pausedSince = this.now;
+  }
+  resume(bitsLeft: number): void {
+    if (this.pausedSince !== undefined) this.pausedMilliseconds += this.now - this.pausedSince;
+    this.pausedSince = undefined;
+    this.marks.reset(this.now, bitsLeft);
+  }
+}
+
+/** A source only answers requests. */
+export class SourceRun extends CountedRun {
+  readonly side = 'source';
   /** What the target has taken from us, and we are to get anew from somebody else: nobody else can say that both are in sync there. */
   outdatedReplies: readonly SectorRange[] = [];
 
-  // --- target
+  noteOutdatedReply(reply: SectorRange): void {
+    this.outdatedReplies = addRange(this.outdatedReplies, reply);
+  }
+}
+
+/** `finishing`: nothing is left to ask for, and what was written is being made durable. Each attempt is an object of its own. */
+export type TargetStage = { readonly kind: 'asking' | 'finishing' | 'stopped' };
+
+export class TargetRun extends CountedRun {
+  readonly side = 'target';
+  stage: TargetStage = { kind: 'asking' };
+  /** Writes of meta-data under way that the next request relies on. */
+  private persisting = 0;
+  private timer: TimerHandle | undefined;
+
+  // --- the scan
   nextBit = 0;
-  lastPassBits: number;
-  readonly requests: RequestTable<ResyncRequest>;
-  /** By sector: peers below protocol 122 do not echo block ids. */
+  /** Smallest bit that has to be asked for again. */
+  againFrom = Infinity;
+  lastPassBits = this.total;
+  /** The blocks of the source that were a hole when it last said so. */
+  hole = { from: 0, end: 0 };
+
+  // --- under way
+  /** Peers below protocol 122 do not echo block ids. */
   readonly bySector = new Map<number, ResyncRequest>();
-  /** Sectors asked for whose reply is not here. */
+  /** Sectors: asked for, answered since the last tick, and being written. */
   inFlight = 0;
+  arrived = 0;
+  writing = 0;
   /** Replies being written, local reads for checksums. */
   working = 0;
-  arrived = 0;
-  /** Sectors that are being written. */
-  writing = 0;
-  /** The blocks of the source that were a hole when it last said so, and the requests for holes that are not finished. */
-  hole = { from: 0, end: 0 };
+  /** Requests for holes that are not finished. */
   holeRequests = 0;
   /** From the first discard on (data/resync/joined-discards.ts). */
   discards:
     { add(backing: BackingDevice, range: SectorRange, waiter: DiskWaiter): void; settle(): void } | undefined;
-  /** Sectors under way when something was asked for last: with half of them left it is time for more. */
-  window = 0;
-  /** Whether others had to go first, and when that was looked at. */
-  throttled = false;
-  throttleTime = -Infinity;
-  /** Smallest bit that has to be asked for again. */
-  againFrom = Infinity;
-  plan: RatePlan;
+
+  // --- the rate
+  plan = emptyPlan(rateSettings(this.peerDevice));
   /** On a connection that expects congestion. */
-  readonly linkWindow: LinkWindow | undefined;
+  readonly linkWindow =
+    this.peerDevice.connection.options.onCongestion === 'block' ? undefined : new LinkWindow(this.now);
   wantedRate = 0;
-  lastTick: number;
+  lastTick = this.now;
   /** Milliseconds that what the last tick asked for takes at the rate allowed. */
   pace = 0;
-  timer: TimerHandle | undefined;
-  useChecksums = false;
-  /** The source was looked at, before the first block was asked for. */
+  /** Sectors under way when something was asked for last: with half of them left it is time for more. */
+  window = 0;
+  /** Whether others had to go first, when that was looked at, and the sectors that they had read and written then. */
+  throttled = false;
+  throttleTime = -Infinity;
+  othersBefore = 0;
+
+  // --- the source
+  /** It was looked at, before the first block was asked for. */
   isSourceChecked = false;
   /** It follows a Primary that we do not see, and may be overtaken (engine.md 5.11). */
   isSourceUnstable = false;
   /** As it said when the resync began. */
-  readonly isSourceCrashedPrimary: boolean;
-  finishing = false;
-  /** Passes that came to their end. */
-  passes = 0;
-  /** Writes of meta-data under way that the next request relies on. */
-  persisting = 0;
-  stopped = false;
+  readonly isSourceCrashedPrimary = ((this.peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
 
-  constructor(
-    readonly peerDevice: PeerDevice,
-    bits: number,
-    now: number,
-    /** The run before this one, with requests that are not answered yet. */
-    former?: ResyncRun,
-  ) {
-    this.requests = former?.requests ?? new RequestTable();
-    this.isSourceCrashedPrimary = ((peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
-    this.total = bits;
-    this.lastPassBits = bits;
-    this.startTime = now;
-    this.lastTick = now;
-    this.marks = new ProgressMarks(now, bits);
-    this.linkWindow =
-      peerDevice.connection.options.onCongestion === 'block' ? undefined : new LinkWindow(now);
-    this.plan = emptyPlan(rateSettings(peerDevice));
+  get stopped(): boolean {
+    return this.stage.kind === 'stopped';
   }
-  noteOutdatedReply(reply: SectorRange): void {
-    this.outdatedReplies = addRange(this.outdatedReplies, reply);
+  get mayAsk(): boolean {
+    return this.stage.kind === 'asking' && this.persisting === 0;
   }
-  stop(): void {
-    this.stopped = true;
+  get isUnderWay(): boolean {
+    return this.inFlight > 0 || this.working > 0;
+  }
+  get hasTimer(): boolean {
+    return this.timer !== undefined;
+  }
+  /** A resync that is stopped stays so. */
+  enter(kind: TargetStage['kind']): TargetStage {
+    if (!this.stopped) this.stage = { kind };
+    if (kind === 'stopped') this.setTimer(undefined);
+    return this.stage;
+  }
+  override pause(): void {
+    super.pause();
+    this.setTimer(undefined);
+  }
+  override resume(bitsLeft: number): void {
+    super.resume(bitsLeft);
+    this.scanFrom(0);
+    this.lastTick = this.now;
+    this.enter('asking');
+  }
+  /** In place of the one that runs. */
+  setTimer(timer: TimerHandle | undefined): void {
     this.timer?.cancel();
-    this.timer = undefined;
+    this.timer = timer;
+  }
+  /** Nothing is asked for until the result is called. */
+  holdForMetaData(): () => void {
+    this.persisting++;
+    return () => void this.persisting--;
+  }
+
+  scanFrom(bit: number): void {
+    this.nextBit = bit;
+  }
+  askAgainFor({ sector }: SectorRange): void {
+    this.againFrom = Math.min(this.againFrom, Math.floor(sector / 8));
+  }
+  /** Nothing is under way, and the scan goes back to what was refused. */
+  scanAgain(): void {
+    [this.nextBit, this.againFrom] = [this.againFrom, Infinity];
+  }
+  notePlan({ plan, wantedRate }: { readonly plan: RatePlan; readonly wantedRate: number }): void {
+    [this.plan, this.wantedRate, this.arrived, this.lastTick] = [plan, wantedRate, 0, this.now];
+  }
+
+  noteAsked(request: ResyncRequest): void {
+    this.bySector.set(request.sector, request);
+    this.inFlight += request.weight;
+    if (request.isForHole) this.holeRequests++;
+  }
+  noteAnswered(request: ResyncRequest): void {
+    if (this.bySector.get(request.sector) === request) this.bySector.delete(request.sector);
+    this.inFlight -= request.weight;
+    this.arrived += request.weight;
+    if (request.isForHole) this.holeRequests--;
+  }
+  /** Work on our own disk begins (1) or ends (-1): the write of a reply, or else a read for a checksum. */
+  countWork(step: 1 | -1, written?: ResyncRequest): void {
+    this.working += step;
+    this.countWriting(step * (written?.weight ?? 0));
+    if (written?.isForHole === true) this.holeRequests += step;
+  }
+  countWriting(sectors: number): void {
+    this.writing += sectors;
   }
 }
+
+/** The resync in which we are this peer's target, or the last one if we were. */
+export const targetRunOf = ({ io: { resync } }: PeerDevice): TargetRun | undefined =>
+  resync?.side === 'target' ? resync : undefined;
+export const sourceRunOf = ({ io: { resync } }: PeerDevice): SourceRun | undefined =>
+  resync?.side === 'source' ? resync : undefined;
 
 export const rateSettings = ({ options, connection }: PeerDevice): RateSettings => ({
   resyncRate: options.resyncRate,

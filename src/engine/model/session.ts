@@ -4,6 +4,7 @@
  */
 import { type DiskState, ReplicationState, type Role } from '../../control/contract/states';
 import { type NodeMask } from '../node-mask';
+import { PeerBitmap } from './peer-bitmap';
 
 /** A Primary has replaced one current UUID by the next, without the `weak` nodes. */
 export interface CreatedUuid {
@@ -54,6 +55,8 @@ export class Session {
   primaryWorksOn = 0n;
   /** The UUIDs that it has created while our disk was being resynced. */
   createdDuringSync: CreatedUuid[] = [];
+
+  readonly peerBitmap = new PeerBitmap();
 
   // --- comparisons while connected
   attachAnswer: AttachAnswer | undefined;

@@ -6,7 +6,7 @@
 import { ReplicationState } from '../../control/contract/states';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type Device, type PeerDevice } from '../model/objects';
-import { type ResyncRequest } from '../model/resync-run';
+import { type ResyncRequest, sourceRunOf } from '../model/resync-run';
 import { type SectorRange, without } from '../model/sector-range';
 import { noteCaughtUp } from './bitmap-basis';
 import { isToBeReplaced } from './set-bits';
@@ -16,10 +16,11 @@ import { uuidsAreTrue } from './third-node-reports';
 
 /** Our target has what we read for it: it has written that, or its checksum is ours. Not where we are about to get other data ourselves. */
 export function clearHeldByTarget(peerDevice: PeerDevice, { sector, sectors }: SectorRange): void {
-  const { device, bitmapSlot, io } = peerDevice;
+  const { device, bitmapSlot } = peerDevice;
   const bitmap = device.backing?.bitmap;
   if (bitmap === undefined) return;
-  if (isToBeReplaced(peerDevice, bitmap, sector, sectors)) io.resync?.noteOutdatedReply({ sector, sectors });
+  if (isToBeReplaced(peerDevice, bitmap, sector, sectors))
+    sourceRunOf(peerDevice)?.noteOutdatedReply({ sector, sectors });
   else bitmap.clearRange(bitmapSlot, sector, sectors);
 }
 

@@ -76,9 +76,7 @@ export function positionWentBack(primary: Connection, position: number): void {
   }
 }
 const openRequests = ({ now, peerDevices }: Connection): ResyncRequest[] =>
-  now.cstate === ConnectionState.Connected
-    ? peerDevices.flatMap(({ io }) => io.resync?.requests.all() ?? [])
-    : [];
+  now.cstate === ConnectionState.Connected ? peerDevices.flatMap(({ io }) => io.resyncRequests.all()) : [];
 
 const isConnectedPrimary = ({ now }: Connection): boolean =>
   now.cstate === ConnectionState.Connected && now.peerRole === Role.Primary;

@@ -5,7 +5,7 @@ import { type BackingDevice } from '../disk/backing-device';
 import { isConnected, isOrBecomesSyncSource, isOrBecomesSyncTarget, isSyncTarget } from '../facts/derived';
 import { IntervalKind } from '../model/interval-set';
 import { type PeerDevice } from '../model/objects';
-import { ResyncInterval } from '../model/resync-run';
+import { ResyncInterval, targetRunOf } from '../model/resync-run';
 import { sendOutOfSync } from '../send/packet-sender';
 
 const ANSWERS = IntervalKind.ResyncRequest | IntervalKind.ResyncWrite;
@@ -66,8 +66,9 @@ function setBitsFor(peerDevice: PeerDevice, sector: number, sectors: number): vo
         interval.setAgain.push({ sector, sectors });
     });
   // A running scan may have passed the place already. Without replication that is for the next pass, or this one would never end.
-  if (io.resync && now.repl === ReplicationState.SyncTarget && now.peerReplication)
-    io.resync.nextBit = Math.min(io.resync.nextBit, Math.floor(sector / 8));
+  const run = targetRunOf(peerDevice);
+  if (run && now.repl === ReplicationState.SyncTarget && now.peerReplication)
+    run.scanFrom(Math.min(run.nextBit, Math.floor(sector / 8)));
 }
 
 /**
@@ -110,10 +111,10 @@ export function setBitsForOthers(
  * A second source. It would tell third nodes that we still have what it brought us, or wrote here as Primary. What was out of sync when
  * both compared their bitmaps it knows of.
  */
-const waitsForItsTurn = ({ now, bitmapSlot, connection, io }: PeerDevice): boolean =>
+const waitsForItsTurn = ({ now, bitmapSlot, connection, session }: PeerDevice): boolean =>
   bitmapSlot >= 0 &&
   isConnected(connection) &&
-  (isSyncTarget(now.repl) || (now.repl === ReplicationState.WFBitMapT && io.bitmapReceived));
+  (isSyncTarget(now.repl) || (now.repl === ReplicationState.WFBitMapT && session.peerBitmap.isReceived));
 
 /** Bits that are set in slot `from` and not in slot `to`. */
 function* newlySet(bitmap: DeviceBitmap, from: number, to: number): Generator<BitRange> {

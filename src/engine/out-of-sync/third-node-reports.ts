@@ -9,6 +9,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { isSync, isSyncTarget } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
+import { sourceRunOf } from '../model/resync-run';
 import { type SectorRange, without } from '../model/sector-range';
 import { verifiedPosition } from './dagtag-dependency';
 
@@ -23,7 +24,7 @@ export function stillTrue(
   const third = device.peerDeviceOf(node);
   if (third !== undefined && (isForBothToSettle(third) || isSourceAhead(third, reporter))) return [];
   const seen = verifiedPosition(reporter);
-  const replaced = third && isSync(third.now.repl) ? (third.io.resync?.outdatedReplies ?? []) : [];
+  const replaced = third && isSync(third.now.repl) ? (sourceRunOf(third)?.outdatedReplies ?? []) : [];
   return device.io.recentWrites
     .unwrittenSince(asOf, seen.dagtag === 0 ? undefined : seen.nodeId, node, range)
     .flatMap((part) => without(part, replaced));

@@ -84,11 +84,10 @@ function transmit(connection: Connection, isProbe: boolean): void {
 }
 function arm(connection: Connection): void {
   const { link } = connection;
-  link.pingTimer?.cancel();
+
   const wait = Math.max(0, link.controlDeadline - now(connection));
-  link.pingTimer = connection.resource.host.ports.scheduler.after(wait, {
-    onTimer: () => onDeadline(connection),
-  });
+  const { scheduler } = connection.resource.host.ports;
+  link.setTimer('ping', scheduler.after(wait, { onTimer: () => onDeadline(connection) }));
 }
 function onDeadline(connection: Connection): void {
   const { link } = connection;

@@ -7,6 +7,7 @@ import { lineageOf, relationTo, remembers, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
+import { targetRunOf } from '../model/resync-run';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { noteCalledInSync } from '../out-of-sync/bitmap-basis';
 import { forgetCrash, noteMayLackWrites } from './last-writes';
@@ -81,7 +82,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   // Our last writes as a crashed Primary belong to a UUID that we have left.
   if (
     !sameUuid(superblock.currentUuid, uuids.currentUuid) &&
-    peerDevice.io.resync?.isSourceCrashedPrimary !== true
+    targetRunOf(peerDevice)?.isSourceCrashedPrimary !== true
   )
     forgetCrash(device);
   if (isForgottenAncestor(peerDevice, superblock.currentUuid)) rememberCurrent(device);

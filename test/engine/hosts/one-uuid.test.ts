@@ -90,9 +90,10 @@ test('a target follows a Primary without a disk into a generation that its sourc
   const sources = (): TestHost[] =>
     [a, c].filter((host) => b.replication(host) === ReplicationState.SyncTarget);
   const isEnding = (): boolean =>
-    sources().some(
-      (host) => b.engine.minors.get(0)?.peerDeviceOf(host.nodeId)?.io.resync?.finishing === true,
-    );
+    sources().some((host) => {
+      const run = b.engine.minors.get(0)?.peerDeviceOf(host.nodeId)?.io.resync;
+      return run?.side === 'target' && run.stage.kind === 'finishing';
+    });
   expect(world.runUntil(isEnding, 60_000, 0.1)).toBe(true);
   const [source = a] = sources();
   const release = holdBack(source, client);

@@ -1,6 +1,7 @@
 /** A resync without a limit does not pause: whatever its plan wants, something is on its way or being written. */
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { twoInSync } from './two-hosts';
+import { targetRunOf } from '../../../src/engine/model/resync-run';
 
 test('between the first request and the last block nobody is idle for long', () => {
   const { world, a, b } = twoInSync(1, { 'max-buffers': 64 });
@@ -12,7 +13,8 @@ test('between the first request and the last block nobody is idle for long', () 
     options: { 'c-max-rate': 0, 'resync-rate': 4_000_000 },
   });
   b.must({ command: 'invalidate', minor: 0, resetBitmap: true });
-  const run = () => b.engine.minors.get(0)?.peerDeviceOf(a.nodeId)?.io.resync;
+  const source = b.engine.minors.get(0)?.peerDeviceOf(a.nodeId);
+  const run = () => source && targetRunOf(source);
   const isSyncing = (): boolean => b.replication(a) === ReplicationState.SyncTarget;
   expect(world.runUntil(() => isSyncing() && (run()?.inFlight ?? 0) > 0, 60_000, 0.1)).toBe(true);
   let [idle, looks] = [0, 0];

@@ -9,6 +9,7 @@ import { placeOf } from './grown-disks';
 import { marks, peerOf } from './inside';
 import { type TestHost, threeInSync } from './two-hosts';
 import { sendUuids } from '../../../src/engine/send/announce';
+import { sourceRunOf } from '../../../src/engine/model/resync-run';
 
 const fill = (value: number): Uint8Array => new Uint8Array(4096).fill(value);
 const contents = (host: TestHost): Buffer => Buffer.from(host.contents());
@@ -113,7 +114,7 @@ test('a paused source that hears of the end before the new UUID still resyncs wh
   const waits = (peer: TestHost): boolean => peer.replication(c) === ReplicationState.PausedSyncS;
   expect(world.runUntil(() => waits(a) && waits(b), 60_000)).toBe(true);
   // As if it had sent that block before it got newer data itself: no third node's word clears the bit.
-  peerOf(a, c).io.resync?.noteOutdatedReply({ sector: 0, sectors: 8 });
+  sourceRunOf(peerOf(a, c))?.noteOutdatedReply({ sector: 0, sectors: 8 });
   world.network.link(c.address, a.address).lag.data = 200;
   // The UUIDs are the next packet after the state. A narrow link delivers them later.
   const { ports } = c.engine;

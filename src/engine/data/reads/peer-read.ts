@@ -232,7 +232,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
         if (this.isInSync()) {
           clearHeldByTarget(peerDevice, block);
           noteResynced(peerDevice.device, peerDevice.bitmapSlot, block);
-          if (peerDevice.io.resync) peerDevice.io.resync.sameChecksum += sectors / 8;
+          peerDevice.io.resync?.noteEqual(sectors);
           this.ack('P_RS_IS_IN_SYNC');
           return;
         }

@@ -91,20 +91,19 @@ export function sendBitmap(peerDevice: PeerDevice): void {
 
 /** One packet of the peer's bitmap. */
 export function receiveBitmapPiece(peerDevice: PeerDevice, piece: BitmapPiece): HandlerResult {
-  const { io, connection, device } = peerDevice;
+  const { session, connection, device } = peerDevice;
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
     // It was sent to a disk that has failed meanwhile; the peer is about to hear of that.
-    io.bitmapReceiver = undefined;
+    session.peerBitmap.endTransfer();
     return 'ok';
   }
   const sink = slotView(peerDevice);
   if (sink === undefined)
     return peerFault(peerDevice, 'bad-bitmap', 'No bitmap allocated in receive_bitmap()!');
-  io.bitmapReceiver ??= new BitmapReceiver(sink, connection.agreedProtocol);
-  const receiver = io.bitmapReceiver;
+  const receiver = session.peerBitmap.receiverOr(() => new BitmapReceiver(sink, connection.agreedProtocol));
   const result = receiver.take(piece);
   if (result === 'more') return 'ok';
-  io.bitmapReceiver = undefined;
+  session.peerBitmap.endTransfer();
   if (result !== 'done') return peerFault(peerDevice, 'bad-bitmap', result.reason);
   logStatistics(peerDevice, 'receive', receiver.statistics);
   received(peerDevice);
@@ -112,16 +111,16 @@ export function receiveBitmapPiece(peerDevice: PeerDevice, piece: BitmapPiece): 
 }
 
 function received(peerDevice: PeerDevice): void {
-  const { io, now } = peerDevice;
-  if (io.bitmapReceived) {
+  const { session, now } = peerDevice;
+  if (session.peerBitmap.isReceived) {
     logLine(peerDevice, 'info', 'Received bitmap more than once; ignoring');
     return;
   }
   if (now.repl === ReplicationState.WFBitMapS) {
-    io.bitmapReceived = true;
+    session.peerBitmap.accept();
     startResync(peerDevice, 'source');
   } else if (now.repl === ReplicationState.WFBitMapT) {
-    io.bitmapReceived = true;
+    session.peerBitmap.accept();
     persistThenAnswer(peerDevice);
   } else {
     const state = replicationStateName(now.repl);

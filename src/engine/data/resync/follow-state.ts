@@ -1,9 +1,10 @@
 /** What a change of the replication state does to a running resync or verify. */
 import { ReplicationState } from '../../../control/contract/states';
 import { isSync, isVerify } from '../../facts/derived';
-import { slotBits } from '../../model/meta-data';
+import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
+import { targetRunOf } from '../../model/resync-run';
 import { verifyOf } from '../verify/verify-run';
 import { giveUpTurn } from './resync-answers';
 import { continueAsTarget } from './resync-target';
@@ -25,30 +26,23 @@ export function verifyEnded(peerDevice: PeerDevice): void {
 
 export function resyncContinues(peerDevice: PeerDevice): void {
   const run = peerDevice.io.resync;
-  const now = peerDevice.resource.host.ports.scheduler.now();
   logLine(peerDevice, 'info', 'Syncer continues.');
-  if (run === undefined) return;
-  if (run.pausedSince !== undefined) run.pausedMilliseconds += now - run.pausedSince;
-  run.pausedSince = undefined;
-  run.marks.reset(now, slotBits(peerDevice.device, peerDevice.bitmapSlot));
-  run.nextBit = 0;
-  run.lastTick = now;
-  run.finishing = false;
-  if (peerDevice.next.repl === ReplicationState.SyncTarget) continueAsTarget(run);
+  run?.resume(outOfSyncBits(peerDevice));
+  if (run?.side === 'target') continueAsTarget(run);
 }
+
 export function resyncPaused(peerDevice: PeerDevice): void {
   const run = peerDevice.io.resync;
   logLine(peerDevice, 'info', 'Resync suspended');
-  if (run === undefined) return;
-  run.pausedSince = peerDevice.resource.host.ports.scheduler.now();
-  run.timer?.cancel();
-  run.timer = undefined;
-  peerDevice.resource.host.ports.scheduler.soon({ run: () => giveUpTurn(run) });
+  run?.pause();
+  if (run?.side === 'target') peerDevice.resource.host.ports.scheduler.soon({ run: () => giveUpTurn(run) });
 }
+
 export function resyncStopped(peerDevice: PeerDevice): void {
-  const { io, now } = peerDevice;
-  if (!isSync(now.repl)) io.resync?.stop();
-  if (now.repl === ReplicationState.Behind && io.resync) giveUpTurn(io.resync);
+  const { now } = peerDevice;
+  const run = targetRunOf(peerDevice);
+  if (!isSync(now.repl)) run?.enter('stopped');
+  if (now.repl === ReplicationState.Behind && run) giveUpTurn(run);
   if (!isVerify(now.repl)) verifyOf(peerDevice)?.cancel();
 }
 

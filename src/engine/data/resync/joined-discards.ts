@@ -8,7 +8,7 @@ import { type BackingDevice } from '../../disk/backing-device';
 import { WhenDone } from '../../disk/disk-batch';
 import { IntervalKind } from '../../model/interval-set';
 import { type PeerDevice } from '../../model/objects';
-import { type ResyncRun } from '../../model/resync-run';
+import { type TargetRun } from '../../model/resync-run';
 import { type SectorRange } from '../../model/sector-range';
 import { type DiskWaiter, Errno, type TimerHandle } from '../../ports';
 import { discardLocally } from '../disk/local-write';
@@ -44,7 +44,7 @@ export class JoinedDiscards {
   private readonly stretches = new Set<Stretch>();
   private timer: TimerHandle | undefined;
 
-  constructor(private readonly run: ResyncRun) {}
+  constructor(private readonly run: TargetRun) {}
 
   add(backing: BackingDevice, { sector, sectors }: SectorRange, waiter: DiskWaiter): void {
     const { scheduler } = this.run.peerDevice.resource.host.ports;
@@ -55,7 +55,7 @@ export class JoinedDiscards {
     if (behind) this.join(piece, behind);
     if (before) this.join(before, piece);
     // What waits here keeps no disk busy, and must not hold up the requests for its neighbours.
-    this.run.writing -= sectors;
+    this.run.countWriting(-sectors);
     this.timer ??= scheduler.after(LOOK, this);
   }
   private join(first: Stretch, second: Stretch): void {
@@ -102,7 +102,7 @@ export class JoinedDiscards {
     const { backing, sector, end, waiters } = stretch;
     const { device, resource } = this.run.peerDevice;
     this.stretches.delete(stretch);
-    this.run.writing += end - sector;
+    this.run.countWriting(end - sector);
     const done = new WhenDone((error) => {
       for (const waiter of waiters) waiter.onDiskDone(error);
     });

@@ -7,8 +7,7 @@ import { DiskBatch } from '../../disk/disk-batch';
 import { writeKeepingHoles, zeroKeepingHoles } from '../../disk/keep-holes';
 import { IntervalKind } from '../../model/interval-set';
 import { type Device, type PeerDevice } from '../../model/objects';
-import { paceOf } from '../../model/rate-controller';
-import { rateSettings, ResyncInterval, type ResyncRequest, type ResyncRun } from '../../model/resync-run';
+import { ResyncInterval, type ResyncRequest, type TargetRun, targetRunOf } from '../../model/resync-run';
 import { type SectorRange, without } from '../../model/sector-range';
 import { clearBroughtBySource } from '../../out-of-sync/clear-bits';
 import { writeBitmapLazily } from '../../out-of-sync/lazy-bitmap';
@@ -21,7 +20,7 @@ import { handleDiskError } from '../disk/disk-errors';
 import { discardLocally } from '../disk/local-write';
 import { JoinedDiscards } from './joined-discards';
 import { keepReceived, type ReceivedData } from './received-data';
-import { checkPassEnd, isRunning, scheduleTick, thinBlocks, tick } from './resync-target';
+import { checkPassEnd, isRunning, scheduleTick, shortenPace, thinBlocks, tick } from './resync-target';
 import { skipsHoles } from './source-holes';
 
 /** Writes that the local disk does not have yet. */
@@ -35,96 +34,76 @@ export function findRequest(
   idHigh: number,
   idLow: number,
 ): ResyncRequest | undefined {
-  const run = peerDevice.io.resync;
-  if (run === undefined) return undefined;
   const request = peerDevice.connection.capabilities.hasBlockIds
-    ? run.requests.find(idHigh, idLow)
-    : run.bySector.get(sector);
+    ? peerDevice.io.resyncRequests.find(idHigh, idLow)
+    : targetRunOf(peerDevice)?.bySector.get(sector);
   return request?.sector === sector && request.sectors * 512 === bytes ? request : undefined;
 }
 
-function takeRequest(run: ResyncRun, request: ResyncRequest): void {
-  run.requests.remove(request);
-  if (request.abandoned) return;
-  forgetRequest(run, request);
-  run.linkWindow?.noteAnswer(
-    run.peerDevice.resource.host.ports.scheduler.now(),
-    request.askedAt,
-    request.weight,
-  );
+/** False: nobody waits for the answer any more. */
+function takeRequest(request: ResyncRequest): boolean {
+  const { run, source } = request;
+  source.io.resyncRequests.remove(request);
+  if (request.abandoned) return false;
+  forgetRequest(request);
+  run.linkWindow?.noteAnswer(source.resource.host.ports.scheduler.now(), request.askedAt, request.weight);
+  return true;
 }
 /** It does not hold up anything any more. */
-function forgetRequest(run: ResyncRun, request: ResyncRequest): void {
-  const { peerDevice } = run;
-  if (run.bySector.get(request.sector) === request) run.bySector.delete(request.sector);
-  peerDevice.device.io.intervals.remove(request);
-  run.inFlight -= request.weight;
-  run.arrived += request.weight;
-  if (request.isForHole) run.holeRequests--;
-  peerDevice.io.pending--;
+function forgetRequest(request: ResyncRequest): void {
+  const { run, source } = request;
+  run.noteAnswered(request);
+  source.device.io.intervals.remove(request);
+  source.io.pending--;
 }
 
 /** P_RS_DEALLOCATED. `holeBehind`: the hint of source-holes.ts. */
-export function resyncZerosArrived(peerDevice: PeerDevice, request: ResyncRequest, holeBehind: number): void {
-  const run = peerDevice.io.resync;
-  if (run !== undefined && !request.abandoned && skipsHoles(peerDevice, run.total)) {
+export function resyncZerosArrived(request: ResyncRequest, holeBehind: number): void {
+  const { run, source } = request;
+  if (!request.abandoned && skipsHoles(source, run.total)) {
     const from = (request.sector + request.sectors) / 8;
     if (holeBehind > 0 && from + holeBehind >= run.hole.end) run.hole = { from, end: from + holeBehind };
     // Nothing has crossed the network.
-    run.pace = Math.max(0, run.pace - paceOf(rateSettings(peerDevice), request.weight));
+    shortenPace(run, request.weight);
   }
-  resyncDataArrived(peerDevice, request, 'zeros');
+  resyncDataArrived(request, 'zeros');
 }
 
 /** P_RS_DATA_REPLY. */
-export function resyncDataArrived(
-  peerDevice: PeerDevice,
-  request: ResyncRequest,
-  data: Uint8Array | 'zeros',
-): void {
-  const run = peerDevice.io.resync;
-  const { backing } = peerDevice.device;
-  if (run === undefined) return;
-  takeRequest(run, request);
-  if (run.isSourceUnstable && !request.abandoned) peerDevice.device.stableResync = false;
-  peerDevice.io.receivedSectors += request.weight;
-  if (backing === undefined || request.abandoned) {
-    acknowledge(peerDevice, request, false);
-    return;
-  }
-  run.working++;
+export function resyncDataArrived(request: ResyncRequest, data: Uint8Array | 'zeros'): void {
+  const { run, source } = request;
+  const { backing } = source.device;
+  const isAwaited = takeRequest(request);
+  if (run.isSourceUnstable && isAwaited) source.device.stableResync = false;
+  source.io.receivedSectors += request.weight;
+  if (backing === undefined || !isAwaited) return acknowledge(source, request, false);
   new ResyncWrite(run, backing, request, data).start();
   if (data === 'zeros') afterAnswer(run);
 }
 
 /** P_RS_IS_IN_SYNC. */
-export function resyncBlockEqual(peerDevice: PeerDevice, request: ResyncRequest): void {
-  const run = peerDevice.io.resync;
-  if (run === undefined) return;
-  takeRequest(run, request);
-  if (request.abandoned) return;
-  run.sameChecksum += request.sectors / 8;
-  if (request.lostWrites === peerDevice.device.io.lostWrites) setInSync(run, request);
-  else run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
+export function resyncBlockEqual(request: ResyncRequest): void {
+  const { run, source } = request;
+  if (!takeRequest(request)) return;
+  run.noteEqual(request.sectors);
+  if (request.lostWrites === source.device.io.lostWrites) setInSync(run, request);
+  else run.askAgainFor(request);
   afterAnswer(run);
 }
+
 /** P_NEG_RS_DREPLY: the source cannot read it. */
-export function resyncBlockFailed(peerDevice: PeerDevice, request: ResyncRequest): void {
-  const run = peerDevice.io.resync;
-  if (run === undefined) return;
-  takeRequest(run, request);
-  if (request.abandoned) return;
-  run.failed += Math.ceil(request.sectors / 8);
-  afterAnswer(run);
+export function resyncBlockFailed(request: ResyncRequest): void {
+  if (!takeRequest(request)) return;
+  request.run.noteFailed(request.sectors);
+  afterAnswer(request.run);
 }
+
 /** P_RS_CANCEL: asked again later. */
-export function resyncBlockCancelled(peerDevice: PeerDevice, request: ResyncRequest): void {
-  const run = peerDevice.io.resync;
-  if (run === undefined) return;
-  takeRequest(run, request);
-  if (request.abandoned) return;
+export function resyncBlockCancelled(request: ResyncRequest): void {
+  const { run } = request;
+  if (!takeRequest(request)) return;
   if (request.isForHole) run.hole = { from: 0, end: 0 };
-  run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
+  run.askAgainFor(request);
   giveUpTurn(run);
 }
 
@@ -148,15 +127,14 @@ class ResyncWrite extends ResyncInterval {
   private readonly life: number;
   private readonly data: ReceivedData | 'zeros';
   constructor(
-    private readonly run: ResyncRun,
+    private readonly run: TargetRun,
     private readonly backing: BackingDevice,
     private readonly request: ResyncRequest,
     data: Uint8Array | 'zeros',
   ) {
     super();
     this.data = data === 'zeros' ? data : keepReceived(run.peerDevice.resource.host.ports.network, data);
-    run.writing += request.weight;
-    if (request.isForHole) run.holeRequests++;
+    run.countWork(1, request);
     this.sector = request.sector;
     this.sectors = request.sectors;
     this.life = run.peerDevice.connection.io.life;
@@ -233,13 +211,11 @@ class ResyncWrite extends ResyncInterval {
     const { peerDevice } = run;
     const { connection } = peerDevice;
     this.device.io.intervals.remove(this);
-    run.working--;
-    run.writing -= request.weight;
-    if (request.isForHole) run.holeRequests--;
+    run.countWork(-1, request);
     if (this.data !== 'zeros') this.data.release();
     if (inSync) setInSync(run, request);
-    else if (ok) run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
-    else run.failed += Math.ceil(request.sectors / 8);
+    else if (ok) run.askAgainFor(request);
+    else run.noteFailed(request.sectors);
     const alive = this.life === connection.io.life;
     if (alive) acknowledge(peerDevice, request, inSync);
     wakeConflicts(this.device);
@@ -249,7 +225,7 @@ class ResyncWrite extends ResyncInterval {
   }
 }
 
-function setInSync(run: ResyncRun, request: ResyncRequest): void {
+function setInSync(run: TargetRun, request: ResyncRequest): void {
   const { peerDevice } = run;
   const { device, bitmapSlot } = peerDevice;
   const bitmap = device.backing?.bitmap;
@@ -263,11 +239,11 @@ function setInSync(run: ResyncRun, request: ResyncRequest): void {
 }
 
 /** A paused resync keeps its turn while replies are on their way (engine.md 1.3 resync_active); then another may run. */
-export function giveUpTurn(run: ResyncRun): void {
+export function giveUpTurn(run: TargetRun): void {
   const { peerDevice } = run;
   const { repl, resyncActive } = peerDevice.now;
   const rests = repl === ReplicationState.PausedSyncT || repl === ReplicationState.Behind;
-  if (!rests || !resyncActive || run.inFlight > 0 || run.working > 0) return;
+  if (!rests || !resyncActive || run.isUnderWay) return;
   changeState(peerDevice.resource, { tag: 'resync-inactive' }, () => {
     peerDevice.next.resyncActive = false;
   });
@@ -277,38 +253,28 @@ export function giveUpTurn(run: ResyncRun): void {
  * When a quarter of what was under way is done the next tick need not wait for its time (pace: c-max-rate), so that neither network nor
  * disks are ever idle.
  */
-function afterAnswer(run: ResyncRun): void {
+function afterAnswer(run: TargetRun): void {
   run.discards?.settle();
   giveUpTurn(run);
-  if (!isRunning(run) || run.finishing || run.persisting > 0 || checkPassEnd(run)) return;
-  const isUnderWay = run.inFlight > 0 || run.working > 0;
-  if (isUnderWay && (run.againFrom < Infinity || (run.inFlight + run.writing) * 4 > run.window * 3)) return;
+  if (!isRunning(run) || !run.mayAsk || checkPassEnd(run)) return;
+  if (run.isUnderWay && (run.againFrom < Infinity || (run.inFlight + run.writing) * 4 > run.window * 3))
+    return;
   const { scheduler } = run.peerDevice.resource.host.ports;
   const left = run.lastTick + run.pace - scheduler.now();
   if (left > 0 || scheduler.now() === run.lastTick) scheduleTick(run, Math.max(0, left));
   else tick(run);
 }
 
-/** *In commit.* Another resync begins on the same connection: what the former one asked for is answered, and not used. */
-export function abandonRequests(peerDevice: PeerDevice): void {
-  const run = peerDevice.io.resync;
-  if (run === undefined) return;
-  for (const request of run.requests.all()) {
-    if (request.abandoned) continue;
-    forgetRequest(run, request);
-    request.abandoned = true;
-  }
-  wakeConflicts(peerDevice.device);
+/** *In commit.* Another resync is about to begin on the same connection: what the former one asked for is answered, and not used. */
+export function abandonRequests({ io, device }: PeerDevice): void {
+  if (io.resync === undefined) return;
+  for (const request of io.resyncRequests.all()) if (!request.abandoned) forgetRequest(request);
+  wakeConflicts(device);
 }
 
-/** Everything on its way is forgotten: the connection is gone, or the resync was stopped. */
-export function dropRequests(peerDevice: PeerDevice): void {
-  const run = peerDevice.io.resync;
-  if (run === undefined) return;
-  for (const request of run.requests.all()) {
-    run.againFrom = Math.min(run.againFrom, Math.floor(request.sector / 8));
-    takeRequest(run, request);
-  }
-  run.arrived = 0;
-  wakeConflicts(peerDevice.device);
+/** The connection is gone, and with it every answer. */
+export function dropRequests({ io, device }: PeerDevice): void {
+  if (io.resync === undefined) return;
+  for (const request of io.resyncRequests.all()) takeRequest(request);
+  wakeConflicts(device);
 }

@@ -12,7 +12,7 @@ import { lineageOf, remembers, sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { readBitmapUuid } from '../../model/peer-uuids';
-import { type ResyncRun } from '../../model/resync-run';
+import { type ResyncRun, type TargetRun, targetRunOf } from '../../model/resync-run';
 import { committedDevice } from '../../model/state-change';
 import { hasNode, NO_NODES } from '../../node-mask';
 import { settlePendingBases } from '../../out-of-sync/bitmap-basis';
@@ -29,17 +29,15 @@ import { handleFlushError } from '../disk/disk-errors';
  * Nothing is left to ask for: make what was written durable, be sure that the source is there, then finish; or go on with `again`, if
  * something was set out of sync meanwhile.
  */
-export function passEnded(run: ResyncRun, again: () => void): void {
+export function passEnded(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
   const { device, connection } = peerDevice;
   const { backing } = device;
   const { life } = connection.io;
-  if (run.finishing || backing === undefined) return;
-  run.finishing = true;
-  const pass = ++run.passes;
+  if (run.stage.kind !== 'asking' || backing === undefined) return;
+  const stage = run.enter('finishing');
   // A resync that was paused meanwhile goes on with another pass.
-  const isOver = (): boolean =>
-    run.stopped || life !== connection.io.life || !run.finishing || run.passes !== pass;
+  const isOver = (): boolean => run.stage !== stage || life !== connection.io.life;
   const goOn = (): void => {
     if (isOver()) return;
     requestPing(connection, () => {
@@ -64,20 +62,24 @@ export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevic
   const { uuids } = peerDevice;
   if (uuids === undefined || (uuids.flags & UUID_FLAG.STABLE) !== 0n) return;
   const peer = node.peers.find((candidate) => candidate.peerDevice === peerDevice);
-  if (peer && peerDevice.io.resync && !hasStableSource(node, peer, 'new'))
-    peerDevice.io.resync.isSourceUnstable = true;
+  const run = targetRunOf(peerDevice);
+  if (peer && run && !hasStableSource(node, peer, 'new')) run.isSourceUnstable = true;
 }
 
 /**
  * What was said of the source when the resync was decided may be long ago, if it had to wait for its turn: it may have
  * been synced itself since.
  */
-export function checkSource(run: ResyncRun): void {
+export function checkSource(run: TargetRun): void {
   if (run.isSourceChecked) return;
   run.isSourceChecked = true;
   run.isSourceUnstable = false;
   // What it adds to the data of a stable source has the same current UUID.
   if (!hasItFromStableSource(run.peerDevice)) noteUnstableSource(run.peerDevice);
+}
+
+export function doubtSource(run: TargetRun): void {
+  run.isSourceChecked = false;
 }
 
 /** A stable source has given us all that this one had (engine.md 5.11). */
@@ -91,17 +93,15 @@ function hasItFromStableSource({ device, uuids }: PeerDevice): boolean {
   );
 }
 
-function finishAsTarget(run: ResyncRun, again: () => void): void {
+function finishAsTarget(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
   const { device, bitmapSlot } = peerDevice;
-  if (peerDevice.io.resync !== run || peerDevice.now.repl !== ReplicationState.SyncTarget) {
-    run.finishing = false;
-    return;
-  }
+  if (peerDevice.io.resync !== run || peerDevice.now.repl !== ReplicationState.SyncTarget)
+    return void run.enter('asking');
   const left = device.backing?.bitmap.count(bitmapSlot) ?? 0;
   if (left > 0 && run.failed === 0) {
-    run.finishing = false;
-    run.nextBit = 0;
+    run.enter('asking');
+    run.scanFrom(0);
     return again();
   }
   noteUnstableSource(peerDevice);
@@ -195,11 +195,10 @@ const waitingWithOtherData = (source: PeerDevice): PeerDevice[] =>
         readBitmapUuid(other.uuids?.bitmapUuids[source.peerNodeId]) === 'differs'),
   );
 
-function afterEnd(run: ResyncRun, clean: boolean): void {
+function afterEnd(run: TargetRun, clean: boolean): void {
   const { peerDevice } = run;
   const { device } = peerDevice;
-  run.stop();
-
+  run.enter('stopped');
   if (clean && device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
   device.backing?.markDirty();
   device.backing?.syncSuperblock();
@@ -231,7 +230,7 @@ export function finishResyncAsSource(peerDevice: PeerDevice, peerDisk: DiskState
     peerDevice.next.resyncActive = false;
     peerDevice.next.pdsk = peerDisk;
   });
-  run?.stop();
+
   announceClearedSlots(device);
   if (device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
   syncAgain(peerDevice, ReplicationState.WFBitMapS);

@@ -43,7 +43,7 @@ export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefin
       rsSameCsum: run.sameChecksum * 8,
       rsDtStartMs: Math.floor(time - run.startTime),
       rsPausedMs: Math.floor(run.pausedMilliseconds + pausing),
-      cSyncRate: run.wantedRate,
+      cSyncRate: run.side === 'target' ? run.wantedRate : 0,
     };
   }
   const run = verifyOf(peerDevice);

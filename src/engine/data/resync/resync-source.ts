@@ -16,7 +16,7 @@ export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: numbe
   const bitmap = device.backing?.bitmap;
   if (bitmap === undefined || bitmapSlot < 0) return true;
   if (!ok) {
-    if (io.resync) io.resync.failed += Math.ceil(sectors / 8);
+    io.resync?.noteFailed(sectors);
     return true;
   }
   const range = { sector, sectors };

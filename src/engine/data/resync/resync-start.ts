@@ -7,7 +7,7 @@ import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { noteRefusal } from '../../model/refusals';
-import { ResyncRun } from '../../model/resync-run';
+import { SourceRun, TargetRun, targetRunOf } from '../../model/resync-run';
 import { runHelper } from '../../send/run-helper';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { adoptInitialUuid } from '../../uuid/resync-uuids';
@@ -89,7 +89,7 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
     peerDevice.next.repl = side === 'target' ? ReplicationState.SyncTarget : ReplicationState.SyncSource;
     peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
   });
-  peerDevice.io.bitmapReceived = false;
+  peerDevice.session.peerBitmap.awaitNext();
   if (side === 'target') device.backing?.markDirty();
   const done = peerDevice.decision?.endedAs;
   if (side === 'source' && done !== undefined) {
@@ -110,19 +110,18 @@ function wasOvertaken({ device, uuids, io }: PeerDevice): boolean {
   return !sameUuid(currentUuid, io.handshakeUuid) && !sameUuid(currentUuid, uuids.currentUuid);
 }
 
-const hasOldWork = ({ io }: PeerDevice): boolean =>
-  io.repliesOut.size > 0 || (io.resync !== undefined && io.resync.working > 0);
+const hasOldWork = (peerDevice: PeerDevice): boolean =>
+  peerDevice.io.repliesOut.size > 0 || (targetRunOf(peerDevice)?.working ?? 0) > 0;
 
 /** *In commit.* Fresh counters; the bits are counted now. */
 export function initialiseResync(peerDevice: PeerDevice): void {
   const { device, bitmapSlot, io } = peerDevice;
-  io.resync?.stop();
+  targetRunOf(peerDevice)?.enter('stopped');
   abandonRequests(peerDevice);
   const bits = bitmapSlot >= 0 ? (device.backing?.bitmap.count(bitmapSlot) ?? 0) : 0;
-  const run = new ResyncRun(peerDevice, bits, device.resource.host.ports.scheduler.now(), io.resync);
-  run.useChecksums = wantsChecksums(peerDevice);
-  io.resync = run;
-  if (peerDevice.connection.capabilities.usesSyncUuid && !isSyncTarget(peerDevice.next.repl))
+  const Run = isSyncTarget(peerDevice.next.repl) ? TargetRun : SourceRun;
+  io.resync = new Run(peerDevice, bits, wantsChecksums(peerDevice));
+  if (peerDevice.connection.capabilities.usesSyncUuid && io.resync.side === 'source')
     device.resource.host.actions.drbd84.sendSyncUuid(peerDevice);
 }
 function wantsChecksums(peerDevice: PeerDevice): boolean {
@@ -142,23 +141,22 @@ export function beginResync(peerDevice: PeerDevice): void {
     'info',
     `Began resync as ${replicationStateName(now.repl)} (will sync ${bits * 4} KB [${bits} bits set]).`,
   );
-  if (isSyncTarget(now.repl)) {
-    const { device } = peerDevice;
-    const first = !device.peerDevices.some((other) => other !== peerDevice && isSyncTarget(other.now.repl));
-    if (first) device.stableResync = false;
-    noteUnstableSource(peerDevice);
-  }
-  if (isSyncTarget(now.repl)) storeInconsistentFirst(io.resync);
+  if (io.resync.side === 'source' || !isSyncTarget(now.repl)) return;
+  const { device } = peerDevice;
+  const first = !device.peerDevices.some((other) => other !== peerDevice && isSyncTarget(other.now.repl));
+  if (first) device.stableResync = false;
+  noteUnstableSource(peerDevice);
+  storeInconsistentFirst(io.resync);
 }
 
 /** A power cut in the middle must not leave half-resynced data that the superblock calls consistent: it is written before anything is asked for. */
-function storeInconsistentFirst(run: ResyncRun): void {
+function storeInconsistentFirst(run: TargetRun): void {
   const { backing } = run.peerDevice.device;
   if (backing === undefined) return;
-  run.persisting++;
+  const release = run.holdForMetaData();
   backing.syncSuperblock(
     new WhenDone((error) => {
-      run.persisting--;
+      release();
       // A disk without meta-data is given up, and with it this resync.
       if (error === 0) scheduleTick(run, 0);
     }),

@@ -10,12 +10,11 @@ import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { type PeerDevice } from '../../model/objects';
 import { pauseReading } from '../../model/packet-handler';
 import { decideRate, leastRequest, paceOf } from '../../model/rate-controller';
-import { rateSettings, ResyncRequest, type ResyncRun } from '../../model/resync-run';
+import { rateSettings, ResyncRequest, type TargetRun } from '../../model/resync-run';
 import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-of-sync/dagtag-dependency';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
-import { type TimerWaiter } from '../../ports';
 import { awaitsFlush } from '../writes/flush-requests';
-import { checkSource, passEnded } from './resync-end';
+import { checkSource, doubtSource, passEnded } from './resync-end';
 import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';
 import { enableReplication, isWorthAnotherPass, lacksReplication } from './without-replication';
 
@@ -26,36 +25,25 @@ const MAX_BLOCKS = 256;
 const OTHER_SECTORS = 64;
 const UNDER_WAY = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRequest;
 
-class Tick implements TimerWaiter {
-  constructor(private readonly run: ResyncRun) {}
-  onTimer(): void {
-    this.run.timer = undefined;
-    tick(this.run);
-  }
-}
-
-export function scheduleTick(run: ResyncRun, delay: number): void {
+export function scheduleTick(run: TargetRun, delay: number): void {
   if (run.stopped) return;
-  run.timer?.cancel();
   const { scheduler } = run.peerDevice.resource.host.ports;
-  run.timer = scheduler.after(delay, new Tick(run));
+  run.setTimer(scheduler.after(delay, { onTimer: () => tick(run) }));
 }
 
-export const isRunning = (run: ResyncRun): boolean =>
+export const isRunning = (run: TargetRun): boolean =>
   !run.stopped &&
   run.peerDevice.io.resync === run &&
   run.peerDevice.now.repl === ReplicationState.SyncTarget &&
   isConnected(run.peerDevice.connection);
 
-export function tick(run: ResyncRun): void {
+export function tick(run: TargetRun): void {
   const { peerDevice } = run;
   const { device, connection, bitmapSlot } = peerDevice;
   const { backing } = device;
-  if (!isRunning(run) || run.finishing || run.persisting > 0 || backing === undefined || bitmapSlot < 0)
-    return;
+  if (!isRunning(run) || !run.mayAsk || backing === undefined || bitmapSlot < 0) return;
   if (peerDevice.io.hasNewBits && storeBitsBeforePass(run)) return;
-  run.timer?.cancel();
-  run.timer = undefined;
+  run.setTimer(undefined);
   const now = device.resource.host.ports.scheduler.now();
   if (run.marks.advance(now, backing.bitmap.count(bitmapSlot) - run.failed))
     device.resource.host.notices.peerDeviceChanged(peerDevice);
@@ -67,18 +55,19 @@ export function tick(run: ResyncRun): void {
   // Requests are rounded to powers of two: the rate is that of what was asked for, not of what was planned.
   run.pace = paceOf(rateSettings(peerDevice), run.inFlight - before);
   run.window = run.inFlight + run.writing;
-  if (!checkPassEnd(run) && run.timer === undefined) scheduleTick(run, Math.max(TICK, run.pace));
+  if (!checkPassEnd(run) && !run.hasTimer) scheduleTick(run, Math.max(TICK, run.pace));
 }
 
-function sectorBudget(run: ResyncRun, now: number): number {
+export function shortenPace(run: TargetRun, sectors: number): void {
+  run.pace = Math.max(0, run.pace - paceOf(rateSettings(run.peerDevice), sectors));
+}
+
+function sectorBudget(run: TargetRun, now: number): number {
   const { arrived, inFlight } = run;
   if (isThrottled(run)) return 0;
   const input = { arrived, inFlight, elapsed: now - run.lastTick, linkWindow: run.linkWindow?.sectors };
   const decision = decideRate(rateSettings(run.peerDevice), run.plan, input);
-  run.arrived = 0;
-  run.lastTick = now;
-  run.plan = decision.plan;
-  run.wantedRate = decision.wantedRate;
+  run.notePlan(decision);
   const isIdle = inFlight === 0 && run.writing === 0;
   return decision.request || (isIdle ? leastRequest(rateSettings(run.peerDevice)) : 0);
 }
@@ -86,7 +75,7 @@ function sectorBudget(run: ResyncRun, now: number): number {
  * c-min-rate: others use the disk, or wait for the activity log, and the resync is faster than it must be (12.4). In
  * whole seconds, at least one, as the kernel counts.
  */
-function isThrottled(run: ResyncRun): boolean {
+function isThrottled(run: TargetRun): boolean {
   const now = run.peerDevice.resource.host.ports.scheduler.now();
   // What others do in a shorter time would look like nothing.
   if (now - run.throttleTime < TICK) return run.throttled;
@@ -94,7 +83,7 @@ function isThrottled(run: ResyncRun): boolean {
   run.throttled = mustGiveWay(run, now);
   return run.throttled;
 }
-function mustGiveWay(run: ResyncRun, now: number): boolean {
+function mustGiveWay(run: TargetRun, now: number): boolean {
   const { device, options } = run.peerDevice;
   const { backing, io } = device;
   if (options.cMinRate === 0 || backing === undefined) return false;
@@ -107,13 +96,12 @@ function mustGiveWay(run: ResyncRun, now: number): boolean {
   return ((mark.left - left) * 4) / Math.max(1, seconds) > options.cMinRate;
 }
 
-function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): void {
+function requestBlocks(run: TargetRun, backing: BackingDevice, budget: number): void {
   const { peerDevice } = run;
   if (run.againFrom < Infinity) {
     // Something was refused: wait for what is under way, then begin again there.
-    if (run.inFlight > 0 || run.working > 0) return;
-    run.nextBit = run.againFrom;
-    run.againFrom = Infinity;
+    if (run.isUnderWay) return;
+    run.scanAgain();
   }
   const { bitmap } = backing;
   const thin = thinBlocks(run, backing);
@@ -121,10 +109,7 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
   let [end, blocks] = [-1, 0];
   for (let left = Math.max(budget / 8, thin); left > 0 && left >= thin; left -= blocks) {
     const bit = bitmap.findNext(peerDevice.bitmapSlot, run.nextBit);
-    if (bit < 0) {
-      run.nextBit = bitmap.bits;
-      return;
-    }
+    if (bit < 0) return run.scanFrom(bitmap.bits);
     if (holeBlocksAt(run, bit) > MAX_BLOCKS && requestHole(run, backing, bit)) return;
     // The next tick begins better aligned than with the rest of this one's budget.
     if (bit === end && left < blocks) return;
@@ -137,7 +122,8 @@ function requestBlocks(run: ResyncRun, backing: BackingDevice, budget: number): 
       thin,
     );
     const sectors = Math.min(blocks * 8, bitmap.sectors - sector);
-    run.nextBit = end = bit + blocks;
+    end = bit + blocks;
+    run.scanFrom(end);
     // Blocks that are being written now, or were asked for and then set out of sync again, are looked at in the next pass.
     if (isBusy(peerDevice, sector, sectors)) {
       blocks = 0;
@@ -152,14 +138,14 @@ const isBusy = (peerDevice: PeerDevice, sector: number, sectors: number): boolea
   overlapsUnnamedPrimary(peerDevice, sector, sectors);
 
 /** The largest aligned piece of the source's hole that begins at `bit`. */
-function holeBlocksAt({ hole }: ResyncRun, bit: number): number {
+function holeBlocksAt({ hole }: TargetRun, bit: number): number {
   if (bit < hole.from) return 0;
   let blocks = MOST_HOLE_BLOCKS;
   while (blocks > MAX_BLOCKS && (bit % blocks !== 0 || bit + blocks > hole.end)) blocks /= 2;
   return blocks;
 }
 /** Asks for the source's hole from `first` on. False: its first piece is not all out of sync, or is being written. */
-function requestHole(run: ResyncRun, { bitmap }: BackingDevice, first: number): boolean {
+function requestHole(run: TargetRun, { bitmap }: BackingDevice, first: number): boolean {
   const { bitmapSlot } = run.peerDevice;
   for (let bit = first; run.holeRequests < MOST_HOLE_REQUESTS; bit = run.nextBit) {
     const blocks = holeBlocksAt(run, bit);
@@ -169,7 +155,7 @@ function requestHole(run: ResyncRun, { bitmap }: BackingDevice, first: number): 
       sector + sectors <= bitmap.sectors &&
       bitmap.findNextClear(bitmapSlot, bit) >= bit + blocks;
     if (!isWhole || isBusy(run.peerDevice, sector, sectors)) return bit > first;
-    run.nextBit = bit + blocks;
+    run.scanFrom(bit + blocks);
     sendRequest(run, sector, sectors, true);
   }
   return true;
@@ -185,7 +171,7 @@ function requestSize(bit: number, setBits: number, budget: number, thin: number)
   return Math.max(1, Math.min(setBits, limit, thin > 0 ? thin : limit));
 }
 /** rs-discard-granularity in blocks: what is asked for so, and is zeros, is discarded here (12.3). 0: not agreed. */
-export function thinBlocks({ peerDevice }: ResyncRun, { dataDisk }: BackingDevice): number {
+export function thinBlocks({ peerDevice }: TargetRun, { dataDisk }: BackingDevice): number {
   const { connection, device } = peerDevice;
   const agreed = (connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0;
   if (!agreed || !dataDisk.canDiscard) return 0;
@@ -196,20 +182,19 @@ function nearestPowerOfTwo(value: number): number {
   return value - below < 2 * below - value ? below : 2 * below;
 }
 
-function sendRequest(run: ResyncRun, sector: number, sectors: number, thin: boolean): void {
+function sendRequest(run: TargetRun, sector: number, sectors: number, thin: boolean): void {
   const { peerDevice } = run;
-  const request = new ResyncRequest(peerDevice, sector, sectors, peerDevice.device.io.lostWrites, thin);
+  const request = new ResyncRequest(run, sector, sectors, peerDevice.device.io.lostWrites, thin);
   if (run.linkWindow) request.askedAt = peerDevice.resource.host.ports.scheduler.now();
-  run.requests.add(request);
-  run.bySector.set(sector, request);
+  peerDevice.io.resyncRequests.add(request);
+  run.noteAsked(request);
   peerDevice.device.io.intervals.insert(request);
-  run.inFlight += request.weight;
-  if (request.isForHole) run.holeRequests++;
+
   peerDevice.io.pending++;
   if (run.useChecksums && !request.isForHole) readForChecksum(run, request);
   else transmit(run, request, undefined);
 }
-function transmit(run: ResyncRun, request: ResyncRequest, digest: Uint8Array | undefined): void {
+function transmit(run: TargetRun, request: ResyncRequest, digest: Uint8Array | undefined): void {
   const { peerDevice } = run;
   const { connection, device } = peerDevice;
   const { nodeId, dagtag } = noteDependency(request);
@@ -232,7 +217,7 @@ function transmit(run: ResyncRun, request: ResyncRequest, digest: Uint8Array | u
 }
 
 /** The digest of what is here goes with the request: equal blocks are not sent. */
-function readForChecksum(run: ResyncRun, request: ResyncRequest): void {
+function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   const { device, connection } = run.peerDevice;
   const { backing } = device;
   const hash = device.resource.host.ports.digests.hash(connection.options.csumsAlg);
@@ -242,11 +227,11 @@ function readForChecksum(run: ResyncRun, request: ResyncRequest): void {
   }
   const data = new Uint8Array(request.sectors * 512);
   const { life } = connection.io;
-  run.working++;
+  run.countWork(1);
   backing.hold();
   backing.dataDisk.read(request.sector * 512, data, {
     onDiskDone: (error) => {
-      run.working--;
+      run.countWork(-1);
       // Also if the resync was paused meanwhile: what counts as asked for has to be answered.
       if (life === connection.io.life && isConnected(connection)) {
         // Only a request without a digest gets to hear of a hole.
@@ -263,11 +248,11 @@ const sourcePrepares = ({ session: { lastReplState } }: PeerDevice): boolean =>
   lastReplState === ReplicationState.WFBitMapS;
 
 /** True if the resync is over, or is being ended. */
-export function checkPassEnd(run: ResyncRun): boolean {
+export function checkPassEnd(run: TargetRun): boolean {
   const { device, bitmapSlot } = run.peerDevice;
   const bitmap = device.backing?.bitmap;
   if (bitmap === undefined || bitmapSlot < 0) return false;
-  if (run.inFlight > 0 || run.working > 0) return false;
+  if (run.isUnderWay) return false;
   const left = bitmap.count(bitmapSlot);
   // What was refused may have been written by the application since: then not even a throttled resync has to ask.
   if (run.againFrom < Infinity && left > 0) return false;
@@ -279,7 +264,7 @@ export function checkPassEnd(run: ResyncRun): boolean {
   }
   if (left > 0 && run.failed === 0) {
     run.lastPassBits = left;
-    run.nextBit = 0;
+    run.scanFrom(0);
     return storeBitsBeforePass(run);
   }
   passEnded(run, () => scheduleTick(run, 0));
@@ -290,19 +275,19 @@ export function checkPassEnd(run: ResyncRun): boolean {
  * What was out of sync meanwhile is overwritten now, or another resync had its turn: as at the start, others have to be known to differ there
  * before that, and we must not forget it ourselves once it is acknowledged. True if that is being written; then the resync goes on by itself.
  */
-function storeBitsBeforePass(run: ResyncRun): boolean {
+function storeBitsBeforePass(run: TargetRun): boolean {
   const { peerDevice } = run;
   const { backing } = peerDevice.device;
   if (backing === undefined) return false;
   const { hasNewBits } = peerDevice.io;
   peerDevice.io.hasNewBits = false;
   if (setAllBitsForOthers(peerDevice, backing.bitmap) === 0 && !hasNewBits) return false;
-  run.persisting++;
+  const release = run.holdForMetaData();
   // Without replication new bits come all the time: they wait, or the bitmap would never be on disk when blocks are to be requested.
   const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice.connection);
   backing.writeAll(
     new WhenDone((error) => {
-      run.persisting--;
+      release();
       if (error === 0 && readOn) tick(run);
       else if (error === 0 && isRunning(run)) scheduleTick(run, 0);
       readOn?.();
@@ -311,7 +296,7 @@ function storeBitsBeforePass(run: ResyncRun): boolean {
   return true;
 }
 /** *In commit.* The target's turn has come, or come again. */
-export function continueAsTarget(run: ResyncRun): void {
-  run.isSourceChecked = false;
+export function continueAsTarget(run: TargetRun): void {
+  doubtSource(run);
   if (!storeBitsBeforePass(run)) scheduleTick(run, 0);
 }

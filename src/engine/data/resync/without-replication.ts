@@ -5,7 +5,7 @@
 import { FEATURE } from '../../../wire/features';
 import { isConnected } from '../../facts/derived';
 import { type Device, type PeerDevice } from '../../model/objects';
-import { type ResyncRun } from '../../model/resync-run';
+import { type TargetRun } from '../../model/resync-run';
 import { afterDeferred, changeState } from '../../state/transaction';
 
 /** Some peer does not send us its writes. */
@@ -13,18 +13,18 @@ export const lacksReplication = ({ peerDevices }: Device): boolean =>
   peerDevices.some(({ now, connection }) => !now.peerReplication && isConnected(connection));
 
 /** The pass that has left so many bits has halved them. */
-export const isWorthAnotherPass = ({ failed, lastPassBits }: ResyncRun, left: number): boolean =>
+export const isWorthAnotherPass = ({ failed, lastPassBits }: TargetRun, left: number): boolean =>
   failed === 0 && left > 0 && left < lastPassBits / 2;
 
 /** `goOn` is called when the peers were told, and a Primary was asked for the flush that proves that we know of all its earlier writes. */
-export function enableReplication(run: ResyncRun, goOn: () => void): void {
+export function enableReplication(run: TargetRun, goOn: () => void): void {
   const { device, resource } = run.peerDevice;
-  run.persisting++;
+  const release = run.holdForMetaData();
   changeState(resource, { tag: 'enable-peer-replication', hard: true, verbose: true }, () => {
     for (const { next } of device.peerDevices) next.peerReplication = true;
   });
   afterDeferred(resource, () => {
-    run.persisting--;
+    release();
     goOn();
   });
 }

@@ -8,7 +8,7 @@ import { NO_VOLUME } from '../../../wire/features';
 import { isConnected, isSyncTarget } from '../../facts/derived';
 import { type FlushRequest } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
-import { type ResyncRun } from '../../model/resync-run';
+import { type TargetRun } from '../../model/resync-run';
 import { type PeerDeviceChange, type Side, type StateChange } from '../../model/state-change';
 import { bitOf } from '../../node-mask';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
@@ -91,7 +91,7 @@ function settle(resource: Resource, primaryNode: number, mask: number): void {
 }
 
 /** P_FLUSH_REQUESTS_ACK. True: that was the last one, runs may end. */
-export function flushAcked(from: Connection, sequence: number, primaryNode: number): ResyncRun[] {
+export function flushAcked(from: Connection, sequence: number, primaryNode: number): TargetRun[] {
   const { resource } = from;
   const { io } = resource;
   const mask = io.flushExpected.get(primaryNode);
@@ -100,7 +100,7 @@ export function flushAcked(from: Connection, sequence: number, primaryNode: numb
   if (awaitsFlush(resource)) return [];
   return resource.devices.flatMap(({ peerDevices }) =>
     peerDevices.flatMap(({ now, io: { resync } }) =>
-      now.repl === ReplicationState.SyncTarget && resync ? [resync] : [],
+      now.repl === ReplicationState.SyncTarget && resync?.side === 'target' ? [resync] : [],
     ),
   );
 }

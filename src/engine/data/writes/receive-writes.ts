@@ -172,8 +172,7 @@ export function drainConnection(connection: Connection, done: () => void): void 
   for (const peerDevice of connection.peerDevices) {
     dropRequests(peerDevice);
     verifyOf(peerDevice)?.forget();
-    peerDevice.io.bitmapReceiver = undefined;
-    peerDevice.io.bitmapReceived = false;
+
     peerDevice.io.sentSectors = 0;
     peerDevice.io.receivedSectors = 0;
   }

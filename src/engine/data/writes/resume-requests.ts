@@ -36,8 +36,8 @@ export function stateCommitted(change: StateChange): void {
         peerDevice.io.handshakeUuid = device.backing?.superblock.currentUuid ?? 0n;
       if (waitsForBitmap(before.repl) && after.repl <= ReplicationState.Established) {
         // The exchange came to nothing (a disk was lost): the next one begins anew.
-        peerDevice.io.bitmapReceiver = undefined;
-        peerDevice.io.bitmapReceived = false;
+        peerDevice.session.peerBitmap.endTransfer();
+        peerDevice.session.peerBitmap.awaitNext();
       }
     }
     goOn(device);

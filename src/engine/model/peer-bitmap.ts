@@ -1,0 +1,26 @@
+/** The peer's bitmap on the way into a resync: awaited, arriving in pieces, received. */
+import { type BitmapReceiver } from '../../wire/bitmap-transfer';
+
+export class PeerBitmap {
+  private receiver: BitmapReceiver | undefined;
+  /** A second one is ignored. */
+  isReceived = false;
+
+  get isAwaited(): boolean {
+    return this.receiver === undefined && !this.isReceived;
+  }
+  receiverOr(create: () => BitmapReceiver): BitmapReceiver {
+    return (this.receiver ??= create());
+  }
+  /** The last piece has come, or the rest is of no use. */
+  endTransfer(): void {
+    this.receiver = undefined;
+  }
+  accept(): void {
+    this.isReceived = true;
+  }
+  /** The resync is entered, or the exchange came to nothing. */
+  awaitNext(): void {
+    this.isReceived = false;
+  }
+}
