@@ -42,7 +42,10 @@ ask_resident() {
 }
 find_resident() {
   local directory=
-  if [ -n "${UDRBD_RUN_DIR-}" ]; then
+  if [ ! -e "${self%/*}/drbdd" ]; then
+    # The tools in a container have one beside them: their node's cannot see them.
+    ask_resident "${self%/*}/.."
+  elif [ -n "${UDRBD_RUN_DIR-}" ]; then
     ask_resident "$UDRBD_RUN_DIR"
   elif [ -O / ] || [ -O /run/udrbd ]; then
     ask_resident /run/udrbd

@@ -23,6 +23,12 @@ function loadSchemas() {
   return loaded.exports;
 }
 
+/** The tools in a container may be older than their node's daemon, whose answers may have more fields. */
+const withUnknownFields = (schema) =>
+  JSON.parse(JSON.stringify(schema), (key, value) =>
+    key === 'additionalProperties' && value === false ? undefined : value,
+  );
+
 function generate() {
   const { clientMessageSchema, serverMessageSchema } = loadSchemas();
   const ajv = new Ajv({
@@ -32,7 +38,7 @@ function generate() {
     code: { source: true, optimize: 2 },
   });
   ajv.addSchema(clientMessageSchema, 'clientMessage');
-  ajv.addSchema(serverMessageSchema, 'serverMessage');
+  ajv.addSchema(withUnknownFields(serverMessageSchema), 'serverMessage');
   const source = standalone(ajv, {
     validateClientMessage: 'clientMessage',
     validateServerMessage: 'serverMessage',

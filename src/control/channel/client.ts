@@ -3,7 +3,7 @@ import { ControlClient, noDaemon } from './control-client';
 import { ControlError } from './control-error';
 import { isServed } from './host-lock';
 import { logFilePath, runDirectoryPath, runningPid, START_PATIENCE, type Environment } from './run-directory';
-import { logTail, startDaemon, type StartedDaemon } from './start-daemon';
+import { logTail, startDaemon, type StartedDaemon, usesDaemonOfNode } from './start-daemon';
 
 export { ControlClient, type EventReader } from './control-client';
 
@@ -64,6 +64,10 @@ function unreachable(directory: string): ControlError {
   );
 }
 
+const nodeHasNone = (directory: string): string =>
+  `This node has no udrbd daemon: nothing serves ${directory}, and the tools in a container start none. ` +
+  `See the log of the node's udrbd pod, and check that ${directory} is mounted from the node.`;
+
 /** Undefined only if no daemon lives. */
 async function openIfServed(directory: string, patienceMs: number): Promise<ControlClient | undefined> {
   const deadline = Date.now() + patienceMs;
@@ -84,6 +88,8 @@ export async function connectToDaemon(options: ConnectOptions): Promise<ControlC
   const startTimeoutMs = options.startTimeoutMs ?? 15_000;
   const present = await openIfServed(directory, options.start ? startTimeoutMs : REACH_PATIENCE);
   if (present !== undefined) return present;
+  // Not 'no-daemon', which means that nothing is configured: the container may just not see its node's directory.
+  if (usesDaemonOfNode(options.env)) throw new ControlError('start-failed', nodeHasNone(directory));
   if (!options.start) throw new ControlError('no-daemon', noDaemon(directory));
   const started = startDaemon(directory, options.env);
   return awaitDaemon(directory, started, options.startTimeoutMs ?? START_PATIENCE);

@@ -59,6 +59,9 @@ export const supervisorSocketPath = (directory: string): string => socketPath(di
 export const pidFilePath = (directory: string): string => path.join(directory, 'drbdd.pid');
 /** While it is there, a daemon that dies stays dead. The next one removes it. */
 export const noRestartFile = (directory: string): string => path.join(directory, 'no-restart');
+/** There if the resource was configured from a container, which alone can read its configuration and run its handlers. */
+export const inContainerFile = (directory: string, resource: string): string =>
+  path.join(directory, `drbd-resource-${resource}.container`);
 export const logFilePath = (directory: string): string => path.join(directory, 'drbdd.log');
 
 function refuse(directory: string, why: string): never {

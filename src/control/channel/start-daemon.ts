@@ -7,14 +7,20 @@ import { errorMessage } from '../program/system-error';
 import { ensureRunDirectory, logFilePath, type Environment } from './run-directory';
 import { isServiceOfSystemd, startService } from './start-service';
 
+/** In a bundle __dirname is dist/; in the tests it is src/control/channel. */
+const ownDaemon = (): string | undefined =>
+  ['..', '../../..']
+    .map((up) => path.resolve(__dirname, up, 'bin/drbdd'))
+    .find((file) => fs.existsSync(file));
+
+/** The tools that are copied into other programs' containers come without drbdd: they use their node's (docs/kubernetes.md). */
+export const usesDaemonOfNode = (env: Environment): boolean => !env.UDRBD_DRBDD && ownDaemon() === undefined;
+
 /** How to run drbdd: `UDRBD_DRBDD`, else `bin/drbdd` of the installation this program belongs to. */
 export function daemonCommand(env: Environment): readonly [program: string, ...args: string[]] {
   if (env.UDRBD_DRBDD) return [env.UDRBD_DRBDD];
-  // In a bundle __dirname is dist/; in the tests it is src/control/channel.
-  for (const up of ['..', '../../..']) {
-    const candidate = path.resolve(__dirname, up, 'bin/drbdd');
-    if (fs.existsSync(candidate)) return [process.execPath, candidate];
-  }
+  const launcher = ownDaemon();
+  if (launcher !== undefined) return [process.execPath, launcher];
   throw new ControlError('start-failed', 'Cannot find the daemon drbdd; set UDRBD_DRBDD to its path.');
 }
 

@@ -5,7 +5,8 @@
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { runDirectoryPath, runningPid } from '../../control/channel/run-directory';
+import { isServed } from '../../control/channel/host-lock';
+import { runDirectoryPath } from '../../control/channel/run-directory';
 import { bindMount } from '../../system/mounts';
 import { helperParameterPath } from '../module-files/helper-parameter';
 import { blockFolder } from './block-folder';
@@ -25,7 +26,7 @@ function procDrbd(directory: string): Promise<string> {
 
 /** The names are those that `modprobe drbd` brings. */
 function ownFiles(directory: string, real: string): ReadonlyMap<string, OwnFile> {
-  const exists = (): boolean => runningPid(directory) !== undefined;
+  const exists = (): boolean => isServed(directory);
   const modules = async (): Promise<string> =>
     `drbd 0 0 - Live 0x0000000000000000\n${await fs.promises.readFile(`${real}/modules`, 'utf8').catch(() => '')}`;
   return new Map([
@@ -54,7 +55,7 @@ async function main(): Promise<void> {
   const end = (): never => process.exit(0);
   const devices = process.env.UDRBD_DEVICE_DIR ?? '/dev';
   await FolderView.mount(at('block'), blockFolder(at('real-block'), devices), new Map(), end);
-  const isLoaded = (): boolean => runningPid(directory) !== undefined;
+  const isLoaded = (): boolean => isServed(directory);
   const modules = moduleFolder(at('real-module'), at('drbd'), helperParameterPath(directory), isLoaded);
   await FolderView.mount(at('module'), modules, new Map(), end);
   const behind = {

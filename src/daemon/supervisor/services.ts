@@ -12,6 +12,7 @@ import {
 import { isReadOnly, type KernelDevice, setReadOnly } from '../block-device/kernel-device';
 import { isUblkClaimed, removeUblk, tuneUblk } from '../block-device/ublk-device';
 import { ShutdownUnmounts } from '../block-device/shutdown-unmounts';
+import { whereConfigured } from '../handlers/container-handlers';
 import { HandlerPrograms, ownHelper } from '../handlers/handler-programs';
 import { ResidentTools } from '../process/resident-tools';
 import { notify } from '../process/service-manager';
@@ -29,7 +30,7 @@ export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.Process
   return {
     /** When it is answered, all that was sent before has been done. */
     nothing: (): void => undefined,
-    runHandler: handlers.run.bind(handlers),
+    runHandler: whereConfigured(directory, own, handlers),
     onCommandEnded: (): void => resident?.onCommandEnded(),
     notify: (text: string): void => notify(NOTIFY_SOCKET ?? '', text),
     whyItDoesNotStart: (command: readonly string[]) => whyItDoesNotStart(command, directory, environment),

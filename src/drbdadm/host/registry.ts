@@ -1,7 +1,8 @@
 /** Which configuration file a running resource or minor came from (drbdadm.md 4.3): symbolic links in the run directory. */
 import fs from 'node:fs';
 import { isOurs } from '../../../bin/ownership.cjs';
-import { ensureRunDirectory } from '../../control/channel/run-directory';
+import { ensureRunDirectory, inContainerFile } from '../../control/channel/run-directory';
+import { usesDaemonOfNode } from '../../control/channel/start-daemon';
 import { type Registration } from '../planning/plan';
 
 function linkName(directory: string, what: Registration): string {
@@ -28,6 +29,11 @@ function makeLink(target: string, link: string): void {
   }
 }
 
+function notePlace(file: string, isInContainer: boolean): void {
+  if (isInContainer) fs.writeFileSync(file, '');
+  else if (fs.existsSync(file)) fs.rmSync(file);
+}
+
 /**
  * Remembers where resources and minors were configured. Relative names (standard input) and files below the run
  * directory are not remembered. Failing to do so is no error: the registry is a convenience.
@@ -35,14 +41,18 @@ function makeLink(target: string, link: string): void {
 export function configurationRegistry(directory: string, configFile: string): (what: Registration) => void {
   if (!configFile.startsWith('/') || configFile.startsWith(`${directory}/`)) return () => undefined;
   let usable: boolean | undefined;
+  let isInContainer = false;
   return (what) => {
     try {
       if (usable === undefined) {
         usable = false;
         ensureRunDirectory(directory);
         usable = true;
+        isInContainer = usesDaemonOfNode({});
       }
-      if (usable) makeLink(configFile, linkName(directory, what));
+      if (!usable) return;
+      makeLink(configFile, linkName(directory, what));
+      if (what.kind === 'resource') notePlace(inContainerFile(directory, what.name), isInContainer);
     } catch {
       // Somebody else's run directory, a full disk: the next command looks at the default places.
     }

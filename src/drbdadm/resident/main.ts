@@ -1,4 +1,4 @@
-/** The program: start.cjs drbdadm-resident LAUNCHER DIRECTORY. It ends with whoever holds its standard input. */
+/** The program: start.cjs drbdadm-resident LAUNCHER DIRECTORY [RUN-DIRECTORY]. It ends with whoever holds its standard input. */
 import fs from 'node:fs';
 import path from 'node:path';
 import * as tools from '../bundles/in-process-tools';
@@ -17,7 +17,7 @@ const notHere = (): never => {
 };
 
 function main(): void {
-  const [, script, directory = ''] = process.argv;
+  const [, script, directory = '', runDirectory = path.dirname(directory)] = process.argv;
   const launchers = launcherDirectory(script);
   const bundle = path.join(launchers, '../dist/drbdadm.cjs');
   const first = fileIdentity(bundle);
@@ -27,7 +27,14 @@ function main(): void {
   };
   loadBundlesWith({ tools: () => tools, more: notHere, programs: notHere });
   const isCurrent = (): boolean => fileIdentity(bundle) === first;
-  const resident = new Resident({ directory, launchers, patience: PATIENCE_MS, isCurrent, onEnd });
+  const resident = new Resident({
+    directory,
+    runDirectory,
+    launchers,
+    patience: PATIENCE_MS,
+    isCurrent,
+    onEnd,
+  });
   process.stdin.on('end', () => resident.leaveWhenDone()).resume();
 }
 

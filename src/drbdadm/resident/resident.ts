@@ -27,6 +27,8 @@ const LONGEST_CALL = 16;
 export interface ResidentSettings {
   /** Folder of the pipes; made anew. */
   readonly directory: string;
+  /** Of the host whose commands it does. */
+  readonly runDirectory: string;
   /** Folder of the launchers that it stands in for. */
   readonly launchers: string;
   /** Milliseconds without a command after which it ends. */
@@ -159,8 +161,8 @@ export class Resident {
    * meanwhile is for the command itself to refuse.
    */
   private knows({ launcher, env }: Caller): boolean {
-    const { directory, launchers } = this.settings;
-    const isHost = runDirectoryPath(env) === path.dirname(directory);
+    const { directory, runDirectory, launchers } = this.settings;
+    const isHost = runDirectoryPath(env) === runDirectory;
     return isHost && launcherDirectory(launcher) === launchers && isOurs(directory);
   }
 
