@@ -22,6 +22,7 @@ const may = {
     'daemon/network/revocation-lists',
     'daemon/network/socket-buffers',
   ],
+  kubernetes: ['control', 'system', 'daemon/handlers'],
   simulation: ['engine', 'wire', 'metadata', 'control', 'options'],
   rehearse: ['simulation', 'config', 'language', 'options', 'control'],
   udrbd: [

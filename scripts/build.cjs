@@ -38,6 +38,7 @@ const programs = {
   'opener-search': 'src/daemon/supervisor/opener-search-main.ts',
   'proc-view': 'src/daemon/proc-view/main.ts',
   udrbd: 'src/udrbd/main.ts',
+  'udrbd-node': 'src/kubernetes/main.ts',
   'drbd-module': 'src/lab/kernel-module/main.ts',
   simulate: 'src/simulation/main.ts',
   'rehearse-worker': 'src/rehearse/play/worker.ts',

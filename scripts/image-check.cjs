@@ -163,6 +163,7 @@ async function replicate(hosts) {
   await until('UpToDate/UpToDate', () => beta.run('drbdadm', 'dstate', 'r0') === 'UpToDate/UpToDate');
   const role = beta.run('drbdadm', 'role', 'r0');
   if (role !== 'Secondary') throw new Error(`beta is ${role}`);
+  alpha.run('udrbd-node', '--version');
   for (const host of hosts) await stopHost(host);
 }
 

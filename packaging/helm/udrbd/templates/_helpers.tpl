@@ -1,0 +1,48 @@
+{{- define "udrbd.image" -}}
+image: {{ required "Set 'image' to the image made from packaging/Containerfile." .Values.image | quote }}
+imagePullPolicy: {{ .Values.imagePullPolicy }}
+{{- end }}
+
+{{/* What a pod of Piraeus's needs to get the tools. */}}
+{{- define "udrbd.toolsContainer" -}}
+- name: udrbd-tools
+  {{- include "udrbd.image" . | nindent 2 }}
+  command: [udrbd-node, tools, /udrbd]
+  securityContext:
+    readOnlyRootFilesystem: true
+    capabilities: {drop: [ALL]}
+    # To read the node's run directory.
+    seLinuxOptions: {type: spc_t, level: s0}
+  volumeMounts:
+    - {name: udrbd-tools, mountPath: /udrbd}
+    - {name: udrbd-run, mountPath: /run/udrbd, readOnly: true}
+{{- end }}
+
+{{- define "udrbd.toolsMounts" -}}
+- {name: udrbd-tools, mountPath: /udrbd}
+- {name: udrbd-proc, mountPath: /run/udrbd-proc}
+- {name: udrbd-run, mountPath: /run/udrbd}
+{{- end }}
+
+{{- define "udrbd.toolsVolumes" -}}
+- {name: udrbd-tools, emptyDir: {}}
+- {name: udrbd-proc, emptyDir: {}}
+- {name: udrbd-run, hostPath: {path: /run/udrbd, type: DirectoryOrCreate}}
+{{- end }}
+
+{{/* The part of a LinstorCluster's spec. On a node with the kernel module, the image's own tools are used. */}}
+{{- define "udrbd.haController" -}}
+highAvailabilityController:
+  podTemplate:
+    spec:
+      initContainers:
+        {{- include "udrbd.toolsContainer" . | nindent 8 }}
+      containers:
+        - name: ha-controller
+          command: [/udrbd/bin/with-node-daemon, /agent]
+          args: {{ toJson .Values.piraeus.haArguments }}
+          volumeMounts:
+            {{- include "udrbd.toolsMounts" . | nindent 12 }}
+      volumes:
+        {{- include "udrbd.toolsVolumes" . | nindent 8 }}
+{{- end }}

@@ -1,0 +1,60 @@
+# Required: the image made from packaging/Containerfile. Changing it reloads the daemons, one node at a time.
+image: ''
+imagePullPolicy: IfNotPresent
+# For the pods of this chart. Piraeus's pods use the operator's pull secret.
+imagePullSecrets: []
+
+# The nodes that get udrbd. Default: all.
+nodeSelector: {}
+tolerations:
+  - operator: Exists
+
+# On the node: where releases are kept. It must be writable, and allow programs.
+directory: /opt/udrbd
+
+# The daemon's variables (docs/settings.md). A running daemon keeps those that it was started with.
+settings: {}
+
+capabilities:
+  # To enter the namespaces of the node's process 1.
+  - SYS_ADMIN
+  - SYS_CHROOT
+  - SYS_PTRACE
+  # Only for nodes without systemd, whose daemon has the rights of the pod that started it.
+  - MKNOD
+  - NET_ADMIN
+  - DAC_OVERRIDE
+  - IPC_LOCK
+  - SYS_RESOURCE
+
+# Of the installer's pod, not of the daemon.
+resources:
+  requests: { cpu: 10m, memory: 64Mi }
+
+piraeus:
+  # Needs the operator's CRDs. With false, only the daemon is installed.
+  enabled: true
+  # In the pod network, every restart of a satellite interrupts replication.
+  hostNetwork: true
+  # For the satellites on the nodes above, as in LinstorSatelliteConfiguration.
+  storagePools: []
+  # Peers miss a Primary while its daemon reloads or restarts. The HA controller's own 5 s take that for a lost node.
+  haArguments: [--v=1, --fail-over-timeout=20s]
+  cluster:
+    # With false, an existing LinstorCluster needs the patch that `helm get notes` shows.
+    create: true
+    # More of the LinstorCluster's spec.
+    spec: {}
+  storageClass:
+    # Empty: none.
+    name: udrbd
+    parameters:
+      csi.storage.k8s.io/fstype: ext4
+      # LINSTOR adds a diskless tiebreaker on a third node.
+      linstor.csi.linbit.com/placementCount: '2'
+      property.linstor.csi.linbit.com/DrbdOptions/Net/protocol: C
+      property.linstor.csi.linbit.com/DrbdOptions/Net/rr-conflict: retry-connect
+      property.linstor.csi.linbit.com/DrbdOptions/Resource/quorum: majority
+      property.linstor.csi.linbit.com/DrbdOptions/Resource/on-no-quorum: suspend-io
+      property.linstor.csi.linbit.com/DrbdOptions/Resource/on-no-data-accessible: suspend-io
+      property.linstor.csi.linbit.com/DrbdOptions/Resource/on-suspended-primary-outdated: force-secondary

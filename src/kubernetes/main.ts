@@ -1,0 +1,51 @@
+/** The program udrbd-node, which the Helm chart runs in its pods and on the nodes (docs/kubernetes.md). */
+import fs from 'node:fs';
+import { Command } from 'commander';
+import { errorMessage } from '../control/program/system-error';
+import { attend } from './container/attend';
+import { loopList } from './container/loop-list';
+import { provideTools } from './container/tools';
+import { installHere, uninstallHere } from './node/install';
+import { Installer } from './pod/installer';
+import { serveStatus } from './pod/status-server';
+import { uninstallEverywhere } from './pod/uninstall-hook';
+
+declare const __UDRBD_VERSION__: string | undefined;
+
+const program = new Command('udrbd-node')
+  .description('Puts udrbd on the nodes of a Kubernetes cluster, and its tools into containers.')
+  .version(typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown')
+  .enablePositionalOptions();
+
+program
+  .command('serve')
+  .description("install udrbd on this pod's node, keep it running, and serve readiness and metrics")
+  .argument('<directory>', 'where releases are kept, the same path on the node and here')
+  .argument('<uninstall-file>', "udrbd is removed from the node while this file says 'yes'")
+  .argument('[settings...]', 'NAME=VALUE, for the environment of the daemon')
+  .action((directory: string, uninstallFile: string, settings: string[]) => {
+    const installer = new Installer(directory, uninstallFile, settings);
+    serveStatus(() => installer.status());
+    return installer.run();
+  });
+program
+  .command('uninstall')
+  .description('have the pods with these labels remove udrbd, unless any node has a resource')
+  .argument('<selector>')
+  .action(uninstallEverywhere);
+program
+  .command('tools')
+  .description('copy the tools and Node into a volume, and wait until the node has a daemon')
+  .argument('<directory>')
+  .action(provideTools);
+
+const internal = (usage: string): Command => program.command(usage, { hidden: true });
+internal('install-here <directory> [settings...]').action(installHere);
+internal('uninstall-here <directory>').action(uninstallHere);
+internal('loops').action(async () => void process.stdout.write(await loopList()));
+internal('attend <command...>').option('--configures').option('--module').passThroughOptions().action(attend);
+
+program.parseAsync().catch((error: unknown) => {
+  fs.writeSync(2, `${errorMessage(error)}\n`);
+  process.exit(1);
+});

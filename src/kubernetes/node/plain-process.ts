@@ -1,0 +1,44 @@
+/** The daemon on a node without systemd: a process beside process 1, which the pod starts again after a boot. */
+import fs from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isServed } from '../../control/channel/host-lock';
+import { runningPid } from '../../control/channel/run-directory';
+import { RUN_DIRECTORY } from '../node-facts';
+import { run, type Service } from './service';
+
+/** Milliseconds. */
+const [LOOK, STOP_PATIENCE] = [100, 60_000];
+
+/** The folder of each mounted hierarchy's cgroup. `cgroups` is /proc/PID/cgroup, `mounts` /proc/self/mounts. */
+export function cgroupFolders(cgroups: string, mounts: string): string[] {
+  const hierarchies = [...mounts.matchAll(/^\S+ (\S+) (cgroup2?) (\S+) /gm)];
+  return [...cgroups.matchAll(/^\d+:([^:]*):(.*)$/gm)].flatMap(([, names = '', cgroup = '']) => {
+    const found = hierarchies.find(([, , type, options = '']) =>
+      names === '' ? type === 'cgroup2' : options.split(',').includes(names.split(',')[0] ?? ''),
+    );
+    return found === undefined ? [] : [`${found[1]}${cgroup}`];
+  });
+}
+
+/** What stays in the pod's cgroups shares its limits, and is killed with it. */
+function leavePod(): void {
+  const read = (file: string): string => fs.readFileSync(file, 'utf8');
+  const folders = cgroupFolders(read('/proc/1/cgroup'), read('/proc/self/mounts'));
+  if (folders.length === 0)
+    throw new Error('The node has no cgroups mounted: the daemon could not leave the pod.');
+  for (const folder of folders) fs.writeFileSync(`${folder}/cgroup.procs`, String(process.pid));
+}
+
+export const plainProcess: Service = {
+  define: () => undefined,
+  start(release, environment) {
+    leavePod();
+    run([`${release}/bin/node`, `${release}/bin/drbdd`, '--detach'], environment);
+  },
+  async remove() {
+    const pid = isServed(RUN_DIRECTORY) ? runningPid(RUN_DIRECTORY) : undefined;
+    if (pid !== undefined) process.kill(pid, 'SIGTERM');
+    for (const deadline = Date.now() + STOP_PATIENCE; isServed(RUN_DIRECTORY); await pause(LOOK))
+      if (Date.now() > deadline) throw new Error(`The daemon does not end: see ${RUN_DIRECTORY}/drbdd.log`);
+  },
+};

@@ -1,0 +1,56 @@
+/** The daemon as drbdd.service: the packaged unit, with the node's paths and the chart's settings. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { OWN_ROOT, UNIT_TEMPLATE } from '../release';
+import { run, type Service } from './service';
+
+const NAME = 'drbdd.service';
+const UNIT = `/etc/systemd/system/${NAME}`;
+const MARK = '# Written by udrbd-node, which replaces it at every rollout.\n';
+/** They stop before the daemon does, and with them the pods. */
+const USERS = 'kubelet containerd crio docker k3s k3s-agent rke2-server rke2-agent'.split(' ');
+
+const unitOnNode = (): string | undefined =>
+  fs.existsSync(UNIT) ? fs.readFileSync(UNIT, 'utf8') : undefined;
+
+export const hasSystemd = (): boolean => fs.existsSync('/run/systemd/system');
+export const isPackageInstalled = (): boolean =>
+  fs.existsSync(`/usr/lib/systemd/system/${NAME}`) || unitOnNode()?.startsWith(MARK) === false;
+
+const quoted = (word: string): string => `"${word.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+
+export function unitText(
+  template: string,
+  release: string,
+  environment: Readonly<Record<string, string>>,
+): string {
+  const command = ['node', 'drbdd'].map((name) => quoted(`${release}/bin/${name}`)).join(' ');
+  const variables = Object.entries(environment).map(
+    ([name, value]) => `Environment=${quoted(`${name}=${value}`)}`,
+  );
+  const before = USERS.map((name) => `${name}.service`).join(' ');
+  const unit = template
+    .replaceAll('/usr/bin/drbdd', () => command)
+    .replace(/^Environment=.*/m, () => variables.join('\n'))
+    .replace(/^Before=.*/m, `$& ${before}`);
+  return MARK + unit;
+}
+
+export const systemdService: Service = {
+  define(release, environment) {
+    const text = unitText(fs.readFileSync(path.join(OWN_ROOT, UNIT_TEMPLATE), 'utf8'), release, environment);
+    if (text !== unitOnNode()) {
+      fs.writeFileSync(`${UNIT}.new`, text, { mode: 0o644, flush: true });
+      fs.renameSync(`${UNIT}.new`, UNIT);
+    }
+    // This also has systemd read its units again.
+    run(['systemctl', '--quiet', 'enable', NAME]);
+  },
+  start: () => run(['systemctl', 'start', NAME]),
+  async remove() {
+    if (unitOnNode() === undefined) return;
+    run(['systemctl', '--quiet', 'disable', '--now', NAME]);
+    fs.rmSync(UNIT);
+    run(['systemctl', 'daemon-reload']);
+  },
+};

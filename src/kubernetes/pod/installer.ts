@@ -1,0 +1,92 @@
+/** The pod on each node. It serves no I/O: it copies the release, has the node run it, and tells how that went. */
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { ControlClient } from '../../control/channel/client';
+import { isServed } from '../../control/channel/host-lock';
+import { errorMessage } from '../../control/program/system-error';
+import { RUN_DIRECTORY, say, SYSTEM_PATH } from '../node-facts';
+import { placeRelease, releaseName, releasesIn } from '../release';
+import { type NodeStatus } from './status-server';
+
+/** Milliseconds: between two looks, before a step that failed is tried again, and for an answer of the daemon. */
+const [LOOK, AGAIN, PATIENCE] = [500, 5000, 10_000];
+
+export class Installer {
+  private readonly release: string;
+  private stage: NodeStatus['stage'] = 'installing';
+  private problem: string | undefined;
+  /** One for all questions: the daemon takes many connections for many commands, and starts its resident process. */
+  private client: ControlClient | undefined;
+
+  constructor(
+    private readonly directory: string,
+    private readonly uninstallFile: string,
+    private readonly settings: readonly string[],
+  ) {
+    this.release = path.join(releasesIn(directory), releaseName());
+  }
+
+  async run(): Promise<never> {
+    for (;;) {
+      try {
+        await this.step();
+        this.problem = undefined;
+        await pause(LOOK);
+      } catch (error) {
+        if (this.problem !== errorMessage(error)) say(`${errorMessage(error)}\nTrying again.`);
+        this.problem = errorMessage(error);
+        await pause(AGAIN);
+      }
+    }
+  }
+
+  private async step(): Promise<void> {
+    const isUnwanted = fs.readFileSync(this.uninstallFile, 'utf8').trim() === 'yes';
+    if (this.stage === 'removed') {
+      // The folders that this container has mounted are gone; the next one gets new ones.
+      if (!isUnwanted) process.exit(0);
+    } else if (isUnwanted) {
+      await this.onNode('uninstall-here', this.directory);
+      this.stage = 'removed';
+    } else if (this.stage === 'installing' || !isServed(RUN_DIRECTORY)) {
+      await this.onNode('install-here', this.directory, ...this.settings);
+      this.stage = 'installed';
+    }
+  }
+
+  private onNode(...words: readonly string[]): Promise<void> {
+    placeRelease(this.release);
+    const enter = ['--target', '1', '--mount', '--uts', '--ipc', '--net', '--cgroup'];
+    const command = ['node', 'udrbd-node'].map((name) => `${this.release}/bin/${name}`);
+    return new Promise((resolve, reject) =>
+      execFile(
+        'nsenter',
+        [...enter, ...command, ...words],
+        { env: { PATH: SYSTEM_PATH } },
+        (error, said, why) => {
+          process.stdout.write(said);
+          if (error === null) return resolve();
+          const hint = [126, 127].includes(Number(error.code)) ? `\n${cannotRun(this.directory)}` : '';
+          reject(new Error(`${why.trim() || error.message}${hint}`));
+        },
+      ),
+    );
+  }
+
+  async status(): Promise<NodeStatus> {
+    const resources = await this.resources().catch(() => undefined);
+    return { stage: this.stage, problem: this.problem, answers: this.client?.usable === true, resources };
+  }
+  private async resources(): Promise<readonly string[]> {
+    if (this.client?.usable !== true) {
+      if (!isServed(RUN_DIRECTORY)) return [];
+      this.client = (await ControlClient.open(RUN_DIRECTORY)).client;
+    }
+    return (await this.client.dump(undefined, PATIENCE)).map(({ name }) => name);
+  }
+}
+
+const cannotRun = (directory: string): string =>
+  `The node needs glibc 2.28 or newer and libstdc++, and must allow programs in ${directory} (the chart's value 'directory').`;
