@@ -21,7 +21,7 @@ const common = {
 const { UDRBD_SUITE: suite, UDRBD_RELEASE: release } = process.env;
 /** They take minutes, and have a script of their own: npm run test:NAME. */
 const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/', 'install/', 'clients/']
-  .concat('simulation/(two-nodes|checker)')
+  .concat('kubernetes/cluster/', 'simulation/(two-nodes|checker)')
   .map((name) => `test/${name}`);
 const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
 const RELEASE_ONLY = [

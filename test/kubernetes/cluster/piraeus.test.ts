@@ -1,0 +1,230 @@
+/** docs/kubernetes.md with the real operator, LINSTOR, CSI driver and HA controller. The tests build on each other. */
+import fs from 'node:fs';
+import {
+  apply,
+  capabilities,
+  eventually,
+  inPod,
+  kube,
+  kubectl,
+  leftOn,
+  NODES,
+  on,
+  rolledOut,
+  rollOut,
+  SHARED,
+  startCluster,
+  tools,
+} from './cluster';
+import { KIT, nameController, PIRAEUS, piraeusRuns, piraeusValues, startOperator } from './piraeus';
+import {
+  claim,
+  expectAllFlushedRecords,
+  idleSpec,
+  pod,
+  writerGoesOn,
+  writerSpec,
+  writerStarts,
+} from './workloads';
+
+jest.setTimeout(30 * 60_000);
+
+const CLASS = { storageClassName: 'udrbd' };
+const tell = (text: string): void =>
+  void process.stderr.write(`piraeus, after ${Math.round(process.uptime())} s: ${text}\n`);
+const resourceOf = (name: string): Promise<string> =>
+  kubectl(`get pvc ${name} -o jsonpath={.spec.volumeName}`);
+const ready = (name: string): Promise<string> =>
+  kubectl(`wait --for=condition=Ready pod/${name} --timeout=300s`);
+const connected = (): Promise<unknown> =>
+  eventually(async () => {
+    for (const node of NODES)
+      expect(await tools(node, 'drbdsetup status')).not.toMatch(/connection:|replication:|suspended/);
+  });
+
+/** The goals are for an idle machine, so a time is told and not judged. */
+async function timed(what: string, action: () => Promise<unknown>): Promise<void> {
+  const began = Date.now();
+  await action();
+  tell(`${what} took ${((Date.now() - began) / 1000).toFixed(1)} s`);
+}
+
+beforeAll(async () => {
+  if (KIT === undefined)
+    throw new Error('Set UDRBD_PIRAEUS to the folder with LINSTOR: see docs/internals/tests.md.');
+  await startCluster();
+});
+beforeEach(() => tell(expect.getState().currentTestName ?? ''));
+afterAll(() => (process.env.KUBE_KEEP ? undefined : kube('down')));
+
+test('the operator accepts the chart, and all its pods get ready', async () => {
+  await startOperator();
+  const values = { image: 'localhost/udrbd:1', capabilities: capabilities(), piraeus: piraeusValues };
+  fs.writeFileSync(`${SHARED}/values.json`, JSON.stringify(values));
+  const options = 'udrbd /shared/udrbd -n udrbd -f /shared/values.json';
+  await kubectl('create namespace udrbd');
+  await kubectl('label namespace udrbd pod-security.kubernetes.io/enforce=privileged');
+  await eventually(() =>
+    on('cp', `helm template ${options} | kubectl apply --dry-run=server --validate=strict -f -`),
+  );
+  await on('cp', `helm install ${options}`);
+  await Promise.all([nameController(), rolledOut()]);
+  await piraeusRuns();
+});
+
+test('a claim is bound, and a pod writes to it', async () => {
+  const labels = { app: 'writer' };
+  const template = { metadata: { labels }, spec: writerSpec('files') };
+  await kubectl('cordon n2 n3');
+  await timed('binding a claim', async () => {
+    await apply(claim('files', CLASS, '128Mi'), {
+      apiVersion: 'apps/v1',
+      kind: 'StatefulSet',
+      metadata: { name: 'writer' },
+      spec: { selector: { matchLabels: labels }, template },
+    });
+    await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/files --timeout=300s');
+  }).finally(() => kubectl('uncordon n2 n3'));
+  await writerGoesOn();
+});
+
+test("the manual's example runs", async () => {
+  fs.copyFileSync(`${__dirname}/../../../packaging/helm/example.yaml`, `${SHARED}/example.yaml`);
+  for (const node of NODES)
+    await on(node, 'ctr -n k8s.io images tag --force localhost/busybox:1 docker.io/library/busybox:1');
+  await kubectl('cordon n2 n3');
+  await timed('binding a second claim', async () => {
+    await kubectl('apply -f /shared/example.yaml');
+    await kubectl('wait --for=create pvc/data-clock-0');
+    await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/data-clock-0 --timeout=300s');
+  });
+  await kubectl('rollout status statefulset/clock --timeout=300s').finally(() => kubectl('uncordon n2 n3'));
+  expect(await kubectl('-n udrbd exec daemonset/udrbd -- drbdsetup status')).toContain(
+    await resourceOf('data-clock-0'),
+  );
+});
+
+test('a volume grows while it is written to', async () => {
+  await kubectl(`patch pvc files -p '{"spec":{"resources":{"requests":{"storage":"256Mi"}}}}'`);
+  const sizeOf = async (command: string): Promise<number> => Number(await on('n1', command));
+  const device = `/dev/drbd/by-res/${await resourceOf('files')}/0`;
+  await eventually(async () =>
+    expect(await sizeOf(`blockdev --getsize64 ${device}`)).toBeGreaterThanOrEqual(256 << 20),
+  );
+  // Without it the kernel lets no mounted ext4 grow.
+  if (capabilities().includes('SYS_RESOURCE'))
+    await eventually(async () =>
+      expect(await sizeOf(`df -B1 --output=size ${device} | tail -n 1`)).toBeGreaterThan(200 << 20),
+    );
+  await writerGoesOn();
+});
+
+test('an idle raw block volume keeps its node Primary, and has the same sectors on the next node', async () => {
+  await apply(claim('raw', { ...CLASS, volumeMode: 'Block' }));
+  for (const node of ['n2', 'n3']) {
+    await apply(pod('idle', idleSpec(node, 'Block', ['raw'])));
+    await ready('idle');
+    expect(await inPod('idle', 'blockdev --getss /dev/raw')).toBe('512');
+    if (node === 'n2') await inPod('idle', 'echo kept | dd of=/dev/raw bs=4096 conv=sync,fsync');
+    expect(await inPod('idle', 'head -c 4 /dev/raw')).toBe('kept');
+    await expect(tools(node, `drbdsetup secondary ${await resourceOf('raw')}`)).rejects.toThrow('held open');
+    expect(await tools(node, `drbdsetup role ${await resourceOf('raw')}`)).toBe('Primary');
+    await kubectl('delete pod idle');
+  }
+});
+
+test('a read-only volume is read, and leaves its node Secondary', async () => {
+  await apply(claim('text', CLASS), pod('author', idleSpec('n2', 'Filesystem', ['text'])));
+  await ready('author');
+  await inPod('author', 'echo written >/text/file');
+  await kubectl('delete pod author');
+  await apply(pod('reader', idleSpec('n3', 'Filesystem', ['text'], true)));
+  await ready('reader');
+  expect(await inPod('reader', 'cat /text/file')).toBe('written');
+  await expect(inPod('reader', 'touch /text/other')).rejects.toThrow('Read-only');
+  expect(await tools('n3', `drbdsetup role ${await resourceOf('text')}`)).toBe('Secondary');
+  await kubectl('delete pod reader');
+});
+
+test('five rollouts, which also restart the satellites, and five kills go unnoticed', async () => {
+  for (const release of [2, 1, 2, 1, 2]) {
+    await rollOut(release);
+    await rolledOut();
+    await writerGoesOn();
+  }
+  await piraeusRuns();
+  for (const node of ['n1', 'n2', 'n1', 'n3', 'n1']) {
+    await connected();
+    await on(node, 'kill -9 $(cat /run/udrbd/drbdd.pid)');
+    await writerGoesOn();
+  }
+  expect(await kubectl('get events -A --field-selector reason=VolumeWithoutQuorum -o name')).toBe('');
+  expect(writerStarts()).toEqual(['n1']);
+});
+
+test('the HA controller moves the pod after a power cut, with every flushed record', async () => {
+  await connected();
+  const times = await inPod('clock-0', 'cat /data/times; sync /data/times');
+  await timed('failing over', async () => {
+    await kube('cut', 'n1');
+    await eventually(() => expect(writerStarts()).toHaveLength(2));
+  });
+  expectAllFlushedRecords('n1');
+  await writerGoesOn();
+  await eventually(async () =>
+    expect(await kubectl('get pod clock-0 -o jsonpath={.spec.nodeName}')).toMatch(/n[23]/),
+  );
+  await ready('clock-0');
+  expect(await kubectl('exec clock-0 -- cat /data/times')).toContain(times);
+  await kube('boot', 'n1');
+  const name = await resourceOf('files');
+  await eventually(
+    async () => expect(await tools('n1', `drbdsetup status ${name}`)).toMatch(/ disk:UpToDate/),
+    600,
+  );
+  const sizes = (await on('n1', 'cat /run/udrbd/drbdd.log')).matchAll(
+    new RegExp(`${name}.*will sync (\\d+) KB`, 'g'),
+  );
+  const kib = [...sizes].map(([, size]) => Number(size));
+  expect(kib.length).toBeGreaterThan(0);
+  expect(Math.max(...kib)).toBeLessThan(128 * 1024);
+});
+
+test('csi-sanity passes, but for snapshots and clones, which file pools lack', async () => {
+  fs.copyFileSync(`${KIT}/bin/csi-sanity`, `${SHARED}/csi-sanity`);
+  const output = await on(
+    'n3',
+    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '[Ss]napshot|source volume|Source volume' \\
+      --csi.endpoint plugins/linstor.csi.linbit.com/csi.sock --csi.controllerendpoint pods/*/volumes/*/socket-dir/csi.sock \\
+      --csi.mountdir $PWD/sanity-mount --csi.stagingdir $PWD/sanity-stage --csi.testvolumesize ${64 << 20} --csi.testvolumeexpandsize ${128 << 20}`,
+  );
+  tell(output.split('\n').slice(-2).join(' '));
+  expect(output).toMatch(/SUCCESS! -- [1-9]\d+ Passed \| 0 Failed/);
+});
+
+test('one node mounts 50 claims', async () => {
+  const names = Array.from({ length: 50 }, (_, index) => `many-${index}`);
+  await timed('50 claims', async () => {
+    await apply(
+      ...names.map((name) => claim(name, CLASS, '16Mi')),
+      pod('many', idleSpec('n2', 'Filesystem', names)),
+    );
+    await kubectl('wait --for=condition=Ready pod/many --timeout=1500s');
+  });
+  expect(
+    await inPod(
+      'many',
+      'for each in /many-*; do echo 1 >$each/file; sync $each/file; done; cat /many-*/file | wc -l',
+    ),
+  ).toBe('50');
+});
+
+test('the chart is uninstalled once the claims are gone, and leaves nothing', async () => {
+  await kubectl('delete statefulset,pod,pvc --all --timeout=900s');
+  await eventually(async () => {
+    for (const node of NODES) expect(await tools(node, 'drbdsetup show')).toBe('');
+  }, 900);
+  await on('cp', 'helm -n udrbd uninstall udrbd');
+  await eventually(async () => expect(await kubectl(`${PIRAEUS} get daemonsets -o name`)).toBe(''));
+  for (const node of NODES) await eventually(async () => expect(await leftOn(node)).toBe(''));
+});

@@ -1,0 +1,113 @@
+/** The real Piraeus from a folder of programs (docs/internals/tests.md): its images, and its operator. */
+import fs from 'node:fs';
+import { DEBIAN, eventually, FOLDER, here, kube, kubectl, layer, NODES, on, SHARED } from './cluster';
+
+export const KIT = process.env.UDRBD_PIRAEUS;
+export const PIRAEUS = '-n piraeus-datastore';
+/** No test cuts its power. */
+const ON_N3 = { nodeSelector: { 'kubernetes.io/hostname': 'n3' } };
+
+/** By the operator's name for it: the programs in `/`, of which the first is the entry point, and the base. */
+const IMAGES: Readonly<Record<string, { programs: string; base?: string; nodes?: string }>> = {
+  'linstor-csi': { programs: 'linstor-csi linstor-wait-until', base: DEBIAN },
+  'csi-node-driver-registrar': { programs: 'csi-node-driver-registrar' },
+  'csi-livenessprobe': { programs: 'livenessprobe' },
+  'csi-attacher': { programs: 'csi-attacher', nodes: 'n3' },
+  'csi-provisioner': { programs: 'csi-provisioner', nodes: 'n3' },
+  'csi-resizer': { programs: 'csi-resizer', nodes: 'n3' },
+};
+
+async function load(name: string, entry: string[], script: string, base?: string, nodes = ''): Promise<void> {
+  const layers = [base ?? `${FOLDER}/images/busybox.layer`, await layer(name, script)];
+  await kube('image', `localhost/${name}:1`, JSON.stringify(entry), ...layers);
+  await here('KUBE_NODES=$1 "$2" load "$3"', nodes, `${__dirname}/kube.sh`, `localhost/${name}:1`);
+}
+
+async function loadImages(): Promise<void> {
+  const bin = `'${KIT}/bin'`;
+  await Promise.all([
+    load('server', ['/usr/bin/piraeus-entry.sh'], `cp -a '${KIT}/server/.' .`, DEBIAN),
+    load('ha-controller', [], `cp ${bin}/ha-controller agent`, DEBIAN),
+    load('operator', [], `cp ${bin}/piraeus-operator manager; cp ${bin}/gencert .`, undefined, 'n3'),
+    ...Object.entries(IMAGES).map(([name, { programs, base, nodes }]) =>
+      load(
+        name,
+        [`/${programs.split(' ')[0]}`],
+        `for each in ${programs}; do cp ${bin}/$each .; done`,
+        base,
+        nodes,
+      ),
+    ),
+  ]);
+}
+
+export async function startOperator(): Promise<void> {
+  await loadImages();
+  const images = {
+    ...Object.fromEntries([...Object.keys(IMAGES), 'ha-controller'].map((name) => [name, name])),
+  };
+  const named = Object.entries({ ...images, 'linstor-controller': 'server', 'linstor-satellite': 'server' });
+  const components = Object.fromEntries(named.map(([name, image]) => [name, { image, tag: '1' }]));
+  const patch = (kind: string, body: object): object => ({
+    target: { kind },
+    patch: JSON.stringify({ apiVersion: 'v1', kind, metadata: { name: 'any' }, ...body }),
+  });
+  const overlay = {
+    resources: ['config/default'],
+    images: [
+      { name: 'quay.io/piraeusdatastore/piraeus-operator', newName: 'localhost/operator', newTag: '1' },
+    ],
+    patches: [
+      patch('Deployment', {
+        spec: { template: { spec: { ...ON_N3, securityContext: { runAsUser: 65532 } } } },
+      }),
+      patch('ConfigMap', { data: { '1_local.yaml': JSON.stringify({ base: 'localhost', components }) } }),
+    ],
+  };
+  fs.cpSync(`${KIT}/operator`, `${SHARED}/operator`, { recursive: true });
+  fs.writeFileSync(`${SHARED}/operator/kustomization.yaml`, JSON.stringify(overlay));
+  await kubectl('apply --server-side -k /shared/operator');
+  await kubectl(`${PIRAEUS} wait --for=condition=Available deployment --all --timeout=300s`);
+}
+
+/** The chart's values for this cluster, which has no snapshotter and no health monitor. */
+export const piraeusValues = {
+  // The writer reports through a hostPath, with which no pod would be moved.
+  haArguments: ['--v=1', '--fail-over-timeout=20s', '--fail-over-unsafe-pods'],
+  storagePools: [{ name: 'pool', fileThinPool: { directory: '/var/lib/storage/pool' } }],
+  cluster: {
+    spec: {
+      controller: { podTemplate: { spec: ON_N3 } },
+      csiController: {
+        podTemplate: {
+          spec: {
+            ...ON_N3,
+            containers: ['csi-snapshotter', 'csi-health-monitor'].map((name) => ({ name, $patch: 'delete' })),
+          },
+        },
+      },
+    },
+  },
+};
+
+/** What a cluster's DNS would do. */
+export async function nameController(): Promise<void> {
+  const address = await eventually(() =>
+    kubectl(`${PIRAEUS} get service linstor-controller -o jsonpath={.spec.clusterIP}`),
+  );
+  fs.writeFileSync(
+    `${SHARED}/names/linstor`,
+    `${address} linstor-controller.piraeus-datastore.svc.cluster.local\n`,
+  );
+}
+
+export async function piraeusRuns(): Promise<void> {
+  await eventually(async () => {
+    const pools = JSON.parse(await askLinstor('view/storage-pools')) as { storage_pool_name: string }[];
+    expect(pools.filter((pool) => pool.storage_pool_name === 'pool')).toHaveLength(NODES.length);
+  }, 600);
+  await eventually(() => kubectl(`${PIRAEUS} wait --for=condition=Ready pod --all --timeout=60s`), 600);
+}
+
+const askLinstor = (page: string): Promise<string> =>
+  on('n3', `busybox wget -T 20 -qO- http://$(cut -d ' ' -f 1 /shared/names/linstor):3370/v1/${page}`);

@@ -1,0 +1,55 @@
+/** The tools as `udrbd-node tools` copies them, without a cluster. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { decodeServerMessage } from '../../src/control/channel/message-codec';
+import { cgroupFolders } from '../../src/kubernetes/node/plain-process';
+import { unitText } from '../../src/kubernetes/node/systemd-service';
+import { until } from '../until';
+
+const SOURCES = path.resolve(__dirname, '../..');
+
+test("the copied tools use the node's daemon, and start none when it is gone", async () => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-tools-'));
+  const env = { ...process.env, UDRBD_RUN_DIR: `${folder}/run` };
+  const run = (program: string, ...words: string[]) => spawnSync(program, words, { env, encoding: 'utf8' });
+  const pidFile = `${folder}/run/drbdd.pid`;
+  const drbdsetup = `${folder}/tools/bin/drbdsetup`;
+  expect(run(`${SOURCES}/bin/drbdd`, '--detach').status).toBe(0);
+  try {
+    expect(run(`${SOURCES}/bin/udrbd-node`, 'tools', `${folder}/tools`).status).toBe(0);
+    expect(run(drbdsetup, 'new-resource', 'r0', '0').status).toBe(0);
+    expect(run(`${SOURCES}/bin/drbdsetup`, 'role', 'r0').stdout).toBe('Secondary\n');
+  } finally {
+    process.kill(Number(fs.readFileSync(pidFile, 'utf8')));
+    await until('the daemon has ended', () => !fs.existsSync(pidFile));
+  }
+  for (const words of [['new-resource', 'r0', '0'], ['status', '--json'], ['events2']]) {
+    const { status, stderr } = run(drbdsetup, ...words);
+    expect(stderr).toContain('This node has no udrbd daemon');
+    expect(status).not.toBe(0);
+  }
+  expect(fs.existsSync(pidFile)).toBe(false);
+  fs.rmSync(folder, { recursive: true, force: true });
+});
+
+test('tools accept fields that only a later daemon sends', () => {
+  const message = { type: 'disk-state', id: 1, disk: 8, later: true };
+  expect(decodeServerMessage(JSON.stringify(message))).toEqual(message);
+});
+
+test("a setting stays text in the node's unit", () => {
+  const template = fs.readFileSync(`${SOURCES}/packaging/systemd/drbdd.service`, 'utf8');
+  const lines = unitText(template, '/opt/a b', { NAME: '5% "$&" \\' }).split('\n');
+  expect(lines).toContain('Environment="NAME=5%% \\"$&\\" \\\\"');
+  expect(lines).toContain('ExecReload="/opt/a b/bin/node" "/opt/a b/bin/drbdd" --reload');
+});
+
+test('the cgroups of process 1 are found under v2, and under v1 with joint controllers', () => {
+  expect(cgroupFolders('0::/init\n', 'none /sys/fs/cgroup cgroup2 rw 0 0\n')).toEqual([
+    '/sys/fs/cgroup/init',
+  ]);
+  const mounts = 'cgroup /c/cpuset cgroup rw,cpuset 0 0\ncgroup /c/cpu cgroup rw,cpu,cpuacct 0 0\n';
+  expect(cgroupFolders('3:cpu,cpuacct:/a\n2:pids:/b\n0::/\n', mounts)).toEqual(['/c/cpu/a']);
+});
