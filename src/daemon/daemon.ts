@@ -235,7 +235,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
         records()?.updateSoon(nameOf(minor));
       },
       onPeerClosed: settings.restart.wait > 0 ? awaitPeer : undefined,
-      onUuidExposed: (minor) => records()?.updateSoon(nameOf(minor)),
+      onRecordChanged: (name) => records()?.updateSoon(name),
       ...(blockDevices && {
         lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),
       }),

@@ -112,11 +112,11 @@ export class HandOver {
   }
   async undo(): Promise<void> {
     const { exports, control } = this.parts;
-    exports.release();
     const rejoined = [...this.left].map(async ([resource, { snapshot }]) => {
       await inEngine(this.parts, (done) => rejoinPeers(this.parts.host, resource, snapshot, done));
       this.records?.unpin(snapshot.name);
     });
+    exports.release();
     await Promise.race([Promise.all(rejoined), pause(REJOIN_PATIENCE, undefined, { ref: false })]);
     control.release();
   }

@@ -1,17 +1,17 @@
 /** resize (engine.md 9.9): agreed by everybody who is there. Sizes in sectors. */
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { type ControlReply, type Resize } from '../../control/contract/requests';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ReplicationState } from '../../control/contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { DDS } from '../../wire/packets';
 import { type BackingDevice } from '../disk/backing-device';
 import { type DisksFollowed } from '../disk/follow-disks';
 import { determineSize, misses, sizeText } from '../facts/device-size';
+import { resyncsInTurns } from '../facts/resync-in-turns';
 import { EMPTY_CHANGE } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Device, directlyConnected } from '../model/objects';
 import { ALL_NODES, NO_NODES, nodeBit } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { reconcile } from '../reconcile/reconcile';
 import { adoptAgreedSize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
@@ -81,7 +81,7 @@ function agree(device: Device, request: Resize, answer: Answer): void {
   const ddsFlags =
     (request.assumePeerHasSpace ? DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE : 0) |
     (request.assumeClean ? DDS.NO_RESYNC : 0);
-  const isInTurns = needsCopiesMeanwhile(device);
+  const isInTurns = resyncsInTurns(resource);
   let shrinks = false;
   const before = device.size;
   device.refusal = undefined;
@@ -124,20 +124,6 @@ function agree(device: Device, request: Resize, answer: Answer): void {
       }),
   );
 }
-
-/**
- * A resync of the new storage to all peers at once would cost a Primary its quorum. So they are told that none is needed, and our
- * out-of-sync bits go to one after the other (reconcile/due-resyncs.ts).
- */
-const needsCopiesMeanwhile = ({ resource: { now, options, connections }, peerDevices }: Device): boolean =>
-  options.quorum !== QUORUM_OFF &&
-  options.quorumMinimumRedundancy !== QUORUM_OFF &&
-  (now.role === Role.Primary || connections.some((peer) => peer.now.peerRole === Role.Primary)) &&
-  connections.every(
-    ({ now: { cstate }, capabilities }) =>
-      cstate < ConnectionState.Connected || capabilities.resyncsEqualUuids,
-  ) &&
-  peerDevices.filter((peer) => peer.now.pdsk === DiskState.UpToDate).length > 1;
 
 /** The text for the user, if the bitmap in external meta-data covers less than the disk. */
 function noteSmallMetaDisk(device: Device): string[] {

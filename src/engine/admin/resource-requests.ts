@@ -11,8 +11,9 @@ import {
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { resourceOptions } from '../apply-options';
 import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
+import { isDetached } from '../facts/data-trust';
 import { openerTexts } from '../facts/opener-texts';
-import { type HostState, type Resource } from '../model/objects';
+import { type Connection, type HostState, type Resource } from '../model/objects';
 import { setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, OK, refuse } from './answer';
@@ -81,8 +82,12 @@ function giveUpDown(resource: Resource, code: number, infoTexts: readonly string
   resource.downInProgress = false;
   answer(refuse(code, ...infoTexts, ...openerTexts(resource, code)));
 }
+/** It is asked first whether it can do without us: its quorum ends with that of the other disks. */
+const isPrimaryWithoutDisk = ({ now, peerDevices }: Connection): boolean =>
+  now.peerRole === Role.Primary && peerDevices.some((peer) => isDetached(peer.now.pdsk));
+
 function disconnectAll(resource: Resource, answer: Answer): void {
-  const connection = resource.connections[0];
+  const connection = resource.connections.find(isPrimaryWithoutDisk) ?? resource.connections[0];
   if (connection === undefined) return detachAll(resource, 0, answer);
   const remove = (): void => {
     destroyConnection(connection);

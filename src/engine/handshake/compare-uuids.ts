@@ -1,6 +1,6 @@
 /** The comparison of two nodes' UUIDs (engine.md 5.7). Pure; the first matching rule decides. */
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
 import { readBitmapUuid } from '../model/peer-uuids';
 import { type Decision, NO_SYNC, type Rule, type Strategy } from './strategy';
@@ -115,12 +115,21 @@ function compareDifferent(comparison: Comparison): Decision {
   const knownToMe = inHistory(theirs, self.history);
   if (knownToPeer && !knownToMe) return decide('history-peer', target(resyncOfAncestor(peersForMe, self)));
   if (knownToMe && !knownToPeer) return decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
+  if (isStillBlank(self, peer)) return decide('just-created-self', target('set-bitmap'));
+  if (isStillBlank(peer, self)) return decide('just-created-peer', source('set-bitmap'));
   if (mineForPeer !== 0n && same(mineForPeer, peersForMe)) {
     return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
   }
   const common = upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history)));
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
 }
+/** Its initial sync has not ended, and it has a UUID that only the source of that knows. To a kernel module that is unrelated data. */
+const isStillBlank = (node: ComparedNode, other: ComparedNode): boolean =>
+  has(node, UUID_FLAG.INCONSISTENT) &&
+  node.history.every((uuid) => uuid === 0n) &&
+  !has(other, UUID_FLAG.INCONSISTENT) &&
+  [node, other].every((one) => has(one, OWN_UUID_FLAGS));
+
 /** If the target once had the source's bitmap UUID, that bitmap covers all that has changed since. */
 function resyncOfAncestor(bitmapUuid: bigint, older: ComparedNode): SyncHow {
   const isCommon =

@@ -38,8 +38,8 @@ export interface HostSettings {
   readonly lookAtOpeners?: (done: () => void) => void;
   /** Internal meta-data have followed the end of their disk. */
   readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
-  /** The minor works on another current UUID. No event tells of that, and the next daemon has to know it. */
-  readonly onUuidExposed?: (minor: number) => void;
+  /** Something has changed that no event tells of, and that the next daemon has to know. */
+  readonly onRecordChanged?: (resource: string) => void;
   /** A connected peer has left, or has closed its socket and is about to be lost (restart/await-peer.ts). */
   readonly onPeerClosed?: ((connection: Connection) => void) | undefined;
   /** `isolate` stops the I/O and the connections of that resource alone. `createHost` makes `throw` the default. */
@@ -129,6 +129,8 @@ export class Resource {
   leftTogether: NodeMask = NO_NODES;
   /** Told to be reachable through others when we had no quorum, and so no say in who the members are. */
   reachedByOthers: NodeMask = NO_NODES;
+  /** As a tiebreaker: nodes that had quorum when we lost them, and without which we have not voted since. */
+  keepsVoteFor: NodeMask = NO_NODES;
   /** The invariant that was last found violated, until `resume-io`. */
   violation: string | undefined;
 

@@ -8,6 +8,7 @@ import { type LinkChange, type PeerDeviceChange, type StateChange } from '../mod
 import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
 import { endSession } from '../twopc/exchange';
+import { keepVoteForLostPeer } from '../twopc/keep-votes';
 
 const peersOf = (change: StateChange, link: LinkChange): PeerDeviceChange[] =>
   change.devices.flatMap((node) =>
@@ -29,6 +30,7 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     if (isGivenUp || (from >= ConnectionState.Connecting && isDisconnectReason(to)))
       connection.resource.host.actions.endAttempt(connection);
     if (connectionLost) {
+      keepVoteForLostPeer(connection);
       endSession(connection);
       noteFormerConnection(connection, link.old.peerRole);
       connection.leftInOrder = !byAccident;

@@ -37,12 +37,21 @@ function watchForHang({ devices, host }: Resource): () => boolean {
 
 /** While the resource can still serve. Setting the resource's options ends the wait. */
 export function awaitPeer(connection: Connection): void {
+  if (canServe(connection.resource)) waitFor(connection);
+}
+
+/** It could serve until it left its peers for a reload, which was then refused. */
+export function awaitLeftPeers(resource: Resource): void {
+  if (canServe(resource)) return;
+  resource.connections.filter((connection) => !isBack(connection)).forEach(waitFor);
+  changeState(resource, { tag: 'reload', hard: true, forceRecalc: true }, () => undefined);
+}
+
+function waitFor(connection: Connection): void {
   const { resource } = connection;
   const { scheduler } = resource.host.ports;
   const peers = awaited.get(resource) ?? new Set();
-  if (resource.now.role !== Role.Primary) return;
-
-  if (peers.has(connection) || !canServe(resource)) return;
+  if (resource.now.role !== Role.Primary || peers.has(connection)) return;
   awaited.set(resource, peers.add(connection));
   let since = scheduler.now();
   const hangs = watchForHang(resource);

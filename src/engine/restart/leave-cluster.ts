@@ -3,13 +3,14 @@ import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { disconnect } from '../admin/disconnect';
 import { flushDisks } from '../admin/suspend-io';
-import { DiskBatch } from '../disk/disk-batch';
-import { type Host } from '../host';
 import { resourceOptions } from '../apply-options';
+import { DiskBatch } from '../disk/disk-batch';
+import { votesNeeded } from '../facts/quorum';
+import { type Host } from '../host';
 import { type Connection, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
-import { votesNeeded } from '../facts/quorum';
+import { awaitLeftPeers } from './await-peer';
 import { isInUse, recordOf, type ResourceRecord } from './resource-record';
 import { connectSteps, refusalText, requestStep, runSteps } from './set-up';
 
@@ -127,19 +128,25 @@ export function leavePeers(resource: Resource, done: (refusal: string | undefine
   leave(inOrderOfLeaving(resource));
 }
 
-/** Undoes `leavePeers`. A connection ends only when the disk has completed its writes, which may take until the disk is detached. */
+/** Undoes `leavePeers`. Requests that the caller lets go on from now on wait for the peers that they need. */
 export function rejoinPeers(
   host: Host,
   resource: Resource,
   snapshot: ResourceSnapshot,
   done: () => void,
 ): void {
+  if (snapshot.devices.every(({ info }) => info.hasQuorum)) awaitLeftPeers(resource);
+  connectAgain(host, resource, snapshot, done);
+}
+
+/** A connection ends only when the disk has completed its writes, which may take until the disk is detached. */
+function connectAgain(host: Host, resource: Resource, snapshot: ResourceSnapshot, done: () => void): void {
   const { connections } = resource;
   if (resource.unregistered || resource.downInProgress) return done();
   const isEnding = connections.some(({ now }) => now.cstate === ConnectionState.Disconnecting);
   runSteps(host, connectSteps(host, snapshot), () => {
     if (!isEnding) return done();
-    host.ports.scheduler.after(LOOK_AGAIN, { onTimer: () => rejoinPeers(host, resource, snapshot, done) });
+    host.ports.scheduler.after(LOOK_AGAIN, { onTimer: () => connectAgain(host, resource, snapshot, done) });
   });
 }
 

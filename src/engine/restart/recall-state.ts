@@ -1,13 +1,14 @@
 /** What a resource knew before a restart of its daemon, and its meta-data do not say. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { isUnknownTo } from '../facts/data-trust';
-import { type Device, type Resource } from '../model/objects';
+import { hasKeptOurVote } from '../facts/tiebreaker-vote';
+import { type Device, type Resource, wantsBitmap } from '../model/objects';
 import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion } from '../roles/after-role-change';
 import { recallExposedUuid } from '../state/exposed-uuid';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
+import { keepVote } from '../twopc/keep-votes';
 import { type ResourceRecord, volumeOf } from './resource-record';
 
 /** The previous daemon has outdated the peers that it left. Fencing would suspend I/O for them. */
@@ -35,8 +36,10 @@ function recallExposedUuids(devices: readonly Device[], record: ResourceRecord):
  * tiebreaker it knows which data had its vote.
  */
 export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): void {
-  const primaries = (record.primaries ?? []).flatMap((node) => resource.connectionTo(node) ?? []);
+  const primaries = resource.connections.filter(({ peerNodeId }) => record.primaries?.includes(peerNodeId));
   for (const connection of primaries) noteFormerConnection(connection, Role.Primary);
+  for (const connection of resource.connections)
+    keepVote(connection, record.votes?.includes(connection.peerNodeId) === true);
   if (primaries.length > 0)
     recallExposedUuids(
       resource.devices.filter(({ options }) => options.intentionalDiskless),
@@ -71,17 +74,13 @@ export function recallUpToDate(device: Device): void {
   changeState(device.resource, { tag: 'restart' }, () => void raiseDisk(device, 'restart'));
 }
 
-/**
- * A tiebreaker keeps quorum and never grants it, but a restart, its own or ours, is not to take it away. The other disk cannot have been
- * written to with its vote meanwhile if it names a UUID that our disk has had.
- */
+/** For a node that had quorum until a daemon was restarted, its own or a tiebreaker's. */
 export function regainTiebreaker(resource: Resource): void {
-  const mayHaveIt = (device: Device): boolean => {
-    const named = device.peerDevices
-      .filter(({ now }) => now.repl !== ReplicationState.Off)
-      .map(({ uuids }) => uuids?.currentUuid ?? 0n);
-    const areOurs = named.length > 0 && named.every((uuid) => uuid !== 0n && !isUnknownTo(device, uuid));
-    return device.now.disk === DiskState.UpToDate && areOurs;
+  const mayHaveIt = ({ now, peerDevices }: Device): boolean => {
+    const tiebreakers = peerDevices.filter(
+      (peer) => peer.now.repl !== ReplicationState.Off && !wantsBitmap(peer),
+    );
+    return now.disk === DiskState.UpToDate && tiebreakers.length > 0 && tiebreakers.every(hasKeptOurVote);
   };
   const lacking = resource.devices.filter(({ now }) => !now.haveQuorum);
   if (lacking.length > 0 && lacking.every(mayHaveIt))

@@ -4,7 +4,9 @@ import { Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
+import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type Device, type Resource } from '../model/objects';
+import { hasNode } from '../node-mask';
 import { resourceSnapshot } from '../notify/snapshot';
 
 export interface DiskRecord {
@@ -25,6 +27,8 @@ export interface ResourceRecord {
   readonly volumes?: readonly VolumeRecord[];
   /** Node ids of the peers that are Primary, or were when they were lost. Missing there, too. */
   readonly primaries?: readonly number[];
+  /** Node ids of those for which it keeps its vote as a tiebreaker. */
+  readonly votes?: readonly number[];
 }
 
 function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): DiskRecord[] {
@@ -41,11 +45,15 @@ const volumeRecord = ({ minor, exposedUuid, backing }: Device): VolumeRecord => 
 const isOrWasPrimary = ({ now, reconnect, lastPeerRole }: Connection): boolean =>
   (now.peerRole === Role.Unknown && reconnect ? lastPeerRole : now.peerRole) === Role.Primary;
 
+const hasOurVote = (connection: Connection): boolean =>
+  hasQuorumWithUs(connection) || hasNode(connection.resource.keepsVoteFor, connection.peerNodeId);
+
 export const recordOf = (resource: Resource): ResourceRecord => ({
   snapshot: resourceSnapshot(resource),
   explicitPrimary: resource.explicitPrimary,
   volumes: resource.devices.map(volumeRecord),
   primaries: resource.connections.filter(isOrWasPrimary).map(({ peerNodeId }) => peerNodeId),
+  votes: resource.connections.filter(hasOurVote).map(({ peerNodeId }) => peerNodeId),
 });
 
 export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>

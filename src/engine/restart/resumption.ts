@@ -86,11 +86,9 @@ export class Resumption {
     const { resource, data } = this;
     this.look();
     this.hasLostDisk = resource !== undefined && data.doWithoutFailedDisks(resource);
-    if (resource === undefined || data.doubt !== undefined) return done();
-    if (!this.wasPrimary) {
-      if (data.areDisksAttached) recallPrimaryPeers(resource, this.record);
-      return done();
-    }
+    if (resource === undefined) return done();
+    if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
+    if (!this.wasPrimary || data.doubt !== undefined) return done();
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);
     if (this.after === 'crash' || !data.areDisksAttached) return done();
     this.promoter = 'us';

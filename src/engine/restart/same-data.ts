@@ -83,13 +83,13 @@ export class SameData {
     const first = this.attached.get(minor);
     if (backing === undefined || now.disk <= DiskState.Negotiating)
       return first && `minor ${minor} has lost its disk`;
-    if (now.disk < DiskState.Consistent && !this.getsOwnWritesBack(device)) return 'a peer has newer data';
+
     const uuid = backing.superblock.currentUuid;
     const writtenByUsers = io.writtenSectors - io.resyncWrittenSectors;
-    if (first === undefined) {
-      this.attached.set(minor, { uuid, written: writtenByUsers });
-      return isDiskOf(before, backing) ? undefined : `the disk of minor ${minor} has different data`;
-    }
+    const isTheSame = first !== undefined || isDiskOf(before, backing);
+    if (first === undefined && isTheSame) this.attached.set(minor, { uuid, written: writtenByUsers });
+    if (now.disk < DiskState.Consistent && !this.getsOwnWritesBack(device)) return 'a peer has newer data';
+    if (first === undefined) return isTheSame ? undefined : `the disk of minor ${minor} has different data`;
     if (writtenByUsers !== first.written) return 'its disk was written to meanwhile';
     // Only its own promotion may give it another current UUID.
     return sameUuid(uuid, first.uuid) || resource.now.role === Role.Primary

@@ -13,6 +13,7 @@ import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNod
 import { largestRequest, logicalBlockSize } from '../facts/device-limits';
 import { hasMoreThanUuidsSay } from '../facts/equal-uuids';
 import { resolvedCurrent } from '../facts/own-uuids';
+import { withKeptVote } from '../facts/tiebreaker-vote';
 import { hasUnsent } from '../facts/unflushed-writes';
 import { lacksOurWrites } from '../facts/unshared-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
@@ -160,7 +161,11 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     return device.resource.host.actions.drbd84.sendUuids(peerDevice, extra);
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
     const exposed = isBlindVoter(device) ? 0n : device.exposedUuid;
-    sendCurrentUuid(peerDevice, exposed, weak ?? weakNodes(committedDevice(device), 'old'));
+    sendCurrentUuid(
+      peerDevice,
+      exposed,
+      withKeptVote(peerDevice, weak ?? weakNodes(committedDevice(device), 'old')),
+    );
     return;
   }
   const { superblock } = device.backing;

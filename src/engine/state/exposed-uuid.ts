@@ -21,7 +21,7 @@ export function setExposedUuid(device: Device, uuid: bigint, log = false): boole
   if (sameUuid(device.exposedUuid, uuid) || uuid === JUST_CREATED || staysWithoutUuid(device)) return false;
   const primary = device.resource.now.role === Role.Primary;
   device.exposedUuid = primary ? uuid | 1n : withoutPrimaryBit(uuid);
-  device.resource.host.settings.onUuidExposed?.(device.minor);
+  device.resource.host.settings.onRecordChanged?.(device.resource.name);
   if (log) logLine(device, 'info', `Setting exposed data uuid: ${hex16(device.exposedUuid)}`);
   return true;
 }

@@ -30,6 +30,7 @@ import { checkPrimaries } from './check-primaries';
 import { isClusterWide, localLast } from './cluster-change';
 import { ownTurn, restAfterConnect } from './connect-turns';
 import { beginHandshake, endSession } from './exchange';
+import { noteVoteGiven } from './keep-votes';
 import { largestSize } from './largest-size';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 
@@ -375,6 +376,7 @@ class Coordinator implements LocalTransaction {
   private commitCluster(): void {
     const text = `Committing cluster-wide state change ${this.tid} (${this.elapsed()}ms)`;
     logLine(this.resource, 'info', text);
+    noteVoteGiven(this.resource, this.change.target);
     const last = localLast(this.change, this.word);
     if (last) this.sendVerdict('P_TWOPC_COMMIT');
     const { options } = this.change;

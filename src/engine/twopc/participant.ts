@@ -22,6 +22,7 @@ import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-m
 import { requestPing } from '../send/keep-alive';
 import { changeState } from '../state/transaction';
 import { beginHandshake, endSession } from './exchange';
+import { noteVoteGiven } from './keep-votes';
 import { editRemoteChange } from './remote-edit';
 import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
@@ -265,6 +266,7 @@ function forward(resource: Resource, packet: Verdict, from: Connection): void {
 export function answerIfReady(remote: RemoteTransaction): void {
   if (remote.answered !== undefined || !remote.ready) return;
   remote.answered = remote.verdict;
+  if (remote.answered === 'P_TWOPC_YES') noteVoteGiven(remote.resource, remote.affected);
   for (const parent of remote.parents) {
     if (!remote.votes.has(parent) || remote.votes.get(parent) === 'yes') {
       reply(parent, remote.packet, remote.answered, remote.outcome);

@@ -3,10 +3,9 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { NO_VOLUME } from '../../wire/features';
 import { hasReconcileHold, isDetached } from '../facts/data-trust';
 import { isStartingSync } from '../facts/derived';
-import { votesNeeded } from '../facts/quorum';
 import { changedField } from '../model/change-words';
 import { sameUuid } from '../model/lineage';
-import { type Connection, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { type Connection, type PeerDevice, type Resource } from '../model/objects';
 import { stagedState } from '../model/session';
 import { type ChangePhase, type ClusterOutcome, type RemoteEdit } from '../model/twopc-state';
 import { hasNode, NO_NODES } from '../node-mask';
@@ -92,7 +91,7 @@ export function becomeUpToDate(resource: Resource): void {
 }
 
 /** Two others are about to sync: who is going to be Outdated? */
-function foreseenTarget({ resource, packet }: RemoteEdit): PeerDevice | undefined {
+export function foreseenTarget({ resource, packet }: RemoteEdit): PeerDevice | undefined {
   const conn = changedField(packet, 'conn');
   const { WFBitMapS, WFBitMapT, StartingSyncS, StartingSyncT } = ReplicationState;
   const isTarget = conn === WFBitMapT || conn === StartingSyncT;
@@ -110,18 +109,6 @@ export function waitsForResyncOfPeers(edit: RemoteEdit): boolean {
   const target = foreseenTarget(edit);
   if (target === undefined || isStartingSync(changedField(edit.packet, 'conn') ?? 0)) return false;
   return isDetached(target.device.now.disk) && edit.resource.options.onNoQuorum === 'suspend-io';
-}
-
-/** A diskless Primary has quorum as long as its peers report it, so it counts the copies that they would be left with. */
-export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
-  const { now, options } = edit.resource;
-  const target = foreseenTarget(edit);
-  if (now.role !== Role.Primary || target === undefined || !target.device.now.haveQuorum) return false;
-  const { device } = target;
-  if (!isDetached(device.now.disk) || waitsForResyncOfPeers(edit)) return false;
-  const voters = device.peerDevices.filter(wantsBitmap);
-  const left = voters.filter((peer) => peer !== target && peer.now.pdsk === DiskState.UpToDate);
-  return left.length < votesNeeded(options.quorumMinimumRedundancy, voters.length);
 }
 
 function editFarAway(edit: RemoteEdit, phase: ChangePhase, outcome: ClusterOutcome | undefined): void {

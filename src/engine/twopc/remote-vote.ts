@@ -8,13 +8,8 @@ import { noteRefusal } from '../model/refusals';
 import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
-import {
-  editRemoteChange,
-  isOfferOfOldData,
-  isOfferOfOtherData,
-  takesCopiesFromPrimary,
-  waitsForResyncOfPeers,
-} from './remote-edit';
+import { takesCopiesFromPrimary } from './needed-copies';
+import { editRemoteChange, isOfferOfOldData, isOfferOfOtherData, waitsForResyncOfPeers } from './remote-edit';
 import { voteOnResize } from './remote-resize';
 
 /** Would the change be possible here? (engine.md 7.3 step 5) */
@@ -37,7 +32,7 @@ export function validate(remote: RemoteTransaction): Vote {
     (isOfferOfOtherData(remote.edit, affected) || isOfferOfOldData(remote.edit, affected))
   )
     return 'no';
-  if (affected === undefined && takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
+  if (takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
   const code = changeState(
     resource,
     { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },

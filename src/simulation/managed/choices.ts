@@ -23,6 +23,15 @@ const stepsFor = (
   test: (node: ManagedNode) => boolean = () => true,
 ): Step[] => nodes.filter(test).map((node) => stepOf(verb, node));
 
+/** As `udrbd apply` has it, all members are there: the vote of a blank disk would give quorum to one that is behind. */
+export const canBeAdded = ({ absence, cluster }: ManagedNode): boolean =>
+  absence === 'removed' &&
+  cluster.nodes.every(
+    (node) =>
+      node.pending === 0 &&
+      node.peers.every((peer) => peer.alive && node.isEstablished(peer) && !cluster.isCut(node, peer)),
+  );
+
 /** With `linkByLink` each link comes back in a step of its own. */
 export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Step[] {
   const { nodes, fenceAgent } = cluster;
@@ -33,7 +42,7 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
     ...stepsFor('mend', nodes, ({ disk }) => disk.fails),
     ...stepsFor('up', nodes, ({ alive, absence }) => !alive && absence !== 'removed'),
     ...stepsFor('attach', nodes, ({ absence }) => absence === 'detached'),
-    ...stepsFor('add', nodes, ({ absence }) => absence === 'removed'),
+    ...stepsFor('add', nodes, canBeAdded),
   ];
 }
 

@@ -72,7 +72,10 @@ export class ManagedNode extends Node {
 
   override ask(request: ControlRequest, done?: Done): void {
     if (request.command === 'invalidate') this.needsFullSync = true;
+    // A sequence of commands leaves no gap for a restart.
+    this.pending++;
     super.ask(request, (reply) => {
+      this.pending--;
       if (reply !== undefined && !isDone(reply))
         this.cluster.lastRefusal = `${request.command}: ${reply.infoTexts.join(' ') || reply.code}`;
       done?.(reply);

@@ -3,6 +3,7 @@ import { isDone } from '../cluster/node';
 import { detachRequest, downRequest, resourceOptionsRequest, toPeer } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
 import { commonSteps, onHost, type Steps } from '../history/steps';
+import { canBeAdded } from './choices';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { crash, reload } from './restart';
@@ -64,9 +65,7 @@ export const managedSteps: Steps<ManagedCluster> = {
     down: ifIdle(down),
     adjust: ifIdle(adjust),
     remove: ifIdle(remove),
-    // The administrator's commands have ended, and a daemon that restarts holds the next ones back.
-    add: (node) =>
-      node.absence === 'removed' && node.cluster.nodes.every(({ pending }) => pending === 0) && add(node),
+    add: (node) => canBeAdded(node) && add(node),
     detach: ifIdle((node) => {
       node.absence = 'detached';
       node.ask(detachRequest());

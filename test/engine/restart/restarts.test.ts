@@ -276,3 +276,13 @@ test("a Primary that loses its peer during a crash keeps the tiebreaker's vote",
   cluster.expectResumed(start());
   expect(cluster.logs()).toContain('Would lose quorum, but using tiebreaker logic to keep');
 });
+
+test("the only other disk is reloaded while the Primary's disk hangs, and has all that it acknowledged", () => {
+  const [cluster, host] = writing(layouts['two disks and a tiebreaker that suspend I/O']);
+  host.must({ command: 'disk-options', minor: 0, setDefaults: false, options: { 'disk-timeout': 50 } });
+  host.machine.faults('/dev/sda').slowest = 1e9;
+  cluster.world.run(500);
+  cluster.expectResumed(cluster.reload(cluster.named[1]));
+  cluster.expectWrites();
+  expect([host.disk, cluster.application?.errors]).toEqual([DiskState.Diskless, []]);
+});

@@ -78,7 +78,10 @@ function resync(cluster: MountedCluster, host: LabHost): OtherFault {
     cluster.must(host, 'drbdadm', 'peer-device-options', ...words, 'r0');
   const begin = async (): Promise<void> => {
     await options('--c-min-rate=0', '--c-plan-ahead=0', '--resync-rate=2M');
-    await cluster.must(host, 'drbdadm', 'invalidate', 'r0');
+    // Bits that the round before has left may be being resynced just now.
+    const isAccepted = async (): Promise<boolean> =>
+      (await cluster.ask(host, 'drbdadm', 'invalidate', 'r0')).exitCode === 0;
+    await until(`${host.name} can be invalidated`, isAccepted, PATIENCE);
   };
   const end = async (): Promise<void> => {
     await options('--c-min-rate=0');

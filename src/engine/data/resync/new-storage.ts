@@ -1,7 +1,9 @@
 /** The device has grown: the new storage is resynced from one node to the others (engine.md 9.9). */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { resyncsInTurns } from '../../facts/resync-in-turns';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
+import { reconcile } from '../../reconcile/reconcile';
 import { agreeOnResync } from '../../twopc/agree-on-resync';
 
 /** The better disk is the source: an Outdated one would make an UpToDate peer wait for it, and three of them could deadlock. */
@@ -21,6 +23,7 @@ const isIdle = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.E
  * knows of nothing: it is asked to follow.
  */
 export function resyncGrownArea(peerDevice: PeerDevice): void {
+  if (resyncsInTurns(peerDevice.resource)) return void reconcile(peerDevice.device);
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');
   if (peerDevice.device.now.disk < DiskState.Inconsistent) return;
   const repl = leads(peerDevice) ? ReplicationState.WFBitMapS : ReplicationState.WFBitMapT;
@@ -35,7 +38,8 @@ export function resyncGrownArea(peerDevice: PeerDevice): void {
 
 /** As above, but known only since the sizes were exchanged: the source asks for it, so that any peer follows. */
 export function syncNewStorage(peerDevice: PeerDevice): void {
-  const { device, now } = peerDevice;
+  const { device, now, resource } = peerDevice;
+  if (resyncsInTurns(resource)) return void reconcile(device);
   const bothHaveDisks = device.now.disk >= DiskState.Inconsistent && now.pdsk >= DiskState.Inconsistent;
   // A resync that runs takes the new blocks with it, they are set out of sync on both sides.
   if (!bothHaveDisks || !isIdle(peerDevice) || !leads(peerDevice)) return;

@@ -1,0 +1,16 @@
+/**
+ * A resync of new storage to all peers at once would cost a Primary its quorum. So none is started, and the out-of-sync bits go to one
+ * peer after the other, when the Primary can do without it (reconcile/due-resyncs.ts).
+ */
+import { ConnectionState, Role } from '../../control/contract/states';
+import { type Resource } from '../model/objects';
+import { QUORUM_OFF } from '../options';
+
+export const resyncsInTurns = ({ now, options, connections }: Resource): boolean =>
+  options.quorum !== QUORUM_OFF &&
+  options.quorumMinimumRedundancy !== QUORUM_OFF &&
+  (now.role === Role.Primary || connections.some((peer) => peer.now.peerRole === Role.Primary)) &&
+  connections.every(
+    ({ now: { cstate }, capabilities }) =>
+      cstate < ConnectionState.Connected || capabilities.resyncsEqualUuids,
+  );

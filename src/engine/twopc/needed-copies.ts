@@ -1,0 +1,49 @@
+/**
+ * A Primary refuses a peer's command that would leave fewer copies than `quorum-minimum-redundancy` asks for. Its own quorum does not
+ * show that in two cases: without a disk it has quorum as long as its peers report it, and a disk that is only cut off is Outdated as
+ * one that has left.
+ */
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isDetached } from '../facts/data-trust';
+import { votesNeeded } from '../facts/quorum';
+import { changedField } from '../model/change-words';
+import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type RemoteEdit } from '../model/twopc-state';
+import { hasNode } from '../node-mask';
+import { QUORUM_OFF } from '../options';
+import { foreseenTarget, waitsForResyncOfPeers } from './remote-edit';
+
+export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
+  const { resource, affected, word, packet } = edit;
+  const { quorum, quorumMinimumRedundancy } = resource.options;
+  if (resource.now.role !== Role.Primary || quorum === QUORUM_OFF || waitsForResyncOfPeers(edit))
+    return false;
+  const leaves = affected !== undefined && changedField(word, 'conn') === ConnectionState.TearDown;
+  const isNeeded = (copy: PeerDevice | undefined): boolean =>
+    copy?.now.pdsk === DiskState.UpToDate &&
+    copy.device.now.haveQuorum &&
+    copiesBesides(copy) <
+      votesNeeded(quorumMinimumRedundancy, disksThatCount(copy.device, leaves ? copy : undefined));
+  if (leaves) return affected.peerDevices.some(isNeeded);
+  if (affected === undefined) return isNeeded(foreseenTarget(edit));
+  return (
+    changedField(word, 'peerDisk') === DiskState.Detaching && isNeeded(affected.peerDevice(packet.volume))
+  );
+}
+
+const copiesBesides = (copy: PeerDevice): number =>
+  Number(copy.device.now.disk === DiskState.UpToDate) +
+  copy.device.peerDevices.filter((peer) => peer !== copy && peer.now.pdsk === DiskState.UpToDate).length;
+
+function disksThatCount(
+  { now, options, peerDevices, resource }: Device,
+  leaving: PeerDevice | undefined,
+): number {
+  const disks = peerDevices.filter(wantsBitmap);
+  const own = Number(!options.intentionalDiskless);
+  if (isDetached(now.disk) && disks.some((peer) => peer.now.pdsk === DiskState.DUnknown))
+    return own + disks.length;
+  const stays = ({ now: { repl }, connection, peerNodeId }: PeerDevice): boolean =>
+    repl !== ReplicationState.Off || (hasNode(resource.members, peerNodeId) && !connection.leftInOrder);
+  return own + disks.filter((peer) => peer !== leaving && stays(peer)).length;
+}
