@@ -13,7 +13,7 @@ import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { finishResyncAsSource } from '../data/resync/resync-end';
-import { peerFinishedVerify } from '../data/verify/verify-run';
+import { verifyTargetOf } from '../data/verify/verify-run';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed } from '../facts/data-trust';
 import { isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
@@ -187,7 +187,7 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
   }
   if (now.repl !== ReplicationState.VerifyT || state.conn !== ReplicationState.Established) return false;
   peerDevice.session.lastReplState = state.conn;
-  peerFinishedVerify(peerDevice);
+  verifyTargetOf(peerDevice)?.peerFinished();
   // If either disk was not UpToDate, or no longer is, the state means more than that. An Outdated kernel module
   // verifies for ever.
   return [device.now.disk, now.pdsk, state.disk].every((disk) => disk === DiskState.UpToDate);

@@ -42,7 +42,9 @@ import {
 import { resyncAcked } from './resync/resync-source';
 import { scheduleTick } from './resync/resync-target';
 import { knowsHoles, MOST_HOLE_BLOCKS } from './resync/source-holes';
-import { verifyOf, type VerifyResult } from './verify/verify-run';
+import { verifyRequestsOf } from './verify/verify-requests';
+import { verifySourceOf, verifyTargetOf } from './verify/verify-run';
+import { type VerifyResult } from './verify/verify-tally';
 import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
 import { peerAckArrived, receiveBarrier, receiveWrite } from './writes/receive-writes';
@@ -230,10 +232,9 @@ function resyncAnswer(
       return 'ok';
     }
     if (readRefused(peerDevice, idHigh, idLow, sector)) return 'ok';
-    const verify = verifyOf(peerDevice);
-    const block = verify?.find(sector, size, idHigh, idLow);
-    if (verify === undefined || block === undefined) return unexpected(peerDevice, sector, size);
-    if (block !== 'abandoned') verify.refused(block);
+    const block = verifyRequestsOf(peerDevice).find(sector, size, idHigh, idLow);
+    if (block === undefined) return unexpected(peerDevice, sector, size);
+    if (block !== 'abandoned') verifySourceOf(peerDevice)?.refused(block);
     return 'ok';
   });
 }
@@ -242,10 +243,9 @@ function verifyDigest(name: 'P_OV_REPLY' | 'P_OV_DAGTAG_REPLY'): VolumeRow {
   return onVolume(name, (peerDevice, packet) => {
     const { sector, size, idHigh, idLow, digest } = packet;
     if (readAnswered(peerDevice, idHigh, idLow, sector, digest)) return 'ok';
-    const verify = verifyOf(peerDevice);
-    const block = verify?.find(sector, size, idHigh, idLow);
-    if (verify === undefined || block === undefined) return unexpected(peerDevice, sector, size);
-    if (block !== 'abandoned') verify.digestArrived(block, digest.slice());
+    const block = verifyRequestsOf(peerDevice).find(sector, size, idHigh, idLow);
+    if (block === undefined) return unexpected(peerDevice, sector, size);
+    if (block !== 'abandoned') verifySourceOf(peerDevice)?.digestArrived(block, digest.slice());
     return 'ok';
   });
 }
@@ -258,7 +258,7 @@ function verifyResult(
   const { io } = peerDevice;
   if (verdict !== 'closer') io.verifyPosition = sector + size / 512;
   if (peerDevice.now.repl === ReplicationState.VerifyT)
-    verifyOf(peerDevice)?.peerFound(sector, size / 512, verdict);
+    verifyTargetOf(peerDevice)?.peerFound(sector, size / 512, verdict);
   return 'ok';
 }
 const verdictOf = (result: number, different: number, same: number): VerifyResult =>

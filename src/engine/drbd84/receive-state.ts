@@ -9,7 +9,7 @@ import {
 } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { parseState, type PeerState, settleNegotiating } from '../connection/receive-state';
-import { peerFinishedVerify } from '../data/verify/verify-run';
+import { verifyTargetOf } from '../data/verify/verify-run';
 import { isOtherThanExposed } from '../facts/data-trust';
 import { isSyncSource } from '../facts/derived';
 import { disklessHandshake } from '../handshake/diskless';
@@ -88,7 +88,7 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
     return connectAgain(connection, 'Both sides are at the same end of a resync');
   const isEnd = state.conn === Established && state.disk >= DiskState.Inconsistent;
   if (isEnd && isSyncSource(now.repl)) targetReportedEnd(peerDevice, state.disk);
-  if (isEnd && now.repl === ReplicationState.VerifyT) peerFinishedVerify(peerDevice);
+  if (isEnd && now.repl === ReplicationState.VerifyT) verifyTargetOf(peerDevice)?.peerFinished();
   if (now.repl === Off && state.conn === Off) sendInitialParameters(peerDevice);
   const isAttaching = device.now.disk === DiskState.Negotiating;
   const peerAttaches = state.disk === DiskState.Negotiating;

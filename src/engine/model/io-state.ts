@@ -203,6 +203,10 @@ export class PeerDeviceIo {
   /** Sector where the next verify without --start begins. */
   verifyPosition = 0;
   verifyStop = Infinity;
+
+  countPending(change: number): void {
+    this.pending += change;
+  }
 }
 
 /** A request of a peer that waits for writes of ours. */

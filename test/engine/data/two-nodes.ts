@@ -37,8 +37,8 @@ import { type FakeClock, FakeDisk } from './fake-machine';
 import { parseState } from '../../../src/engine/connection/receive-state';
 import { createHost } from '../../../src/engine/create-host';
 import { finishResyncAsSource } from '../../../src/engine/data/resync/resync-end';
-import { peerFinishedVerify } from '../../../src/engine/data/verify/verify-run';
 import { drainConnection } from '../../../src/engine/data/writes/receive-writes';
+import { verifyTargetOf } from '../../../src/engine/data/verify/verify-run';
 
 const FEATURES = FEATURE.TRIM | FEATURE.WSAME | FEATURE.WZEROES | FEATURE.RESYNC_DAGTAG | FEATURE.TWOPC_V2;
 const NOWHERE: Endpoint = { family: 'ipv4', host: '127.0.0.1', port: 1 };
@@ -144,7 +144,7 @@ export class Node {
     const syncing = mine.now.repl >= ReplicationState.SyncSource;
     if (repl === ReplicationState.Established && syncing) {
       if (mine.now.repl === ReplicationState.SyncSource) finishResyncAsSource(mine, disk);
-      else if (mine.now.repl === ReplicationState.VerifyT) peerFinishedVerify(mine);
+      else if (mine.now.repl === ReplicationState.VerifyT) verifyTargetOf(mine)?.peerFinished();
     } else if (repl >= ReplicationState.Established) this.impose(() => void (mine.next.pdsk = disk));
   }
 

@@ -12,7 +12,7 @@ export function askPeer(request: ReadRequest, peerDevice: PeerDevice): void {
   request.peerDevice = peerDevice;
   request.submittedAt = device.resource.host.ports.scheduler.now();
   io.reads.add(request);
-  peerDevice.io.pending++;
+  peerDevice.io.countPending(1);
   watchRequests(device.resource);
   const { sector, idHigh, idLow, sectors } = request;
   const type = request.wanted === 'digest' ? 'P_OV_REQUEST' : 'P_DATA_REQUEST';
@@ -20,7 +20,7 @@ export function askPeer(request: ReadRequest, peerDevice: PeerDevice): void {
 }
 export function leavePeer(request: ReadRequest): void {
   request.device.resource.io.reads.remove(request);
-  if (request.peerDevice) request.peerDevice.io.pending--;
+  if (request.peerDevice) request.peerDevice.io.countPending(-1);
   request.peerDevice = undefined;
 }
 

@@ -21,7 +21,8 @@ import { requestPing } from '../../send/keep-alive';
 import { sendBlockAck, sendDataPacket } from '../../send/packet-sender';
 import { wakeConflicts } from '../conflicts';
 import { holeHint, knowsHoles } from '../resync/source-holes';
-import { verifyOf } from '../verify/verify-run';
+import { verifyTargetOf } from '../verify/verify-run';
+import { type VerifyTarget } from '../verify/verify-target';
 import { handleReadError } from './read-errors';
 
 export type ReadPurpose = 'application' | 'resync' | 'verify';
@@ -52,7 +53,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private backing: BackingDevice | undefined;
   private readonly life: number;
   /** As of the request: a scrub asks for digests, too, and they are not owed to a verify that begins meanwhile. */
-  private readonly verify: ReturnType<typeof verifyOf>;
+  private readonly verify: VerifyTarget | undefined;
   private finished = false;
   /** Undefined: the block has data. Else it is zeros, and so many blocks behind it are a hole. */
   private holeBehind: number | undefined;
@@ -64,7 +65,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     this.sector = block.sector;
     this.sectors = block.sectors;
     this.life = peerDevice.connection.io.life;
-    this.verify = verifyOf(peerDevice);
+    this.verify = verifyTargetOf(peerDevice);
   }
 
   start(): void {
@@ -237,7 +238,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
           return;
         }
         peerDevice.io.repliesOut.add(this);
-        peerDevice.io.pending++;
+        peerDevice.io.countPending(1);
         peerDevice.connection.io.resyncInFlight += sectors;
         if (this.holeBehind !== undefined) this.replyZeros(this.holeBehind);
         else sendDataPacket(peerDevice, 'P_RS_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);

@@ -5,7 +5,7 @@ import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { targetRunOf } from '../../model/resync-run';
-import { verifyOf } from '../verify/verify-run';
+import { verifyOf, verifySourceOf } from '../verify/verify-run';
 import { giveUpTurn } from './resync-answers';
 import { continueAsTarget } from './resync-target';
 
@@ -47,7 +47,7 @@ export function resyncStopped(peerDevice: PeerDevice): void {
 }
 
 export function startVerify(peerDevice: PeerDevice): void {
-  const run = verifyOf(peerDevice);
+  const run = verifySourceOf(peerDevice);
   if (run === undefined) return;
   logLine(peerDevice, 'info', `Starting Online Verify from sector ${run.position}`);
   run.schedule(0);

@@ -54,7 +54,7 @@ function forgetRequest(request: ResyncRequest): void {
   const { run, source } = request;
   run.noteAnswered(request);
   source.device.io.intervals.remove(request);
-  source.io.pending--;
+  source.io.countPending(-1);
 }
 
 /** P_RS_DEALLOCATED. `holeBehind`: the hint of source-holes.ts. */

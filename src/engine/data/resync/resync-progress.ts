@@ -58,7 +58,7 @@ export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefin
       ovPosition: run.position,
       ovLeft: run.left * 8,
       ovSkipped: run.skipped * 8,
-      cSyncRate: run.wantedRate,
+      cSyncRate: run.side === 'source' ? run.wantedRate : 0,
     };
   }
   return undefined;

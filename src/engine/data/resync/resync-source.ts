@@ -11,7 +11,7 @@ export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: numbe
   const read = io.repliesOut.take(sector, sectors);
   if (read === undefined) return false;
   read.acknowledged();
-  io.pending--;
+  io.countPending(-1);
   connection.io.resyncInFlight -= sectors;
   const bitmap = device.backing?.bitmap;
   if (bitmap === undefined || bitmapSlot < 0) return true;

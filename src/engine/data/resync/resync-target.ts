@@ -190,7 +190,7 @@ function sendRequest(run: TargetRun, sector: number, sectors: number, thin: bool
   run.noteAsked(request);
   peerDevice.device.io.intervals.insert(request);
 
-  peerDevice.io.pending++;
+  peerDevice.io.countPending(1);
   if (run.useChecksums && !request.isForHole) readForChecksum(run, request);
   else transmit(run, request, undefined);
 }

@@ -27,7 +27,7 @@ export function losePart(connection: Connection, request: WriteRequest, bit: num
     retainForResend(request);
   if (request.pendingMask & bit) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
-    if (peerDevice) peerDevice.io.pending--;
+    if (peerDevice) peerDevice.io.countPending(-1);
   }
   request.pendingMask &= ~bit;
   request.barrierMask &= ~bit;

@@ -18,7 +18,7 @@ export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verd
   if (request.pendingMask & bit) {
     request.pendingMask &= ~bit;
     connection.io.appInFlight -= request.sectors;
-    peerDevice.io.pending--;
+    peerDevice.io.countPending(-1);
   }
   if (verdict === 'failed') {
     if ((request.okMask & bit) !== 0) peerLostWrite(connection, request);

@@ -17,9 +17,9 @@ import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { dagtagReached, forgetReadsFor } from '../reads/peer-read';
 import { loseReads } from '../reads/read-request';
 import { dropRequests } from '../resync/resync-answers';
-import { verifyOf } from '../verify/verify-run';
+import { forgetVerify } from '../verify/verify-run';
 import { connectionLost } from './lost-peer-writes';
-import { abandonPeerWrite, IncomingWrite, setUnackedBits, newEpoch, type ReceivedWrite } from './peer-write';
+import { abandonPeerWrite, IncomingWrite, newEpoch, type ReceivedWrite, setUnackedBits } from './peer-write';
 import { finishEpochs } from './receive-epochs';
 import { reviewRetainedWrites } from './retained-writes';
 
@@ -171,7 +171,7 @@ export function drainConnection(connection: Connection, done: () => void): void 
   if (io.activeDiskIo > 0) setUnackedBits(connection);
   for (const peerDevice of connection.peerDevices) {
     dropRequests(peerDevice);
-    verifyOf(peerDevice)?.forget();
+    forgetVerify(peerDevice);
 
     peerDevice.io.sentSectors = 0;
     peerDevice.io.receivedSectors = 0;
@@ -209,7 +209,7 @@ function windUp(connection: Connection): void {
   io.resyncInFlight = 0;
   connection.receivedDagtag = false;
   for (const peerDevice of connection.peerDevices) {
-    peerDevice.io.pending -= peerDevice.io.repliesOut.size;
+    peerDevice.io.countPending(-peerDevice.io.repliesOut.size);
     for (const read of peerDevice.io.repliesOut.takeAll()) read.release();
     peerDevice.io.sequence = 0;
   }

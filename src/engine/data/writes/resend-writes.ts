@@ -35,7 +35,7 @@ export function resendRequests(connection: Connection): void {
       losePart(connection, request, bit);
       settle(request);
     } else {
-      if ((request.pendingMask & bit) !== 0) peerDevice.io.pending--;
+      if ((request.pendingMask & bit) !== 0) peerDevice.io.countPending(-1);
       request.pendingMask &= ~bit;
       if (request.completed) noteRepeated(request);
       forgetTargets(request);

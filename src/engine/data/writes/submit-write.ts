@@ -81,7 +81,7 @@ export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, clears
   if (flags & (DP.SEND_WRITE_ACK | DP.SEND_RECEIVE_ACK)) {
     request.pendingMask |= bit;
     connection.io.appInFlight += request.sectors;
-    peerDevice.io.pending++;
+    peerDevice.io.countPending(1);
   }
   // Under protocol A nothing but the loss of the connection says that the peer has not got it. An ack that comes all
   // the same (MAY_SET_IN_SYNC) does not hold up the completion.

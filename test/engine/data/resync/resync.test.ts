@@ -5,6 +5,7 @@ import { FakeClock } from '../fake-machine';
 import { Cluster, type Node } from '../two-nodes';
 import { differingBlocks } from '../../../../src/engine/facts/verify-choice';
 import { verifyOf } from '../../../../src/engine/data/verify/verify-run';
+import { verifySourceOf } from '../../../../src/engine/data/verify/verify-run';
 
 const { Established, SyncTarget, WFBitMapS, WFBitMapT } = ReplicationState;
 
@@ -191,7 +192,7 @@ test('verify skips a block whose write has arrived and waits for the flush of th
   while (verifyOf(b.peer(0)) === undefined) clock.step();
   // The request goes out before the write is here, and finds it done on the Primary.
   write(opener, 0, 8, 2);
-  verifyOf(b.peer(0))?.onTimer();
+  verifySourceOf(b.peer(0))?.onTimer();
   clock.settle();
   expect([a.data[0], b.data[0]]).toEqual([2, 0]);
   release();

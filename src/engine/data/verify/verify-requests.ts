@@ -1,0 +1,59 @@
+/** The digests that we have asked a peer for. They outlast a verify: its numbers are not given again while answers are on their way. */
+import { type Interval, IntervalKind } from '../../model/interval-set';
+import { type Connection, type PeerDevice } from '../../model/objects';
+import { RequestTable } from '../../model/request-lists';
+
+export class VerifyBlock implements Interval {
+  readonly intervalKind = IntervalKind.Verify;
+  serial = 0;
+  idLow = 0;
+  idHigh = 0;
+  /** A write overlapped: the digests prove nothing. */
+  skipped = false;
+  /** The verify was stopped before the answer came: it may come yet, and is of no interest. */
+  abandoned = false;
+  constructor(
+    readonly sector: number,
+    readonly sectors: number,
+    readonly isCloser: boolean,
+  ) {}
+}
+
+class VerifyRequests {
+  private readonly table = new RequestTable<VerifyBlock>();
+  private readonly bySector = new Map<number, VerifyBlock>();
+
+  constructor(private readonly connection: Connection) {}
+
+  all(): VerifyBlock[] {
+    return [...this.table.all()];
+  }
+  add(block: VerifyBlock): void {
+    this.table.add(block);
+    this.bySector.set(block.sector, block);
+  }
+  /** The block that an answer is for; `abandoned` if nobody waits for the answer any more. */
+  find(sector: number, bytes: number, idHigh: number, idLow: number): VerifyBlock | 'abandoned' | undefined {
+    const ids = this.connection.capabilities.hasBlockIds;
+    const block = ids ? this.table.find(idHigh, idLow) : this.bySector.get(sector);
+    if (block?.sector !== sector || block.sectors * 512 !== bytes) return undefined;
+    if (!block.abandoned) return block;
+    this.remove(block);
+    return 'abandoned';
+  }
+  remove(block: VerifyBlock): void {
+    this.table.remove(block);
+    if (this.bySector.get(block.sector) === block) this.bySector.delete(block.sector);
+  }
+  abandon(): void {
+    for (const block of this.table.all()) block.abandoned = true;
+  }
+}
+
+const requests = new WeakMap<PeerDevice, VerifyRequests>();
+
+export function verifyRequestsOf(peerDevice: PeerDevice): VerifyRequests {
+  const known = requests.get(peerDevice) ?? new VerifyRequests(peerDevice.connection);
+  requests.set(peerDevice, known);
+  return known;
+}

@@ -1,0 +1,259 @@
+/**
+ * The VerifyS side asks for digests and compares (engine.md 12.9). A kernel module is asked block by block. Our own hosts compare
+ * pieces of many blocks, and look closer only where those differ or were written meanwhile.
+ */
+import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { giveBack, pooledMemory } from '../../disk/buffer-pool';
+import { isConnected } from '../../facts/derived';
+import { APP_WRITES, IntervalKind } from '../../model/interval-set';
+import { type Device, type PeerDevice } from '../../model/objects';
+import { decideRate, emptyPlan, leastRequest, paceOf, type RatePlan } from '../../model/rate-controller';
+import { rateSettings } from '../../model/resync-run';
+import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependency';
+import { type TimerHandle, type TimerWaiter } from '../../ports';
+import { nextSequence } from '../../send/packet-sender';
+import { changeState } from '../../state/transaction';
+import { wakeConflicts } from '../conflicts';
+import { handleReadError } from '../reads/read-errors';
+import { VerifyBlock, verifyRequestsOf } from './verify-requests';
+import { type Block, BLOCK_SECTORS, isPiece, type VerifyResult, VerifyTally } from './verify-tally';
+
+/** 64 KiB: larger ones are read by a thread of their own, which takes longer, and hold up writes. */
+const PIECE_SECTORS = 128;
+const TICK = 100;
+
+const resultOf: Readonly<Record<VerifyResult, number>> = {
+  skip: OV_RESULT.SKIP,
+  same: OV_RESULT.IN_SYNC,
+  different: OV_RESULT.OUT_OF_SYNC,
+  closer: OV_RESULT.CLOSER,
+};
+const formerResultOf: Readonly<Record<VerifyResult, number>> = {
+  skip: OV_RESULT_ID.SKIP,
+  same: OV_RESULT_ID.IN_SYNC,
+  different: OV_RESULT_ID.OUT_OF_SYNC,
+  // Only who is asked for blocks alone gets these.
+  closer: OV_RESULT_ID.SKIP,
+};
+const takesPieces = ({ connection, uuids }: PeerDevice): boolean =>
+  connection.capabilities.hasBlockIds && ((uuids?.flags ?? 0n) & UUID_FLAG.VERIFIES_PIECES) !== 0n;
+
+const hasWriteUnderWay = ({ io }: Device, { sector, sectors }: Block): boolean =>
+  io.intervals.find(sector, sectors, APP_WRITES | IntervalKind.PeerWrite) !== undefined;
+
+export class VerifySource extends VerifyTally implements TimerWaiter {
+  readonly side = 'source';
+  wantedRate = 0;
+  private readonly requests = verifyRequestsOf(this.peerDevice);
+  private inFlight = 0;
+  private working = 0;
+  private arrived = 0;
+  private plan: RatePlan = emptyPlan(rateSettings(this.peerDevice));
+  private lastTick = this.startTime;
+  /** When what was asked for last has taken as long as it should. */
+  private paceEnd = 0;
+  /** Sectors under way after the last tick. */
+  private window = 0;
+  /** Blocks of pieces, to be asked for one by one. */
+  private readonly closer: Block[] = [];
+  private timer: TimerHandle | undefined;
+  private ended = false;
+
+  private get running(): boolean {
+    const { now, connection } = this.peerDevice;
+    return !this.ended && now.repl === ReplicationState.VerifyS && isConnected(connection);
+  }
+  schedule(delay: number): void {
+    this.timer?.cancel();
+    this.timer = this.peerDevice.resource.host.ports.scheduler.after(delay, this);
+  }
+  /** Stops; answers that are still on their way are recognised. */
+  cancel(): void {
+    this.ended = true;
+    this.timer?.cancel();
+    this.timer = undefined;
+    this.goBack();
+    for (const block of this.requests.all()) this.settle(block);
+    this.requests.abandon();
+  }
+  /** A verify that is continued later begins with the blocks that were to be compared again. */
+  private goBack(): void {
+    const open = this.requests.all().filter(({ isCloser, abandoned }) => isCloser && !abandoned);
+    for (const { sector } of [...open, ...this.closer]) this.moveTo(Math.min(this.position, sector));
+    this.closer.length = 0;
+  }
+  onTimer(): void {
+    this.timer = undefined;
+    this.tick();
+  }
+  private tick(): void {
+    if (!this.running) return;
+    const now = this.peerDevice.resource.host.ports.scheduler.now();
+    const settings = rateSettings(this.peerDevice);
+    const { arrived, inFlight } = this;
+    const decision = decideRate(settings, this.plan, { arrived, inFlight, elapsed: now - this.lastTick });
+    this.plan = decision.plan;
+    this.wantedRate = decision.wantedRate;
+    this.arrived = 0;
+    this.lastTick = now;
+    this.tellProgress();
+    const least = leastRequest(settings);
+    const wanted = decision.request || (inFlight * 2 <= least ? least : 0);
+    if (wanted > 0) this.paceEnd = now + paceOf(settings, wanted);
+    const most = takesPieces(this.peerDevice) ? PIECE_SECTORS : BLOCK_SECTORS;
+    for (let budget = wanted; budget > 0;) {
+      const again = this.closer.shift();
+      const next = again ?? this.nextPiece(Math.min(most, budget));
+      if (next === undefined) break;
+      this.request(next, again !== undefined);
+      budget -= next.sectors;
+    }
+    this.window = this.inFlight;
+    if (!this.checkEnd()) this.schedule(TICK);
+  }
+
+  /** Of whole blocks, but for the last one of the device. */
+  private nextPiece(most: number): Block | undefined {
+    const { position, stop } = this;
+    if (position >= stop) return undefined;
+    const blocks = Math.max(
+      1,
+      Math.min(Math.floor(most / BLOCK_SECTORS), Math.ceil((stop - position) / BLOCK_SECTORS)),
+    );
+    const sectors = Math.min(blocks * BLOCK_SECTORS, this.peerDevice.device.size - position);
+    this.moveTo(position + sectors);
+    return { sector: position, sectors };
+  }
+  private request({ sector, sectors }: Block, isCloser: boolean): void {
+    const { peerDevice } = this;
+    const { connection, device } = peerDevice;
+    const block = new VerifyBlock(sector, sectors, isCloser);
+    block.skipped = hasWriteUnderWay(device, block);
+    this.requests.add(block);
+    device.io.intervals.insert(block);
+    this.inFlight += block.sectors;
+    peerDevice.io.countPending(1);
+    const ids = connection.capabilities.hasBlockIds;
+    const common = {
+      volume: device.vnr,
+      sector: block.sector,
+      idHigh: ids ? block.idHigh : ID_SYNCER_HALF,
+      idLow: ids ? block.idLow : ID_SYNCER_HALF,
+      size: block.sectors * 512,
+    };
+    const { nodeId, dagtag } = verifiedPosition(peerDevice);
+    if (usesDagtags(peerDevice))
+      connection.link.sendData({ type: 'P_OV_DAGTAG_REQ', ...common, dagtagNodeId: nodeId, dagtag });
+    else connection.link.sendData({ type: 'P_OV_REQUEST', ...common });
+  }
+
+  private take(block: VerifyBlock): void {
+    this.requests.remove(block);
+    this.settle(block);
+  }
+  private settle(block: VerifyBlock): void {
+    if (block.abandoned) return;
+    const { peerDevice } = this;
+    this.inFlight -= block.sectors;
+    this.arrived += block.sectors;
+    peerDevice.io.countPending(-1);
+    peerDevice.device.io.intervals.remove(block);
+    wakeConflicts(peerDevice.device);
+  }
+
+  /** The peer's digest of a block: read ours and compare. */
+  digestArrived(block: VerifyBlock, digest: Uint8Array): void {
+    const { peerDevice } = this;
+    const { device, connection } = peerDevice;
+    const { backing } = device;
+    const hash = device.resource.host.ports.digests.hash(connection.options.verifyAlg);
+    if (backing === undefined || hash === undefined || device.now.disk < DiskState.Inconsistent) {
+      this.result(block, 'skip');
+      return;
+    }
+    // The peer may have read what a write brings that has arrived here and waits for its turn.
+    if (hasWriteUnderWay(device, block)) block.skipped = true;
+    const data = pooledMemory(block.sectors * 512);
+    this.working++;
+    backing.hold();
+    backing.dataDisk.read(block.sector * 512, data, {
+      onDiskDone: (error) => {
+        this.working--;
+        if (error !== 0 || backing.aborted)
+          block.skipped =
+            handleReadError(device, backing, block, 'drbd_endio_read_sec_final') || block.skipped;
+        if (this.running) {
+          const own = hash.digest(data);
+          const equal = error === 0 && own.length === digest.length && own.every((b, i) => b === digest[i]);
+          this.result(block, block.skipped ? 'skip' : equal ? 'same' : 'different');
+        } else this.requests.remove(block);
+        giveBack(data);
+        backing.release();
+      },
+    });
+  }
+  /** P_RS_CANCEL: the peer could not tell. */
+  refused(block: VerifyBlock): void {
+    this.take(block);
+    this.conclude(block, this.closerLook(block, 'skip'));
+  }
+  private result(block: VerifyBlock, verdict: VerifyResult): void {
+    this.take(block);
+    const final = this.closerLook(block, verdict);
+    this.tell(block, final);
+    this.conclude(block, final);
+  }
+  private closerLook(block: Block, verdict: VerifyResult): VerifyResult {
+    if (verdict === 'same' || !isPiece(block)) return verdict;
+    const end = block.sector + block.sectors;
+    for (let sector = block.sector; sector < end; sector += BLOCK_SECTORS)
+      this.closer.push({ sector, sectors: Math.min(BLOCK_SECTORS, end - sector) });
+    return 'closer';
+  }
+  /** An eighth of what was under way is back: time for more, so that the peer is at work while we are. */
+  private conclude(block: Block, verdict: VerifyResult): void {
+    this.count(block, verdict);
+    if (this.checkEnd() || this.inFlight * 8 > this.window * 7) return;
+    const { scheduler } = this.peerDevice.resource.host.ports;
+    const left = this.paceEnd - scheduler.now();
+    if (left > 0 || scheduler.now() === this.lastTick) this.schedule(Math.max(0, Math.min(TICK, left)));
+    else this.tick();
+  }
+  private tell(block: VerifyBlock, verdict: VerifyResult): void {
+    const { peerDevice } = this;
+    const { connection, device } = peerDevice;
+    const common = {
+      volume: device.vnr,
+      sector: block.sector,
+      size: block.sectors * 512,
+      sequence: nextSequence(peerDevice),
+    };
+    if (connection.capabilities.hasBlockIds) {
+      const result = resultOf[verdict];
+      const { idHigh, idLow } = block;
+      connection.link.sendControl({ type: 'P_OV_RESULT_ID', ...common, idHigh, idLow, result });
+      return;
+    }
+    const idLow = formerResultOf[verdict];
+    connection.link.sendControl({ type: 'P_OV_RESULT', ...common, idHigh: 0, idLow });
+  }
+
+  private checkEnd(): boolean {
+    if (this.position < this.stop || this.closer.length > 0) return false;
+    if (this.inFlight > 0 || this.working > 0 || !this.running) return false;
+    this.finish();
+    return true;
+  }
+  private finish(): void {
+    const { peerDevice } = this;
+    const { resource, device } = peerDevice;
+    this.ended = true;
+    this.report();
+    if (this.position >= device.size) this.moveTo(0);
+    changeState(resource, { hard: true, verbose: true, tag: 'resync-finished' }, () => {
+      peerDevice.next.repl = ReplicationState.Established;
+    });
+  }
+}

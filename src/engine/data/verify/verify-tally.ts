@@ -1,0 +1,100 @@
+/** What both sides of a verify count, remember and report. */
+import { logLine } from '../../model/object-log';
+import { type PeerDevice } from '../../model/objects';
+import { ProgressMarks } from '../../model/resync-run';
+import { runHelper } from '../../send/run-helper';
+import { Finding } from './verify-findings';
+
+export const BLOCK_SECTORS = 8;
+
+/** 'closer': the blocks of the piece are asked for one by one. */
+export type VerifyResult = 'skip' | 'same' | 'different' | 'closer';
+/** In sectors. */
+export interface Block {
+  readonly sector: number;
+  readonly sectors: number;
+}
+
+export const isPiece = ({ sectors }: Block): boolean => sectors > BLOCK_SECTORS;
+const blocksOf = ({ sectors }: Block): number => Math.ceil(sectors / BLOCK_SECTORS);
+
+export abstract class VerifyTally {
+  position: number;
+  readonly startSector: number;
+  readonly stop: number;
+  /** Blocks. */
+  left: number;
+  readonly total: number;
+  skipped = 0;
+  readonly startTime: number;
+  readonly marks: ProgressMarks;
+  private found = 0;
+  /** Blocks of pieces that have no result yet. */
+  private closerLeft = 0;
+  private readonly outOfSync: Finding;
+  private readonly tooBusy: Finding;
+
+  constructor(readonly peerDevice: PeerDevice) {
+    const { io, device, resource } = peerDevice;
+    const start = io.verifyPosition >= device.size ? 0 : io.verifyPosition;
+    this.startSector = this.position = Math.floor(start / BLOCK_SECTORS) * BLOCK_SECTORS;
+    this.stop = Math.min(io.verifyStop, device.size);
+    this.total = this.left = Math.max(0, Math.ceil((this.stop - this.position) / BLOCK_SECTORS));
+    this.startTime = resource.host.ports.scheduler.now();
+    this.marks = new ProgressMarks(this.startTime, this.left);
+    this.outOfSync = new Finding(peerDevice, 'Out of sync');
+    this.tooBusy = new Finding(peerDevice, 'Skipped verify, too busy');
+  }
+
+  protected moveTo(sector: number): void {
+    this.position = sector;
+  }
+  protected count(block: Block, verdict: VerifyResult): void {
+    const { peerDevice } = this;
+    const { peerNodeId } = peerDevice;
+    const { backing } = peerDevice.device;
+    if (verdict === 'closer') {
+      this.closerLeft += blocksOf(block);
+      return;
+    }
+    this.left -= blocksOf(block);
+    if (!isPiece(block) && this.closerLeft > 0) this.closerLeft--;
+    // Until then the pieces behind are found equal before the blocks here are known.
+    const inOrder = this.closerLeft === 0;
+    if (verdict === 'different') {
+      this.found++;
+      this.outOfSync.add(block.sector, block.sectors);
+      backing?.differing.add(peerNodeId, backing.bitmap.touchedBits(block.sector, block.sectors));
+    } else this.outOfSync.endBefore(block.sector, inOrder);
+    if (verdict === 'same')
+      backing?.differing.remove(peerNodeId, backing.bitmap.coveredBits(block.sector, block.sectors));
+    if (verdict === 'skip') {
+      this.skipped++;
+      this.tooBusy.add(block.sector, block.sectors);
+    } else this.tooBusy.endBefore(block.sector, inOrder);
+  }
+  protected tellProgress(): void {
+    const { ports, notices } = this.peerDevice.resource.host;
+    if (this.marks.advance(ports.scheduler.now(), this.left)) notices.peerDeviceChanged(this.peerDevice);
+  }
+
+  /** What was found, in words; and the helper is told. */
+  protected report(): void {
+    const { peerDevice } = this;
+    const { resource } = peerDevice;
+    this.outOfSync.flush();
+    this.tooBusy.flush();
+    const seconds = Math.max(1, Math.floor((resource.host.ports.scheduler.now() - this.startTime) / 1000));
+    const how = this.skipped > 0 ? ` but ${this.skipped} 4k blocks skipped` : '';
+    const rate = Math.floor((this.total * 4) / seconds);
+    logLine(
+      peerDevice,
+      'info',
+      `Online verify done${how} (total ${seconds} sec; paused 0 sec; ${rate} K/sec)`,
+    );
+    if (this.found > 0) {
+      logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`);
+      runHelper('out-of-sync', peerDevice);
+    }
+  }
+}
