@@ -1,14 +1,13 @@
 /** A read on its way to a peer and back (wire-protocol.md 9). */
 import { type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
-import { bitOf } from '../../node-mask';
 import { type ErrnoCode } from '../../ports';
 import { watchRequests } from '../writes/request-timer';
 
 export function askPeer(request: ReadRequest, peerDevice: PeerDevice): void {
   const { connection, device } = peerDevice;
   const { io } = device.resource;
-  request.tried |= bitOf(connection.peerNodeId);
+
   request.peerDevice = peerDevice;
   request.submittedAt = device.resource.host.ports.scheduler.now();
   io.reads.add(request);

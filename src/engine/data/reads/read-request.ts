@@ -37,8 +37,10 @@ function submitRead(request: ReadRequest): void {
   const { device, sector, sectors } = request;
   const local = request.localTried ? undefined : locallyReadable(device, sector, sectors);
   const peer = pickPeer(request, local !== undefined);
-  if (peer) askPeer(request, peer);
-  else if (local) readLocally(request, local);
+  if (peer) {
+    request.tried |= bitOf(peer.peerNodeId);
+    askPeer(request, peer);
+  } else if (local) readLocally(request, local);
   else if (device.resource.cachedSuspended) awaitAdmission(request);
   else if (isNewsAwaited(request)) tryAgainSoon(request);
   else {
