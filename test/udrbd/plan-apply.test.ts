@@ -2,7 +2,7 @@ import { type Survey } from '../../src/udrbd/apply/node-messages';
 import { planApply } from '../../src/udrbd/apply/plan-apply';
 import { managerFiles } from '../../src/udrbd/init/manager-files';
 import { changedCluster, newCluster, onSameNodes } from '../../src/udrbd/init/plan-cluster';
-import { withFileSystemType } from '../../src/udrbd/join/pacemaker';
+import { joinedNodes, withFileSystemType } from '../../src/udrbd/join/pacemaker';
 import { checkReactorVersion } from '../../src/udrbd/join/reactor';
 import { sparseWarning } from '../../src/udrbd/sparse-files';
 
@@ -56,6 +56,12 @@ test.each<[string, typeof three, Record<string, Survey>, RegExp]>([
     { a: primary, b: { ...good, changesDisk: true } },
     /would lose quorum/,
   ],
+  [
+    'the removal of a node while another is down',
+    three,
+    { a: primary, b: good, c: { ...good, isUp: false }, d: good },
+    /only 2 of 4 disks.* r0 is down on c\./,
+  ],
   ['the removal of the Primary', three, { a: good, b: good, c: good, d: primary }, /Move the service/],
   [
     'a new address of the Primary',
@@ -95,6 +101,14 @@ test.each([
 ])('Pacemaker mounts a disk with %j as %s', (kinds, type) => {
   const resources = managerFiles({ ...three, manager: 'pacemaker', mount: '/srv' })['.crm'] ?? '';
   expect(withFileSystemType(resources, kinds).match(/fstype=\w+/g)).toEqual([`fstype=${type}`]);
+});
+
+test('a node that only Corosync knows has not joined Pacemaker', () => {
+  const status = `<status>
+    <node_state id="1" uname="a" in_ccm="1700000000" crmd="1700000000" join="member" expected="member">
+    <node_state id="2" uname="b" in_ccm="1700000000" crmd="0" join="down" expected="member"/>
+    <node_state id="3" join="pending" uname="c"/>`;
+  expect(joinedNodes(status)).toEqual(['a']);
 });
 
 test('drbd-reactor has to be 1.11 or newer', () => {

@@ -11,7 +11,7 @@ import { say } from '../../lab/say';
 import { goOn, stillUp, whatIsLeft } from '../join/finish';
 import { beginUse, isUsable, PATIENCE } from '../join/first-use';
 import { type Joining, joiningFrom } from '../join/joining';
-import { awaitPacemaker } from '../join/pacemaker';
+import { awaitJoined, awaitPacemaker } from '../join/pacemaker';
 import { putFile } from '../join/put-file';
 import { pause } from '../join/resource-state';
 import { planSetUp } from '../join/set-up';
@@ -41,11 +41,16 @@ async function setUp(joining: Joining): Promise<void> {
   if (isManaging && state !== undefined && isUsable(state)) await beginUse(joining, PATIENCE);
 }
 
-async function finish(joining: Joining): Promise<void> {
+async function finish(joining: Joining, members: readonly string[]): Promise<void> {
   const { name, manager } = joining.cluster;
   const before = await stillUp(name);
   const isLeft = await goOn(joining, before, !before.hasGoodData);
-  if (manager === 'pacemaker' && !isLeft) awaitPacemaker();
+  if (manager === 'pacemaker' && !isLeft) {
+    // Pacemaker may restart the resource on a node that it meets for the first time. The next change needs that node's vote.
+    await awaitJoined(members);
+    awaitPacemaker();
+    await awaitPeers(joining, members);
+  }
   say(1, whatIsLeft(joining, await stillUp(name), [], isLeft));
 }
 
@@ -69,7 +74,7 @@ async function carryOut(request: NodeRequest): Promise<Survey | void> {
     trust: () => trust(joining()),
     'set-up': () => setUp(joining()),
     'await-peers': () => awaitPeers(joining(), peers),
-    'begin-use': () => finish(joining()),
+    'begin-use': () => finish(joining(), peers),
     'grow-disk': () => growDisk(joining(), request.bytes ?? 0),
     resize: () => resize(joining()),
     'grow-file-system': () => growFileSystem(joining()),

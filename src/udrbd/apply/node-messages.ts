@@ -29,7 +29,7 @@ export interface NodeRequest {
   readonly companions?: Readonly<Record<string, string>>;
   readonly dataOn?: string | undefined;
   readonly leader?: string | undefined;
-  /** For 'await-peers'. */
+  /** For 'await-peers' and 'begin-use'. */
   readonly peers?: readonly string[] | undefined;
   /** For 'grow-disk': the size that the device is to get. */
   readonly bytes?: number | undefined;

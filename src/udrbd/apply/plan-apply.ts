@@ -89,9 +89,14 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
   const disks = diskfulNodes(cluster).length + leavers.filter(({ hasData }) => hasData).length;
   const votes = cluster.nodes.length + leavers.length;
   const hasQuorum = disks > 2 ? 2 * good > disks : good > 0 && 2 * staying.length > votes;
+  const absent = members.flatMap(({ name, isInstalled, isUp, hasDisk, isUpToDate }) =>
+    !isInstalled || (isUp && (!hasDisk || isUpToDate))
+      ? []
+      : ` ${cluster.name} is ${isUp ? 'not UpToDate' : 'down'} on ${name}.`,
+  );
   if (!hasQuorum)
     refuse(
-      `${primary.name} would lose quorum: during this change only ${good} of ${disks} disks are UpToDate, and ${staying.length} of ${votes} nodes are up. Bring the others back first, or change one node at a time.`,
+      `${primary.name} would lose quorum: during this change only ${good} of ${disks} disks are UpToDate, and ${staying.length} of ${votes} nodes are up. Bring the others back first, or change one node at a time.${absent.join('')}`,
     );
 }
 
@@ -223,6 +228,10 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
       ...nodes.flatMap(({ name, warnings }) => warnings.map((text) => `${name}: ${text}`)),
       ...grown.warnings,
     ],
-    steps: [...setUpSteps(situation, leader), ...grown.steps, ...each([leader], 'begin-use')],
+    steps: [
+      ...setUpSteps(situation, leader),
+      ...grown.steps,
+      { node: leader.name, step: 'begin-use', peers: names(members) },
+    ],
   };
 }

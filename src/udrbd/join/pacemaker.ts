@@ -1,8 +1,9 @@
 /** Corosync and Pacemaker on this node, and the resources in their configuration. */
 import { hkdfSync } from 'node:crypto';
 import fs from 'node:fs';
+import { sameHost } from '../../config/host-names';
 import { say } from '../../lab/say';
-import { besides, type Cluster } from '../cluster';
+import { besides, type Cluster, listed } from '../cluster';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { contentsOf } from './disk-contents';
@@ -40,6 +41,23 @@ export function stopOwnCluster(cluster: Cluster): boolean {
 /** Until it has started and stopped what it means to, or for two minutes. */
 export function awaitPacemaker(): void {
   ask('crm_resource', '--wait', '--timeout=120s');
+}
+
+/** The nodes that the coordinator has taken in, from `cibadmin`'s status section. */
+export const joinedNodes = (status: string): string[] =>
+  (status.match(/<node_state [^>]*>/g) ?? [])
+    .filter((tag) => tag.includes(' join="member"'))
+    .flatMap((tag) => / uname="([^"]*)"/.exec(tag)?.[1] ?? []);
+
+/** Pacemaker has no plans for a node whose own Pacemaker is still starting, so `awaitPacemaker` would not wait for them. */
+export async function awaitJoined(names: readonly string[]): Promise<void> {
+  for (const deadline = Date.now() + 60_000; ; await pause(500)) {
+    const joined = joinedNodes(ask('cibadmin', '--query', '--scope=status') ?? '');
+    const absent = names.filter((name) => !joined.some((other) => sameHost(name, other)));
+    if (absent.length === 0) return;
+    if (Date.now() > deadline)
+      return say(1, `# Pacemaker does not see ${listed(absent)} yet: look at 'crm status' there`);
+  }
 }
 
 /** A reload cannot change the address of a node: the node is dropped by one reload, and added by the next. */
