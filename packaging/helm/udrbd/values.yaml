@@ -39,7 +39,7 @@ piraeus:
   # For the satellites on the nodes above, as in LinstorSatelliteConfiguration.
   storagePools: []
   # Peers miss a Primary while its daemon reloads or restarts. The HA controller's own 5 s take that for a lost node.
-  haArguments: [--v=1, --fail-over-timeout=20s]
+  haArguments: [--v=1, --fail-over-timeout=20s, --reconcile-interval=5s]
   cluster:
     # With false, an existing LinstorCluster needs the patch that `helm get notes` shows.
     create: true

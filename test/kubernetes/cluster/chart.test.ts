@@ -87,7 +87,7 @@ onMachine('the chart', () => {
       await body();
       broken = false;
     });
-  beforeAll(startCluster);
+  beforeAll(() => startCluster());
   afterAll(() => (broken && process.env.KUBE_KEEP ? undefined : kube('down')));
 
   step('runs the daemon outside every pod, under systemd where there is one', async () => {

@@ -89,7 +89,7 @@ async function downAtExit(): Promise<void> {
   watcher.unref();
 }
 
-export async function startCluster(): Promise<void> {
+export async function startCluster(managerOptions = ''): Promise<void> {
   // With jest's `-t`, to go on with a cluster that was kept.
   if (process.env.KUBE_KEEP === 'reuse') return;
   if (!process.env.KUBE_KEEP) await downAtExit();
@@ -97,7 +97,10 @@ export async function startCluster(): Promise<void> {
   fs.rmSync(SHARED, { recursive: true, force: true });
   await kube('prepare');
   fs.cpSync(`${SOURCES}/packaging/helm/udrbd`, `${SHARED}/udrbd`, { recursive: true });
-  await Promise.all([kube('up', String(NODES.length)), makeImages()]);
+  await Promise.all([
+    here('KUBE_MANAGER_OPTIONS=$1 "$2" up "$3"', managerOptions, SCRIPT, String(NODES.length)),
+    makeImages(),
+  ]);
   await kube('load', 'localhost/udrbd:1', 'localhost/udrbd:2');
 }
 

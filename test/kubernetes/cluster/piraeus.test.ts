@@ -52,7 +52,7 @@ async function timed(what: string, action: () => Promise<unknown>): Promise<void
 beforeAll(async () => {
   if (KIT === undefined)
     throw new Error('Set UDRBD_PIRAEUS to the folder with LINSTOR: see docs/internals/tests.md.');
-  await startCluster();
+  await startCluster('--node-monitor-grace-period=30s --attach-detach-reconcile-sync-period=5s');
 });
 beforeEach(() => tell(expect.getState().currentTestName ?? ''));
 afterAll(() => (process.env.KUBE_KEEP ? undefined : kube('down')));
@@ -102,21 +102,6 @@ test("the manual's example runs", async () => {
   expect(await kubectl('-n udrbd exec daemonset/udrbd -- drbdsetup status')).toContain(
     await resourceOf('data-clock-0'),
   );
-});
-
-test('a volume grows while it is written to', async () => {
-  await kubectl(`patch pvc files -p '{"spec":{"resources":{"requests":{"storage":"256Mi"}}}}'`);
-  const sizeOf = async (command: string): Promise<number> => Number(await on('n1', command));
-  const device = `/dev/drbd/by-res/${await resourceOf('files')}/0`;
-  await eventually(async () =>
-    expect(await sizeOf(`blockdev --getsize64 ${device}`)).toBeGreaterThanOrEqual(256 << 20),
-  );
-  // Without it the kernel lets no mounted ext4 grow.
-  if (capabilities().includes('SYS_RESOURCE'))
-    await eventually(async () =>
-      expect(await sizeOf(`df -B1 --output=size ${device} | tail -n 1`)).toBeGreaterThan(200 << 20),
-    );
-  await writerGoesOn();
 });
 
 test('an idle raw block volume keeps its node Primary, and has the same sectors on the next node', async () => {
@@ -188,6 +173,23 @@ test('the HA controller moves the pod after a power cut, with every flushed reco
   const kib = [...sizes].map(([, size]) => Number(size));
   expect(kib.length).toBeGreaterThan(0);
   expect(Math.max(...kib)).toBeLessThan(128 * 1024);
+});
+
+// After the fail-over: where its file system cannot grow, the kubelet mounts the volume no more.
+test('a volume grows while it is written to', async () => {
+  await kubectl(`patch pvc files -p '{"spec":{"resources":{"requests":{"storage":"256Mi"}}}}'`);
+  const node = await kubectl('get pod writer-0 -o jsonpath={.spec.nodeName}');
+  const sizeOf = async (command: string): Promise<number> => Number(await on(node, command));
+  const device = `/dev/drbd/by-res/${await resourceOf('files')}/0`;
+  await eventually(async () =>
+    expect(await sizeOf(`blockdev --getsize64 ${device}`)).toBeGreaterThanOrEqual(256 << 20),
+  );
+  // Without it the kernel lets no mounted ext4 grow.
+  if (capabilities().includes('SYS_RESOURCE'))
+    await eventually(async () =>
+      expect(await sizeOf(`df -B1 --output=size ${device} | tail -n 1`)).toBeGreaterThan(200 << 20),
+    );
+  await writerGoesOn();
 });
 
 test('csi-sanity passes, but for snapshots and clones, which file pools lack', async () => {

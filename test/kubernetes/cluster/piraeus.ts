@@ -70,13 +70,29 @@ export async function startOperator(): Promise<void> {
   await kubectl(`${PIRAEUS} wait --for=condition=Available deployment --all --timeout=300s`);
 }
 
+/** On a busy machine the kubelet would take these containers for dead. */
+function withoutProbes(kind: string, name: string, ...names: string[]): object {
+  const containers = names.map((each) => ({ name: each, livenessProbe: null, startupProbe: null }));
+  const spec = { template: { spec: { containers } } };
+  return {
+    target: { kind, name },
+    patch: JSON.stringify({ apiVersion: 'apps/v1', kind, metadata: { name }, spec }),
+  };
+}
+
 /** The chart's values for this cluster, which has no snapshotter and no health monitor. */
 export const piraeusValues = {
   // The writer reports through a hostPath, with which no pod would be moved.
-  haArguments: ['--v=1', '--fail-over-timeout=20s', '--fail-over-unsafe-pods'],
+  haArguments: ['--v=1', '--fail-over-timeout=20s', '--reconcile-interval=5s', '--fail-over-unsafe-pods'],
   storagePools: [{ name: 'pool', fileThinPool: { directory: '/var/lib/storage/pool' } }],
   cluster: {
     spec: {
+      patches: [
+        withoutProbes('Deployment', 'linstor-controller', 'linstor-controller'),
+        withoutProbes('Deployment', 'linstor-csi-controller', 'linstor-csi'),
+        withoutProbes('DaemonSet', 'linstor-csi-node', 'linstor-csi', 'csi-node-driver-registrar'),
+        withoutProbes('DaemonSet', 'ha-controller', 'ha-controller'),
+      ],
       controller: { podTemplate: { spec: ON_N3 } },
       csiController: {
         podTemplate: {
