@@ -1,11 +1,11 @@
 /**
- * The backup gives way to the application. It keeps the disk's queue short, and after a read during which the application
- * has written, it rests for longer than it has read.
+ * The backup gives way to the application. It keeps the disk's queue short. While the application writes, it reads one piece
+ * at a time, and rests the longer the more was written: a few writes hardly slow it down.
  */
 import { type Scheduler } from '../../engine/ports';
 
-/** Times the duration of the read. */
-const REST = 5;
+/** Times the duration of the read: for each write since the read before, and at most. The copy of a piece costs more than its read. */
+const [REST_PER_CHANGE, MOST_REST] = [4, 19];
 /** Milliseconds. A disk that has stalled once does not stop the backup for long. */
 const LONGEST_REST = 500;
 /** Bytes under way at which no further read begins. */
@@ -23,6 +23,7 @@ export class Pace {
   private restsUntil = 0;
   private lastEnd = 0;
   private seenChanges = 0;
+  private isAlone = true;
 
   /** `changes`: how many the disk has had so far. */
   constructor(
@@ -44,7 +45,7 @@ export class Pace {
     if (this.isResting) return;
     this.isResting = now < this.restsUntil;
     if (this.isResting) return void this.scheduler.after(this.restsUntil - now, this);
-    while (this.bytesUnderWay < MOST_BYTES) {
+    while (this.bytesUnderWay < (this.isAlone ? MOST_BYTES : 1)) {
       const read = this.waiting.shift();
       if (read === undefined) return;
       this.bytesUnderWay += read.length;
@@ -54,11 +55,13 @@ export class Pace {
   private ended({ length }: Read, began: number): void {
     const now = this.scheduler.now();
     // Reads overlap: each counts from the end of the one before.
-    const rest = REST * (now - Math.max(began, this.lastEnd));
-    if (this.changes() !== this.seenChanges)
-      this.restsUntil = Math.min(Math.max(this.restsUntil, now) + rest, now + LONGEST_REST);
+    const took = now - Math.max(began, this.lastEnd);
+    const changes = this.changes() - this.seenChanges;
+    const rest = took * Math.min(MOST_REST, REST_PER_CHANGE * changes);
+    this.restsUntil = Math.min(Math.max(this.restsUntil, now) + rest, now + LONGEST_REST);
     this.lastEnd = now;
-    this.seenChanges = this.changes();
+    this.seenChanges += changes;
+    this.isAlone = changes === 0;
     this.bytesUnderWay -= length;
     this.goOn();
   }
