@@ -4,6 +4,7 @@ import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { errorMessage } from '../../control/program/system-error';
 import { type Host } from '../../engine/host';
 import { type Log, type TimerHandle } from '../../engine/ports';
+import { setOption } from '../../system/sockets';
 import { type DeviceDirectory, READ_ONLY_NAME, SingleDevice } from '../nbd/device-directory';
 import { NbdServer } from '../nbd/nbd-server';
 import { type InputQueue } from '../network/input-queue';
@@ -35,6 +36,12 @@ interface Volume {
 
 /** Milliseconds: between two looks at the beginning, and later at most; and that the beginning may take. */
 const [QUICK_LOOK, LOOK, BEGIN_PATIENCE] = [2, 250, 30_000];
+
+/** An answer that does not fit into the socket is copied once more, and wakes both sides several times. */
+function enlargeSendBuffer(fd: number): void {
+  const bytes = 4 << 20;
+  if (!setOption(fd, 'SO_SNDBUFFORCE', bytes)) setOption(fd, 'SO_SNDBUF', bytes);
+}
 
 /** Under each name that the device has, and never written to. */
 function directoryOf(image: Image): DeviceDirectory {
@@ -163,7 +170,7 @@ export class Backup {
       const server = new NbdServer(queue, queue, directoryOf(image), this.fail);
       this.servers.push(server);
       try {
-        server.listenUnix(imageSocketPath(directory, minor));
+        server.listenUnix(imageSocketPath(directory, minor), enlargeSendBuffer);
       } catch (error) {
         return this.end(errorMessage(error));
       }

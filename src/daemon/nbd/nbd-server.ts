@@ -65,12 +65,15 @@ export class NbdServer {
     private readonly budget = replyBudget,
   ) {}
 
-  /** Listens on a unix socket that only its owner may use; a stale one is removed. */
-  listenUnix(path: string): void {
+  /** Listens on a unix socket that only its owner may use; a stale one is removed. `prepare` gets each client's socket. */
+  listenUnix(path: string, prepare?: (fd: number) => void): void {
     // rmSync alone takes longer to find nothing.
     if (fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined) fs.rmSync(path, { force: true });
     try {
-      this.server = listenPrivately(path, (client) => this.accept(client));
+      this.server = listenPrivately(path, (client) => {
+        prepare?.(client.fd);
+        this.accept(client);
+      });
     } catch (error) {
       this.onError(cannotListen(path, error));
     }
