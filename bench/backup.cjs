@@ -1,15 +1,16 @@
 'use strict';
 /*
  * udrbd backup and udrbd scrub on two hosts whose disks are files in FOLDER, which should be on a real disk:
- *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 3] [--only backup|scrub]
- * Its speed against nbdcopy from the bare file, both from a cold cache to stable storage; fio on the Primary with and without
- * backups from the Secondary; and a disk of 1 TiB that is nearly all holes. A scrub on the Primary against dd on both
- * copies at once, and fio with and without scrubs. Medians. Needs fio and nbdcopy.
+ *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 2] [--only speed|application|holes]
+ * A backup against nbdcopy from the bare file, both from a cold cache to stable storage; a scrub against dd on both copies at
+ * once; fio on the Primary alone, during backups from the Secondary and during scrubs; and a disk of 1 TiB that is nearly all
+ * holes. Medians of rounds that take turns. Needs fio and nbdcopy, and takes about two minutes.
  */
 const { execFileSync, spawn } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { performance } = require('node:perf_hooks');
+const { setTimeout: pause } = require('node:timers/promises');
 const { parseArgs } = require('node:util');
 const { withPlainDaemons } = require('./plain-daemons.cjs');
 
@@ -19,7 +20,7 @@ const { values } = parseArgs({
     disk: given('/var/tmp'),
     gibibytes: given('2'),
     rounds: given('3'),
-    seconds: given('3'),
+    seconds: given('2'),
     only: given(''),
   },
 });
@@ -60,16 +61,18 @@ function secondsOf(program, ...words) {
   return seconds;
 }
 
-/** The results of two measurements that take turns. */
-async function inTurn(one, other) {
-  const [ones, others] = [[], []];
-  for (let round = 0; round < Number(values.rounds); round++) {
-    ones.push(await one());
-    others.push(await other());
-  }
-  return [ones, others];
+/** The results of each of the measurements, which take turns. */
+async function inTurn(...measurements) {
+  const results = measurements.map(() => []);
+  for (let round = 0; round < Number(values.rounds); round++)
+    for (const [index, measure] of measurements.entries()) results[index].push(await measure());
+  return results;
 }
 
+function ofBeta(file) {
+  const pid = fs.readFileSync(path.join(directory, 'beta/run/drbdd.pid'), 'latin1').trim();
+  return fs.readFileSync(`/proc/${pid}/${file}`, 'latin1');
+}
 const diskOf = (host) =>
   JSON.parse(lab('exec', host, 'drbdsetup', 'show', '--json'))[0]._this_host.volumes[0]['backing-disk'];
 const rate = (seconds) => `${Math.round((Number(values.gibibytes) * 1024) / seconds)} MiB/s`;
@@ -86,26 +89,7 @@ async function scrubSpeed() {
   row('scrub', rate(ours), `dd on both copies at once: ${rate(theirs)}`, (theirs / ours).toFixed(2));
 }
 
-/** One scrub after the other, from before `work` until after it. */
-async function duringScrubs(work) {
-  const scrubs = spawn('sh', ['-c', 'while env "$@"; do :; done', '-', ...scrubWords], {
-    env,
-    detached: true,
-  });
-  const closed = new Promise((resolve) => scrubs.once('close', resolve));
-  // The first one has ended, and the second is at work.
-  await Promise.race([closed, new Promise((resolve) => scrubs.stdout.once('data', resolve))]);
-  await new Promise((resolve) => setTimeout(resolve, 300));
-  const result = work();
-  await new Promise((resolve) => setTimeout(resolve, 10));
-  if (scrubs.exitCode !== null) throw new Error(`a scrub has failed: ${scrubs.stderr.read()}`);
-  process.kill(-scrubs.pid, 'SIGKILL');
-  scrubs.stderr.resume();
-  await closed;
-  return result;
-}
-
-async function speed() {
+async function backupSpeed() {
   const bare = diskOf('beta');
   const cold = (...words) => {
     run('dd', `if=${bare}`, 'iflag=nocache', 'count=0');
@@ -124,39 +108,49 @@ async function speed() {
   );
 }
 
-/** One backup after the other, from before `work` until after it. */
-async function duringBackups(work) {
-  const loop = 'image=$1; shift; while "$@" "$image"; do rm "$image"; done';
-  const backups = spawn('sh', ['-c', loop, '-', image, udrbd, ...backupWords], { env, detached: true });
-  const closed = new Promise((resolve) => backups.once('close', resolve));
+/** KiB that the Secondary's daemon has read from its disk, also for a backup. */
+const readOnBeta = () => Number(/^read_bytes: (\d+)/m.exec(ofBeta('io'))[1]) / 1024;
+
+/** Repeats a command from before `work` until after it. */
+async function during(words, work) {
+  const loop = 'image=$1; shift; while "$@"; do rm -f "$image"; done';
+  const child = spawn('sh', ['-c', loop, '-', image, ...words], { env, detached: true });
+  const closed = new Promise((resolve) => child.once('close', resolve));
   let said = '';
-  await Promise.race([
-    closed,
-    new Promise((resolve) => backups.stderr.on('data', (text) => resolve((said += text)))),
-  ]);
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (said += text));
+  for (const before = readOnBeta(); readOnBeta() < before + 8192 && child.exitCode === null;) await pause(5);
   const result = work();
-  process.kill(-backups.pid, 'SIGKILL');
+  await pause(10);
+  if (child.exitCode !== null) throw new Error(said);
+  process.kill(-child.pid, 'SIGKILL');
   await closed;
-  if (said.includes('udrbd:')) throw new Error(said);
   fs.rmSync(image, { force: true });
-  while (fs.readdirSync(folder).length > 1) await new Promise((resolve) => setTimeout(resolve, 20));
+  while (fs.readdirSync(folder).length > 1) await pause(20);
+  // Freeing the image is not part of the next measurement.
+  run('sync', '--file-system', folder);
   return result;
 }
 
-async function application(name, beside, ...job) {
+async function application(name, ...job) {
   // Each run writes other blocks, as an application would.
-  const measure = () => fio(...job, '--randrepeat=0', '--time_based', `--runtime=${values.seconds}`);
-  const [during, alone] = await inTurn(() => beside(measure), measure);
+  const timed = ['--randrepeat=0', '--time_based', `--runtime=${values.seconds}`];
+  const measure = () => fio('--rw=randwrite', '--bs=4k', ...job, ...timed);
+  const [alone, ...others] = await inTurn(
+    measure,
+    () => during([udrbd, ...backupWords, image], measure),
+    () => during(['env', ...scrubWords], measure),
+  );
   const iops = (runs) => median(runs.map((one) => one.iops));
   const text = (runs) =>
     `${Math.round(iops(runs))} iops, longest write ${Math.round(median(runs.map((one) => one.clat_ns.max)) / 1e6)} ms`;
-  row(name, text(during), `alone: ${text(alone)}`, (iops(during) / iops(alone)).toFixed(2));
+  for (const [index, runs] of others.entries()) {
+    const what = `${name}, during a ${['backup', 'scrub'][index]}`;
+    row(what, text(runs), `alone: ${text(alone)}`, (iops(runs) / iops(alone)).toFixed(2));
+  }
 }
 
 function holes() {
-  const pid = fs.readFileSync(path.join(directory, 'beta/run/drbdd.pid'), 'latin1').trim();
-  const peak = () =>
-    Math.round(/^VmHWM:\s*(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1] / 1024);
+  const peak = () => Math.round(/^VmHWM:\s*(\d+)/m.exec(ofBeta('status'))[1] / 1024);
   fio('--rw=write:16g', '--bs=1m', '--io_size=63m');
   const before = peak();
   const seconds = secondsOf(udrbd, ...backupWords, image);
@@ -171,19 +165,16 @@ function holes() {
 async function main() {
   row('what', 'ours', 'compared with', 'ratio');
   row('---', '---:', '---', '---:');
-  await withLab(`${values.gibibytes}G`, async () => {
-    fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
-    for (const [what, alone, beside] of [
-      ['backup', speed, duringBackups],
-      ['scrub', scrubSpeed, duringScrubs],
-    ].filter(([what]) => what.startsWith(values.only))) {
-      const writes = [beside, '--rw=randwrite', '--bs=4k'];
-      await alone();
-      await application(`4k write and flush in turn, during a ${what}`, ...writes, '--fsync=1');
-      await application(`4k write, depth 32, during a ${what}`, ...writes, '--iodepth=32', '--fsync=256');
-    }
-  });
-  if (values.only !== 'scrub') await withLab('1024G', holes);
+  const isWanted = (part) => part.startsWith(values.only);
+  if (isWanted('speed') || isWanted('application'))
+    await withLab(`${values.gibibytes}G`, async () => {
+      fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
+      if (isWanted('speed')) for (const measure of [backupSpeed, scrubSpeed]) await measure();
+      if (!isWanted('application')) return;
+      await application('4k write and flush in turn', '--fsync=1');
+      await application('4k write, depth 32', '--iodepth=32', '--fsync=256');
+    });
+  if (isWanted('holes')) await withLab('1024G', holes);
 }
 
 void main().finally(() => fs.rmSync(folder, { recursive: true }));
