@@ -8,7 +8,8 @@
  *
  * `al-extents` may change at any time. Extents never change their slots, so the ring is valid at every moment: a larger
  * log gets further slots, and a smaller one keeps its slots and frees the surplus by ordinary transactions.
- * So are extents freed that have long been idle. Those ahead of a sequential writer are activated before it needs them.
+ * So are extents freed that have long been idle. Those ahead of a sequential writer are activated before it needs them,
+ * and so are those around the writes of one that writes all over the disk.
  */
 import {
   AL_BLOCK_BYTES,
@@ -35,6 +36,10 @@ export const extentOfSector = (sector: number): number => Math.floor(sector / AL
 
 /** Extents that are activated at once ahead of a writer that has written as many in a row, and the fewest for that. */
 const [MOST_AHEAD, LEAST_AHEAD] = [16, 2];
+/** Writes are scattered when so many have had to wait for the log within so many milliseconds. */
+const [SCATTERED, SCATTERED_WITHIN] = [64, 10_000];
+/** Such a write activates its whole group of so many extents, if so many of them are in the log already. */
+const [GROUP, USED_OF_GROUP] = [32, 2];
 /** An extent is dropped when it has been idle for so many ticks of so many milliseconds, unless the log has only `FEW`. */
 const [IDLE_TICKS, TICK, FEW] = [10, 60_000, 256];
 
@@ -120,6 +125,9 @@ export class ActivityLog implements Task {
   private runEnd = 0;
   /** The extent up to which that run was activated ahead. */
   private aheadUpTo = 0;
+  /** Writes that have had to wait since `missesSince`. */
+  private misses = 0;
+  private missesSince = 0;
   private tick = 0;
   private ticker: TimerHandle | 'stopped' | undefined;
   private readonly block = new Uint8Array(AL_BLOCK_BYTES);
@@ -206,21 +214,40 @@ export class ActivityLog implements Task {
     if (sector !== this.runEnd) {
       this.runStart = sector;
       this.aheadUpTo = 0;
+      if (!isActive) this.activateAround(extentOfSector(sector));
     }
     this.runEnd = sector + sectors;
     if (sector - this.runStart >= LEAST_AHEAD * AL_EXTENT_SECTORS) this.activateAhead();
     return isActive;
   }
-  /** As a write of nothing, which ends at once. It begins while the writer still has half of the last ones to go. */
+  /** It begins while the writer still has half of the last ones to go. */
   private activateAhead(): void {
     const next = extentOfSector(this.runEnd - 1) + 1;
     const count = Math.min(MOST_AHEAD, extentOfSector(this.runEnd - this.runStart));
-    const hasRoom = (this.referenced + AL_UPDATES_PER_TRANSACTION + count) * 2 <= this.limit;
-    if (this.aheadUpTo - next > count / 2 || !hasRoom) return;
+    if (this.aheadUpTo - next > count / 2 || !this.mayReference(count)) return;
     const first = Math.max(next, this.aheadUpTo);
     this.aheadUpTo = next + count;
+    this.activate(first, this.aheadUpTo);
+  }
+  /** A log that starts empty would cost a transaction for each of its extents. Nothing is evicted for a guess. */
+  private activateAround(extent: number): void {
+    if (this.byExtent.has(extent)) return;
+    const now = this.target.scheduler.now();
+    if (now - this.missesSince > SCATTERED_WITHIN) [this.misses, this.missesSince] = [0, now];
+    const hasRoom = this.byExtent.size + this.queue.length * GROUP <= this.limit;
+    if (++this.misses < SCATTERED || !hasRoom || !this.mayReference(GROUP)) return;
+    const first = extent - (extent % GROUP);
+    let used = 0;
+    for (let other = first; other < first + GROUP; other++) if (this.byExtent.has(other)) used++;
+    if (used >= USED_OF_GROUP) this.activate(first, first + GROUP);
+  }
+  private mayReference(count: number): boolean {
+    return (this.referenced + AL_UPDATES_PER_TRANSACTION + count) * 2 <= this.limit;
+  }
+  /** The extents from `first` to before `end`: as a write of nothing, which ends at once. */
+  private activate(first: number, end: number): void {
     const sector = first * AL_EXTENT_SECTORS;
-    const sectors = Math.min(this.aheadUpTo * AL_EXTENT_SECTORS, this.bitmap().sectors) - sector;
+    const sectors = Math.min(end * AL_EXTENT_SECTORS, this.bitmap().sectors) - sector;
     const last = extentOfSector(sector + sectors - 1);
     if (sectors <= 0 || this.allActive(first, last)) return;
     const waiter = { onExtentsActive: (error: ErrnoCode) => error === 0 && this.end(sector, sectors) };

@@ -238,6 +238,30 @@ test('a sequential writer waits for the log only at first, and nothing beyond th
   expect([log.referenced, Math.max(...hotAfterCrash(disk.stable, backing))]).toEqual([0, 59]);
 });
 
+/** Writes once to each of `extents`, so many milliseconds apart; how many had to wait, and what a crash would resync. */
+function writeScattered(alExtents: number, extents: readonly number[], pause = 0): [number, number] {
+  const { clock, disk, backing } = machine(1, alExtents, 400);
+  const log = backing.activityLog;
+  const waited = extents.filter((extent) => {
+    const isActive = log.begin(extent * AL_EXTENT_SECTORS, 8, { onExtentsActive: () => undefined });
+    clock.settle();
+    log.end(extent * AL_EXTENT_SECTORS, 8);
+    clock.advance(pause);
+    return !isActive;
+  });
+  expect(log.referenced).toBe(0);
+  expect(log.writes).toBe(waited.length);
+  return [waited.length, hotAfterCrash(disk.stable, backing).size];
+}
+
+test('writes all over the disk fill an empty log with few transactions, unless they are slow or it is small', () => {
+  const everywhere = Array.from({ length: 400 }, (_, index) => (index * 171) % 400);
+  expect(writeScattered(1237, everywhere)).toEqual([79, 400]);
+  expect(writeScattered(1237, everywhere.slice(0, 63))).toEqual([63, 63]);
+  expect(writeScattered(1237, everywhere.slice(0, 100), 200)).toEqual([100, 100]);
+  expect(writeScattered(67, everywhere)).toEqual([400, 67]);
+});
+
 test('extents that have been idle for ten minutes leave a large log, and their bits are stored first', () => {
   const { clock, disk, backing } = machine(1, 1237, 300);
   const log = backing.activityLog;
@@ -245,16 +269,17 @@ test('extents that have been idle for ten minutes leave a large log, and their b
     log.begin(extent * AL_EXTENT_SECTORS, 8, { onExtentsActive: () => undefined });
     clock.settle();
     log.end(extent * AL_EXTENT_SECTORS, 8);
+    clock.advance(200);
   };
   for (let extent = 0; extent < 290; extent++) write(extent);
   backing.bitmap.setRange(0, AL_EXTENT_SECTORS, 8);
   const { bitmapByte } = backing.layout;
   const hasBits = (): boolean =>
     disk.stable.subarray(bitmapByte, bitmapByte + 4096).some((byte) => byte !== 0);
-  clock.advance(9 * 60_000);
+  clock.advance(8 * 60_000);
   write(0);
   expect([hotAfterCrash(disk.stable, backing).size, hasBits()]).toEqual([290, false]);
-  clock.advance(3 * 60_000);
+  clock.advance(4 * 60_000);
   clock.settle();
   const hot = hotAfterCrash(disk.stable, backing);
   expect([hot.size, hot.has(0), hot.has(1), hasBits()]).toEqual([256, true, false, true]);
