@@ -26,6 +26,7 @@ import {
   uniqueOf,
   writeReply,
 } from './fuse-codec';
+import { TakenBytes } from './taken-bytes';
 import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { detachMount } from '../../system/mounts';
 
@@ -44,7 +45,8 @@ export class FuseSession {
   private readonly request = emptyRequest();
   private readonly channel: FuseChannel;
   private inFlight = 0;
-  private paused = false;
+  private readonly taken = new TakenBytes(() => this.pauseOrResume());
+  private hasTooMany = false;
   private held = false;
   /** Whether the kernel has FUSE_NOTIFY_RESEND (Linux 6.9). */
   canResend = false;
@@ -83,8 +85,11 @@ export class FuseSession {
   /** While it is held, requests stay in the kernel. */
   hold(held: boolean): void {
     this.held = held;
-    if (held) this.channel.pause();
-    else if (!this.paused) this.channel.resume();
+    this.pauseOrResume();
+  }
+  private pauseOrResume(): void {
+    if (this.held || this.hasTooMany || this.taken.isFull) this.channel.pause();
+    else this.channel.resume();
   }
   giveUp(): number {
     return this.channel.giveUp();
@@ -168,21 +173,20 @@ export class FuseSession {
       }
       data = pooledMemory(wanted);
     }
-    this.inFlight++;
-    if (this.inFlight >= MAX_IN_FLIGHT && !this.paused) {
-      this.paused = true;
-      this.channel.pause();
-    }
+    if (++this.inFlight >= MAX_IN_FLIGHT) this.hasTooMany = true;
+    if (kind === 'read' || kind === 'write') this.taken.add(wanted);
+    if (this.hasTooMany || this.taken.isFull) this.channel.pause();
     const kept = kind === 'write' ? slab : undefined;
     if (kept !== undefined) kept.users++;
     this.server.transferNow(new FuseTransfer(this, request, kind, wanted, data, kept));
   }
-  finished(kept: Slab | undefined): void {
+  finished({ kind, length }: Transfer, kept: Slab | undefined): void {
     this.inFlight--;
     if (kept !== undefined) this.channel.release(kept);
-    if (!this.paused || this.inFlight >= MAX_IN_FLIGHT / 2) return;
-    this.paused = false;
-    if (!this.held) this.channel.resume();
+    if (kind === 'read' || kind === 'write') this.taken.remove(length);
+    if (!this.hasTooMany || this.inFlight >= MAX_IN_FLIGHT / 2) return;
+    this.hasTooMany = false;
+    this.pauseOrResume();
   }
 
   /**
@@ -259,6 +263,6 @@ class FuseTransfer implements Transfer, Unique {
       }
     } else if (this.kind === 'write' && error === 0) session.answerWrite(this, this.length);
     else session.answer(this, error);
-    session.finished(this.kept);
+    session.finished(this, this.kept);
   }
 }

@@ -11,7 +11,8 @@ import { REQUEST_BUFFER, WRITE_DATA } from './fuse-codec';
 const PAGE = 4096;
 /** Two of the largest requests. */
 const SLAB_BYTES = 2 * REQUEST_BUFFER + 2 * PAGE;
-const MOST_SPARE = 8;
+/** As many as the requests of one device need (taken-bytes.ts): others would be garbage by the megabyte. */
+const MOST_SPARE = 12;
 /** The data of a write begin at a page boundary, as direct I/O wants them. */
 const FIRST = PAGE - WRITE_DATA;
 
@@ -47,8 +48,8 @@ export class RequestMemory {
   makeRoom(): void {
     const { slab } = this;
     if (slab.users > 1) {
-      const isSmall = this.at < REQUEST_BUFFER;
-      if (this.at + REQUEST_BUFFER <= SLAB_BYTES && !(isSmall && this.at >= SLAB_TURN)) return;
+      const isTurn = this.at >= SLAB_TURN && this.at < REQUEST_BUFFER && this.spare.length > 0;
+      if (this.at + REQUEST_BUFFER <= SLAB_BYTES && !isTurn) return;
       slab.users--;
       this.slab = this.spare.pop() ?? new RequestSlab(this.spare);
       this.slab.users = 1;

@@ -12,6 +12,7 @@ import { mapFile, unmap, viewAt } from '../../system/shared-memory';
 import { ublkOperation } from '../../system/ublk';
 import { type DaemonRing } from '../disk/daemon-ring';
 import { type Transfer, type TransferKind, type TransferServer } from './front-end';
+import { TakenBytes } from './taken-bytes';
 import { UBLK_DEPTH } from './ublk-device';
 
 /** Taken from the module once: a bundle looks up what is imported with every use. */
@@ -88,8 +89,10 @@ export class UblkQueue {
   private readonly commit = ublkOperation('read-write', COMMIT_AND_FETCH, COMMAND_BYTES);
   private mapping: number | undefined;
   private descriptors = new Uint32Array(0);
-  /** Requests that have come while the queue is held. The next server gets them again. */
-  private held: Tag[] | undefined;
+  /** Requests that have come while the queue is held or full. The next server gets them again. */
+  private waiting: Tag[] = [];
+  private readonly taken = new TakenBytes(() => this.takeWaiting());
+  private isHeld = false;
   private isClosed = false;
 
   /** Begins to fetch. */
@@ -114,7 +117,7 @@ export class UblkQueue {
   take(tag: Tag): void {
     const { descriptors, user } = this;
     if (this.isClosed) return;
-    if (this.held !== undefined) return void this.held.push(tag);
+    if (this.isHeld || this.taken.isFull) return void this.waiting.push(tag);
     const at = tag.number * DESCRIPTOR_WORDS;
     const flags = descriptors[at] ?? 0;
     const kind = KINDS[flags & 0xff];
@@ -124,7 +127,10 @@ export class UblkQueue {
     tag.length = (descriptors[at + 1] ?? 0) * 512;
     tag.offset =
       kind === 'flush' ? 0 : ((descriptors[at + 2] ?? 0) + (descriptors[at + 3] ?? 0) * 2 ** 32) * 512;
-    if (kind === 'read' || kind === 'write') tag.data = pooledMemory(tag.length);
+    if (kind === 'read' || kind === 'write') {
+      tag.data = pooledMemory(tag.length);
+      this.taken.add(tag.length);
+    }
     if (kind === 'write' && !this.copy(tag)) this.answer(tag, Errno.EIO);
     else user.server.transferNow(tag);
   }
@@ -150,12 +156,17 @@ export class UblkQueue {
     else command.command[1] = data === undefined ? 0 : tag.length;
     command.offset = this.commit;
     this.ring.add(command);
+    if (data !== undefined) this.taken.remove(data.length);
   }
 
   hold(held: boolean): void {
-    const waiting = this.held;
-    this.held = held ? (waiting ?? []) : undefined;
-    if (held || waiting === undefined) return;
+    this.isHeld = held;
+    this.takeWaiting();
+  }
+  private takeWaiting(): void {
+    const { waiting } = this;
+    if (this.isHeld || waiting.length === 0) return;
+    this.waiting = [];
     const takeAll = (): void => waiting.forEach((tag) => this.take(tag));
     if (this.user === undefined) takeAll();
     else this.user.server.together(takeAll);
