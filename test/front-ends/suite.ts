@@ -5,7 +5,7 @@
 import { type BlockDriver } from '../../src/daemon/block-device/block-device-settings';
 import { type Pair } from './pair';
 
-export const PROGRAMS = ['mkfs.ext4', 'e2fsck', 'blkdiscard', 'addpart', 'fio'];
+export const PROGRAMS = ['mkfs.ext4', 'e2fsck', 'blkdiscard', 'addpart', 'fio', 'pgrep'];
 const DIRECT = 'iflag=fullblock oflag=direct conv=fsync,notrunc status=none';
 const SAME_DISKS = 'cmp -n $(blockdev --getsize64 $A) alpha.img beta.img';
 /** Writes numbered blocks to a file, each durably, until it is told to stop. */
@@ -46,6 +46,12 @@ function requests({ it, driver, pair }: Subject): void {
     ]);
   });
 
+  it('more large requests at once than the daemon takes are all answered', async () => {
+    await pair().run(`head -c 20M /dev/urandom >large; dd if=large of=$A bs=20M ${DIRECT}
+      dd if=$A bs=20M count=1 iflag=direct status=none | cmp - large; cmp -n 20M large beta.img
+      blkdiscard -f $A 2>/dev/null; rm large`);
+  });
+
   it('writes reach both disks, zeroing reads as zeros, and a discard gives space back', async () => {
     const [written, zeroed, discarded] = (
       await pair().run(`exec 3<>$A; head -c 3M /dev/urandom >data
@@ -62,6 +68,31 @@ function requests({ it, driver, pair }: Subject): void {
   });
 }
 
+function flags({ it, pair }: Subject): void {
+  it("a reader on a Secondary keeps the peer from writing until it closes, and the next one reads the peer's writes", async () => {
+    await pair().run(`soon 'role_is alpha Secondary && [ $(blockdev --getro $B) = 0 ]'
+      exec 4<$B; cmp -n 4k /dev/zero $B
+      if dd if=data of=$A bs=4k count=1 ${DIRECT} 2>/dev/null; then exit 1; fi; exec 4<&-
+      soon 'dd if=data of=$A bs=4k count=1 ${DIRECT} 2>/dev/null'
+      soon 'role_is alpha Secondary && [ $(blockdev --getro $B) = 0 ]'; cmp -n 4k data $B`);
+  });
+
+  it("an administrator's read-only flag lasts while the peer is promoted and demoted", async () => {
+    const flag = await pair().run(`blockdev --setro $A
+      soon 'dd if=data of=$B bs=4k count=1 ${DIRECT} 2>/dev/null'; soon 'role_is beta Secondary'
+      soon 'dd if=$A of=/dev/null bs=4k count=1 iflag=direct status=none 2>/dev/null'
+      blockdev --getro $A; blockdev --setrw $A; soon '[ $(blockdev --getro $A) = 0 ]'`);
+    expect(flag).toBe('1');
+  });
+
+  it('adjust creates a deleted node again', async () => {
+    const [before, after] = (await pair().run('sysfs $A; rm $A; on alpha drbdadm adjust r0; sysfs $A')).split(
+      '\n',
+    );
+    expect(after).toBe(before);
+  });
+}
+
 function holders({ it, driver, pair }: Subject): void {
   it('a file system on a partition keeps the host Primary', async () => {
     const refusal = await pair().refused(`addpart $A 1 2048 16384 && part=/dev/$(basename $(sysfs $A))p1 &&
@@ -75,6 +106,14 @@ function holders({ it, driver, pair }: Subject): void {
     await pair().run(`mkfs.ext4 -qF -b 4096 -E nodiscard $A; mount $A mnt; soon 'role_is alpha Primary'`);
     expect(await pair().run('on alpha drbdadm why r0')).toContain(`/drbd0 is a ${driver} device.`);
   });
+
+  it('a file system that is still in use after umount -l keeps the host Primary', async () => {
+    const refusal = await pair().refused(
+      'exec 3<mnt && umount -l mnt && on alpha drbdsetup secondary r0 3<&-',
+    );
+    expect(refusal).toContain('Device is held open by someone');
+    await pair().run(`soon 'mount $A mnt'`);
+  });
 }
 
 function restarts({ it, pair }: Subject): void {
@@ -82,6 +121,13 @@ function restarts({ it, pair }: Subject): void {
     await pair().run(`${WRITER}\nsoon '[ -e count ]'; sysfs $A >device; cp alpha/drbdd.pid pid`);
     await pair().run(`on alpha drbdd --reload; ${WRITER_GOES_ON}; cmp pid alpha/drbdd.pid`);
     expect(await pair().run('sysfs $A')).toBe(await pair().run('cat device'));
+  });
+
+  it('and across the death of the supervisor', async () => {
+    await pair().run(`supervisor() { pgrep -fx "udrbd-supervisor $PWD/alpha"; }
+      first=$(supervisor); kill -9 $first; soon 'supervisor | grep -qvx $first'
+      # The answer comes through the new one, which has been told everything before.
+      ! on alpha drbdsetup secondary r0 2>refusal; grep 'held open' refusal; ${WRITER_GOES_ON}`);
   });
 
   it('and across a crash with more requests under way than the queue holds', async () => {
@@ -123,7 +169,7 @@ function ends({ it, pair }: Subject): void {
       on alpha drbdd --detach 3>&-
       if wait $late; then exit 1; fi; exec 3>&-; cat complaint
       soon 'dd if=$A bs=4k count=1 iflag=direct status=none 2>/dev/null | cmp -s -n 4k - /dev/zero'
-      soon '${SAME_DISKS} >/dev/null'; soon 'role_is beta Secondary'`);
+      soon '[ $(on alpha drbdadm dstate r0) = UpToDate/UpToDate ]'; soon '${SAME_DISKS} >/dev/null'; soon 'role_is beta Secondary'`);
     expect(complaint).toContain('Input/output error');
   });
 
@@ -136,9 +182,11 @@ function ends({ it, pair }: Subject): void {
     );
   });
 
-  it('a daemon that ends leaves no device behind', async () => {
-    const left = await pair().run(`device=$(sysfs $A); worker=$(cat alpha/drbdd.pid); kill $worker
-      soon "grep -q 'drbdd ended' alpha/drbdd.log"
+  it('a daemon that ends waits for the users of a device, and leaves none behind', async () => {
+    const left = await pair().run(`device=$(sysfs $A); soon '[ $(blockdev --getro $A) = 0 ]'
+      exec 3<>$A; soon 'role_is alpha Primary'; head -c 8k data >&3; kill $(cat alpha/drbdd.pid)
+      soon 'cmp -s -n 8k data alpha.img'; dd if=data of=$A bs=16k count=1 ${DIRECT}; exec 3>&-
+      soon "grep -q 'drbdd ended' alpha/drbdd.log"; cmp -n 16k data alpha.img
       ls -A dev-alpha; find alpha/block -name 'minor-*' -o -name 'ublkb*'
       grep -s $PWD $device/loop/backing_file || true; [[ $device = *loop* ]] || [ ! -e $device ]`);
     expect(left).toBe('');
@@ -146,5 +194,5 @@ function ends({ it, pair }: Subject): void {
 }
 
 export function frontEndSuite(subject: Subject): void {
-  for (const tests of [requests, holders, restarts, growth, ends]) tests(subject);
+  for (const tests of [requests, flags, holders, restarts, growth, ends]) tests(subject);
 }
