@@ -1,7 +1,7 @@
 'use strict';
 /*
  * Clients of our devices and of C programs, in turn:
- *   node bench/nbd.cjs [--rounds 3] [--seconds 2] [--warm-up 5] [--only LETTERS] [--against FOLDER] [--disk FOLDER] [--profile]
+ *   node bench/nbd.cjs [--rounds 3] [--seconds 2] [--warm-up 5] [--only LETTERS] [--rows PATTERN] [--against FOLDER] [--disk FOLDER] [--profile]
  * D: one host of ours over NBD against nbdkit's file plugin; cold: an activity log so small that most writes miss it.
  * R: two hosts of ours under protocol C against QEMU's quorum over nbdkit. F: the same with flushes, as databases and file systems commit.
  * G: the same against a volume of GlusterFS with two replicas (root). B: our block device against QEMU's FUSE export under the same kind of loop device (root).
@@ -9,12 +9,13 @@
  * With --disk, on files of 8 GiB in that folder of a real disk, with a cold page cache (and then only these, unless --only says otherwise):
  * L: one host against qemu-nbd with direct I/O, and against fio on the bare file. Q: two hosts against QEMU's quorum with direct I/O.
  * Ours have the activity log that `udrbd init` gives. H: as Q, on 100 GiB (only with --only).
+ * C: two hosts against Ceph RBD with two OSDs, on 2 GiB (root; only with --only; see ceph.sh).
  * P: pgbench on ext4, two hosts against a loop device (root). T: seconds for mkfs.ext4 and fstrim of 100 GiB, the same way (root).
- * With --profile, each row is followed by what an operation costs: the servers' time in user space and in the kernel, and the
- * whole machine's context switches and requests to the disk.
+ * With --profile, each row is followed by what an operation costs: the servers' time in user space, in the kernel and in their
+ * main threads, their wake-ups, their system calls (root and perf), and the whole machine's requests to the disk.
  * With --against, all of them against another build of ours in FOLDER. R5 compares the CPU time of a replicated write with that of a C
- * program of one thread (ceiling.c), which takes its turn where a C compiler is. Otherwise 1 GiB files on /dev/shm; medians, then
- * memory under load and wake-ups of idle daemons. Needs fio, nbdkit, qemu-storage-daemon.
+ * program of one thread (ceiling.c), which takes its turn where a C compiler is. Otherwise 1 GiB files on /dev/shm; medians, the
+ * range of the rounds, and memory under load. Needs fio, nbdkit, qemu-storage-daemon.
  */
 const fs = require('node:fs');
 const { performance } = require('node:perf_hooks');
@@ -36,6 +37,7 @@ const rounds = Number(argument('rounds', 3));
 const seconds = Number(argument('seconds', 2));
 const warmUp = Number(argument('warm-up', 5));
 const only = argument('only', '');
+const wantedRows = new RegExp(argument('rows', ''));
 const against = argument('against', '');
 const profiles = process.argv.includes('--profile');
 /** As `udrbd init` sets it for a disk of more than 4.8 GiB. */
@@ -50,7 +52,7 @@ const GIB = 1024 ** 3;
 
 const pause = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 function awaitFile(file) {
-  for (let i = 0; i < 400 && !fs.existsSync(file); i++) pause(25);
+  for (let i = 0; i < 4000 && !fs.existsSync(file); i++) pause(25);
   pause(200);
 }
 function sparse(name) {
@@ -65,6 +67,7 @@ function background(program, ...args) {
   undo.push(() => child.kill());
   return child.pid;
 }
+const pidsOf = (...words) => execFileSync('pgrep', words).toString().trim().split('\n').map(Number);
 const nbd = (socket) => ['--ioengine=nbd', `--uri=nbd+unix:///?socket=${socket}`];
 const block = (device) => ['--ioengine=libaio', '--direct=1', `--filename=${device}`];
 
@@ -112,12 +115,25 @@ function gluster() {
   // unshare(1) ignores SIGTERM.
   undo.push(() => process.kill(world, 'SIGKILL'));
   awaitFile(path.join(bricks, 'ready'));
-  const pidsOf = (...words) => execFileSync('pgrep', words).toString().trim().split('\n').map(Number);
   const [inside] = pidsOf('-n', '-x', 'glusterd');
   return {
     target: ['--ioengine=gfapi', '--volume=v', '--brick=10.9.9.1', '--filename=f'],
     enter: ['nsenter', '--target', String(inside), '--net', '--mount', '--pid'],
     pids: pidsOf('-x', 'glusterfsd'),
+  };
+}
+/** Both OSDs and the monitor count as servers. librbd, the client, runs in fio. */
+function ceph() {
+  const cluster = path.join(folder, 'ceph');
+  fs.mkdirSync(cluster);
+  const world = background('sh', path.join(__dirname, 'ceph.sh'), cluster, String(gibibytes));
+  undo.push(() => process.kill(world, 'SIGKILL'));
+  awaitFile(path.join(cluster, 'ready'));
+  const [inside] = pidsOf('-P', String(world));
+  return {
+    target: ['--ioengine=rbd', '--pool=rbd', '--rbdname=image', '--clientname=admin'],
+    enter: ['nsenter', '--target', String(inside), '--net', 'env', `CEPH_CONF=${cluster}/ceph.conf`],
+    pids: pidsOf('-P', String(inside)),
   };
 }
 /** Undefined without a C compiler. */
@@ -169,21 +185,24 @@ const ours =
       on(host, 'drbdadm', 'down', 'all');
       on(host, 'drbdadm', 'create-md', '--force', '--max-peers=1', 'all');
     }
-    withPlainDaemons(directory, names, on);
-    if (hosts > 1) exec('drbdadm', 'new-current-uuid', '--clear-bitmap', 'r0/0');
-    else exec('drbdadm', 'primary', '--force', 'r0');
-    exec('drbdadm', 'primary', 'r0');
-    if (gibibytes > 4)
-      for (const host of names) on(host, 'drbdsetup', 'disk-options', '0', `--al-extents=${LOG_OF_INIT}`);
-    prepare(exec);
     const run = (host) => path.join(directory, host, 'run');
-    const pids = names.map((host) => Number(fs.readFileSync(path.join(run(host), 'drbdd.pid'), 'latin1')));
     const device = path.join(own.UDRBD_DEVICE_DIR, 'drbd0');
-    return {
+    const server = {
       target: variables.UDRBD_BLOCK_DEVICES ? block(device) : nbd(path.join(run('alpha'), 'drbd0.sock')),
-      pids,
-      isOurs: true,
+      pids: [],
+      restart() {
+        withPlainDaemons(directory, names, on);
+        if (hosts > 1 && this.pids.length === 0)
+          exec('drbdadm', 'new-current-uuid', '--clear-bitmap', 'r0/0');
+        exec('drbdadm', 'primary', ...(hosts > 1 ? [] : ['--force']), 'r0');
+        if (gibibytes > 4)
+          for (const host of names) on(host, 'drbdsetup', 'disk-options', '0', `--al-extents=${LOG_OF_INIT}`);
+        prepare(exec);
+        this.pids = names.map((host) => Number(fs.readFileSync(path.join(run(host), 'drbdd.pid'), 'latin1')));
+      },
     };
+    server.restart();
+    return server;
   };
 /** `theirs`, or another build of ours that does the same. */
 const others = (theirs, hosts, variables, prepare) =>
@@ -205,8 +224,8 @@ const w32 = job('randwrite', '4k', 32);
 const w1 = job('randwrite', '4k', 1);
 const r32 = job('randread', '4k', 32);
 const seq = job('write', '1m', 8);
-/** Within the 1,237 extents of the default activity log, so that no write waits for it. */
-const hot = (kind) => ({ ...kind, gibibytes: 4 });
+/** Each round is the first that a new daemon serves. */
+const afterUp = (kind) => ({ ...kind, isFirst: true });
 const fill = { ...seq, once: true };
 /** A flush after so many writes, which takes its turn like one. */
 const committed = (iodepth, fsync) => ({ ...job('randwrite', '4k', iodepth), fsync });
@@ -222,11 +241,11 @@ const groups = [
       theirsCold: others(() => undefined, 1, {}, smallLog),
     },
     rows: [
-      ['D1: local, 4k write qd32', w32, 'ours', '1.0'],
-      ['D1, activity log cold', w32, 'cold', '', against === '' ? 'theirs' : 'theirsCold'],
-      ['D2: local, 4k write qd1', w1, 'ours', '0.85'],
-      ['local, 4k read qd32', r32, 'ours', ''],
-      ['D3: local, 1m write qd8', seq, 'ours', '0.7'],
+      ['D1: local, 4k write qd32', w32],
+      ['D1, activity log cold', w32, 'cold', against === '' ? 'theirs' : 'theirsCold'],
+      ['D2: local, 4k write qd1', w1],
+      ['local, 4k read qd32', r32],
+      ['D3: local, 1m write qd8', seq],
     ],
   },
   {
@@ -234,25 +253,25 @@ const groups = [
     needs: ['fio', 'nbdkit', 'qemu-storage-daemon'],
     servers: { ours: ours(2), theirs: others(quorum, 2), ceiling },
     rows: [
-      ['R1: replicated, 4k write qd32', w32, 'ours', '2.5'],
-      ['R3: replicated, 4k write qd1', w1, 'ours', '1.2'],
-      ['R4: replicated, 1m write qd8', seq, 'ours', '1.3'],
-      ['R5: the same as R1, against C', w32, 'ours', 'CPU 2', 'ceiling'],
+      ['R1: replicated, 4k write qd32', w32],
+      ['R3: replicated, 4k write qd1', w1],
+      ['R4: replicated, 1m write qd8', seq],
+      ['R5: the same as R1, against C', w32, 'ours', 'ceiling'],
     ],
   },
   {
     key: 'G',
     needs: ['fio', 'glusterd', 'nsenter'],
     servers: { ours: ours(2), theirs: others(gluster, 2) },
-    rows: [['G1: replicated, 4k write qd32, against GlusterFS', w32, 'ours', '']],
+    rows: [['G1: replicated, 4k write qd32, against GlusterFS', w32]],
   },
   {
     key: 'F',
     needs: ['fio', 'nbdkit', 'qemu-storage-daemon'],
     servers: { ours: ours(2), theirs: others(quorum, 2) },
     rows: [
-      ['F1: replicated, 4k write and flush in turn', committed(1, 1), 'ours', ''],
-      ['F2: replicated, 4k write qd16, a flush every 16', committed(16, 16), 'ours', ''],
+      ['F1: replicated, 4k write and flush in turn', committed(1, 1)],
+      ['F2: replicated, 4k write qd16, a flush every 16', committed(16, 16)],
     ],
   },
   {
@@ -260,15 +279,15 @@ const groups = [
     needs: ['fio', 'qemu-storage-daemon', 'losetup'],
     servers: { ours: ours(1, onBlockDevice), theirs: others(qemuFuse, 1, onBlockDevice) },
     rows: [
-      ['B1: block device, 4k write qd32', w32, 'ours', '1.8'],
-      ['block device, 4k write qd1', w1, 'ours', ''],
+      ['B1: block device, 4k write qd32', w32],
+      ['block device, 4k write qd1', w1],
     ],
   },
   {
     key: 'S',
     needs: ['sqlite3', 'mkfs.ext4', 'losetup'],
     servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
-    rows: [['S1: SQLite transaction', { custom: sqlite, unit: 'a second' }, 'ours', '0.35']],
+    rows: [['S1: SQLite transaction', { custom: sqlite, unit: 'a second' }]],
   },
   {
     key: 'L',
@@ -276,12 +295,12 @@ const groups = [
     needs: ['fio', 'qemu-nbd'],
     servers: { ours: ours(1), theirs: others(qemuNbd, 1), bareFile },
     rows: [
-      ['L1: real disk, 4k read qd32', r32, 'ours', '1.5'],
-      ['L1, against the bare file', r32, 'ours', '0.4', 'bareFile'],
-      ['L2: real disk, 4k write qd32, a flush every 256', committed(32, 256), 'ours', '1.0'],
-      ['L3: real disk, 4k write and flush in turn', committed(1, 1), 'ours', '0.8'],
-      ['L3, on 4 GiB of it', hot(committed(1, 1)), 'ours', ''],
-      ['L4: real disk, 1m write qd8', seq, 'ours', '1.0'],
+      ['L1: real disk, 4k read qd32', r32],
+      ['L1, against the bare file', r32, 'ours', 'bareFile'],
+      ['L2: real disk, 4k write qd32, a flush every 256', committed(32, 256)],
+      ['L3: real disk, 4k write and flush in turn', committed(1, 1)],
+      ['L4: real disk, 1m write qd8', seq],
+      ['L5: as L3, the first seconds after up', afterUp(committed(1, 1))],
     ],
   },
   {
@@ -290,10 +309,10 @@ const groups = [
     needs: ['fio', 'qemu-nbd', 'qemu-storage-daemon'],
     servers: { ours: ours(2), theirs: others(() => quorum(true), 2) },
     rows: [
-      ['Q1: real disk, replicated, 4k write and flush in turn', committed(1, 1), 'ours', '1.0'],
-      ['Q1, on 4 GiB of it', hot(committed(1, 1)), 'ours', ''],
-      ['Q2: real disk, replicated, 1m write qd8', seq, 'ours', '1.0'],
-      ['Q3: real disk, replicated, 4k write qd32, a flush every 256', committed(32, 256), 'ours', ''],
+      ['Q1: real disk, replicated, 4k write and flush in turn', committed(1, 1)],
+      ['Q2: real disk, replicated, 1m write qd8', seq],
+      ['Q3: real disk, replicated, 4k write qd32, a flush every 256', committed(32, 256)],
+      ['Q4: as Q2, the first seconds after up', afterUp(seq)],
     ],
   },
   {
@@ -302,8 +321,19 @@ const groups = [
     isExtra: true,
     needs: ['fio', 'qemu-nbd', 'qemu-storage-daemon'],
     servers: { ours: ours(2), theirs: others(() => quorum(true), 2) },
+    rows: [['H1: real disk, replicated, 4k write and flush in turn, 100 GiB', committed(1, 1)]],
+  },
+  {
+    key: 'C',
+    realGibibytes: 2,
+    isExtra: true,
+    needs: ['fio', 'nsenter', 'ip'],
+    servers: { ours: ours(2), theirs: others(ceph, 2) },
     rows: [
-      ['H1: real disk, replicated, 4k write and flush in turn, 100 GiB', committed(1, 1), 'ours', '1.0'],
+      ['C1: against Ceph, 4k write and flush in turn', committed(1, 1)],
+      ['C2: against Ceph, 4k write qd32, a flush every 32', committed(32, 32)],
+      ['C3: against Ceph, 4k read qd32', r32],
+      ['C4: against Ceph, 1m write qd8, a flush every 8', { ...seq, fsync: 8 }],
     ],
   },
   {
@@ -311,7 +341,7 @@ const groups = [
     realGibibytes: 8,
     needs: ['pg_config', 'runuser', 'mkfs.ext4', 'losetup'],
     servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
-    rows: [['P1: real disk, pgbench with 8 clients', { custom: pgbench, unit: 'a second' }, 'ours', '0.8']],
+    rows: [['P1: real disk, pgbench with 8 clients', { custom: pgbench, unit: 'a second' }]],
   },
   {
     key: 'T',
@@ -319,8 +349,8 @@ const groups = [
     needs: ['mkfs.ext4', 'fstrim', 'losetup'],
     servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
     rows: [
-      ['T1: real disk, mkfs.ext4 of 100 GiB', { custom: mkfs, unit: 'ms' }, 'ours', '1000 ms'],
-      ['T2: real disk, fstrim of 100 GiB', { custom: fstrim, unit: 'ms' }, 'ours', '1000 ms'],
+      ['T1: real disk, mkfs.ext4 of 100 GiB', { custom: mkfs, unit: 'ms' }],
+      ['T2: real disk, fstrim of 100 GiB', { custom: fstrim, unit: 'ms' }],
     ],
   },
 ];
@@ -335,23 +365,63 @@ const time = (pids, field) =>
   }, 0);
 const [USER, SYSTEM] = [11, 12];
 const cpu = (pids) => time(pids, USER) + time(pids, SYSTEM);
+/** By thread. Those that end meanwhile take their counts along. */
+function wakeUps(pids) {
+  const threads = pids.flatMap((pid) => fs.readdirSync(`/proc/${pid}/task`));
+  return new Map(
+    threads.flatMap((thread) => {
+      try {
+        return [[thread, status(thread, 'voluntary_ctxt_switches')]];
+      } catch {
+        return [];
+      }
+    }),
+  );
+}
 function counters({ pids }) {
   const numbers = execFileSync('stat', ['-c', '%Hd:%Ld', folder]).toString().trim();
   const file = `/sys/dev/block/${numbers}/stat`;
   const disk = fs.existsSync(file) ? fs.readFileSync(file, 'latin1').trim().split(/\s+/).map(Number) : [];
+  const mainThreads = pids.map((pid) => `${pid}/task/${pid}`);
   return {
     'us user': time(pids, USER),
     'us kernel': time(pids, SYSTEM),
-    switches: Number(/^ctxt (\d+)/m.exec(fs.readFileSync('/proc/stat', 'latin1'))[1]),
+    'us main threads': cpu(mainThreads),
     // The kernel counts a flush as a write, too.
     ...(disk.length > 0 && { 'disk writes': disk[4] - disk[15], 'disk flushes': disk[15] }),
   };
 }
+/** Returns a function that ends the counting. */
+function countSystemCalls(pids) {
+  if (pids.length === 0 || process.getuid() !== 0 || !isInstalled('perf')) return () => ({});
+  const file = path.join(folder, 'perf.csv');
+  const perf = background(
+    'perf',
+    'stat',
+    '-x,',
+    '-o',
+    file,
+    '-e',
+    'raw_syscalls:sys_enter',
+    '-p',
+    pids.join(),
+  );
+  pause(300);
+  return () => {
+    process.kill(perf, 'SIGINT');
+    while (fs.existsSync(`/proc/${perf}/exe`)) pause(20);
+    return { 'system calls': Number(/^(\d+),/m.exec(fs.readFileSync(file, 'latin1'))?.[1] ?? NaN) };
+  };
+}
 function profile(server, kind) {
-  const before = counters(server);
+  if (kind.isFirst) server.restart?.();
+  const systemCalls = countSystemCalls(server.pids);
+  const [before, slept] = [counters(server), wakeUps(server.pids)];
   const { operations } = measure(server, kind);
-  return Object.entries(counters(server))
-    .map(([name, value]) => `${((value - before[name]) / operations).toFixed(1)} ${name}`)
+  const spent = Object.entries(counters(server)).map(([name, value]) => [name, value - before[name]]);
+  const woken = [...wakeUps(server.pids)].reduce((sum, [id, count]) => sum + count - (slept.get(id) ?? 0), 0);
+  return [...spent, ['wake-ups', woken], ...Object.entries(systemCalls())]
+    .map(([name, value]) => `${(value / operations).toFixed(1)} ${name}`)
     .join(', ');
 }
 const status = (pid, name) =>
@@ -365,7 +435,10 @@ function fileSystemOf(server) {
     const point = fs.mkdtempSync(path.join(folder, 'mnt-'));
     execFileSync('mkfs.ext4', ['-q', '-F', '-E', 'lazy_itable_init=0,lazy_journal_init=0', deviceOf(server)]);
     execFileSync('mount', [deviceOf(server), point]);
-    undo.push(() => execFileSync('umount', [point]));
+    // The processes of a database that was stopped at once may outlast it.
+    undo.push(() =>
+      execFileSync('sh', ['-c', 'for try in $(seq 100); do umount "$0" && exit; sleep 0.1; done', point]),
+    );
     server.mounted = point;
   }
   return server.mounted;
@@ -435,7 +508,7 @@ function measure(server, kind, runtime = seconds) {
     `--rw=${rw}`,
     `--bs=${bs}`,
     `--iodepth=${iodepth}`,
-    `--size=${(kind.gibibytes ?? gibibytes) * 1000}m`,
+    `--size=${gibibytes * 1000}m`,
     ...(fsync === undefined ? [] : [`--fsync=${fsync}`]),
   ];
   if (!once) args.push('--time_based', `--runtime=${runtime}`, '--norandommap', '--randrepeat=0');
@@ -450,52 +523,55 @@ function measure(server, kind, runtime = seconds) {
 }
 const median = (values) => [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
 
-function run({ key, needs, servers, rows, isExtra }) {
-  const missing = needs.filter((program) => spawnSync('which', [program]).status !== 0);
-  if (missing.length > 0 || ('BGSPT'.includes(key) && process.getuid() !== 0)) {
+const isInstalled = (program) => spawnSync('which', [program]).status === 0;
+const range = (values, digits) =>
+  `${median(values).toFixed(digits)} (${Math.min(...values).toFixed(digits)} to ${Math.max(...values).toFixed(digits)})`;
+
+function compare(name, kind, pair) {
+  const results = [[], []];
+  // Extents that are not active yet, and code that is not compiled yet, are not what is compared.
+  if (!kind.isFirst) for (const server of pair) measure(server, kind, warmUp);
+  // Who goes first changes with each round: it may find the processors in another state.
+  for (let round = 0; round < rounds; round++)
+    for (const i of round % 2 === 0 ? [0, 1] : [1, 0]) {
+      if (kind.isFirst) pair[i].restart?.();
+      results[i].push(measure(pair[i], kind));
+    }
+  const [a, b] = results.map((list) => list.map(({ value }) => value));
+  const [c, d] = results.map((list) => median(list.map((one) => one.cpu)));
+  const ratios = a.map((value, i) => value / b[i]);
+  const used = d === 0 ? c.toFixed(1) : `${c.toFixed(1)} / ${d.toFixed(1)} = ${(c / d).toFixed(2)}`;
+  process.stdout.write(
+    `| ${name}, ${kind.unit} | ${range(a, 0)} | ${range(b, 0)} | ${range(ratios, 2)} | ${used} |\n`,
+  );
+  if (profiles)
+    process.stderr.write(`  ours: ${profile(pair[0], kind)}\n  theirs: ${profile(pair[1], kind)}\n`);
+}
+function run({ key, needs, servers, rows }) {
+  const missing = needs.filter((program) => !isInstalled(program));
+  if (missing.length > 0 || ('BCGSPT'.includes(key) && process.getuid() !== 0)) {
     process.stderr.write(`SKIPPED ${key}: ${missing.length > 0 ? `no ${missing.join(', ')}` : 'not root'}\n`);
     return;
   }
-  const running = Object.fromEntries(Object.entries(servers).map(([name, start]) => [name, start()]));
-  // The first touch of a page costs more than the write.
-  if (!isExtra && rows.every(([, { custom }]) => custom === undefined))
-    for (const server of Object.values(running)) if (server) measure(server, fill);
-  for (const [name, kind, own, target, other = 'theirs'] of rows) {
-    const pair = [running[own], running[other]];
-    if (pair.includes(undefined)) {
-      process.stderr.write(`SKIPPED ${name}: no C compiler\n`);
-      continue;
-    }
-    const results = [[], []];
-    // Extents that are not active yet, and code that is not compiled yet, are not what is compared.
-    for (const server of pair) measure(server, kind, warmUp);
-    // Who goes first changes with each round: it may find the processors in another state.
-    for (let round = 0; round < rounds; round++)
-      for (const i of round % 2 === 0 ? [0, 1] : [1, 0]) results[i].push(measure(pair[i], kind));
-    const [a, b] = results.map((list) => median(list.map(({ value }) => value)));
-    const [c, d] = results.map((list) => median(list.map((one) => one.cpu)));
-    const pairs = results[0].map(({ value }, i) => value / results[1][i].value);
-    const spread = `${Math.min(...pairs).toFixed(2)}..${Math.max(...pairs).toFixed(2)}`;
-    const shown = [a, b].map((value) => `${value.toFixed(0)} ${kind.unit}`).join(' | ');
-    const used = d === 0 ? c.toFixed(1) : `${c.toFixed(1)} / ${d.toFixed(1)} = ${(c / d).toFixed(2)}`;
-    process.stdout.write(
-      `| ${name} | ${shown} | ${(a / b).toFixed(2)} (${spread}) | ${target} | ${used} |\n`,
-    );
-    if (profiles)
-      process.stderr.write(`  ours: ${profile(pair[0], kind)}\n  theirs: ${profile(pair[1], kind)}\n`);
+  // The first touch of a page costs more than the write, and a hole is read without the disk.
+  const isFilled = gibibytes < 100 && rows.every(([, { custom }]) => custom === undefined);
+  const running = new Map();
+  const started = (name) => {
+    if (running.has(name)) return running.get(name);
+    const server = servers[name]();
+    running.set(name, server);
+    if (server && isFilled) measure(server, fill);
+    return server;
+  };
+  for (const [name, kind, own = 'ours', other = 'theirs'] of rows.filter(([text]) => wantedRows.test(text))) {
+    const pair = [started(own), started(other)];
+    if (pair.includes(undefined)) process.stderr.write(`SKIPPED ${name}: no C compiler\n`);
+    else compare(name, kind, pair);
   }
-  const daemons = Object.values(running)
-    .filter((server) => server?.isOurs)
-    .flatMap(({ pids }) => pids);
-  const switches = () => daemons.map((pid) => status(pid, 'voluntary_ctxt_switches'));
-  const peak = daemons.map((pid) => (status(pid, 'VmHWM') / 1024).toFixed(0));
-  pause(3000);
-  const before = switches();
-  pause(5000);
-  const idle = switches().map((count, i) => ((count - before[i]) / 5).toFixed(1));
-  process.stderr.write(
-    `${key}: peak memory ${peak.join(', ')} MiB; idle wake-ups a second ${idle.join(', ')}\n`,
-  );
+  for (const [name, server] of running) {
+    const peaks = (server?.pids ?? []).map((pid) => (status(pid, 'VmHWM') / 1024).toFixed(0));
+    if (peaks.length > 0) process.stderr.write(`${key}, ${name}: peak memory ${peaks.join(', ')} MiB\n`);
+  }
 }
 /** Servers of the next group use the same names and ports. */
 function stopServers() {
@@ -511,7 +587,7 @@ function stopServers() {
 }
 
 process.stdout.write(
-  '| job | ours | theirs | ratio (of pairs) | target | CPU us/op ours / theirs |\n|---|---:|---:|---:|---:|---:|\n',
+  '| job | ours | theirs | ratio | CPU us/op ours / theirs |\n|---|---:|---:|---:|---:|\n',
 );
 for (const group of groups) {
   const isReal = group.realGibibytes !== undefined;
