@@ -30,6 +30,7 @@ import {
 jest.setTimeout(30 * 60_000);
 
 const CLASS = { storageClassName: 'udrbd' };
+const MOUNTED_EXT4_GROWS = capabilities().includes('SYS_RESOURCE');
 const tell = (text: string): void =>
   void process.stderr.write(`piraeus, after ${Math.round(process.uptime())} s: ${text}\n`);
 const resourceOf = (name: string): Promise<string> =>
@@ -163,10 +164,12 @@ test('the HA controller moves the pod after a power cut, with every flushed reco
   expect(await kubectl('exec clock-0 -- cat /data/times')).toContain(times);
   await kube('boot', 'n1');
   const name = await resourceOf('files');
-  await eventually(
-    async () => expect(await tools('n1', `drbdsetup status ${name}`)).toMatch(/ disk:UpToDate/),
-    600,
-  );
+  // Its disk may be UpToDate before it has met the others.
+  await eventually(async () => {
+    const status = await tools('n1', `drbdsetup status ${name}`);
+    expect(status).toMatch(/ disk:UpToDate[^]*role:Primary/);
+    expect(status).not.toMatch(/connection:|replication:/);
+  }, 600);
   const sizes = (await on('n1', 'cat /run/udrbd/drbdd.log')).matchAll(
     new RegExp(`${name}.*will sync (\\d+) KB`, 'g'),
   );
@@ -184,8 +187,7 @@ test('a volume grows while it is written to', async () => {
   await eventually(async () =>
     expect(await sizeOf(`blockdev --getsize64 ${device}`)).toBeGreaterThanOrEqual(256 << 20),
   );
-  // Without it the kernel lets no mounted ext4 grow.
-  if (capabilities().includes('SYS_RESOURCE'))
+  if (MOUNTED_EXT4_GROWS)
     await eventually(async () =>
       expect(await sizeOf(`df -B1 --output=size ${device} | tail -n 1`)).toBeGreaterThan(200 << 20),
     );
@@ -194,9 +196,11 @@ test('a volume grows while it is written to', async () => {
 
 test('csi-sanity passes, but for snapshots and clones, which file pools lack', async () => {
   fs.copyFileSync(`${KIT}/bin/csi-sanity`, `${SHARED}/csi-sanity`);
+  const skipped = `[Ss]napshot|[Ss]ource volume${MOUNTED_EXT4_GROWS ? '' : '|node-expand is called after'}`;
+  if (!MOUNTED_EXT4_GROWS) tell('SKIPPED: growing a mounted ext4 needs CAP_SYS_RESOURCE');
   const output = await on(
     'n3',
-    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '[Ss]napshot|source volume|Source volume' \\
+    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '${skipped}' \\
       --csi.endpoint plugins/linstor.csi.linbit.com/csi.sock --csi.controllerendpoint pods/*/volumes/*/socket-dir/csi.sock \\
       --csi.mountdir $PWD/sanity-mount --csi.stagingdir $PWD/sanity-stage --csi.testvolumesize ${64 << 20} --csi.testvolumeexpandsize ${128 << 20}`,
   );
