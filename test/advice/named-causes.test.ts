@@ -107,7 +107,7 @@ test.each([
   ['two sync targets', 3, {}],
   ['two volumes', 2, { volumes: [0, 1] }],
 ])(
-  "%s: a 'down' of a client's last good disk is refused half way, and what it removed is named",
+  "%s: a 'down' of a client's last good disk removes nothing, and a missing connection is named",
   (_, disks, more) => {
     const cluster = clusterOf(disks + 1, { disks, ...more });
     const [alpha, ...others] = cluster.nodes as [SimulatedNode, ...SimulatedNode[]];
@@ -117,6 +117,9 @@ test.each([
     must(cluster, alpha, 'drbdadm pause-sync r0');
     for (const node of others.filter(({ hasDisk }) => hasDisk)) must(cluster, node, 'drbdadm invalidate r0');
     expect(cluster.type(alpha, 'drbdadm down r0')).not.toBe(0);
+    expect(overview(alpha)).not.toMatch(/missing/);
+    // What a 'down' leaves that is refused only after its first peer.
+    expect(alpha.request({ command: 'del-peer', resource: RESOURCE, peerNodeId: 1, force: false })).toBe(0);
     expect(said(alpha.state)).toMatch(/the connection to beta.*'down' failed half way/s);
     expect(overview(alpha)).toMatch(/the connection to beta.* missing/);
     endsWell(cluster);
