@@ -77,7 +77,7 @@ async function reload(): Promise<void> {
     throw new Error(`The running daemon keeps serving. ${reply.infoTexts.join(' ')}`);
 }
 
-/** Under another name: programs that are just ending write their caches, and half a release must not pass for a whole one. */
+/** Renamed first, so that a partly deleted release is never run. Programs that are exiting may still write their caches into it. */
 function discard(folder: string): void {
   const remove = (): void => fs.rmSync(`${folder}.old`, { recursive: true, force: true, maxRetries: 5 });
   remove();
