@@ -1,5 +1,5 @@
 /** Images are copied in pieces, several at a time, and zeros are left out. */
-import { alignedMemory } from '../../system/memory';
+import { contiguousMemory } from '../../system/huge-pages';
 import { type Range } from './nbd-pipeline';
 
 /** Bytes. */
@@ -10,6 +10,9 @@ const DEPTH = 8;
 /** Fewer zeros are treated as data. */
 const LEAST_HOLE = 16 * 1024;
 
+/** The memory of drained windows. */
+const spare: Uint8Array[] = [];
+
 /** Works on several pieces at a time, each with aligned memory of its own. */
 export class Window {
   private readonly busy: Promise<Uint8Array>[] = [];
@@ -17,14 +20,14 @@ export class Window {
   /** Resolves when `work` has begun; rejects if earlier work has failed. */
   async add(work: (memory: Uint8Array) => Promise<unknown>): Promise<void> {
     const oldest = this.busy.length < DEPTH ? undefined : this.busy.shift();
-    const memory = (await oldest) ?? alignedMemory(PIECE).bytes;
+    const memory = (await oldest) ?? spare.pop() ?? contiguousMemory(PIECE).bytes;
     const done = work(memory).then(() => memory);
     // Reported when its turn comes.
     done.catch(() => undefined);
     this.busy.push(done);
   }
   async drain(): Promise<void> {
-    for (const done of this.busy.splice(0)) await done;
+    for (const done of this.busy.splice(0)) spare.push(await done);
   }
 }
 
