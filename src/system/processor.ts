@@ -8,7 +8,15 @@ export interface Processor {
   readonly socketOptions: { readonly SO_RCVLOWAT: number; readonly SO_PEERCRED: number };
   /** Calls that the C library has no function for. */
   readonly calls: Readonly<Record<'io_uring_setup' | 'io_uring_enter' | 'io_uring_register', number>>;
+  readonly aio: Readonly<Record<'io_setup' | 'io_destroy' | 'io_getevents' | 'io_submit', number>>;
 }
+
+const aioFrom = (first: number): Processor['aio'] => ({
+  io_setup: first,
+  io_destroy: first + 1,
+  io_getevents: first + 2,
+  io_submit: first + 3,
+});
 
 /** include/uapi/asm-generic */
 const GENERIC: Processor = {
@@ -16,11 +24,12 @@ const GENERIC: Processor = {
   ioctl: { none: 0, read: 0x80000000, write: 0x40000000 },
   socketOptions: { SO_RCVLOWAT: 18, SO_PEERCRED: 17 },
   calls: { io_uring_setup: 425, io_uring_enter: 426, io_uring_register: 427 },
+  aio: { io_setup: 0, io_destroy: 1, io_submit: 2, io_getevents: 4 },
 };
 
 /** By Node's names. All are little-endian: the structures that we share with the kernel are written so. */
 const PROCESSORS: Readonly<Record<string, Processor>> = {
-  x64: GENERIC,
+  x64: { ...GENERIC, aio: aioFrom(206) },
   arm64: GENERIC,
   riscv64: GENERIC,
   loong64: GENERIC,
@@ -28,9 +37,10 @@ const PROCESSORS: Readonly<Record<string, Processor>> = {
     ...GENERIC,
     ioctl: { none: 0x20000000, read: 0x40000000, write: 0x80000000 },
     socketOptions: { SO_RCVLOWAT: 16, SO_PEERCRED: 21 },
+    aio: aioFrom(227),
   },
-  ia32: { ...GENERIC, pointerBytes: 4 },
-  arm: { ...GENERIC, pointerBytes: 4 },
+  ia32: { ...GENERIC, pointerBytes: 4, aio: aioFrom(245) },
+  arm: { ...GENERIC, pointerBytes: 4, aio: aioFrom(243) },
 };
 
 /** Throws for a processor that is not in the table: a guessed number could be that of another ioctl. */

@@ -7,7 +7,7 @@ import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { type Scratch } from './scratch-file';
 
 /** Bytes. */
-export const CHUNK = 16 * 1024;
+export const CHUNK = 4096;
 /** Bytes on their way from the disk to the scratch file. */
 const MOST_IN_MEMORY = 16 << 20;
 const ZEROS = Buffer.alloc(1 << 20);

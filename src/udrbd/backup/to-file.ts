@@ -17,9 +17,14 @@ import { imageName, type Subject } from './subject';
 /** What direct I/O asks for at most. */
 const ALIGNMENT = 4096;
 
+/** Bytes between two flushes. An application's flush of the same disk has to wait for what the image has in that disk's cache. */
+const FLUSH_EVERY = 8 << 20;
+
 const deviceOf = (file: string): number | undefined => fs.statSync(file, { throwIfNoEntry: false })?.dev;
 
 class ImageFile implements ImageSink {
+  private unflushed = 0;
+
   /** `lookAtSpace` throws if there is too little. */
   constructor(
     private readonly handle: fs.promises.FileHandle,
@@ -37,6 +42,9 @@ class ImageFile implements ImageSink {
     for (const run of runsIn(bytes, offset).filter(({ isHole }) => !isHole))
       for (let at = run.offset, end = at + run.length; at < end;)
         at += (await this.handle.write(bytes, at - offset, end - at, at)).bytesWritten;
+    if ((this.unflushed += bytes.length) < FLUSH_EVERY) return;
+    this.unflushed = 0;
+    await this.handle.datasync();
   }
 }
 

@@ -123,7 +123,7 @@ class Rig {
 
 /** Returns how many answers of the image it has compared. */
 async function playHistory(seed: number): Promise<number> {
-  const rig = new Rig(seed, 40 * CHUNK + 3 * SECTOR);
+  const rig = new Rig(seed, 160 * CHUNK + 3 * SECTOR);
   const { random, medium, size, disk, copier, image } = rig;
   for (let at = 0; at < size; at += 3 * BLOCK)
     if (random.chance(0.4)) medium.fill(1 + random.below(255), at, at + 3 * BLOCK);
