@@ -1,7 +1,12 @@
 /** `udrbd scrub` on real daemons: three hosts, of which alpha is Primary. The release check repeats the test under load. */
 import { execFileSync, spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { readScrubRecords } from '../../src/control/scrub/records';
+import {
+  readAllScrubRecords,
+  readScrubRecords,
+  scrubFileOf,
+  scrubFolderOf,
+} from '../../src/control/scrub/records';
 import { forgetConnections } from '../../src/drbdsetup/connections';
 import { disksOf, hostEnvironment } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
@@ -38,7 +43,7 @@ function rot(host: string, at: number): void {
 const rotten = (): string[] => HOSTS.filter((host) => lab.onDisk(host, BLOCKS).includes(ROT));
 const untilBegun = (): Promise<void> =>
   until('the scrub has begun', async () => {
-    const [record] = (await readScrubRecords(lab.host('alpha').runDirectory, 'r0')) ?? [];
+    const [record] = (await readScrubRecords(lab.host('alpha').runDirectory, 'r0')).scrub ?? [];
     return (record?.unfinished?.position ?? 0) > 0;
   });
 
@@ -69,6 +74,25 @@ test('a Secondary finds the damage, why reports it, and its commands repair it a
     stdout: expect.stringContaining('compared 4 KiB'),
   });
   expect((await run('beta', 'drbdadm why r0')).stdout).not.toContain('scrub');
+});
+
+test.each([
+  ['cut off', (file: string) => fs.writeFileSync(file, '{"volumes":[{'), 'is damaged'],
+  ['of another shape', (file: string) => fs.writeFileSync(file, '{"volumes":[1]}'), 'is damaged'],
+  ['unreadable', (file: string) => fs.mkdirSync(file), 'cannot be read'],
+])('a record that is %s is reported until a whole scrub has replaced it', async (_, spoil, problem) => {
+  const { runDirectory } = lab.host('alpha');
+  const file = scrubFileOf(runDirectory, 'r0');
+  const forMetrics = async () => (await readAllScrubRecords(runDirectory))('r0').scrubProblem;
+  fs.mkdirSync(scrubFolderOf(runDirectory), { recursive: true });
+  fs.rmSync(file, { force: true });
+  spoil(file);
+  expect((await run('alpha', 'drbdadm why r0')).stdout).toContain('udrbd scrub r0');
+  expect(await forMetrics()).toContain(`${file} ${problem}`);
+  expect((await run('alpha', 'udrbd scrub r0 --only 0+4096')).stderr).toContain(`${file} ${problem}`);
+  expect(await forMetrics()).toContain('r0.unreadable');
+  expect((await run('alpha', 'udrbd scrub r0')).status).toBe(0);
+  expect(await forMetrics()).toBeUndefined();
 });
 
 test('it goes on after a signal, and through a reload of its daemon', async () => {

@@ -4,7 +4,7 @@ import { type DeviceOpener } from '../contract/openers';
 import { type ResourceFacts } from '../contract/refusals';
 import { type ConnectionSnapshot, type DeviceSnapshot, type ResourceSnapshot } from '../contract/snapshot';
 import { ConnectionState } from '../contract/states';
-import { type VolumeRecord } from '../scrub/findings';
+import { type ScrubRecords } from '../scrub/findings';
 import { drbdadm } from './commands';
 import { type VolumeSpace } from './disk-space';
 import { type Configured } from './host-state';
@@ -45,7 +45,7 @@ export interface Finding {
 }
 
 /** A running resource as one host sees it. */
-export interface Case {
+export interface Case extends ScrubRecords {
   readonly host: string;
   readonly resource: ResourceSnapshot;
   /** Oldest first; empty where only the present state is known. */
@@ -56,8 +56,6 @@ export interface Case {
   readonly openers?: readonly DeviceOpener[] | undefined;
   /** Of the volumes whose disk is a file. */
   readonly space?: readonly VolumeSpace[] | undefined;
-  /** Of the scrubs that ran on this host. */
-  readonly scrub?: readonly VolumeRecord[] | undefined;
   /** When the host was asked, in milliseconds since 1970 by its own clock. */
   readonly at?: number | undefined;
 }

@@ -68,7 +68,26 @@ export function repairSteps(place: Place, volume: number, damaged: readonly Dama
   ];
 }
 
-export function scrubFindings(subject: Case): readonly Finding[] {
+function unreadableRecord({ scrubProblem, resource }: Case): readonly Finding[] {
+  if (scrubProblem === undefined) return [];
+  return [
+    {
+      id: 'unreadable-scrub-record',
+      weight: Weight.Degraded,
+      title: 'scrub record unreadable',
+      meaning: `What earlier scrubs on this node have found is unknown: ${scrubProblem}.`,
+      data: 'There may be damaged blocks that are not reported.',
+      steps: [
+        {
+          command: udrbd('scrub', resource.name),
+          effect: 'compares all disks again, and writes a new record',
+        },
+      ],
+    },
+  ];
+}
+
+function damagedBlocks(subject: Case): readonly Finding[] {
   return (subject.scrub ?? []).flatMap(({ volume, damaged }) => {
     const [first] = damaged;
     if (first === undefined || !subject.resource.devices.some((one) => one.volume === volume)) return [];
@@ -90,3 +109,8 @@ export function scrubFindings(subject: Case): readonly Finding[] {
     };
   });
 }
+
+export const scrubFindings = (subject: Case): readonly Finding[] => [
+  ...damagedBlocks(subject),
+  ...unreadableRecord(subject),
+];

@@ -7,7 +7,7 @@ import { type ControlServerCallbacks } from '../channel/served-client';
 import { byResource } from '../contract/openers';
 import { diagnose } from '../diagnosis/diagnose';
 import { type FileSpace, spaceFinder } from '../diagnosis/disk-space';
-import { type VolumeRecord } from '../scrub/findings';
+import { type ScrubRecords } from '../scrub/findings';
 import { readAllScrubRecords } from '../scrub/records';
 import { serveMetrics } from './metrics-http';
 import { type MetricsPlace } from './metrics-place';
@@ -56,9 +56,9 @@ export class MetricsServer {
   private readonly server: http.Server;
   private latest: { readonly at: number; readonly text: Promise<string> } | undefined;
   private readonly fileSpace = patiently<readonly FileSpace[]>(() => this.source.fileSpace?.(), []);
-  private readonly scrubs = patiently<ReadonlyMap<string, readonly VolumeRecord[]>>(
+  private readonly scrubs = patiently<(resource: string) => ScrubRecords>(
     () => readAllScrubRecords(this.source.directory),
-    new Map(),
+    () => ({ scrubProblem: 'the file system of the records does not answer' }),
   );
 
   constructor(
@@ -84,7 +84,7 @@ export class MetricsServer {
   private async collect(): Promise<string> {
     const { directory, nodeName, release } = this.source;
     const metrics = new MetricsText(release);
-    const [space, scrubs] = await Promise.all([this.fileSpace(), this.scrubs()]);
+    const [space, scrubsOf] = await Promise.all([this.fileSpace(), this.scrubs()]);
     const spaceOf = spaceFinder(space);
     const openers = byResource(this.source.openers?.() ?? []);
     let began = performance.now();
@@ -100,7 +100,7 @@ export class MetricsServer {
         facts: this.source.facts?.(resource.name)[0],
         openers: openers.get(resource.name),
         space: resource.devices.flatMap(({ volume, disk }) => spaceOf(volume, disk?.backingDevice)),
-        scrub: scrubs.get(resource.name),
+        ...scrubsOf(resource.name),
         at: Date.now(),
       };
       metrics.add(subject, diagnose(subject));

@@ -55,6 +55,13 @@ export interface VolumeRecord {
   readonly repairedTotal: number;
 }
 
+/** What a host knows of the scrubs of a resource that ran there. */
+export interface ScrubRecords {
+  readonly scrub?: readonly VolumeRecord[] | undefined;
+  /** Why findings may be missing. */
+  readonly scrubProblem?: string | undefined;
+}
+
 /** Ranges that a list of damage has at most. */
 const MOST_RANGES = 4096;
 

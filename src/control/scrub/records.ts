@@ -3,7 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import querystring from 'node:querystring';
 import { stateFolderOf } from '../channel/last-known-disk';
-import { type VolumeRecord } from './findings';
+import { errorCode, errorText } from '../program/system-error';
+import { type ScrubRecords, type VolumeRecord } from './findings';
 
 export const scrubFolderOf = (runDirectory: string): string =>
   path.join(stateFolderOf(runDirectory), 'scrub');
@@ -37,31 +38,42 @@ export function isVolumeRecord(value: unknown): value is VolumeRecord {
   );
 }
 
-/** Undefined if there is no such file, or it is not a record: the next scrub finds everything again. */
-export async function readScrubRecords(
-  runDirectory: string,
-  resource: string,
-): Promise<readonly VolumeRecord[] | undefined> {
+/** A scrub gives this suffix to a record that it cannot read, and deletes that file when all has been compared again. */
+export const SET_ASIDE = '.unreadable';
+
+const isAbsence = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(errorCode(error));
+
+export async function readRecordFile(file: string): Promise<ScrubRecords> {
   try {
-    const text = await fs.promises.readFile(scrubFileOf(runDirectory, resource), 'utf8');
-    const { volumes } = fieldsOf(JSON.parse(text));
-    return Array.isArray(volumes) && volumes.every(isVolumeRecord) ? volumes : undefined;
-  } catch {
-    return undefined;
+    const { volumes } = fieldsOf(JSON.parse(await fs.promises.readFile(file, 'utf8')));
+    if (Array.isArray(volumes) && volumes.every(isVolumeRecord)) return { scrub: volumes };
+  } catch (error) {
+    if (isAbsence(error)) return {};
+    if (errorCode(error) !== '') return { scrubProblem: `${file} cannot be read: ${errorText(error)}` };
   }
+  return { scrubProblem: `${file} is damaged` };
 }
 
-/** By resource. */
-export async function readAllScrubRecords(
-  runDirectory: string,
-): Promise<ReadonlyMap<string, readonly VolumeRecord[]>> {
-  const all = new Map<string, readonly VolumeRecord[]>();
-  for (const name of await fs.promises.readdir(scrubFolderOf(runDirectory)).catch(() => [])) {
-    const resource = querystring.unescape(path.basename(name, '.json'));
-    const records = name.endsWith('.json') ? await readScrubRecords(runDirectory, resource) : undefined;
-    if (records !== undefined) all.set(resource, records);
+export async function readScrubRecords(runDirectory: string, resource: string): Promise<ScrubRecords> {
+  const records = await readRecordFile(scrubFileOf(runDirectory, resource));
+  const aside = scrubFileOf(runDirectory, resource, SET_ASIDE);
+  const isAside = (await fs.promises.lstat(aside).catch(() => undefined)) !== undefined;
+  return isAside ? { scrubProblem: `${aside} could not be read`, ...records } : records;
+}
+
+export async function readAllScrubRecords(runDirectory: string): Promise<(resource: string) => ScrubRecords> {
+  const all = new Map<string, ScrubRecords>();
+  const folder = scrubFolderOf(runDirectory);
+  try {
+    for (const { name, ext } of (await fs.promises.readdir(folder)).map((file) => path.parse(file))) {
+      const resource = querystring.unescape(name);
+      if (ext === '.json' || ext === SET_ASIDE)
+        all.set(resource, await readScrubRecords(runDirectory, resource));
+    }
+  } catch (error) {
+    if (!isAbsence(error)) return () => ({ scrubProblem: `${folder} cannot be read: ${errorText(error)}` });
   }
-  return all;
+  return (resource) => all.get(resource) ?? {};
 }
 
 /** Whole or not at all. Throws what the file system throws. */

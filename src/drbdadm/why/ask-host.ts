@@ -119,7 +119,7 @@ export class HostQuestions {
         facts: facts.get(name),
         openers: openers.get(name),
         space: space?.get(name),
-        scrub: resource && (await readScrubRecords(runDirectoryPath(env), name)),
+        ...(resource && (await readScrubRecords(runDirectoryPath(env), name))),
         at: Date.now(),
         configured:
           wanted && (await configuredOf(wanted, running, facts.get(name), drbdmeta && { env, drbdmeta })),

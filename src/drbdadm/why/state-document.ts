@@ -63,6 +63,7 @@ const isState = shape({
   openers: optional(sentAs((openers) => ({ type: 'openers', openers }))),
   space: optional(listOf(isSpace)),
   scrub: optional(listOf(isVolumeRecord)),
+  scrubProblem: optional(isText),
   at: optional(Number.isSafeInteger),
   configured: optional(
     shape({

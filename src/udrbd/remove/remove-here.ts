@@ -5,7 +5,7 @@ import { sameHost } from '../../config/host-names';
 import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
-import { scrubFileOf } from '../../control/scrub/records';
+import { scrubFileOf, SET_ASIDE } from '../../control/scrub/records';
 import { type Change, type Survey } from '../apply/node-messages';
 import { besides, type Cluster, type ClusterNode } from '../cluster';
 import { isFromInit } from '../join-notes';
@@ -125,7 +125,9 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
     ...['.crm', '.corosync.conf', '.toml', '.mkfs-begun'].map((suffix) => besides(file, suffix)),
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
-    ...['.json', '.lock'].map((suffix) => scrubFileOf(runDirectoryPath(process.env), name, suffix)),
+    ...['.json', '.lock', SET_ASIDE].map((suffix) =>
+      scrubFileOf(runDirectoryPath(process.env), name, suffix),
+    ),
   );
   const main = mainConfigFile();
   const [before, line] = [

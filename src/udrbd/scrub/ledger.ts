@@ -3,11 +3,26 @@ import fs from 'node:fs';
 import { lockNow } from '../../control/channel/file-lock';
 import { errorText } from '../../control/program/system-error';
 import { type VolumeRecord } from '../../control/scrub/findings';
-import { readScrubRecords, scrubFileOf, scrubFolderOf, writeScrubRecords } from '../../control/scrub/records';
+import {
+  readRecordFile,
+  scrubFileOf,
+  scrubFolderOf,
+  SET_ASIDE,
+  writeScrubRecords,
+} from '../../control/scrub/records';
+import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 
 /** Milliseconds of work that a power cut may undo. */
 const STORE_EVERY = 2000;
+
+function changing<Result>(file: string, change: () => Result): Result {
+  try {
+    return change();
+  } catch (error) {
+    throw new SetupError(`${file} cannot be written: ${errorText(error)}`);
+  }
+}
 
 export class Ledger {
   private storedAt = -Infinity;
@@ -20,16 +35,18 @@ export class Ledger {
 
   /** The lock lasts as long as this process. */
   static async open(directory: string, resource: string): Promise<Ledger> {
-    let lock: number;
-    try {
+    const lock = changing(scrubFolderOf(directory), () => {
       fs.mkdirSync(scrubFolderOf(directory), { recursive: true, mode: 0o700 });
-      lock = fs.openSync(scrubFileOf(directory, resource, '.lock'), 'a', 0o600);
-    } catch (error) {
-      throw new SetupError(`${scrubFolderOf(directory)} cannot be written: ${errorText(error)}`);
-    }
+      return fs.openSync(scrubFileOf(directory, resource, '.lock'), 'a', 0o600);
+    });
     if (lockNow(lock) === 'held')
       throw new SetupError(`another scrub of ${resource} is running on this node`);
-    const records = (await readScrubRecords(directory, resource)) ?? [];
+    const file = scrubFileOf(directory, resource);
+    const { scrub: records = [], scrubProblem } = await readRecordFile(file);
+    if (scrubProblem !== undefined) {
+      say(2, `${resource}: ${scrubProblem}. Only a whole scrub here finds again what it held.`);
+      changing(file, () => fs.renameSync(file, scrubFileOf(directory, resource, SET_ASIDE)));
+    }
     return new Ledger(directory, resource, new Map(records.map((record) => [record.volume, record])));
   }
 
@@ -41,13 +58,16 @@ export class Ledger {
     if (performance.now() - this.storedAt > STORE_EVERY) this.store();
   }
   store(): void {
-    try {
-      writeScrubRecords(this.directory, this.resource, [...this.volumes.values()]);
-    } catch (error) {
-      throw new SetupError(
-        `${scrubFileOf(this.directory, this.resource)} cannot be written: ${errorText(error)}`,
-      );
-    }
+    const { directory, resource, volumes } = this;
+    changing(scrubFileOf(directory, resource), () =>
+      writeScrubRecords(directory, resource, [...volumes.values()]),
+    );
     this.storedAt = performance.now();
+  }
+  /** A record that was set aside is replaced once all disks of all `volumes` have been compared. */
+  dropReplacedRecord(volumes: readonly { readonly volume: number }[]): void {
+    const aside = scrubFileOf(this.directory, this.resource, SET_ASIDE);
+    if (volumes.every(({ volume }) => this.of(volume).last?.missing.length === 0))
+      changing(aside, () => fs.rmSync(aside, { force: true, recursive: true }));
   }
 }

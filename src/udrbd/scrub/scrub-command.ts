@@ -111,6 +111,7 @@ async function scrub(given: string, options: ScrubOptions): Promise<void> {
     for (const { report } of scrubs) await settleVerify(subject, report);
   });
   ledger.store();
+  ledger.dropReplacedRecord(subject.resource.devices);
   // Roles may have changed meanwhile.
   const now = error === undefined ? await subjectOf(given).catch(() => subject) : subject;
   const volumes = scrubs.map(({ report }) => ({
