@@ -1,8 +1,10 @@
 /**
  * Random damage on one of three disks, while an application writes, scrubs start and end on any node, links break and hosts
  * lose their power. No scrub may accuse a good block, undo a write or copy damage, and the last one leaves all disks right.
+ * Only a block whose damage a resync has copied to a second disk is exempt (docs/known-issues.md): its majority is wrong.
  */
 import { DiskState } from '../../../src/control/contract/states';
+import { Rewriter } from '../../../src/daemon/scrub/rewriter';
 import { type Opener } from '../../../src/engine/application-io';
 import { RandomStream } from '../../../src/simulation/world/random-stream';
 import { isRelease } from '../../depth';
@@ -84,8 +86,9 @@ class Play {
   private readonly damaged = new Set<number>();
   private readonly scrubs: ScrubRun[] = [];
   private primary: RottingHost;
-  /** After a crash a resync copies whole extents, right or wrong (docs/known-issues.md). The majority means nothing then. */
-  private isSpreadByResync = false;
+  /** By block: how many writes the scrubs had asked for when a resync first copied its damage. */
+  private readonly copiedByResync = new Map<number, number>();
+  private readonly rewrites = jest.spyOn(Rewriter.prototype, 'write');
 
   constructor(seed: number) {
     const random = (this.random = RandomStream.fromSeed(seed).split('scrub'));
@@ -99,30 +102,31 @@ class Play {
     this.primary = random.pick(this.cluster.hosts);
     for (const host of this.cluster.disks)
       host.onWrite = (offset, data) => {
-        if (!data.includes(ROT) || this.isSpreadByResync) return;
-        if (host.disk === DiskState.Inconsistent) this.isSpreadByResync = true;
-        else this.application.problems.push(`damage was written to ${host.name} at ${offset}`);
+        for (let at = data.indexOf(ROT); at >= 0; at = data.indexOf(ROT, at + 512))
+          this.onDamageWritten(host, Math.floor((offset + at) / BLOCK));
       };
   }
 
   play(): void {
     const { cluster, application, random } = this;
     application.start(this.primary, false);
-    for (let step = 0; step < STEPS && !this.isSpreadByResync; step++) {
+    for (let step = 0; step < STEPS; step++) {
       this.damage();
       if (random.chance(0.8)) this.startScrub(random.chance(0.6) ? this.primary : random.pick(cluster.hosts));
       cluster.world.run(random.fraction() * random.pick([5, 30, 400]));
       this.fault();
     }
-    if (this.isSpreadByResync) return count('runs that ended early: a resync had copied damage');
     this.heal();
     for (const run of this.scrubs) run.cancel();
     const last = this.startScrub(this.primary, true);
     cluster.world.runUntil(() => last.end !== undefined, 120_000, 5);
     application.stop();
     cluster.world.run(3000);
-    if (this.isSpreadByResync) return count('runs that ended early: a resync had copied damage');
-    expect({ end: last.end, left: last.all('damaged'), missing: last.all('missing') }).toEqual({
+    expect({
+      end: last.end,
+      left: blocksIn(last.all('damaged')).filter(this.isJudged),
+      missing: last.all('missing'),
+    }).toEqual({
       end: 'done',
       left: [],
       missing: [],
@@ -136,7 +140,11 @@ class Play {
     count('busy ranges in the last scrub', busy.length);
     this.checkFindings();
     this.checkDisks();
-    count('runs');
+    this.checkRewrites();
+    count('blocks damaged', this.damaged.size);
+    count('blocks whose damage a resync copied', this.copiedByResync.size);
+    count('runs without such a block', Number(this.copiedByResync.size === 0));
+    count('runs with repairs', Number(this.scrubs.some((run) => this.repairedBy(run) > 0)));
   }
   get problems(): readonly string[] {
     return [...this.application.problems, ...this.cluster.hosts.flatMap((host) => host.peerFaults)].filter(
@@ -145,6 +153,16 @@ class Play {
   }
   get logs(): string {
     return this.cluster.logs;
+  }
+
+  private readonly isJudged = (block: number): boolean => !this.copiedByResync.has(block);
+  private onDamageWritten(host: RottingHost, block: number): void {
+    if (!this.isJudged(block)) return;
+    if (host.disk === DiskState.Inconsistent) this.copiedByResync.set(block, this.rewrites.mock.calls.length);
+    else this.application.problems.push(`damage was written to block ${block} of ${host.name}`);
+  }
+  private repairedBy(run: ScrubRun): number {
+    return blocksIn(run.all('repaired')).filter(this.isJudged).length;
   }
 
   private damage(): void {
@@ -239,18 +257,29 @@ class Play {
     for (const run of this.scrubs) {
       const found = [...run.all('damaged'), ...run.all('repaired')];
       expect(blocksIn(found).filter((block) => !damaged.has(block))).toEqual([]);
-      expect(found.flatMap(({ wrong }) => wrong).filter((host) => host !== victim.name)).toEqual([]);
+      const judged = found.filter((one) => blocksIn([one]).some(this.isJudged));
+      const saved = run.saved.filter(({ offset }) => this.isJudged(offset / BLOCK));
+      expect(judged.flatMap(({ wrong }) => wrong).filter((host) => host !== victim.name)).toEqual([]);
       expect(run.all('readErrors').filter(({ host }) => host !== victim.name)).toEqual([]);
-      expect(run.saved.filter((old) => !Buffer.from(old.base64, 'base64').includes(ROT))).toEqual([]);
-      count('blocks repaired', blocksIn(run.all('repaired')).length);
+      expect(saved.filter((old) => !Buffer.from(old.base64, 'base64').includes(ROT))).toEqual([]);
+      count('blocks repaired', this.repairedBy(run));
       count('read errors met by scrubs', run.all('readErrors').length);
       count('scrubs');
+    }
+  }
+  /** A scrub's write can reach a sync target too, and must not be taken for the resync's. */
+  private checkRewrites(): void {
+    for (const [index, [, { offset }, data]] of this.rewrites.mock.calls.entries()) {
+      if (!data.includes(ROT)) continue;
+      expect(this.copiedByResync.get(offset / BLOCK)).toBeLessThanOrEqual(index);
+      count('repairs that followed a wrong majority');
     }
   }
   private checkDisks(): void {
     for (const host of this.cluster.disks) {
       const wrong = Array.from({ length: BLOCKS }, (_, block) => block).filter(
         (block) =>
+          this.isJudged(block) &&
           Buffer.compare(host.block(block), Application.data(this.application.written.get(block))) !== 0,
       );
       expect({ host: host.name, wrong, unreadable: [...host.unreadable] }).toEqual({
@@ -261,6 +290,8 @@ class Play {
     }
   }
 }
+
+afterEach(() => void jest.restoreAllMocks());
 
 test.each(Array.from({ length: SEEDS }, (_, index) => FIRST + index))('seed %i', (seed) => {
   const play = new Play(seed);
@@ -273,8 +304,11 @@ test.each(Array.from({ length: SEEDS }, (_, index) => FIRST + index))('seed %i',
   }
 });
 
-test('most runs came to their end, and had something to repair', () => {
+test('the runs had something to repair, and few blocks were exempt', () => {
   process.stderr.write(`${[...counts].map(([what, times]) => `${what}: ${times}`).join('\n')}\n`);
-  expect(counts.get('runs')).toBeGreaterThan(SEEDS / 2);
-  expect(counts.get('blocks repaired')).toBeGreaterThan(5 * SEEDS);
+  expect(counts.get('runs with repairs')).toBeGreaterThan(0.95 * SEEDS);
+  expect(counts.get('blocks whose damage a resync copied')).toBeLessThan(
+    (counts.get('blocks damaged') ?? 0) / 10,
+  );
+  expect(counts.get('blocks repaired')).toBeGreaterThan(10 * SEEDS);
 });
