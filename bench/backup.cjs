@@ -1,10 +1,10 @@
 'use strict';
 /*
  * udrbd backup and udrbd scrub on two hosts whose disks are files in FOLDER, which should be on a real disk:
- *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 2] [--only speed|application|holes]
+ *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 2] [--only speed|application|holes] [--job backup|scrub]
  * A backup against nbdcopy from the bare file, both from a cold cache to stable storage; a scrub against dd on both copies at
  * once; fio on the Primary alone, during backups from the Secondary and during scrubs; and a disk of 1 TiB that is nearly all
- * holes. Medians of rounds that take turns. Needs fio and nbdcopy, and takes about two minutes.
+ * holes. Medians of rounds that take turns, and the range of the rounds' ratios. Needs fio and nbdcopy, and takes about two minutes.
  */
 const { execFileSync, spawn } = require('node:child_process');
 const fs = require('node:fs');
@@ -22,6 +22,7 @@ const { values } = parseArgs({
     rounds: given('3'),
     seconds: given('2'),
     only: given(''),
+    job: given(''),
   },
 });
 const udrbd = path.join(__dirname, '../bin/udrbd');
@@ -34,6 +35,11 @@ const run = (program, ...words) => execFileSync(program, words, { env, encoding:
 const lab = (command, ...words) => run(udrbd, 'lab', command, '--dir', directory, ...words);
 const backupWords = ['backup', '--scratch', folder, 'r0'];
 const median = (list) => list.toSorted((a, b) => a - b)[list.length >> 1];
+function ratio(above, below) {
+  const each = above.map((value, round) => value / below[round]);
+  return `${median(each).toFixed(2)} (${Math.min(...each).toFixed(2)} to ${Math.max(...each).toFixed(2)})`;
+}
+const JOBS = ['backup', 'scrub'].filter((job) => job.startsWith(values.job));
 const row = (...cells) => console.log(`| ${cells.join(' | ')} |`);
 
 function fio(...job) {
@@ -86,7 +92,7 @@ async function scrubSpeed() {
     () => secondsOf('sh', '-c', both, '-', ...disks),
   );
   const [ours, theirs] = times.map(median);
-  row('scrub', rate(ours), `dd on both copies at once: ${rate(theirs)}`, (theirs / ours).toFixed(2));
+  row('scrub', rate(ours), `dd on both copies at once: ${rate(theirs)}`, ratio(times[1], times[0]));
 }
 
 async function backupSpeed() {
@@ -104,7 +110,7 @@ async function backupSpeed() {
     'backup to a file',
     rate(ours),
     `nbdcopy from the bare file: ${rate(theirs)}`,
-    (theirs / ours).toFixed(2),
+    ratio(times[1], times[0]),
   );
 }
 
@@ -135,17 +141,17 @@ async function application(name, ...job) {
   // Each run writes other blocks, as an application would.
   const timed = ['--randrepeat=0', '--time_based', `--runtime=${values.seconds}`];
   const measure = () => fio('--rw=randwrite', '--bs=4k', ...job, ...timed);
+  const commands = { backup: [udrbd, ...backupWords, image], scrub: ['env', ...scrubWords] };
   const [alone, ...others] = await inTurn(
     measure,
-    () => during([udrbd, ...backupWords, image], measure),
-    () => during(['env', ...scrubWords], measure),
+    ...JOBS.map((name) => () => during(commands[name], measure)),
   );
-  const iops = (runs) => median(runs.map((one) => one.iops));
+  const iops = (runs) => runs.map((one) => one.iops);
   const text = (runs) =>
-    `${Math.round(iops(runs))} iops, longest write ${Math.round(median(runs.map((one) => one.clat_ns.max)) / 1e6)} ms`;
+    `${Math.round(median(iops(runs)))} iops, longest write ${Math.round(median(runs.map((one) => one.clat_ns.max)) / 1e6)} ms`;
   for (const [index, runs] of others.entries()) {
-    const what = `${name}, during a ${['backup', 'scrub'][index]}`;
-    row(what, text(runs), `alone: ${text(alone)}`, (iops(runs) / iops(alone)).toFixed(2));
+    const what = `${name}, during a ${JOBS[index]}`;
+    row(what, text(runs), `alone: ${text(alone)}`, ratio(iops(runs), iops(alone)));
   }
 }
 
@@ -169,7 +175,7 @@ async function main() {
   if (isWanted('speed') || isWanted('application'))
     await withLab(`${values.gibibytes}G`, async () => {
       fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
-      if (isWanted('speed')) for (const measure of [backupSpeed, scrubSpeed]) await measure();
+      if (isWanted('speed')) for (const job of JOBS) await { backup: backupSpeed, scrub: scrubSpeed }[job]();
       if (!isWanted('application')) return;
       await application('4k write and flush in turn', '--fsync=1');
       await application('4k write, depth 32', '--iodepth=32', '--fsync=256');

@@ -2,7 +2,8 @@
 /*
  * Many resources in one worker: node bench/neighbours.cjs [RESOURCES] [FOLDER]
  * Two hosts with 50 resources of 128 MiB, on /dev/shm unless FOLDER is given. The rate of all at once; then the commits of a quiet one,
- * 100 a second, alone and beside a neighbour that writes flat out or resyncs. Three rounds of 2 s. Needs fio.
+ * 100 a second, alone and beside a neighbour that writes flat out or resyncs. With FOLDER also without udrbd: fio does the work of
+ * both hosts on bare files. Three rounds of 2 s. Needs fio.
  */
 const fs = require('node:fs');
 const path = require('node:path');
@@ -42,9 +43,11 @@ function setUp() {
 }
 
 const job = (minor, options) =>
-  `--name=r${minor} --uri=nbd+unix:///?socket=${folder}/alpha/drbd${minor}.sock ${options}`.split(' ');
+  `--name=r${minor} --ioengine=nbd --uri=nbd+unix:///?socket=${folder}/alpha/drbd${minor}.sock ${options}`.split(
+    ' ',
+  );
 function fio(seconds, ...jobs) {
-  const common = `--ioengine=nbd --thread --time_based --runtime=${seconds} --norandommap --output-format=json`;
+  const common = `--thread --time_based --runtime=${seconds} --norandommap --output-format=json`;
   const text = execFileSync('fio', [...common.split(' '), ...jobs.flat()], { maxBuffer: 2 ** 26 }).toString();
   return JSON.parse(text.slice(text.indexOf('{'))).jobs;
 }
@@ -54,11 +57,17 @@ const rateOfAll = (options) => () =>
     (sum, { write }) => sum + write.iops,
     0,
   );
+const QUIET = `${RANDOM} --fsync=1 --rate_iops=100`;
+const large = (depth) => `--rw=write --bs=1M --iodepth=${depth} --size=${MIB}M`;
 /** Milliseconds: the longest write and the longest flush, added. */
-function worstCommit(seconds, ...neighbours) {
-  const [{ write, sync }] = fio(seconds, job(0, `${RANDOM} --fsync=1 --rate_iops=100`), ...neighbours);
-  return (write.lat_ns.max + sync.lat_ns.max) / 1e6;
-}
+const worstOf = ({ write, sync }) => (write.lat_ns.max + sync.lat_ns.max) / 1e6;
+const worstCommit = (seconds, ...neighbours) => worstOf(fio(seconds, job(0, QUIET), ...neighbours)[0]);
+const onBareFiles = (depth) => () => {
+  const both = (name, options) =>
+    HOSTS.map((host) => `--name=${name} --filename=${disk(host, name)} --direct=1 ${options}`.split(' '));
+  const jobs = fio(2, ...both('quiet', QUIET), ...both('large', `--ioengine=libaio ${large(depth)}`));
+  return Math.max(...jobs.slice(0, HOSTS.length).map(worstOf));
+};
 /** The default rates let it take longer than fio runs. */
 function besideResync() {
   on('beta', 'drbdadm', 'invalidate', 'r1');
@@ -72,12 +81,13 @@ const ROWS = [
   [`${count} resources, 4k write and flush in turn`, 'iops', rateOfAll('--fsync=1')],
   ['worst commit of a quiet one', 'ms', () => worstCommit(2)],
   ['beside 4k writes at depth 32', 'ms', () => worstCommit(2, job(1, `${RANDOM} --iodepth=32`))],
-  [
-    'beside 1 MiB writes at depth 8',
-    'ms',
-    () => worstCommit(2, job(1, `--rw=write --bs=1M --iodepth=8 --size=${MIB}M`)),
-  ],
+  ['beside 1 MiB writes at depth 8', 'ms', () => worstCommit(2, job(1, large(8)))],
   ['beside a resync', 'ms', besideResync],
+  ...(process.argv[3] === undefined ? [] : [8, 1]).map((depth) => [
+    `bare files, beside 1 MiB writes at depth ${depth}`,
+    'ms',
+    onBareFiles(depth),
+  ]),
 ];
 
 try {
