@@ -4,6 +4,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { decodeServerMessage } from '../../src/control/channel/message-codec';
+import { inContainerFile } from '../../src/control/channel/run-directory';
+import { serveHandlers, whereConfigured } from '../../src/daemon/handlers/container-handlers';
+import { HandlerPrograms } from '../../src/daemon/handlers/handler-programs';
 import { cgroupFolders } from '../../src/kubernetes/node/plain-process';
 import { unitText } from '../../src/kubernetes/node/systemd-service';
 import { until } from '../until';
@@ -32,6 +35,25 @@ test("the copied tools use the node's daemon, and start none when it is gone", a
   }
   expect(fs.existsSync(pidFile)).toBe(false);
   fs.rmSync(folder, { recursive: true, force: true });
+});
+
+test('a handler runs in the container while the supervisor is still of the former release', async () => {
+  const runDirectory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-handlers-'));
+  const former = { launcher: `${runDirectory}/former/bin/drbdadm`, runDirectory, environment: {} };
+  const [onNode, inContainer] = [new HandlerPrograms(former), new HandlerPrograms(former)];
+  jest.spyOn(onNode, 'run').mockResolvedValue([1, 1 << 8]);
+  jest.spyOn(inContainer, 'run').mockResolvedValue([2, 2 << 8]);
+  fs.writeFileSync(inContainerFile(runDirectory, 'r0'), '');
+  const server = serveHandlers(former, inContainer);
+  const exitCode = async (program: string): Promise<number> =>
+    (await whereConfigured(runDirectory, former, onNode)(program, 'before-resync-target', 'r0', {}))[0];
+  try {
+    expect(await exitCode(`${SOURCES}/bin/drbdadm`)).toBe(2);
+    expect(await exitCode(`${runDirectory}/helper-of-the-operator`)).toBe(1);
+  } finally {
+    server.close();
+    fs.rmSync(runDirectory, { recursive: true, force: true });
+  }
 });
 
 test('tools accept fields that only a later daemon sends', () => {
