@@ -46,3 +46,26 @@ highAvailabilityController:
       volumes:
         {{- include "udrbd.toolsVolumes" . | nindent 8 }}
 {{- end }}
+
+{{/*
+A patch of a LinstorCluster's. Helm creates that before the LinstorSatelliteConfiguration, and a satellite that the
+operator starts in between would load the kernel module.
+*/}}
+{{- define "udrbd.noModuleLoader" -}}
+target: {kind: LinstorSatellite}
+patch: |
+  - op: add
+    path: /spec/patches/-
+    value:
+      target: {kind: DaemonSet, name: linstor-satellite}
+      patch: |
+        apiVersion: apps/v1
+        kind: DaemonSet
+        metadata: {name: linstor-satellite}
+        spec:
+          template:
+            spec:
+              initContainers:
+                - {name: drbd-module-loader, $patch: delete}
+                - {name: drbd-shutdown-guard, $patch: delete}
+{{- end }}

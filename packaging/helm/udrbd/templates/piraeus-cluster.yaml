@@ -6,5 +6,7 @@ metadata:
 spec:
   {{- $own := include "udrbd.haController" . | fromYaml }}
   {{- with .Values.nodeSelector }}{{ $_ := set $own "nodeSelector" . }}{{ end }}
-  {{- mergeOverwrite $own .Values.piraeus.cluster.spec | toYaml | nindent 2 }}
+  {{- $spec := mergeOverwrite $own .Values.piraeus.cluster.spec }}
+  {{- $patches := append ($spec.patches | default list) (include "udrbd.noModuleLoader" . | fromYaml) }}
+  {{- set $spec "patches" $patches | toYaml | nindent 2 }}
 {{- end }}
