@@ -27,7 +27,7 @@ function whyBlind(directory: string, { module }: Options): string | undefined {
   return isThere ? undefined : `${directory} is not mounted from the node, or was removed there.`;
 }
 
-/** LINSTOR calls drbdmeta 32 times for each new disk (docs/internals/resident.md). */
+/** LINSTOR calls drbdmeta 32 times for each new disk, the HA controller drbdsetup twice in 5 s (docs/internals/resident.md). */
 function keepResident(directory: string): void {
   const [starter, launcher] = [`${OWN_ROOT}/bin/start.cjs`, `${OWN_ROOT}/bin/drbdadm`];
   const words = [starter, 'drbdadm-resident', launcher, path.join(OWN_ROOT, 'resident'), directory];
@@ -41,10 +41,9 @@ export function attend([program = '', ...words]: readonly string[], options: Opt
   const reason = whyBlind(directory, options);
   if (reason !== undefined) throw new Error(reason);
   const own = ownHelper(directory, process.env);
-  if (options.configures === true && options.module !== true && own !== undefined) {
+  if (options.configures === true && options.module !== true && own !== undefined)
     serveHandlers(own, new HandlerPrograms(own));
-    if (process.env.UDRBD_RESIDENT !== 'no') keepResident(directory);
-  }
+  if (options.module !== true && process.env.UDRBD_RESIDENT !== 'no') keepResident(directory);
   const child = spawn(program, words, { stdio: 'inherit' });
   process.on('SIGTERM', () => child.kill()).on('SIGINT', () => child.kill('SIGINT'));
   child.on('exit', (code, signal) =>
