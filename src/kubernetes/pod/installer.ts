@@ -12,6 +12,8 @@ import { type NodeStatus } from './status-server';
 
 /** Milliseconds: between two looks, before a step that failed is tried again, and for an answer of the daemon. */
 const [LOOK, AGAIN, PATIENCE] = [500, 5000, 10_000];
+/** Milliseconds for Piraeus's pods to go, of the 30 s that the kubelet gives this one. */
+const LINGER = 20_000;
 
 export class Installer {
   private readonly release: string;
@@ -50,10 +52,19 @@ export class Installer {
     } else if (isUnwanted) {
       await this.onNode('uninstall-here', this.directory);
       this.stage = 'removed';
+      process.once('SIGTERM', () => setTimeout(() => this.leave(), LINGER));
     } else if (this.stage === 'installing' || !isServed(RUN_DIRECTORY)) {
       await this.onNode('install-here', this.directory, ...this.settings);
       this.stage = 'installed';
     }
+  }
+
+  /** Piraeus's containers end with the daemon. Until their pods are deleted, each restart makes their mount's source anew. */
+  private leave(): void {
+    const root = '/proc/1/root';
+    const isInstalledAgain = fs.existsSync(root + this.directory);
+    if (isInstalledAgain) process.exit(0);
+    fs.rmdir(root + RUN_DIRECTORY, () => process.exit(0));
   }
 
   private onNode(...words: readonly string[]): Promise<void> {
