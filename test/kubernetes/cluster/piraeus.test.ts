@@ -71,6 +71,10 @@ test('the operator accepts the chart, and all its pods get ready', async () => {
   await on('cp', `helm install ${options}`);
   await Promise.all([nameController(), rolledOut()]);
   await piraeusRuns();
+  // Not even the first satellites, which the operator has replaced by now.
+  expect(
+    await kubectl(`${PIRAEUS} get controllerrevisions -o jsonpath={..initContainers[*].name}`),
+  ).not.toMatch(/drbd-module-loader|drbd-shutdown-guard/);
 });
 
 test('a claim is bound, and a pod writes to it', async () => {
@@ -194,7 +198,22 @@ test('a volume grows while it is written to', async () => {
   await writerGoesOn();
 });
 
-test('csi-sanity passes, but for snapshots and clones, which file pools lack', async () => {
+test('a mounted XFS grows, and its pod uses the new space', async () => {
+  const own = JSON.parse(await kubectl('get storageclass udrbd -o json')) as { parameters: object };
+  const parameters = { ...own.parameters, 'csi.storage.k8s.io/fstype': 'xfs' };
+  await apply(
+    { ...own, metadata: { name: 'xfs' }, parameters },
+    claim('xfs', { storageClassName: 'xfs' }, '320Mi'),
+    pod('grower', idleSpec('n2', 'Filesystem', ['xfs'])),
+  );
+  await ready('grower');
+  await kubectl(`patch pvc xfs -p '{"spec":{"resources":{"requests":{"storage":"512Mi"}}}}'`);
+  await kubectl('wait --for=jsonpath={.status.capacity.storage}=512Mi pvc/xfs --timeout=300s');
+  await inPod('grower', 'dd if=/dev/zero of=/xfs/file bs=1M count=350 conv=fsync');
+  await kubectl('delete pod/grower pvc/xfs');
+});
+
+test('csi-sanity passes, without its cases for snapshots and clones', async () => {
   fs.copyFileSync(`${KIT}/bin/csi-sanity`, `${SHARED}/csi-sanity`);
   const skipped = `[Ss]napshot|[Ss]ource volume${MOUNTED_EXT4_GROWS ? '' : '|node-expand is called after'}`;
   if (!MOUNTED_EXT4_GROWS) tell('SKIPPED: growing a mounted ext4 needs CAP_SYS_RESOURCE');

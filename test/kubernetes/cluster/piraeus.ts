@@ -25,15 +25,16 @@ async function load(name: string, entry: string[], script: string, base?: string
 
 async function loadImages(): Promise<void> {
   const bin = `'${KIT}/bin'`;
+  const xfs = `cp -a '${KIT}/xfsprogs/.' .`;
   await Promise.all([
-    load('server', ['/usr/bin/piraeus-entry.sh'], `cp -a '${KIT}/server/.' .`, DEBIAN),
+    load('server', ['/usr/bin/piraeus-entry.sh'], `cp -a '${KIT}/server/.' .; ${xfs}`, DEBIAN),
     load('ha-controller', [], `cp ${bin}/ha-controller agent`, DEBIAN),
     load('operator', [], `cp ${bin}/piraeus-operator manager; cp ${bin}/gencert .`, undefined, 'n3'),
     ...Object.entries(IMAGES).map(([name, { programs, base, nodes }]) =>
       load(
         name,
         [`/${programs.split(' ')[0]}`],
-        `for each in ${programs}; do cp ${bin}/$each .; done`,
+        `for each in ${programs}; do cp ${bin}/$each .; done; ${base === DEBIAN ? xfs : ''}`,
         base,
         nodes,
       ),
@@ -70,16 +71,6 @@ export async function startOperator(): Promise<void> {
   await kubectl(`${PIRAEUS} wait --for=condition=Available deployment --all --timeout=300s`);
 }
 
-/** On a busy machine the kubelet would take these containers for dead. */
-function withoutProbes(kind: string, name: string, ...names: string[]): object {
-  const containers = names.map((each) => ({ name: each, livenessProbe: null, startupProbe: null }));
-  const spec = { template: { spec: { containers } } };
-  return {
-    target: { kind, name },
-    patch: JSON.stringify({ apiVersion: 'apps/v1', kind, metadata: { name }, spec }),
-  };
-}
-
 /** The chart's values for this cluster, which has no snapshotter and no health monitor. */
 export const piraeusValues = {
   // The writer reports through a hostPath, with which no pod would be moved.
@@ -87,12 +78,6 @@ export const piraeusValues = {
   storagePools: [{ name: 'pool', fileThinPool: { directory: '/var/lib/storage/pool' } }],
   cluster: {
     spec: {
-      patches: [
-        withoutProbes('Deployment', 'linstor-controller', 'linstor-controller'),
-        withoutProbes('Deployment', 'linstor-csi-controller', 'linstor-csi'),
-        withoutProbes('DaemonSet', 'linstor-csi-node', 'linstor-csi', 'csi-node-driver-registrar'),
-        withoutProbes('DaemonSet', 'ha-controller', 'ha-controller'),
-      ],
       controller: { podTemplate: { spec: ON_N3 } },
       csiController: {
         podTemplate: {
