@@ -247,7 +247,8 @@ test('one node mounts 50 claims', async () => {
 test('the chart is uninstalled once the claims are gone, and leaves nothing', async () => {
   await kubectl('delete statefulset,pod,pvc --all --timeout=900s');
   await eventually(async () => {
-    for (const node of NODES) expect(await tools(node, 'drbdsetup show')).toBe('');
+    for (const node of NODES)
+      expect(await tools(node, 'drbdsetup show')).toBe('# No currently configured DRBD found.');
   }, 900);
   await on('cp', 'helm -n udrbd uninstall udrbd');
   await eventually(async () => expect(await kubectl(`${PIRAEUS} get daemonsets -o name`)).toBe(''));
