@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import { mountFuse } from '../../system/mounts';
 import { readAt } from '../../system/pinned-memory';
+import { writeQuickly } from '../../system/quick-writes';
 import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
 import { type Slab, slabPool } from '../network/receive-memory';
 import { READ_LIMIT, REQUEST_BUFFER } from './fuse-codec';
@@ -122,14 +123,7 @@ export class FuseChannel {
     }
   }
   writeOne(message: Uint8Array): boolean {
-    if (this.over) return false;
-    try {
-      files.writeSync(this.fd, message);
-      return true;
-    } catch {
-      // As above.
-      return false;
-    }
+    return !this.over && writeQuickly(this.fd, message, message.length) >= 0;
   }
   pause(): void {
     this.watch?.close();

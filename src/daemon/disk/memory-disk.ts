@@ -5,6 +5,7 @@
 import fs from 'node:fs';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../engine/ports';
 import { allocate } from '../../system/file-calls';
+import { writeQuicklyAt } from '../../system/quick-writes';
 import { type RoundEnd } from '../network/input-queue';
 import { clearRange, type ClearingDisk, type RangeKind } from './clear-range';
 import { type CallWaiter } from './disk-calls';
@@ -96,7 +97,13 @@ export class MemoryDisk extends OpenedDisk implements RoundEnd, ClearingDisk {
         const count =
           kind === 'read'
             ? files.readSync(fd, bytes, done, bytes.length - done, offset + done)
-            : files.writeSync(fd, bytes, done, bytes.length - done, offset + done);
+            : writeQuicklyAt(
+                fd,
+                done === 0 ? bytes : bytes.subarray(done),
+                bytes.length - done,
+                offset + done,
+              );
+        if (count < 0) return -count;
         // The file is shorter than it was when it was opened.
         if (count === 0) return Errno.EIO;
         done += count;

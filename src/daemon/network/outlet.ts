@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import type net from 'node:net';
 import { type Writable } from 'node:stream';
+import { writeQuickly } from '../../system/quick-writes';
 
 /** Taken from the module once: a bundle looks up what is imported with every use. */
 const files = fs;
@@ -41,15 +42,7 @@ export class SocketOutlet implements Outlet {
     }
   }
   writePartNow(piece: Uint8Array, length: number): number {
-    const limit = Error.stackTraceLimit;
-    Error.stackTraceLimit = 0;
-    try {
-      return this.counted(files.writeSync(this.fd, piece, 0, length));
-    } catch {
-      return 0;
-    } finally {
-      Error.stackTraceLimit = limit;
-    }
+    return this.counted(Math.max(0, writeQuickly(this.fd, piece, length)));
   }
   private counted(taken: number): number {
     this.writtenNow += taken;
