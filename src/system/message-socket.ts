@@ -8,7 +8,7 @@ import { bind, connect, Family, listen, prepared } from './sockets';
 const [SOCK_DGRAM, SOCK_SEQPACKET, SOCK_NONBLOCK, SOCK_CLOEXEC] = [2, 5, 0x800, 0x80000];
 const [MSG_DONTWAIT, MSG_NOSIGNAL, MSG_CMSG_CLOEXEC] = [0x40, 0x4000, 0x40000000];
 const [SOL_SOCKET, SCM_RIGHTS] = [1, 1];
-const [POLLIN, EINTR, EAGAIN, ECONNRESET] = [1, 4, 11, 104];
+const [EINTR, EAGAIN, ECONNRESET] = [4, 11, 104];
 /** Bytes. */
 export const LONGEST_MESSAGE = 1024;
 
@@ -16,7 +16,6 @@ const socket = cFunction<[number, number, number]>('int socket(int, int, int)');
 const accept4 = cFunction<[number, null, null, number]>('int accept4(int, void *, void *, int)');
 const sendmsg = cFunction<[number, ArrayBufferView, number]>('intptr_t sendmsg(int, void *, int)');
 const recvmsg = cFunction<[number, ArrayBufferView, number]>('intptr_t recvmsg(int, void *, int)');
-const poll = cFunction<[Int32Array, number, number]>('int poll(void *, unsigned long, int)');
 
 export interface Message {
   readonly text: string;
@@ -100,9 +99,3 @@ export function sendDatagram(name: string, text: string): void {
     fs.closeSync(fd);
   }
 }
-
-/** Blocks for `milliseconds` at most. */
-export const isReadable = (fd: number, milliseconds: number): boolean =>
-  poll(Int32Array.of(fd, POLLIN), 1, milliseconds) > 0;
-export const becomesReadable = async (fd: number, milliseconds: number): Promise<boolean> =>
-  isReadable(fd, 0) || (await poll.onThread(Int32Array.of(fd, POLLIN), 1, milliseconds)) > 0;

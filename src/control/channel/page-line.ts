@@ -11,7 +11,8 @@
  */
 import fs from 'node:fs';
 import type net from 'node:net';
-import { isReadable, type Message, receiveMessage, sendMessage } from '../../system/message-socket';
+import { type Message, receiveMessage, sendMessage } from '../../system/message-socket';
+import { isReadable } from '../../system/poll';
 import { networkNamespaceOf } from '../../system/sockets';
 import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
 import { socketPath } from './run-directory';

@@ -4,6 +4,7 @@ import { type InputQueue } from '../network/input-queue';
 import { type Services } from '../supervisor/services';
 import { type Holder, unseenClaimant, usersAmong } from './holders';
 import { inTime, SEARCH_PATIENCE } from './in-time';
+import { KnownHolders } from './known-holders';
 import { type ServedDevice } from './served-device';
 
 /** Milliseconds between two looks at open devices: after a close, after a change, and at most. */
@@ -19,6 +20,7 @@ export class HolderWatch {
   private due = Infinity;
   private interval = LOOK;
   private last: Promise<void> = Promise.resolve();
+  private readonly known: KnownHolders;
 
   /** `devices`: those that may be looked at now. */
   constructor(
@@ -26,7 +28,9 @@ export class HolderWatch {
     private readonly queue: InputQueue,
     private readonly openCount: (minor: number) => number,
     private readonly services: Services,
-  ) {}
+  ) {
+    this.known = new KnownHolders(services);
+  }
 
   lookSoon(): void {
     this.interval = LOOK;
@@ -107,8 +111,10 @@ export class HolderWatch {
     });
     if (known.length === 0) return devices;
     const questions = known.map(({ question }) => question);
-    const answers = await inTime<boolean[]>(this.services.areStillThere(questions), [], SEARCH_PATIENCE);
-    const held = new Set(known.filter((_, index) => answers[index] !== false).map(({ served }) => served));
+    const gone = await inTime<Holder[]>(this.known.gone(questions), [], SEARCH_PATIENCE);
+    const held = new Set(
+      known.filter(({ question }) => !gone.includes(question[1])).map(({ served }) => served),
+    );
     return devices.filter((served) => !held.has(served));
   }
   /** `changes`: the device's count from before the search. */

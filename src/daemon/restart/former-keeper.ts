@@ -2,12 +2,8 @@
 import fs from 'node:fs';
 import { socketPath } from '../../control/channel/run-directory';
 import { readMemoryFile } from '../../system/descriptors';
-import {
-  becomesReadable,
-  connectForMessages,
-  receiveMessage,
-  sendMessage,
-} from '../../system/message-socket';
+import { connectForMessages, receiveMessage, sendMessage } from '../../system/message-socket';
+import { becomesReadable } from '../../system/poll';
 import { RESOURCE } from '../supervisor/messages';
 import { type Remains } from './supervisor-link';
 
