@@ -1,34 +1,34 @@
 /** Attach a disk (engine.md 9.1): open and check, take over its meta-data, agree with the connected peers. */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import {
-  ConnectionState,
-  DiskState,
-  diskStateName,
-  ReplicationState,
-  Role,
-} from '../../control/contract/states';
+import { DiskState, diskStateName, Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskOptions } from '../apply-options';
 import { type AttachOrder, openBackingFor, trySuspendActivityLog } from '../data/disk/attach-disk';
+import { resyncAfterNegotiation } from '../data/resync/new-storage';
 import { drainWrites } from '../data/writes/drain-writes';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
-import { announceDagtag } from '../data/writes/receive-writes';
 import { type BackingDevice } from '../disk/backing-device';
 import { WhenDone } from '../disk/disk-batch';
 import { type AttachFailure } from '../disk/open-backing';
 import { holdsOlderData } from '../facts/data-trust';
-import { determineSize, sizeOfPeers, sizeText } from '../facts/device-size';
+import { determineSize, sizeOfPeers } from '../facts/device-size';
 import { holdsAllCompleted } from '../facts/node-data';
 import { changeWord } from '../model/change-words';
+import { adoptDisk, beginAttach, endAttach, noteDiskClosed } from '../model/device-disk';
 import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { outOfSyncBits, setAllSlots, setSlot } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource } from '../model/objects';
+import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
 import { QUORUM_OFF } from '../options';
+import { forgetFormerConnections } from '../reactions/finish-link';
+import { adoptDagtag } from '../send/transfer-log';
+import { setSize } from '../size/persist-size';
+import { loadQuorum } from '../state/members';
 import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { loadLastWrites, reviewCrash } from '../uuid/last-writes';
@@ -43,18 +43,16 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
   if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching) {
     return tell(refuse(ErrorCode.DiskConfigured));
   }
-  device.refusal = undefined;
+  forgetRefusal(device);
   const answer: Answer = (reply) => {
     const { code, infoTexts } = reply;
-    if (!isSuccess(code)) device.refusal = { kind: 'attach-refused', code, text: infoTexts.join(' ') };
+    if (!isSuccess(code))
+      noteDiskRefusal(device, { kind: 'attach-refused', code, text: infoTexts.join(' ') });
     tell(reply);
   };
-  device.attaching = true;
-  device.forceDetach = false;
-  device.diskOptions = diskOptions(request.options);
+  beginAttach(device, diskOptions(request.options));
   const fail = (failure: AttachFailure): void => {
-    device.attaching = false;
-    device.diskOptions = undefined;
+    endAttach(device, 'failed');
     answer(refuse(failure.code, ...(failure.info === undefined ? [] : [failure.info])));
   };
   openBackingFor(device, request, {
@@ -79,8 +77,7 @@ function abandon(
   answer: Answer,
 ): void {
   const done = (): void => {
-    device.attaching = false;
-    device.diskOptions = undefined;
+    endAttach(device, 'failed');
     answer(refuse(code, ...(info === undefined ? [] : [info])));
   };
   // The meta-data could not be written either, and the disk is detaching already.
@@ -88,12 +85,11 @@ function abandon(
   changeState(device.resource, { hard: true }, () => {
     device.next.disk = DiskState.Diskless;
   });
-  for (const peerDevice of device.peerDevices) peerDevice.bitmapSlot = -1;
   // The loss of a peer may be on its way to the meta-data.
   backing.whenIdle(
     new WhenDone(() =>
       backing.close(() => {
-        device.backing = undefined;
+        noteDiskClosed(device);
         done();
       }),
     ),
@@ -106,7 +102,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
     device.next.disk = DiskState.Attaching;
   });
   if (!isSuccess(code)) return abandon(device, backing, code, undefined, answer);
-  device.backing = backing;
+  adoptDisk(device, backing);
   const refusal = adoptMetadata(device, backing);
   if (refusal !== undefined) return abandon(device, backing, refusal.code, refusal.info, answer);
   logLine(device, 'info', `Maximum number of peer devices = ${backing.superblock.bmMaxPeers}`);
@@ -131,7 +127,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   const loaded = new WhenDone((error) => {
     if (error !== 0 || backing.leaving) return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
     growBitmap(device, backing, known, size);
-    setSize(device, size);
+    if (setSize(device, size)) resource.host.deviceResized(device);
     afterRecovery(device, backing, (failed) => {
       if (failed || backing.leaving) return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
       doubtUnsyncedBlocks(device, backing);
@@ -177,14 +173,7 @@ function growBitmap(device: Device, backing: BackingDevice, known: number, size:
   if (known > 0) device.backing?.resizeBitmap(size, !zeroed);
   else if (!zeroed) setAllSlots(device);
   if (known === 0) return;
-  for (const peerDevice of device.peerDevices) peerDevice.resyncAfterNegotiation = !zeroed;
-}
-
-function setSize(device: Device, size: number): void {
-  if (device.size === size) return;
-  device.size = size;
-  logLine(device, 'info', `size = ${sizeText(size)}`);
-  device.resource.host.deviceResized(device);
+  for (const peerDevice of device.peerDevices) resyncAfterNegotiation(peerDevice, !zeroed);
 }
 
 /** The lowest bit of the current UUID says whether the node is Primary. */
@@ -192,18 +181,6 @@ function followRole(superblock: Superblock09, primary: boolean): void {
   if (superblock.currentUuid === UUID_JUST_CREATED) return;
   const bare = withoutPrimaryBit(superblock.currentUuid);
   superblock.currentUuid = primary ? bare | 1n : bare;
-}
-
-/** Our position in the write stream continues from where it was when this disk was last used. */
-function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
-  const newest = peers.reduce((most, { bitmapDagtag }) => (bitmapDagtag > most ? bitmapDagtag : most), 0n);
-  if (newest <= resource.dagtag) return;
-  resource.dagtag = Number(newest);
-  if (resource.now.role !== Role.Primary) return;
-  // What we ask for depends on it, and no other write may come and tell.
-  for (const connection of resource.connections)
-    if (connection.peerDevices.some(({ now }) => now.repl >= ReplicationState.Established))
-      announceDagtag(connection);
 }
 
 /** Flags, member set, dagtag and bitmap slots from the superblock. */
@@ -223,7 +200,6 @@ function adoptMetadata(device: Device, backing: BackingDevice): AttachFailure | 
   const slots = allocateBitmapSlots(device);
   if (slots !== undefined) return slots;
   followRole(superblock, resource.now.role === Role.Primary);
-  const { flags } = superblock;
   if (resource.members !== nodeBit(resource.nodeId)) {
     // Nodes that joined while the disk was away are not in its meta-data.
     superblock.members = resource.members;
@@ -233,9 +209,7 @@ function adoptMetadata(device: Device, backing: BackingDevice): AttachFailure | 
     if (resource.options.quorum !== QUORUM_OFF) backing.markDirty();
   }
   if (resource.options.quorum !== QUORUM_OFF) doubtOutdatedPeers(superblock);
-  const onlyMember = superblock.members === nodeBit(resource.nodeId);
-  device.restoreQuorum =
-    onlyMember && (flags & DeviceFlag.HAVE_QUORUM) !== 0 && (flags & DeviceFlag.WAS_UP_TO_DATE) !== 0;
+  loadQuorum(device, superblock);
   loadLastWrites(device, backing);
   forgetFormerConnections(resource);
 
@@ -249,12 +223,6 @@ function adoptMetadata(device: Device, backing: BackingDevice): AttachFailure | 
  */
 function doubtOutdatedPeers({ peers }: Superblock09): void {
   for (const slot of peers) if ((slot.flags & PeerFlag.CONNECTED) !== 0) slot.flags &= ~PeerFlag.OUTDATED;
-}
-
-/** Nodes that reconnect with equal UUIDs count as in sync, but this disk had no part in connections that ended without it. */
-function forgetFormerConnections({ connections }: Resource): void {
-  for (const connection of connections)
-    if (connection.now.cstate !== ConnectionState.Connected) connection.reconnect = false;
 }
 
 /**
@@ -339,7 +307,7 @@ function negotiate(device: Device, answer: Answer): void {
           () => !isPeerNegotiating(device),
           () => negotiate(device, answer),
         );
-      device.attaching = false;
+      endAttach(device, 'asked-peers');
       const { backing } = device;
       if (!isSuccess(code) && backing !== undefined) {
         const info =

@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../control/contract/codes';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { type AttachFailure } from '../disk/open-backing';
+import { lookUpBitmapSlot } from '../model/device-disk';
 import { unusedBitmapIndex } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
@@ -45,7 +46,7 @@ export function allocateBitmapSlots(device: Device, one?: PeerDevice): AttachFai
       backing.markDirty();
     }
     slot.flags |= PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS;
-    peer.bitmapSlot = slot.bitmapIndex;
+    lookUpBitmapSlot(peer);
   }
   return undefined;
 }

@@ -4,6 +4,7 @@ import { DiskState } from '../../control/contract/states';
 import { drainWrites } from '../data/writes/drain-writes';
 import { openersOf } from '../facts/opener-texts';
 import { changeWord } from '../model/change-words';
+import { noteForcedDetach } from '../model/device-disk';
 import { type Device } from '../model/objects';
 import { type ChangeDone } from '../model/twopc-state';
 import { whenState } from '../model/waiters';
@@ -23,7 +24,7 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
   const before = device.options;
   device.options = { ...before, intentionalDiskless: options.diskless };
   if (options.force) {
-    device.forceDetach = true;
+    noteForcedDetach(device);
     changeState(resource, { tag: options.tag, hard: true }, () => {
       device.next.disk = DiskState.Detaching;
     });

@@ -17,8 +17,10 @@ import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
+import { changeOptionsOfDisk } from '../model/device-disk';
 import { setAllSlots } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
+import { forgetViolation } from '../model/violation';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { createNeededUuids } from '../uuid/create-needed-uuid';
@@ -81,7 +83,7 @@ export function changeDiskOptions(device: Device, request: ChangeDiskOptions, an
   if (bitmap && !options.bitmap)
     return answer(refuse(ErrorCode.InvalidRequest, 'Online freeing of the bitmap not supported'));
   const getsBitmap = options.bitmap && goesWithoutBitmap(device);
-  device.diskOptions = options;
+  changeOptionsOfDisk(device, options);
   device.backing.activityLog.resize(options.alExtents);
   recomputeWriteOrdering(device.resource);
   reconsiderActivityLog(device);
@@ -99,7 +101,7 @@ export function outdate(device: Device, _request: Outdate, answer: Answer): void
 
 export function resumeIo(device: Device, _request: ResumeIo, answer: Answer): void {
   const { resource } = device;
-  resource.violation = undefined;
+  forgetViolation(resource);
   createNeededUuids(resource, () => {
     const code = changeState(resource, { tag: 'resume-io' }, () => {
       resource.next.suspUser = false;

@@ -4,6 +4,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
 import { announceVolume } from '../connection/added-volume';
 import { releaseRetainedWrites } from '../data/writes/retained-writes';
+import { lookUpBitmapSlot } from '../model/device-disk';
 import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../model/io-state';
 import { Connection, Device, type HostState, PeerDevice, Resource } from '../model/objects';
 import { PeerLink } from '../model/peer-link';
@@ -102,7 +103,7 @@ function createPeerDevice(device: Device, connection: Connection): void {
     peerDevice.now.pdsk = DiskState.Outdated;
     peerDevice.next.pdsk = DiskState.Outdated;
   }
-  if (device.backing) peerDevice.bitmapSlot = device.backing.slotOf(connection.peerNodeId);
+  lookUpBitmapSlot(peerDevice);
   device.peerDevices.unshift(peerDevice);
   const place = connection.peerDevices.findIndex((other) => other.device.vnr > device.vnr);
   connection.peerDevices.splice(place < 0 ? connection.peerDevices.length : place, 0, peerDevice);

@@ -11,8 +11,10 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
 import { trySuspendActivityLog } from '../data/disk/attach-disk';
+import { setVerifyRange } from '../data/verify/verify-run';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeWord } from '../model/change-words';
+import { lookUpBitmapSlot } from '../model/device-disk';
 import { setSlot } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
@@ -55,9 +57,9 @@ function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): Refus
   const slot = backing.superblock.peers[peerDevice.peerNodeId];
   if (!options.bitmap) {
     if (now.pdsk !== DiskState.Diskless && now.pdsk !== DiskState.DUnknown) return invalid(BOTH_HAVE_DISKS);
-    peerDevice.bitmapSlot = -1;
     if (slot === undefined || slot.bitmapIndex < 0) return undefined;
     freeSlot(device, slot);
+    lookUpBitmapSlot(peerDevice);
     slot.flags = (slot.flags & ~PeerFlag.HAVE_BITMAP) >>> 0;
   } else {
     const before = peerDevice.options;
@@ -125,8 +127,7 @@ export function verify(peerDevice: PeerDevice, request: Verify, answer: Answer):
       `"${connection.link.peerVerifyAlg}"`;
     return answer(refuse(ErrorCode.VerifyAlgorithm, text));
   }
-  if (request.start !== undefined) peerDevice.io.verifyPosition = request.start;
-  peerDevice.io.verifyStop = request.stop ?? Infinity;
+  setVerifyRange(peerDevice, request.start, request.stop);
   changeClusterWide(
     resource,
     {

@@ -17,6 +17,7 @@ import { givenNetOptions, netOptions } from '../apply-options';
 import { sendProtocol } from '../connection/agree';
 import { tuneStreams } from '../connection/tune-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
+import { takeConnectOptions } from '../model/connect-options';
 import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
 import { type Connection, type HostState, type Resource } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';
@@ -212,9 +213,7 @@ export function connect(connection: Connection, request: Connect, answer: Answer
     if (failure !== undefined) return answer(refusal(failure));
   }
   forgetRefusalOnConnect(connection);
-  connection.discardMyData = request.discardMyData;
-
-  connection.dryRun = request.tentative;
+  takeConnectOptions(connection, request);
   const code = changeState(resource, { tag: 'connect', verbose: true }, () => {
     connection.next.cstate = ConnectionState.Unconnected;
   });

@@ -9,8 +9,10 @@ import { type DisksFollowed } from '../disk/follow-disks';
 import { determineSize, misses, sizeText } from '../facts/device-size';
 import { resyncsInTurns } from '../facts/resync-in-turns';
 import { EMPTY_CHANGE } from '../model/change-words';
+import { changeOptionsOfDisk } from '../model/device-disk';
 import { logLine } from '../model/object-log';
 import { type Device, directlyConnected } from '../model/objects';
+import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { ALL_NODES, NO_NODES, nodeBit } from '../node-mask';
 import { reconcile } from '../reconcile/reconcile';
 import { adoptAgreedSize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
@@ -84,7 +86,7 @@ function agree(device: Device, request: Resize, answer: Answer): void {
   const isInTurns = resyncsInTurns(resource);
   let shrinks = false;
   const before = device.size;
-  device.refusal = undefined;
+  forgetRefusal(device);
   changeClusterWide(
     resource,
     {
@@ -131,7 +133,7 @@ function noteSmallMetaDisk(device: Device): string[] {
   if (backing === undefined || backing.metaDisk === backing.dataDisk) return [];
   const possible = Math.floor(backing.dataDisk.size / 512);
   if (backing.maxSectors >= possible) return [];
-  device.refusal = { kind: 'meta-disk-too-small', size, possible };
+  noteDiskRefusal(device, { kind: 'meta-disk-too-small', size, possible });
   const limit = `The meta-disk ${backing.metaDisk.path} limits the size to ${sizeText(backing.maxSectors)}`;
   return [`${limit}, and the disk has ${sizeText(possible)}. See 'drbdadm why ${resource.name}'.`];
 }
@@ -143,7 +145,7 @@ function explainLimit(device: Device, before: number): ControlReply {
   if (backing.maxSectors <= size) return { ...OK, infoTexts: noteSmallMetaDisk(device) };
   if (size !== before) return OK;
   const absent = misses(device, backing, directlyConnected(resource));
-  device.refusal = { kind: 'resize-limited', size, possible: backing.maxSectors, absent };
+  noteDiskRefusal(device, { kind: 'resize-limited', size, possible: backing.maxSectors, absent });
   const cause = absent
     ? 'a node with a disk is not connected, so its size is not known'
     : "a peer's disk is not larger, or its meta-disk is too small";
@@ -158,11 +160,10 @@ function resizeAlone(device: Device, userSize: number, ddsFlags: number): boolea
   const { diskOptions, resource } = device;
   if (diskOptions === undefined) return true;
   const assumeSpace = (ddsFlags & DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE) !== 0;
-  const before = diskOptions;
-  device.diskOptions = { ...diskOptions, size: userSize };
+  changeOptionsOfDisk(device, { size: userSize });
   const size = determineSize(device, assumeSpace);
   if (size < device.size && userSize === 0) {
-    device.diskOptions = before;
+    changeOptionsOfDisk(device, diskOptions);
     logLine(device, 'warning', `Implicit shrink not allowed. Use --size=${size}s for explicit shrink.`);
     return false;
   }

@@ -5,9 +5,10 @@ import { agreeOnProtocol, NO_VOLUME } from '../../wire/features';
 import { packetSpec } from '../../wire/packet-table';
 import { CF, type Packet, type PacketOf } from '../../wire/packets';
 import { capabilitiesOf } from '../capabilities';
+import { followPeersDryRun } from '../model/connect-options';
 import { logLine } from '../model/object-log';
 import { type Connection } from '../model/objects';
-import { noteRefusal } from '../model/refusals';
+import { forgetRefusal, noteRefusal } from '../model/refusals';
 import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
 import { offerTo } from './offer';
@@ -214,14 +215,14 @@ function firstMismatch(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): 
 }
 
 export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): AgreeStep {
-  if (packet.connFlags & CF.DRY_RUN) connection.dryRun = true;
+  if (packet.connFlags & CF.DRY_RUN) followPeersDryRun(connection);
   const mismatch = firstMismatch(connection, packet);
   if (mismatch !== undefined) {
     logLine(connection, 'error', `incompatible ${mismatch} settings`);
     noteRefusal(connection, { kind: 'setting', option: mismatch });
     return 'give-up';
   }
-  connection.refusal = undefined;
+  forgetRefusal(connection);
   return 'go-on';
 }
 

@@ -4,9 +4,10 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { primaryCameBack } from '../handshake/lost-primary';
 import { changeWord } from '../model/change-words';
+import { keepOwnData } from '../model/connect-options';
 import { logLine } from '../model/object-log';
 import { type Connection } from '../model/objects';
-import { noteRefusal } from '../model/refusals';
+import { forgetRefusal, noteRefusal } from '../model/refusals';
 import { arePrimariesIncapable } from '../model/twopc-state';
 import { wakeStateWaiters } from '../model/waiters';
 import { noteFarPrimaries } from '../state/note-far-primaries';
@@ -120,9 +121,9 @@ export function handshakeCommitted(connection: Connection): void {
   link.setTimer('data-wait', undefined);
   link.endTurn();
   link.repeatedHandshakes = 0;
-  connection.discardMyData = false;
+  keepOwnData(connection);
   connection.disconnectExpected = false;
-  connection.refusal = undefined;
+  forgetRefusal(connection);
   primaryCameBack(connection);
   wakeStateWaiters(connection.resource);
 }

@@ -17,6 +17,7 @@ import {
 import { peerFault } from '../model/peer-fault';
 import { noteRefusal } from '../model/refusals';
 import { whenStateChanges } from '../model/waiters';
+import { noteReplicationStopped } from '../out-of-sync/peer-data';
 import { onPing, onPingAck } from '../send/keep-alive';
 import { changeState } from '../state/transaction';
 import { onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
@@ -96,8 +97,8 @@ function receiveReplicationNext(
 }
 
 function receiveReplication(peerDevice: PeerDevice, packet: PacketOf<'P_ENABLE_REPLICATION'>): HandlerResult {
-  const { resource, io } = peerDevice;
-  if (packet.enable === 0) io.replicatedUpTo = resource.dagtag;
+  const { resource } = peerDevice;
+  if (packet.enable === 0) noteReplicationStopped(peerDevice);
   changeState(resource, { tag: 'enable-replication', hard: true, verbose: true }, () => {
     peerDevice.next.replication = packet.enable !== 0;
   });

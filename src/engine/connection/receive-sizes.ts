@@ -3,9 +3,10 @@ import { BLOCK_SIZES } from '../../control/contract/option-refusals';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
-import { syncNewStorage } from '../data/resync/new-storage';
-import { determineSize, sizeText, tellsItsSize } from '../facts/device-size';
+import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
+import { determineSize, tellsItsSize } from '../facts/device-size';
 import { hasThirdNode } from '../facts/equal-uuids';
+import { changeOptionsOfDisk } from '../model/device-disk';
 import { sameUuid } from '../model/lineage';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -13,7 +14,7 @@ import { type HandlerResult } from '../model/packet-handler';
 import { peerFault } from '../model/peer-fault';
 import { noteRefusal } from '../model/refusals';
 import { sendSizes } from '../send/announce';
-import { persistSize } from '../size/persist-size';
+import { persistSize, setSize } from '../size/persist-size';
 import { noteHandshakeResult } from '../twopc/exchange';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
@@ -118,7 +119,7 @@ function adoptUserSize({ device, sizes, inHandshake }: PeerDevice): void {
   const size = inHandshake ? (known.length > 0 ? Math.min(...known) : 0) : sizes.uSize;
   // A diskless peer without a size of its own has no say.
   if (size === own || (sizes.uSize === 0 && sizes.dSize === 0)) return;
-  device.diskOptions = { ...diskOptions, size };
+  changeOptionsOfDisk(device, { size });
 }
 
 /** `told`: the size that the peer had when it told of it last, 0 = never. */
@@ -180,7 +181,7 @@ const mayLead = ({ device, now }: PeerDevice): boolean => device.now.disk >= now
 function syncGrown(peerDevice: PeerDevice): void {
   const { device, now } = peerDevice;
   const { Negotiating } = DiskState;
-  if (device.now.disk === Negotiating || now.pdsk === Negotiating) peerDevice.resyncAfterNegotiation = true;
+  if (device.now.disk === Negotiating || now.pdsk === Negotiating) resyncAfterNegotiation(peerDevice, true);
   else if (mayLead(peerDevice)) syncNewStorage(peerDevice);
 }
 
@@ -207,14 +208,6 @@ function connectAgain({ connection }: PeerDevice): HandlerResult {
   logLine(connection, 'info', 'The size changed during a bitmap exchange, connecting again.');
   connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   return 'handled-drop';
-}
-
-/** Both had agreed on the first `known` sectors. What is beyond counts as different, on both sides. */
-function expectNewStorage(peerDevice: PeerDevice, known: number): void {
-  const { device, bitmapSlot } = peerDevice;
-  if (known === 0 || known >= device.size || bitmapSlot < 0) return;
-  peerDevice.session.newStorageAtConnect = true;
-  device.backing?.bitmap.setRange(bitmapSlot, known, device.size - known);
 }
 
 /** Another disk is there that could not hold this much: the peer will have to do with less when those two meet. */
@@ -245,8 +238,7 @@ export function resize(device: Device, size: number): void {
   const grown = size > device.size && device.size > 0;
   const { host } = device.resource;
   if (device.backing !== undefined) device.backing?.resizeBitmap(size, grown || device.size === 0);
-  device.size = size;
-  logLine(device, 'info', `size = ${sizeText(size)}`);
+  setSize(device, size);
   host.deviceResized(device);
   host.notices.deviceChanged(device);
 }

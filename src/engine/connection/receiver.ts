@@ -8,6 +8,7 @@ import { PACKET_NAMES, type PacketName, packetSpec } from '../../wire/packet-tab
 import { type PacketReader } from '../../wire/reader';
 import { drainConnection } from '../data/writes/receive-writes';
 import { afterLoss } from '../handshake/lost-primary';
+import { endDryRun } from '../model/connect-options';
 import { HandshakeTurns } from '../model/handshake-turns';
 import { logLine } from '../model/object-log';
 import { type Connection, type HostState } from '../model/objects';
@@ -151,7 +152,7 @@ export class Receiver {
     }
     const phaseBefore = link.phase;
     link.phase = 'cleanup';
-    connection.dryRun = false;
+    endDryRun(connection);
 
     link.establishing?.stop();
     link.establishing = undefined;
@@ -263,8 +264,7 @@ export class Receiver {
       streams.data.destroy();
       streams.control.destroy();
     });
-    link.turn = turn;
-    turn.request();
+    link.awaitTurn(turn);
     streams.data.awaitNews(() => turn.begin());
     streams.control.awaitNews(() => turn.begin());
   }
@@ -355,8 +355,7 @@ export class Receiver {
     const { link } = connection;
     const { generation } = link;
     while (generation === link.generation && !link.dataPaused) {
-      if (link.retryPacket) {
-        link.retryPacket = false;
+      if (link.takePostponedPacket()) {
         this.dispatch(connection, link.dataReader, ConnectionState.ProtocolError);
         continue;
       }
@@ -462,7 +461,7 @@ export class Receiver {
         result = row.volume(peerDevice, reader);
       }
     }
-    if (result === 'again') connection.link.retryPacket = true;
+    if (result === 'again') connection.link.postponePacket();
     else if (typeof result === 'object') this.breakOff(connection, result, onError);
   }
   private unknownVolume(connection: Connection, name: PacketName, volume: number): HandlerResult {

@@ -3,7 +3,7 @@ import { type Extent, type IoWaiter, type Opener, type OpenerIdentity } from '..
 import { largestDiscard, largestRequest } from '../facts/device-limits';
 import { type Device } from '../model/objects';
 import { ReadRequest } from '../model/read-request';
-import { type WriteOperation, WriteRequest } from '../model/write-request';
+import { NO_DATA, type WriteOperation, WriteRequest } from '../model/write-request';
 import { Errno, type ErrnoCode, type Task } from '../ports';
 import { findExtents } from './reads/find-extents';
 import { localReadDone, startRead } from './reads/read-request';
@@ -49,10 +49,7 @@ export class OpenFile implements Opener {
     const most = largestRequest(this.device);
     for (let at = 0; at < from.length; at += most) {
       const data = from.length <= most ? from : from.subarray(at, at + most);
-      const request = this.writeRequest('write', offset + at, data.length, io);
-      request.data = data;
-      request.fua = fua;
-      inTurn(request, startWrite);
+      this.submit('write', offset + at, data.length, io, data, fua, false);
     }
     io.started();
   }
@@ -75,15 +72,34 @@ export class OpenFile implements Opener {
     const first = operation === 'discard' ? Math.ceil(offset / 512) * 512 : offset;
     const end = operation === 'discard' ? Math.floor((offset + length) / 512) * 512 : offset + length;
     const most = largestDiscard(this.device);
-    for (let at = first; at < end; at += most) {
-      const request = this.writeRequest(operation, at, Math.min(most, end - at), io);
-      request.mayUnmap = mayUnmap;
-      inTurn(request, startWrite);
-    }
+    for (let at = first; at < end; at += most)
+      this.submit(operation, at, Math.min(most, end - at), io, NO_DATA, false, mayUnmap);
     io.started();
   }
-  private writeRequest(operation: WriteOperation, offset: number, length: number, io: AppIo): WriteRequest {
-    return new WriteRequest(writeFlow, this.device, operation, offset / 512, length / 512, io.add());
+  private submit(
+    operation: WriteOperation,
+    offset: number,
+    length: number,
+    io: AppIo,
+    data: Uint8Array,
+    fua: boolean,
+    mayUnmap: boolean,
+  ): void {
+    const sector = offset / 512;
+    inTurn(
+      new WriteRequest(
+        writeFlow,
+        this.device,
+        operation,
+        sector,
+        length / 512,
+        io.add(),
+        data,
+        fua,
+        mayUnmap,
+      ),
+      startWrite,
+    );
   }
 
   flush(waiter: IoWaiter): void {

@@ -1,5 +1,4 @@
 /** Handlers of the packets of the data path, for the receiver's table (model/packet-handler.ts). */
-import { ReplicationState } from '../../control/contract/states';
 import {
   BlockHead,
   DATA_HEAD_BYTES,
@@ -23,12 +22,12 @@ import {
   type VolumeHandler,
 } from '../model/packet-handler';
 import { type PeerFault, peerFault } from '../model/peer-fault';
-import { positionWentBack } from '../out-of-sync/dagtag-dependency';
+import { NO_DATA } from '../model/write-request';
 import { peersInSync } from '../out-of-sync/peers-in-sync';
 import { setBitsByPeer } from '../out-of-sync/set-bits';
 import { ackFlagsOf, integrityDigest, sendBlockAck } from '../send/packet-sender';
 import { readAnswered } from './reads/ask-peer';
-import { dagtagReached, type ReadPurpose, type RequestedBlock, serveRead } from './reads/peer-read';
+import { type ReadPurpose, type RequestedBlock, serveRead } from './reads/peer-read';
 import { readRefused } from './reads/read-request';
 import { receiveBitmapPiece } from './resync/bitmap-exchange';
 import {
@@ -43,11 +42,11 @@ import { resyncAcked } from './resync/resync-source';
 import { scheduleTick } from './resync/resync-target';
 import { knowsHoles, MOST_HOLE_BLOCKS } from './resync/source-holes';
 import { verifyRequestsOf } from './verify/verify-requests';
-import { verifySourceOf, verifyTargetOf } from './verify/verify-run';
+import { verifyResult, verifySourceOf } from './verify/verify-run';
 import { type VerifyResult } from './verify/verify-tally';
 import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
-import { peerAckArrived, receiveBarrier, receiveWrite } from './writes/receive-writes';
+import { peerAckArrived, receiveBarrier, receiveDagtag, receiveWrite } from './writes/receive-writes';
 
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
 
@@ -94,7 +93,6 @@ const handleData: VolumeRow = [
     return receiveWrite(peerDevice, { operation: 'write', sector, sectors, data, idHigh, idLow, flags });
   },
 ];
-const NO_DATA = new Uint8Array(0);
 const handleTrim = onVolume('P_TRIM', (peerDevice, packet) =>
   receiveWrite(peerDevice, { ...packet, operation: 'discard', sectors: packet.size / 512, data: NO_DATA }),
 );
@@ -249,18 +247,6 @@ function verifyDigest(name: 'P_OV_REPLY' | 'P_OV_DAGTAG_REPLY'): VolumeRow {
     return 'ok';
   });
 }
-function verifyResult(
-  peerDevice: PeerDevice,
-  sector: number,
-  size: number,
-  verdict: VerifyResult,
-): HandlerResult {
-  const { io } = peerDevice;
-  if (verdict !== 'closer') io.verifyPosition = sector + size / 512;
-  if (peerDevice.now.repl === ReplicationState.VerifyT)
-    verifyTargetOf(peerDevice)?.peerFound(sector, size / 512, verdict);
-  return 'ok';
-}
 const verdictOf = (result: number, different: number, same: number): VerifyResult =>
   result === different ? 'different' : result === same ? 'same' : 'skip';
 
@@ -407,10 +393,7 @@ const connectionRows: readonly ConnectionRow[] = [
     return peerFault(connection, 'wrong-confirmation', text);
   }),
   onConnection('P_DAGTAG', (connection, { dagtag }) => {
-    if (dagtag < connection.lastDagtag) positionWentBack(connection, dagtag);
-    connection.lastDagtag = dagtag;
-    connection.receivedDagtag = true;
-    dagtagReached(connection.io.dagtagWaiters, dagtag);
+    receiveDagtag(connection, dagtag);
     return 'ok';
   }),
   onConnection('P_FLUSH_REQUESTS', (connection, { flushSequence }) => {

@@ -8,8 +8,7 @@
  *
  * `al-extents` may change at any time. Extents never change their slots, so the ring is valid at every moment: a larger
  * log gets further slots, and a smaller one keeps its slots and frees the surplus by ordinary transactions.
- * So are extents freed that have long been idle. Those ahead of a sequential writer are activated before it needs them,
- * and so are those around the writes of one that writes all over the disk.
+ * So are extents freed that have long been idle.
  */
 import {
   AL_BLOCK_BYTES,
@@ -28,18 +27,10 @@ import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type DiskWaiter, type ErrnoCode, type Task, type TimerHandle } from '../ports';
 import { type BitmapWriter } from './bitmap-writer';
 import { WhenDone } from './disk-batch';
+import { ExtentForecast } from './extent-forecast';
+import { AL_EXTENT_SECTORS, extentOfSector, IdleSlots, pagesOfExtents, Slot } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
 
-/** Sectors of one extent. */
-export const AL_EXTENT_SECTORS = 8192;
-export const extentOfSector = (sector: number): number => Math.floor(sector / AL_EXTENT_SECTORS);
-
-/** Extents that are activated at once ahead of a writer that has written as many in a row, and the fewest for that. */
-const [MOST_AHEAD, LEAST_AHEAD] = [16, 2];
-/** Writes are scattered when so many have had to wait for the log within so many milliseconds. */
-const [SCATTERED, SCATTERED_WITHIN] = [64, 10_000];
-/** Such a write activates its whole group of so many extents, if so many of them are in the log already. */
-const [GROUP, USED_OF_GROUP] = [32, 2];
 /** An extent is dropped when it has been idle for so many ticks of so many milliseconds, unless the log has only `FEW`. */
 const [IDLE_TICKS, TICK, FEW] = [10, 60_000, 256];
 
@@ -48,20 +39,6 @@ export interface ExtentWaiter {
   onExtentsActive(error: ErrnoCode): void;
 }
 
-/** One slot of the log. Unreferenced slots form a doubly linked list by age. */
-class Slot {
-  extent = AL_FREE;
-  references = 0;
-  /** In a transaction that is not on disk yet. */
-  pending = false;
-  /** The data disk's flush mark when the last write to the extent had ended. */
-  idleSince = 0;
-  /** The log's tick at that moment. */
-  idleTick = 0;
-  newer: Slot | undefined;
-  older: Slot | undefined;
-  constructor(public index: number) {}
-}
 interface Waiting {
   readonly sector: number;
   readonly sectors: number;
@@ -104,9 +81,8 @@ export class ActivityLog implements Task {
   /** Further free slots, left by a change of al-extents. */
   private spare: number[] = [];
   private readonly byExtent = new Map<number, Slot>();
-  private oldest: Slot | undefined;
-  private newest: Slot | undefined;
-  private unreferenced = 0;
+  private readonly idleSlots = new IdleSlots();
+  private readonly forecast: ExtentForecast;
   private queue: Waiting[] = [];
   private writing = false;
   /** A transaction could not be written: the disk is being given up, and no extent can be relied on. */
@@ -120,14 +96,6 @@ export class ActivityLog implements Task {
   private holder: Task | undefined;
   /** What the transactions so far have put into each slot; undefined: to be found out again. */
   private written: Uint32Array | undefined;
-  /** Sectors that the last writes have covered, one behind the other. */
-  private runStart = 0;
-  private runEnd = 0;
-  /** The extent up to which that run was activated ahead. */
-  private aheadUpTo = 0;
-  /** Writes that have had to wait since `missesSince`. */
-  private misses = 0;
-  private missesSince = 0;
   private tick = 0;
   private ticker: TimerHandle | 'stopped' | undefined;
   private readonly block = new Uint8Array(AL_BLOCK_BYTES);
@@ -140,6 +108,7 @@ export class ActivityLog implements Task {
   ) {
     this.nextTransaction = settings.firstTransaction;
     this.place = settings;
+    this.forecast = new ExtentForecast(this, target.scheduler);
     this.wanted = settings.slots;
     this.limit = this.capacity = this.untouched = Math.min(settings.slots, alMaxExtents(settings.geometry));
   }
@@ -158,7 +127,7 @@ export class ActivityLog implements Task {
   }
   /** Extents with references. */
   get referenced(): number {
-    return this.byExtent.size - this.unreferenced;
+    return this.byExtent.size - this.idleSlots.count;
   }
   get idle(): boolean {
     return !this.writing && !this.hasWork;
@@ -168,7 +137,8 @@ export class ActivityLog implements Task {
   }
   /** More extents than allowed or needed, and some of them can be evicted now. */
   private get hasSurplus(): boolean {
-    const { oldest, byExtent } = this;
+    const { byExtent } = this;
+    const { oldest } = this.idleSlots;
     if (oldest === undefined || this.broken !== 0) return false;
     const isStale = this.tick - oldest.idleTick > IDLE_TICKS && this.ticker !== 'stopped';
     return byExtent.size > (isStale ? Math.min(FEW, this.limit) : this.limit);
@@ -211,41 +181,20 @@ export class ActivityLog implements Task {
    */
   begin(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
     const isActive = this.take(sector, sectors, waiter);
-    if (sector !== this.runEnd) {
-      this.runStart = sector;
-      this.aheadUpTo = 0;
-      if (!isActive) this.activateAround(extentOfSector(sector));
-    }
-    this.runEnd = sector + sectors;
-    if (sector - this.runStart >= LEAST_AHEAD * AL_EXTENT_SECTORS) this.activateAhead();
+    this.forecast.noteWrite(sector, sectors, isActive);
     return isActive;
   }
-  /** It begins while the writer still has half of the last ones to go. */
-  private activateAhead(): void {
-    const next = extentOfSector(this.runEnd - 1) + 1;
-    const count = Math.min(MOST_AHEAD, extentOfSector(this.runEnd - this.runStart));
-    if (this.aheadUpTo - next > count / 2 || !this.mayReference(count)) return;
-    const first = Math.max(next, this.aheadUpTo);
-    this.aheadUpTo = next + count;
-    this.activate(first, this.aheadUpTo);
+  has(extent: number): boolean {
+    return this.byExtent.has(extent);
   }
-  /** A log that starts empty would cost a transaction for each of its extents. Nothing is evicted for a guess. */
-  private activateAround(extent: number): void {
-    if (this.byExtent.has(extent)) return;
-    const now = this.target.scheduler.now();
-    if (now - this.missesSince > SCATTERED_WITHIN) [this.misses, this.missesSince] = [0, now];
-    const hasRoom = this.byExtent.size + this.queue.length * GROUP <= this.limit;
-    if (++this.misses < SCATTERED || !hasRoom || !this.mayReference(GROUP)) return;
-    const first = extent - (extent % GROUP);
-    let used = 0;
-    for (let other = first; other < first + GROUP; other++) if (this.byExtent.has(other)) used++;
-    if (used >= USED_OF_GROUP) this.activate(first, first + GROUP);
+  hasRoomFor(count: number): boolean {
+    return this.byExtent.size + this.queue.length * count <= this.limit;
   }
-  private mayReference(count: number): boolean {
+  mayReference(count: number): boolean {
     return (this.referenced + AL_UPDATES_PER_TRANSACTION + count) * 2 <= this.limit;
   }
   /** The extents from `first` to before `end`: as a write of nothing, which ends at once. */
-  private activate(first: number, end: number): void {
+  activate(first: number, end: number): void {
     const sector = first * AL_EXTENT_SECTORS;
     const sectors = Math.min(end * AL_EXTENT_SECTORS, this.bitmap().sectors) - sector;
     const last = extentOfSector(sector + sectors - 1);
@@ -261,7 +210,7 @@ export class ActivityLog implements Task {
       if (first === last) {
         const slot = this.byExtent.get(first);
         if (slot !== undefined && !slot.pending) {
-          if (slot.references++ === 0) this.unlink(slot);
+          if (slot.references++ === 0) this.idleSlots.unlink(slot);
           this.bitmap().writeBegins(sector, sectors);
           return true;
         }
@@ -289,7 +238,7 @@ export class ActivityLog implements Task {
       if (--slot.references > 0) continue;
       slot.idleSince = this.target.dataDisk.flushMark;
       slot.idleTick = this.tick;
-      this.pushNewest(slot);
+      this.idleSlots.pushNewest(slot);
       // The device may have shrunk while the extent was activated ahead.
       const from = extent * AL_EXTENT_SECTORS;
       if (from < this.bitmap().sectors) this.bitmap().writesEnded(from, AL_EXTENT_SECTORS);
@@ -317,7 +266,7 @@ export class ActivityLog implements Task {
   private reference(first: number, last: number): void {
     for (let extent = first; extent <= last; extent++) {
       const slot = this.byExtent.get(extent);
-      if (slot !== undefined && slot.references++ === 0) this.unlink(slot);
+      if (slot !== undefined && slot.references++ === 0) this.idleSlots.unlink(slot);
     }
   }
 
@@ -451,7 +400,7 @@ export class ActivityLog implements Task {
     }
     if (updates.length + missing > AL_UPDATES_PER_TRANSACTION) return false;
     const free = Math.max(this.limit - this.byExtent.size, 0);
-    if (missing > free + this.unreferenced - idle) return false;
+    if (missing > free + this.idleSlots.count - idle) return false;
     this.reference(request.first, request.last);
     for (let extent = request.first; extent <= request.last; extent++) {
       if (this.byExtent.has(extent)) continue;
@@ -469,9 +418,9 @@ export class ActivityLog implements Task {
     return new Slot(this.spare.pop() ?? --this.untouched);
   }
   private evictOldest(evicted: number[]): Slot {
-    const slot = this.oldest;
+    const slot = this.idleSlots.oldest;
     if (slot === undefined) throw new RangeError('no slot of the activity log is free');
-    this.unlink(slot);
+    this.idleSlots.unlink(slot);
     this.byExtent.delete(slot.extent);
     evicted.push(slot.extent);
     this.evictedSince = Math.max(this.evictedSince, slot.idleSince);
@@ -546,34 +495,4 @@ export class ActivityLog implements Task {
   private dropReferences({ first, last }: Waiting): void {
     this.end(first * AL_EXTENT_SECTORS, (last - first + 1) * AL_EXTENT_SECTORS);
   }
-
-  private pushNewest(slot: Slot): void {
-    slot.older = this.newest;
-    slot.newer = undefined;
-    if (this.newest) this.newest.newer = slot;
-    this.newest = slot;
-    this.oldest ??= slot;
-    this.unreferenced++;
-  }
-  private unlink(slot: Slot): void {
-    if (slot.older) slot.older.newer = slot.newer;
-    else this.oldest = slot.newer;
-    if (slot.newer) slot.newer.older = slot.older;
-    else this.newest = slot.older;
-    slot.older = undefined;
-    slot.newer = undefined;
-    this.unreferenced--;
-  }
-}
-
-/** Dirty pages of the bitmap that hold bits of the extents, ascending. */
-function pagesOfExtents(bitmap: DeviceBitmap, extents: readonly number[]): number[] {
-  const pages = new Set<number>();
-  for (const extent of extents) {
-    const from = extent * AL_EXTENT_SECTORS;
-    if (from >= bitmap.sectors) continue;
-    const { first, last } = bitmap.pagesOf(from, Math.min(from + AL_EXTENT_SECTORS, bitmap.sectors));
-    for (let page = first; page <= last; page++) if (bitmap.pageMarks(page) !== 0) pages.add(page);
-  }
-  return [...pages].sort((a, b) => a - b);
 }

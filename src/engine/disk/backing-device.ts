@@ -250,6 +250,9 @@ export class BackingDevice implements MetaDataTarget {
     this.references--;
     this.checkIdle();
   }
+  abort(): void {
+    this.aborted = true;
+  }
   /** One waiter: called when nothing on the disk is in flight any more (detach). */
   whenIdle(waiter: DiskWaiter): void {
     this.idleWaiter = waiter;

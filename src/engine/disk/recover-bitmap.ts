@@ -10,9 +10,9 @@ import { DeviceFlag } from '../../metadata/superblock-flags';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { Errno, type ErrnoCode } from '../ports';
-import { AL_EXTENT_SECTORS } from './activity-log';
 import { type BitmapWriter } from './bitmap-writer';
 import { WhenDone } from './disk-batch';
+import { AL_EXTENT_SECTORS } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
 
 export interface Recovery {

@@ -6,7 +6,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
-import { announcedFlags, sendSizes, sendSyncParameters, stateWord } from '../send/announce';
+import { announcedFlags, noteAnnounced, sendSizes, sendSyncParameters, stateWord } from '../send/announce';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { SYNC_UUID_STEP, type UuidSet } from './compare-uuids';
 import { volumeOf } from './session';
@@ -68,14 +68,13 @@ export function sendUuids(peerDevice: PeerDevice, extra = 0n, asSource = false):
   const told = ownUuids(peerDevice, extra, asSource);
   connection.link.sendData({ type: 'P_UUIDS', volume: device.vnr, ...told });
   volumeOf(peerDevice).told = told;
-  peerDevice.announced = {
-    ...peerDevice.announced,
+  noteAnnounced(peerDevice, {
     currentUuid: told.current,
     bitmapUuid: slotOf(superblock, peerDevice.peerNodeId).bitmapUuid,
     formerUuid: superblock.historyUuids[0] ?? 0n,
     uuidFlags: told.flags,
     dirtyBits: told.dirtyBits,
-  };
+  });
   // A diskless peer exposes whatever it is told, without an answer.
   if (uuids !== undefined && now.pdsk <= DiskState.Failed) uuids.currentUuid = told.current;
 }
@@ -111,7 +110,7 @@ export function sendState(peerDevice: PeerDevice, asTarget = false): void {
   const state = stateToWire(told, connection.agreedProtocol);
   connection.link.sendData({ type: 'P_STATE', volume: device.vnr, state });
   volumeOf(peerDevice).stateWord = word;
-  peerDevice.announced = { ...peerDevice.announced, disk: device.now.disk };
+  noteAnnounced(peerDevice, { disk: device.now.disk });
 }
 
 /**

@@ -14,5 +14,5 @@ export function mayHaveBecomeUpToDate({ peerDevice, old, new: next }: PeerDevice
   if (peerDevice.device.backing === undefined) return true;
   if (peerDevice.bitmapSlot < 0) return false;
   const bits = outOfSyncBits(peerDevice);
-  return bits * 8 <= peerDevice.connection.io.resyncInFlight;
+  return bits * 8 <= peerDevice.connection.resyncInFlight;
 }

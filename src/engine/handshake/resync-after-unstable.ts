@@ -11,9 +11,9 @@ import { isAheadOrBehind } from '../facts/derived';
 import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { committedDevice } from '../model/state-change';
+import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../model/state-change';
 import { adoptDiskState } from '../state/raise-disk';
-import { changeState } from '../state/transaction';
+import { afterDeferred, changeState } from '../state/transaction';
 import { expectBitmap } from './expect-bitmap';
 import { settledByUpToDatePeer } from './lost-primary';
 import { compareWhileConnected } from './sync-handshake';
@@ -74,4 +74,25 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
   changeState(resource, { tag: 'after-unstable', verbose: true }, () => {
     adoptDiskState(device, now.pdsk, 'equal-peer');
   });
+}
+
+/** A comparison during the resync asked for one that could not begin meanwhile; the peer came to the same result. */
+export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void {
+  if (peerDevice.session.resyncAgain === 0) return;
+  peerDevice.session.resyncAgain--;
+  // The peer learns of the end of this resync first.
+  afterDeferred(peerDevice.resource, () => {
+    if (peerDevice.now.repl !== ReplicationState.Established) return;
+    changeState(peerDevice.resource, { tag: 'resync-again', verbose: true }, () => {
+      peerDevice.next.repl = repl;
+    });
+  });
+}
+/** Part of every commit: a resync that was postponed is off with either disk. */
+export function reviewPostponedResyncs(
+  node: DeviceChange,
+  { peerDevice, new: { pdsk } }: PeerDeviceChange,
+): void {
+  if (node.new.disk < DiskState.Inconsistent || pdsk < DiskState.Inconsistent)
+    peerDevice.session.resyncAgain = 0;
 }

@@ -6,12 +6,12 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { UUID_FLAG } from '../../wire/uuids110';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
-import { superblockOf } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { wantPeersBits } from '../out-of-sync/peer-data';
 import { afterDeferred, changeState } from '../state/transaction';
+import { noteHandshakeUuid } from '../uuid/resync-uuids';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { takeBackOnDisk } from '../uuid/unused-uuids';
 import { avoidFullSync } from './avoid-full-sync';
@@ -42,7 +42,7 @@ export function syncHandshake(
   if (view === undefined) return { kind: 'go-on', repl: ReplicationState.Established };
   if (!attach && announcementOutdated(view)) return { kind: 'retry' };
   logComparison(view);
-  peerDevice.io.handshakeUuid = superblockOf(peerDevice.device).currentUuid;
+  noteHandshakeUuid(peerDevice);
   const compared = compare(view);
   const text = `uuid_compare()=${strategyName(compared.strategy)} by rule=${compared.rule}`;
   logLine(peerDevice, 'info', text);

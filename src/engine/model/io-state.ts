@@ -1,7 +1,7 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
 import { type OpenerIdentity } from '../application-io';
 import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
-import { type TimerHandle } from '../ports';
+import { type Scheduler, type TimerHandle } from '../ports';
 import { IntervalSet } from './interval-set';
 import { type Connection, type PeerDevice } from './objects';
 import { type ReadRequest } from './read-request';
@@ -11,6 +11,7 @@ import { Fifo, RequestTable } from './request-lists';
 import { type ResyncRequest, type ResyncRun } from './resync-run';
 import { type SectorRange } from './sector-range';
 import { SentReplies } from './sent-replies';
+import { SentWrites } from './sent-writes';
 import { type WriteRequest } from './write-request';
 
 export class ResourceIo {
@@ -57,20 +58,11 @@ export class ResourceIo {
 
 export class ConnectionIo {
   // --- sending
-  /** Writes sent whose barrier ack is not in, in order of sending. */
-  readonly sentWrites = new Fifo<WriteRequest>();
-  /** Epoch of the writes sent since the last barrier, and their number. */
-  openEpoch = -1;
-  openEpochWrites = 0;
+  readonly sentWrites = new SentWrites();
   /** Scheduler time of the last P_BARRIER. */
   barrierSentAt = 0;
   /** What the peer believes the dagtag to be; -1 = nothing was said yet. */
   sentDagtag = -1;
-  /** Sectors of writes, and of resync data, sent and not acknowledged. */
-  appInFlight = 0;
-  resyncInFlight = 0;
-  /** Sectors of data in `sentWrites`. */
-  unconfirmedSectors = 0;
 
   // --- on-congestion (congestion/)
   congestionDue = false;
@@ -90,18 +82,33 @@ export class ConnectionIo {
   /** Submitted peer writes and reads whose disk I/O is in flight. */
   activeDiskIo = 0;
   /** The cleanup of a lost connection waits for `activeDiskIo` to become 0. */
-  idleWaiter: (() => void) | undefined;
+  private idleWaiter: (() => void) | undefined;
   /** Bumped at each cleanup: work of an earlier life answers nobody. */
   life = 0;
   /** Reads for the peer that wait for a dagtag of some Primary. */
   readonly dagtagWaiters: PeerRead[] = [];
   /** Writes were dropped for want of a disk: their peer acks find nothing. */
   droppedWrites = false;
-  /** What the commit under way has decided for the writes that were retained for this peer. */
-  retainedWrites: 'cancel' | 'resend' | undefined;
   /** How often our data was replaced, and up to which time the peer is known to have read what we said of them (P_PEERS_IN_SYNC). */
   replacements = 0;
   readUpTo = 0;
+
+  beginDiskIo(): void {
+    this.activeDiskIo++;
+  }
+  endDiskIo(): void {
+    if (--this.activeDiskIo === 0) this.idleWaiter?.();
+  }
+  /** `done` is a task of its own. */
+  whenDiskIsIdle(scheduler: Scheduler, done: () => void): void {
+    if (this.activeDiskIo === 0) return scheduler.soon({ run: done });
+    const run = (): void => {
+      if (this.activeDiskIo > 0 || this.idleWaiter === undefined) return;
+      this.idleWaiter = undefined;
+      done();
+    };
+    this.idleWaiter = () => scheduler.soon({ run });
+  }
 }
 
 /** A continuation that waits for intervals to go away. */
@@ -173,11 +180,23 @@ export class DeviceIo {
   /** By activity log extent: peers to speak of when no write holds the extent (wire-protocol.md 10.6). */
   readonly announcementsDue = new Map<number, Set<PeerDevice>>();
   readonly recentWrites = new RecentWrites();
+
+  countRead(sectors: number): void {
+    this.readSectors += sectors;
+  }
+  countWritten(sectors: number, isResync = false): void {
+    this.writtenSectors += sectors;
+    if (isResync) this.resyncWrittenSectors += sectors;
+  }
+  countLostWrite(): void {
+    this.lostWrites++;
+  }
+  resetDiskCounters(): void {
+    this.readSectors = this.writtenSectors = this.resyncWrittenSectors = 0;
+  }
 }
 
 export class PeerDeviceIo {
-  /** Number of the last packet sent that counts (wire-protocol.md 8.3). */
-  sequence = 0;
   /** Sectors of data, resync included. */
   sentSectors = 0;
   receivedSectors = 0;
@@ -206,6 +225,18 @@ export class PeerDeviceIo {
 
   countPending(change: number): void {
     this.pending += change;
+  }
+  countUnacked(change: number): void {
+    this.unacked += change;
+  }
+  countSent(sectors: number): void {
+    this.sentSectors += sectors;
+  }
+  countReceived(sectors: number): void {
+    this.receivedSectors += sectors;
+  }
+  resetTrafficCounters(): void {
+    this.sentSectors = this.receivedSectors = 0;
   }
 }
 

@@ -233,6 +233,10 @@ export class Connection {
     readonly io: ConnectionIo,
   ) {}
 
+  /** Sectors of resync data that were sent and are not acknowledged. */
+  get resyncInFlight(): number {
+    return this.peerDevices.reduce((sum, { io }) => sum + io.repliesOut.sectors, 0);
+  }
   get capabilities(): Capabilities {
     return capabilitiesOf(this.agreedProtocol);
   }

@@ -54,7 +54,7 @@ export class PeerLink {
   context: WireContext = BEFORE_FEATURES;
   establishing: { readonly holdsStream: boolean; stop(): void } | undefined;
   balanced: { followPaths(): void; beforePing(): void; stop(): void } | undefined;
-  turn: HandshakeTurn | undefined;
+  private turn: HandshakeTurn | undefined;
   dataReader = new PacketReader('data');
   controlReader = new PacketReader('control');
 
@@ -88,7 +88,7 @@ export class PeerLink {
 
   koCount = 0;
   /** The reader stands at a data packet whose handler wants to see it again. */
-  retryPacket = false;
+  private retryPacket = false;
 
   /** Bumped at each start: what was planned for an earlier attempt does not concern this one. */
   attempt = 0;
@@ -222,6 +222,18 @@ export class PeerLink {
     this.control?.destroy();
     this.data?.destroy();
     this.forget();
+  }
+  postponePacket(): void {
+    this.retryPacket = true;
+  }
+  takePostponedPacket(): boolean {
+    const { retryPacket } = this;
+    this.retryPacket = false;
+    return retryPacket;
+  }
+  awaitTurn(turn: HandshakeTurn): void {
+    this.turn = turn;
+    turn.request();
   }
   /** The handshake is over, whatever came of it. */
   endTurn(): void {

@@ -1,7 +1,7 @@
-/** The typed reason for which a connection was refused or dropped, kept for `drbdadm why` until its cause ends. */
-import { type ConnectionRefusal } from '../../control/contract/refusals';
+/** The typed reason for which a connection or a disk was refused or dropped, kept for `drbdadm why` until its cause ends. */
+import { type ConnectionRefusal, type DeviceRefusal } from '../../control/contract/refusals';
 import { toHex64 } from '../../control/contract/snapshot';
-import { type Connection, type PeerDevice } from './objects';
+import { type Connection, type Device, type PeerDevice } from './objects';
 
 /** These only say that the attempt ended, and follow the reason that says why. */
 const CONSEQUENCES: readonly ConnectionRefusal['kind'][] = ['refused-by-peer', 'state-refused', 'peer-fault'];
@@ -26,4 +26,11 @@ export function noteDivergence(peerDevice: PeerDevice, kind: 'split-brain' | 'un
 export function forgetRefusalOnConnect(connection: Connection): void {
   const kind = connection.refusal?.kind;
   if (kind !== 'split-brain' && kind !== 'unrelated-data') connection.refusal = undefined;
+}
+export function forgetRefusal(on: Connection | Device): void {
+  on.refusal = undefined;
+}
+
+export function noteDiskRefusal(device: Device, refusal: DeviceRefusal): void {
+  device.refusal = refusal;
 }

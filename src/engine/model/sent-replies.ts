@@ -7,8 +7,10 @@
 export class SentReplies<Read extends { readonly sector: number; readonly sectors: number }> {
   private readonly bySector = new Map<number, Read[]>();
   size = 0;
+  sectors = 0;
 
   add(read: Read): void {
+    this.sectors += read.sectors;
     this.size++;
     const sent = this.bySector.get(read.sector);
     if (sent === undefined) this.bySector.set(read.sector, [read]);
@@ -25,13 +27,14 @@ export class SentReplies<Read extends { readonly sector: number; readonly sector
     const [read] = sent.splice(at, 1);
     if (sent.length === 0) this.bySector.delete(sector);
     this.size--;
+    this.sectors -= sectors;
     return read;
   }
   /** All of them; none is left. */
   takeAll(): Read[] {
     const all = [...this.bySector.values()].flat();
     this.bySector.clear();
-    this.size = 0;
+    this.size = this.sectors = 0;
     return all;
   }
 }

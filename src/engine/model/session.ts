@@ -45,6 +45,9 @@ export class Session {
   replicationNext = true;
   peerReplicationNext = true;
 
+  /** Number of the last packet sent that counts (wire-protocol.md 8.3). */
+  sequence = 0;
+
   // --- from its last P_STATE
   lastReplState: number = ReplicationState.Off;
   peerQuorate = false;

@@ -67,6 +67,11 @@ export class ResourceTwopc {
       [this.local, ...this.queue].some((transaction) => transaction?.change.kind === 'primary-resume')
     );
   }
+  /** `remote`: another node coordinates it. */
+  notePrepared(among: NodeMask, remote?: RemoteTransaction): void {
+    this.preparedAmong = among;
+    if (remote !== undefined) this.remote = remote;
+  }
   remoteEnded(): void {
     this.remote = undefined;
     for (const waiter of this.remoteEndWaiters.splice(0)) waiter();

@@ -13,3 +13,8 @@ export function reportViolation(resource: Resource, invariant: string): void {
   logLine(resource, 'alert', `Invariant violated: ${invariant}. Suspending I/O and disconnecting. ${advice}`);
   ports.scheduler.soon({ run: () => resource.host.actions.isolate(resource) });
 }
+
+/** The operator lets I/O go on. */
+export function forgetViolation(resource: Resource): void {
+  resource.violation = undefined;
+}

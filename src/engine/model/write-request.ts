@@ -1,45 +1,36 @@
 /**
  * One write, discard or zero-out of the application on its way to the local disk and to the peers (engine.md 10).
- * What is true of a peer is a bit `1 << node id` in a mask: a request is one object, whatever the number of peers.
+ * An attempt that fails is followed by a new request.
  */
 import { type IoWaiter } from '../application-io';
 import { type BitRange } from '../bitmap/device-bitmap';
 import { type ExtentWaiter } from '../disk/activity-log';
 import { type BackingDevice } from '../disk/backing-device';
+import { pooledCopy } from '../disk/buffer-pool';
 import { type DiskWaiter, type ErrnoCode, type Task } from '../ports';
 import { type Interval, IntervalKind } from './interval-set';
 import { type Device } from './objects';
+import { WriteAtPeers } from './write-at-peers';
 
 export type WriteOperation = 'write' | 'discard' | 'zero-out';
-const NO_DATA = new Uint8Array(0);
+export const NO_DATA = new Uint8Array(0);
 
-/** Where a request stands. */
-export const WriteStage = {
-  /** Not yet let in: blocked, or never started. */
-  Waiting: 0,
-  /** Waits for an overlapping interval. */
-  Conflict: 1,
-  /** Waits for the activity log. */
-  Extents: 2,
-  /** In the transfer log, on its way. */
-  Submitted: 3,
-} as const;
-export type WriteStage = (typeof WriteStage)[keyof typeof WriteStage];
+/**
+ * `restarts`: it is postponed whatever its outcome, since a peer that was to get it never will (retained-writes.ts).
+ * `postponed`: this attempt is over, and the next begins when it has left the transfer log.
+ */
+type WriteStage = 'open' | 'restarts' | 'postponed' | 'completed';
 
 /** What happens to requests: admit-write.ts. */
 export interface WriteFlow {
   extentsActive(request: WriteRequest, error: ErrnoCode): void;
   localDone(request: WriteRequest, error: ErrnoCode): void;
-  /** The disk is given up; its completion will not concern the request any more. */
 }
 
-export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
+export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, ExtentWaiter, Task {
   intervalKind: IntervalKind = IntervalKind.AppWrite;
   serial = 0;
-  stage: WriteStage = WriteStage.Waiting;
-  data: Uint8Array = NO_DATA;
-  fua = false;
-  mayUnmap = false;
+  stage: WriteStage = 'open';
 
   /** Position in the stream of writes after this one, sectors. */
   dagtag = 0;
@@ -49,37 +40,13 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
   idHigh = 0;
   submittedAt = 0;
 
-  // peers, by node id
-  /** Was sent the write (or is to be sent it again after a reconnect). */
-  sentMask = 0;
-  /** The completion waits for it. */
-  pendingMask = 0;
-  /** Its barrier ack is not in. */
-  barrierMask = 0;
-  /** Has the write. */
-  okMask = 0;
-  /** Sent to a disk that is not UpToDate: what it acknowledges nobody can read there. */
-  partialMask = 0;
-  /**
-   * Peers that had it, and were lost while I/O was suspended and the write was retained for others: they may have got
-   * older blocks from these.
-   */
-  leftMask = 0;
-  /** Has the write, and both sides may clear their bits. */
-  inSyncMask = 0;
   /** What a resync has brought since to peers that were not sent the write. */
   resynced: ResyncedBlocks[] | undefined;
 
+  /** The disk in whose activity log it holds extents until it is retired. */
   backing: BackingDevice | undefined;
-  holdsExtents = false;
-  localPending = false;
-  localOk = false;
-  /** It has completed for the application. */
-  completed = false;
-  /** Given up to be started afresh when the suspension ends. */
-  postponed = false;
-  /** To be postponed whatever its outcome: a peer that was to get it never will (retained-writes.ts). */
-  restarts = false;
+  onOwnDisk: 'no' | 'pending' | 'written' = 'no';
+
   error: ErrnoCode = 0;
   /** `data` is retained for a peer that may return without it (retained-data.ts). */
   keeps = false;
@@ -97,7 +64,34 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
     readonly sector: number,
     readonly sectors: number,
     readonly waiter: IoWaiter,
-  ) {}
+    public data: Uint8Array,
+    readonly fua: boolean,
+    readonly mayUnmap: boolean,
+  ) {
+    super();
+  }
+
+  get completed(): boolean {
+    return this.stage === 'completed' || this.stage === 'postponed';
+  }
+  get localPending(): boolean {
+    return this.onOwnDisk === 'pending';
+  }
+  get localOk(): boolean {
+    return this.onOwnDisk === 'written';
+  }
+  /** No stage follows the end of an attempt. */
+  enter(stage: Exclude<WriteStage, 'open'>): void {
+    if (this.completed) throw new Error(`a write that is ${this.stage} cannot enter the stage '${stage}'`);
+    this.stage = stage;
+  }
+  /** The application may reuse its buffer. */
+  copyData(): void {
+    if (this.data.length > 0) this.data = pooledCopy(this.data);
+  }
+  dropData(): void {
+    this.data = NO_DATA;
+  }
 
   get bytes(): number {
     return this.sectors * 512;
@@ -119,11 +113,8 @@ export class WriteRequest implements Interval, DiskWaiter, ExtentWaiter, Task {
     return next;
   }
   copy(waiter = this.waiter): WriteRequest {
-    const next = new WriteRequest(this.flow, this.device, this.operation, this.sector, this.sectors, waiter);
-    next.data = this.data;
-    next.fua = this.fua;
-    next.mayUnmap = this.mayUnmap;
-    return next;
+    const { flow, device, operation, sector, sectors, data, fua, mayUnmap } = this;
+    return new WriteRequest(flow, device, operation, sector, sectors, waiter, data, fua, mayUnmap);
   }
   /** As a task: answers the application. */
   run(): void {

@@ -71,8 +71,10 @@ export const connectionInfo = (
 export const connectionStatistics = (connection: Connection): ConnectionStatistics => ({
   congested: false,
   apInFlight:
-    connection.options.protocol === 'A' ? connection.io.unconfirmedSectors : connection.io.appInFlight,
-  rsInFlight: connection.io.resyncInFlight,
+    connection.options.protocol === 'A'
+      ? connection.io.sentWrites.unconfirmedSectors
+      : connection.io.sentWrites.unackedSectors,
+  rsInFlight: connection.resyncInFlight,
 });
 
 export const deviceInfo = (device: Device, state: Readonly<DeviceState> = device.now): DeviceInfo => ({

@@ -10,6 +10,10 @@ export function writeBitmapLazily(device: Device): void {
     new LazyWrite(device),
   );
 }
+export function cancelLazyWrite({ io }: Device): void {
+  io.lazyBitmapTimer?.cancel();
+  io.lazyBitmapTimer = undefined;
+}
 class LazyWrite implements TimerWaiter {
   constructor(private readonly device: Device) {}
   onTimer(): void {

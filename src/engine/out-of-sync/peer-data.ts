@@ -19,6 +19,7 @@ export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
     data.mayHaveReached = 0n;
   }
   if (isSyncSource(old.repl) && now.repl === Off) data.mayHaveReached = peerDevice.announced.currentUuid;
+  if (now.repl !== Established) peerDevice.session.isResyncRefused = false;
   // A peer that goes keeps what it has.
   if (connects || now.repl > Established) data.tookOtherData = false;
   else if (now.repl === Established && takesOtherData(node, peer)) data.tookOtherData = true;
@@ -41,6 +42,10 @@ export function noteWritesInDoubt({ data }: PeerDevice): void {
   data.hasWritesInDoubt = true;
 }
 
+export function noteResyncRefused({ session }: PeerDevice): void {
+  session.isResyncRefused = true;
+}
+
 export function wantPeersBits({ data }: PeerDevice): void {
   data.wantsPeersBits = true;
 }
@@ -58,4 +63,8 @@ export function noteResyncDecided(peerDevice: PeerDevice, pdsk: DiskState): void
 /** The same resync, but code that waits on the way into it is not to continue. */
 export function renewDecision(peerDevice: PeerDevice): void {
   peerDevice.decision = peerDevice.decision && { ...peerDevice.decision };
+}
+
+export function noteReplicationStopped({ io, resource }: PeerDevice): void {
+  io.replicatedUpTo = resource.dagtag;
 }

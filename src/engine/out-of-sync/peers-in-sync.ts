@@ -1,15 +1,15 @@
 /** P_PEERS_IN_SYNC: telling nodes which areas are the same everywhere (wire-protocol.md 10.6). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/activity-log';
+import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/extents';
 import { isConnected, isSync } from '../facts/derived';
 import { APP_WRITES, IntervalKind } from '../model/interval-set';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { shortPosition } from '../model/recent-writes';
 import { type SectorRange } from '../model/sector-range';
-import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
-import { sendUuids } from '../send/announce';
+import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { announceClearedSlots } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
 import { flushPeerAck } from '../send/transfer-log';
 import { noteHeldBlocks } from './bitmap-basis';
@@ -211,15 +211,4 @@ export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: Secto
   // A source passes on what its target says; without news it would go round for ever.
   if (cleared > 0 || peerDevice.now.repl === ReplicationState.SyncSource)
     announceInSync(peerDevice, range.sector, range.sectors);
-}
-
-/** The last bit for a node is cleared, so others may take it for in sync with us again. */
-export function announceClearedSlots(device: Device): void {
-  const { backing, announcedOutOfSync } = device;
-  if (backing === undefined || announcedOutOfSync === NO_NODES) return;
-  for (const node of nodesIn(announcedOutOfSync))
-    if (backing.bitmap.count(backing.slotOf(node)) === 0) device.announcedOutOfSync &= ~nodeBit(node);
-  if (device.announcedOutOfSync === announcedOutOfSync) return;
-  for (const peer of device.peerDevices)
-    if (peer.now.repl >= ReplicationState.Established) sendUuids(peer, 0n);
 }

@@ -116,6 +116,13 @@ const waitsForItsTurn = ({ now, bitmapSlot, connection, session }: PeerDevice): 
   isConnected(connection) &&
   (isSyncTarget(now.repl) || (now.repl === ReplicationState.WFBitMapT && session.peerBitmap.isReceived));
 
+/** Before a pass of the resync. True: bits were set since the last one, and have to be stored first. */
+export function takeNewBits(source: PeerDevice, bitmap: DeviceBitmap): boolean {
+  const { hasNewBits } = source.io;
+  source.io.hasNewBits = false;
+  return setAllBitsForOthers(source, bitmap) > 0 || hasNewBits;
+}
+
 /** Bits that are set in slot `from` and not in slot `to`. */
 function* newlySet(bitmap: DeviceBitmap, from: number, to: number): Generator<BitRange> {
   const mostBits = MOST_SECTORS / bitmap.blockSectors;

@@ -4,9 +4,9 @@ import { stateCommitted } from '../data/writes/resume-requests';
 import { queueDeferred } from '../model/deferred-queue';
 import { type StateChange } from '../model/state-change';
 import { wakeStateWaiters } from '../model/waiters';
-import { updateExposedUuids } from '../state/exposed-uuid';
 import { needUuidForAbsentDisks } from '../state/need-new-uuid';
 import { endHandshake } from '../twopc/exchange';
+import { updateExposedUuids } from '../uuid/follow-exposed';
 import { runDeferred } from './deferred';
 
 /** Steps 9 to 12 of engine.md 2.2. */

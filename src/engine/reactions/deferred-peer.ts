@@ -2,12 +2,13 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sendBitmap, startFullSync } from '../data/resync/bitmap-exchange';
-import { resyncStopped, startVerify } from '../data/resync/follow-state';
-import { resyncGrownArea, syncNewStorage } from '../data/resync/new-storage';
+import { resyncStopped } from '../data/resync/follow-state';
+import { syncPostponedStorage } from '../data/resync/new-storage';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { beginResync } from '../data/resync/resync-start';
 import { announcePeerReplication } from '../data/resync/without-replication';
 import { settleDifferences } from '../data/verify/settle-differences';
+import { startVerify } from '../data/verify/verify-run';
 import { setUnflushedOutOfSync } from '../data/writes/lost-peer-writes';
 import { currentUuidOf } from '../facts/data-trust';
 import {
@@ -26,11 +27,10 @@ import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
-import { nodeBit } from '../node-mask';
 import { writeBitmapLazily } from '../out-of-sync/lazy-bitmap';
 import { notePeersBits } from '../out-of-sync/peer-data';
 import { announceNeighbour } from '../out-of-sync/peers-in-sync';
-import { sendSizes, sendState, sendUuids } from '../send/announce';
+import { noteAnnouncedOutOfSync, sendSizes, sendState, sendUuids } from '../send/announce';
 import { runHelper } from '../send/run-helper';
 import { createNeededUuid, hasRefusedWrites } from '../uuid/create-needed-uuid';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
@@ -65,7 +65,7 @@ export function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDev
   logOwnUuids(peerDevice, 'cleared bm UUID and bitmap');
   if (peerDevice.bitmapSlot < 0) return;
   // The kernel module clears the bits here. We resync them (reconcile/due-resyncs.ts).
-  if (outOfSyncBits(peerDevice) > 0) device.announcedOutOfSync |= nodeBit(peerDevice.peerNodeId);
+  if (outOfSyncBits(peerDevice) > 0) noteAnnouncedOutOfSync(device, peerDevice.peerNodeId);
   if (peerDevice.uuids.dirtyBits > 0) notePeersBits(peerDevice);
 }
 
@@ -93,20 +93,7 @@ export function deferPeerDevice(
   }
   const tellsState = sendsState(change, node, peer) || outlook.tellOthers.has(peerDevice);
   startFullSyncs(peer);
-  if (
-    peerDevice.resyncAfterNegotiation &&
-    node.new.disk > DiskState.Negotiating &&
-    peer.new.pdsk > DiskState.Negotiating &&
-    peer.new.repl >= Established
-  ) {
-    peerDevice.resyncAfterNegotiation = false;
-    // A resync takes the new blocks with it.
-    if (peer.new.repl === Established) resyncGrownArea(peerDevice);
-  }
-  if (peerDevice.session.newStorageAtConnect && peer.new.repl >= Established) {
-    peerDevice.session.newStorageAtConnect = false;
-    if (peer.new.repl === Established) syncNewStorage(peerDevice);
-  }
+  syncPostponedStorage(node, peer);
   followPauses(node, peer);
   tellEndOfSync(node, peer);
   const generationKnown = node.device.backing !== undefined && peer.new.repl >= Established;

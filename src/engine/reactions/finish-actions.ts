@@ -1,15 +1,17 @@
 /** Finish actions: part of the commit itself, `now` still shows the old state (engine.md 2.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
-import { noteUnstableSource } from '../data/resync/resync-end';
+import { noteUnstableSource } from '../data/resync/source-stability';
 import { giveUpConfirmation } from '../data/writes/complete-write';
 import { hasReconcileHold } from '../facts/data-trust';
 import { failsRequests, isSyncTarget } from '../facts/derived';
+import { dropBitmapSlots } from '../model/device-disk';
 import { hex16, logLine } from '../model/object-log';
 import { type PeerDeviceState } from '../model/objects';
 import { type DeviceChange, type LinkChange, type StateChange } from '../model/state-change';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { reviewRestoredQuorum } from '../state/members';
 import { noteNeededUuids } from '../state/need-new-uuid';
 import { askCluster } from '../twopc/ask-cluster';
 import { noteLastWrites } from '../uuid/last-writes';
@@ -49,14 +51,8 @@ export function finishChange(change: StateChange): void {
 function finishDevice(node: DeviceChange): void {
   const { device } = node;
 
-  if ((!node.old.haveQuorum && node.new.haveQuorum) || node.new.disk < DiskState.UpToDate) {
-    if (node.old.disk >= DiskState.Negotiating) device.restoreQuorum = false;
-  }
-  // Quorum of its own: what it had before the reboot says nothing any more.
-  if (node.new.quorum && node.new.disk >= DiskState.Negotiating) device.restoreQuorum = false;
-  if (node.old.disk !== DiskState.Diskless && node.new.disk === DiskState.Diskless) {
-    for (const peerDevice of device.peerDevices) peerDevice.bitmapSlot = -1;
-  }
+  reviewRestoredQuorum(node);
+  if (node.old.disk !== DiskState.Diskless && node.new.disk === DiskState.Diskless) dropBitmapSlots(device);
   const attached = node.old.disk === DiskState.Attaching && node.new.disk >= DiskState.Negotiating;
   if (attached && device.backing) {
     const current = device.backing.superblock.currentUuid;

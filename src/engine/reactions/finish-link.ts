@@ -1,9 +1,9 @@
 /** Finish actions of connections and their requests (engine.md 2.6 step 10). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { setUnackedBitsForSource, setUnackedBitsForTarget } from '../data/writes/receive-writes';
-import { isDisconnectReason, isSuspended, isSyncTarget } from '../facts/derived';
+import { isDisconnectReason } from '../facts/derived';
 import { noteLostPrimary } from '../handshake/lost-primary';
-import { type Connection } from '../model/objects';
+import { type Connection, type Resource } from '../model/objects';
 import { type LinkChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
@@ -41,7 +41,6 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     }
     if (to === ConnectionState.Connected) connection.lastReconnectTime = ports.scheduler.now();
   }
-  finishRetainedRequests(change, link);
   for (const { peerDevice, old, new: now } of peersOf(change, link)) {
     if (now.repl === old.repl) continue;
     if (now.repl === ReplicationState.WFBitMapS) setUnackedBitsForTarget(peerDevice);
@@ -52,6 +51,11 @@ export function finishLink(change: StateChange, link: LinkChange): void {
 export function noteFormerConnection(connection: Connection, peerRole: Role): void {
   connection.reconnect = true;
   connection.lastPeerRole = peerRole;
+}
+/** Nodes that reconnect with equal UUIDs count as in sync, but this disk had no part in connections that ended without it. */
+export function forgetFormerConnections({ connections }: Resource): void {
+  for (const connection of connections)
+    if (connection.now.cstate !== ConnectionState.Connected) connection.reconnect = false;
 }
 
 /** We have ended the connection ourselves, by force: writes were under way as in an accident. */
@@ -72,21 +76,3 @@ function leftBehindNodes(change: StateChange, link: LinkChange): NodeMask {
   }
   return nodes;
 }
-
-/** Requests that were retained for this peer while I/O was suspended. */
-function finishRetainedRequests(change: StateChange, link: LinkChange): void {
-  if (!isSuspended(change, 'old')) return;
-  const { connection } = link;
-
-  const goesOn = !isSuspended(change, 'new') || change.new.failIo;
-  if (link.new.cstate < ConnectionState.Connected) {
-    if (goesOn) connection.io.retainedWrites = 'cancel';
-  } else if (link.old.cstate < ConnectionState.Connected) {
-    const isResynced = peersOf(change, link).some((peer) => getsByResync(peer.new.repl));
-    connection.io.retainedWrites = isResynced ? 'cancel' : 'resend';
-  }
-}
-
-/** What it lacks is set out of sync. A source never had it, and we may have lost it with our disk since: it is sent again. */
-const getsByResync = (repl: ReplicationState): boolean =>
-  repl > ReplicationState.Established && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);

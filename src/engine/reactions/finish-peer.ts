@@ -1,10 +1,9 @@
 /** Finish actions of one peer device (engine.md 2.6 steps 2 and 6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { resumeActivityLog } from '../data/disk/attach-disk';
-import { resyncContinues, resyncPaused, verifyEnded } from '../data/resync/follow-state';
+import { resyncContinues, resyncPaused } from '../data/resync/follow-state';
 import { initialiseResync } from '../data/resync/resync-start';
-import { initialiseVerify } from '../data/verify/verify-run';
-import { announceDagtag } from '../data/writes/receive-writes';
+import { initialiseVerify, verifyEnded } from '../data/verify/verify-run';
 import {
   isAheadOrBehind,
   isPausedSync,
@@ -17,8 +16,10 @@ import {
 } from '../facts/derived';
 import { chosenAtConnect, resyncDifferingBlocks } from '../facts/verify-choice';
 import { endReconciliation } from '../handshake/lost-primary';
+import { reviewPostponedResyncs } from '../handshake/resync-after-unstable';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
 import { notePeerData, noteResyncDecided } from '../out-of-sync/peer-data';
+import { announceDagtag } from '../send/packet-sender';
 import { compareAtNextState } from '../twopc/exchange';
 import { noteResyncStart } from '../uuid/resync-uuids';
 
@@ -62,10 +63,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   }
   notePeerData(node, peer);
 
-  // A resync that was postponed is off with either disk.
-  if (node.new.disk < DiskState.Inconsistent || peer.new.pdsk < DiskState.Inconsistent)
-    peerDevice.session.resyncAgain = 0;
-  if (peer.new.repl !== ReplicationState.Established) peerDevice.session.isResyncRefused = false;
+  reviewPostponedResyncs(node, peer);
 }
 
 /** `primary --force` there, with no UpToDate disk: the peer creates a new current UUID and compares, and so must we. */

@@ -6,6 +6,7 @@ import { tryToGetResync } from '../handshake/get-resync';
 import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device } from '../model/objects';
+import { noteResyncRefused } from '../out-of-sync/peer-data';
 import { type TimerHandle } from '../ports';
 import { sendUuids } from '../send/announce';
 import { agreeOnResync } from '../twopc/agree-on-resync';
@@ -73,8 +74,7 @@ function start(due: DueResync, done: () => void): void {
   const isDue = (): boolean =>
     dueResyncs(peer.device).some((other) => isSame(other, due) && other.patience < Infinity);
   const answered = (code: number): void => {
-    if (code === StateCode.RefusedByPeer && kind !== 'catch-up' && isDue())
-      peer.session.isResyncRefused = true;
+    if (code === StateCode.RefusedByPeer && kind !== 'catch-up' && isDue()) noteResyncRefused(peer);
     done();
   };
   const repl = kind === 'bits-as-source' ? ReplicationState.WFBitMapS : ReplicationState.WFBitMapT;

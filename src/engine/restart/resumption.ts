@@ -113,7 +113,7 @@ export class Resumption {
   }
   /** A cluster manager or an administrator wants it Secondary: it is not promoted behind their back. */
   cancel(reason = 'it was demoted by command'): void {
-    this.data.doubt ??= reason;
+    this.data.giveUp(reason);
     this.decideIn(0);
   }
 

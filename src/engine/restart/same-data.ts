@@ -64,6 +64,9 @@ export class SameData {
     return this.onOwnDisk.length < count;
   }
 
+  giveUp(reason: string): void {
+    this.doubt ??= reason;
+  }
   look(resource: Resource | undefined): void {
     if (this.seen !== undefined && resource !== this.seen) this.doubt ??= 'it was taken down';
     if (resource === undefined) return;

@@ -1,5 +1,6 @@
 /** What follows a committed change of our role, before the command returns (engine.md 8.1). */
 import { ConnectionState } from '../../control/contract/states';
+import { keepOwnData } from '../model/connect-options';
 import { syncMetadata } from '../model/meta-data';
 import { type Device, type Resource } from '../model/objects';
 import { sendState, sendUuids } from '../send/announce';
@@ -13,7 +14,7 @@ import { whenAll } from '../when-all';
  * after the first write must find the activity log in force.
  */
 export function afterPromotion(resource: Resource, forced: boolean, done: () => void): void {
-  for (const connection of resource.connections) connection.discardMyData = false;
+  resource.connections.forEach(keepOwnData);
   const attached = (): Device[] => resource.devices.filter(({ backing }) => backing !== undefined);
   whenAll(forced ? attached() : [], createForcedUuid, () => {
     tellPeers(resource, forced);

@@ -20,9 +20,9 @@ import { predecessorOfUnused } from '../facts/unused-uuid';
 import { chosenAtConnect } from '../facts/verify-choice';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotBits } from '../model/meta-data';
-import { type Connection, type PeerDevice } from '../model/objects';
+import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
-import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -148,7 +148,7 @@ function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
       peer.uuids !== undefined &&
       !sameUuid(peer.uuids.currentUuid, superblock.currentUuid);
     const differs = slot.bitmapUuid === 0n && differsByBitsOnly(peerDevice, slot, node);
-    if (differs) device.announcedOutOfSync |= nodeBit(node);
+    if (differs) noteAnnouncedOutOfSync(device, node);
     uuids.set(node, slot.bitmapUuid === 0n && (pulling || differs) ? UUID_NOT_IN_SYNC : slot.bitmapUuid);
   });
   return uuids;
@@ -184,14 +184,13 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     nodeMask: stable ? (weak ?? NO_NODES) : authoritative,
     ...packUuidLists({ bitmap, history: superblock.historyUuids }),
   });
-  peerDevice.announced = {
-    ...peerDevice.announced,
+  noteAnnounced(peerDevice, {
     currentUuid: uuid,
     bitmapUuid: bitmap.get(peerDevice.peerNodeId) ?? 0n,
     formerUuid: superblock.historyUuids[0] ?? 0n,
     uuidFlags: flags,
     dirtyBits,
-  };
+  });
 }
 
 export function sendCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weak: NodeMask): void {
@@ -202,7 +201,7 @@ export function sendCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weak: Node
     uuid,
     weakNodes: weak,
   });
-  peerDevice.announced = { ...peerDevice.announced, currentUuid: uuid };
+  noteAnnounced(peerDevice, { currentUuid: uuid });
 }
 
 /** The state word of one volume as we see it (engine.md 1.2). */
@@ -233,7 +232,7 @@ export function sendState(peerDevice: PeerDevice): void {
     volume: device.vnr,
     state: stateToWire(state, connection.agreedProtocol),
   });
-  peerDevice.announced = { ...peerDevice.announced, disk: device.now.disk };
+  noteAnnounced(peerDevice, { disk: device.now.disk });
 }
 /** After a demotion. */
 export function sendRole(connection: Connection): void {
@@ -257,4 +256,21 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   sendUuids(peerDevice, 0n, primary ? weakNodes(committedDevice(device), 'old') : undefined);
   sendState(peerDevice);
   peerDevice.session.initialStateSent = true;
+}
+
+export function noteAnnouncedOutOfSync(device: Device, node: number): void {
+  device.announcedOutOfSync |= nodeBit(node);
+}
+/** The last bit for a node is cleared, so others may take it for in sync with us again. */
+export function announceClearedSlots(device: Device): void {
+  const { backing, announcedOutOfSync } = device;
+  if (backing === undefined || announcedOutOfSync === NO_NODES) return;
+  for (const node of nodesIn(announcedOutOfSync))
+    if (backing.bitmap.count(backing.slotOf(node)) === 0) device.announcedOutOfSync &= ~nodeBit(node);
+  if (device.announcedOutOfSync === announcedOutOfSync) return;
+  for (const peer of device.peerDevices)
+    if (peer.now.repl >= ReplicationState.Established) sendUuids(peer, 0n);
+}
+export function noteAnnounced(peerDevice: PeerDevice, told: Partial<Announced>): void {
+  peerDevice.announced = { ...peerDevice.announced, ...told };
 }

@@ -22,7 +22,7 @@ const beginnings = Array.from({ length: HOT_PACKET_ROOM + 1 }, (_, length) => sc
 const encoded = (end: number): Uint8Array => beginnings[end] ?? scratch.subarray(0, end);
 
 export function nextSequence(peerDevice: PeerDevice): number {
-  return (peerDevice.io.sequence = (peerDevice.io.sequence + 1) >>> 0);
+  return (peerDevice.session.sequence = (peerDevice.session.sequence + 1) >>> 0);
 }
 
 /** Any acknowledgement with the p_block_ack structure. `bytes` is the size of the request. */
@@ -98,7 +98,7 @@ export function sendDataPacket(
   connection.link.sendDataBytes(encoded(end));
   if (digest) connection.link.sendDataBytes(digest);
   connection.link.sendSharedData(data);
-  peerDevice.io.sentSectors += data.length / 512;
+  peerDevice.io.countSent(data.length / 512);
 }
 
 /** The predecessor's dagtag, unless the peer computes it itself. */
@@ -106,6 +106,14 @@ export function sendDagtagIfNeeded(connection: Connection, dagtag: number): void
   if (connection.io.sentDagtag === dagtag || !connection.capabilities.knowsThirdNodes) return;
   connection.io.sentDagtag = dagtag;
   connection.link.sendData({ type: 'P_DAGTAG', volume: NO_VOLUME, dagtag });
+}
+
+/** Replication towards this peer begins: it learns where the stream of writes stands. */
+export function announceDagtag(connection: Connection): void {
+  if (connection.link.up) sendDagtagIfNeeded(connection, connection.resource.dagtag);
+}
+export function forgetSentDagtag({ io }: Connection): void {
+  io.sentDagtag = -1;
 }
 
 /** Before protocol 100 the configured protocol alone says how a write is acknowledged. */
@@ -167,7 +175,7 @@ export function sendWrite(peerDevice: PeerDevice, request: WriteRequest, flags: 
     request.bytes,
   );
   connection.link.sendDataBytes(encoded(end));
-  peerDevice.io.sentSectors += request.sectors;
+  peerDevice.io.countSent(request.sectors);
 }
 
 /** P_OUT_OF_SYNC for a range of at most 4 GiB. */

@@ -2,6 +2,8 @@
  * The transfer log of a resource: its writes in order, epochs and their barriers, and the peer acks that follow when
  * writes are done everywhere (engine.md 10.3-10.6).
  */
+import { ReplicationState, Role } from '../../control/contract/states';
+import { type Superblock09 } from '../../metadata/superblock-09';
 import { isConnected } from '../facts/derived';
 import { type ResourceIo } from '../model/io-state';
 import { type Connection, type Device, type Resource } from '../model/objects';
@@ -9,7 +11,7 @@ import { type PartialWrite } from '../model/recent-writes';
 import { type WriteRequest } from '../model/write-request';
 import { bitOf } from '../node-mask';
 import { type TimerWaiter } from '../ports';
-import { sendBarrier, sendPeerAck } from './packet-sender';
+import { announceDagtag, sendBarrier, sendPeerAck } from './packet-sender';
 
 /** Milliseconds that a barrier waits for a write to go with. */
 const BARRIER_DELAY = 2;
@@ -26,6 +28,18 @@ export function appendToLog(resource: Resource, request: WriteRequest): void {
   io.logTail = request;
   io.logLength++;
   io.epochWrites++;
+  io.sinceFlush++;
+}
+/** Our position in the write stream continues from where it was when this disk was last used. */
+export function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
+  const newest = peers.reduce((most, { bitmapDagtag }) => (bitmapDagtag > most ? bitmapDagtag : most), 0n);
+  if (newest <= resource.dagtag) return;
+  resource.dagtag = Number(newest);
+  if (resource.now.role !== Role.Primary) return;
+  // What we ask for depends on it, and no other write may come and tell.
+  for (const connection of resource.connections)
+    if (connection.peerDevices.some(({ now }) => now.repl >= ReplicationState.Established))
+      announceDagtag(connection);
 }
 
 /** Writes from now on belong to another epoch; peers that got writes of the old one get its barrier. */
@@ -41,7 +55,7 @@ export function startNewEpochSoon(resource: Resource): void {
   const { io } = resource;
   if (io.epochWrites === 0) return;
   advanceEpoch(io);
-  if (resource.connections.every((connection) => connection.io.openEpochWrites === 0)) return;
+  if (resource.connections.every((connection) => connection.io.sentWrites.openEpochWrites === 0)) return;
   const { scheduler } = resource.host.ports;
   io.barrierDue = scheduler.now() + BARRIER_DELAY;
   io.barrierTimer ??= scheduler.after(BARRIER_DELAY, new BarrierTimer(resource));
@@ -53,8 +67,7 @@ function advanceEpoch(io: ResourceIo): void {
 }
 /** Barriers of epochs that are over. */
 export function sendPendingBarriers(resource: Resource): void {
-  for (const connection of resource.connections)
-    if (connection.io.openEpoch !== resource.io.epoch) closeSentEpoch(connection);
+  for (const connection of resource.connections) closeEpochBefore(connection, resource.io.epoch);
 }
 class BarrierTimer implements TimerWaiter {
   constructor(private readonly resource: Resource) {}
@@ -66,24 +79,25 @@ class BarrierTimer implements TimerWaiter {
   }
 }
 
-/** Sends the barrier of the writes sent since the last one, if there are any. */
-export function closeSentEpoch(connection: Connection): void {
+/** Sends the barrier of the writes sent since the last one, unless they are of this epoch: epochs never mix between barriers. */
+export function closeEpochBefore(connection: Connection, epoch: number): void {
   const { io } = connection;
-  if (io.openEpochWrites === 0) return;
-  io.openEpochWrites = 0;
+  if (io.sentWrites.openEpochWrites === 0 || io.sentWrites.isOpen(epoch)) return;
+  io.sentWrites.closeEpoch();
   if (!isConnected(connection)) return;
   io.barrierSentAt = connection.resource.host.ports.scheduler.now();
-  sendBarrier(connection, io.openEpoch);
+  sendBarrier(connection, io.sentWrites.openEpoch);
 }
 
-/** Notes that a write was sent: epochs of one connection never mix between barriers. */
-export function noteSent(connection: Connection, request: WriteRequest): void {
-  const { io } = connection;
-  io.openEpoch = request.epoch;
-  io.openEpochWrites++;
-  io.sentWrites.push(request);
-  io.unconfirmedSectors += request.payloadSectors;
+/** Peers flush at barriers, so those of completed writes have to be on their way. */
+export function sendBarriersForFlush(resource: Resource): void {
+  const { io } = resource;
+  io.flushesEach = io.sinceFlush === 1;
+  io.sinceFlush = 0;
+  sendPendingBarriers(resource);
 }
+/** One write, one flush, as last time: the barrier that the flush is going to wait for leaves with the data. */
+export const precedesFlush = ({ io }: Resource): boolean => io.sinceFlush === 1 && io.flushesEach;
 
 // --- the end of requests, in order of the log
 
@@ -129,6 +143,12 @@ export function notePeerAck(request: WriteRequest): void {
   io.ackTimer ??= scheduler.after(resource.options.peerAckDelay, new PeerAckTimer(resource));
 }
 
+/** The connection is lost, and the peer has forgotten its writes. */
+export function forgetSentTo({ resource: { io }, peerNodeId }: Connection, areRetained: boolean): void {
+  io.ackSentTo &= ~bitOf(peerNodeId);
+  for (let request = io.logHead; request; request = request.next)
+    request.noteDisconnected(bitOf(peerNodeId), areRetained);
+}
 class PeerAckTimer implements TimerWaiter {
   constructor(private readonly resource: Resource) {}
   onTimer(): void {

@@ -1,13 +1,13 @@
 /** What a size agreed by two-phase commit means for one node (engine.md 7.5, 9.9). Sizes in sectors. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DDS } from '../../wire/packets';
-import { sizeText } from '../facts/device-size';
+import { changeOptionsOfDisk } from '../model/device-disk';
 import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
 import { changeState } from '../state/transaction';
-import { persistSize } from './persist-size';
+import { persistSize, setSize } from './persist-size';
 
 /** What a node without a disk says: 1 PiB. */
 const NO_LIMIT = 2 ** 41;
@@ -67,11 +67,10 @@ export function adoptAgreedSize(
   const { host } = resource;
   const grown = agreed.size > device.size;
   const resync = (agreed.ddsFlags & DDS.NO_RESYNC) === 0;
-  if (device.diskOptions !== undefined) device.diskOptions = { ...device.diskOptions, size: agreed.userSize };
+  changeOptionsOfDisk(device, { size: agreed.userSize });
   if (agreed.size === device.size) return false;
   if (backing !== undefined) device.backing?.resizeBitmap(agreed.size, grown && resync);
-  device.size = agreed.size;
-  logLine(device, 'info', `size = ${sizeText(agreed.size)}`);
+  setSize(device, agreed.size);
   if (backing !== undefined) {
     logLine(device, 'info', 'Writing the whole bitmap, size changed');
     persistSize(device);

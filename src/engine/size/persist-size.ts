@@ -1,4 +1,4 @@
-/** The effective size in the meta-data (engine.md 9.9). Sizes in sectors. */
+/** The size of a device, and the effective size in the meta-data (engine.md 9.9). Sizes in sectors. */
 import { WhenDone } from '../disk/disk-batch';
 import { sizeText } from '../facts/device-size';
 import { logLine } from '../model/object-log';
@@ -24,4 +24,12 @@ export function persistSize(device: Device): void {
       backing.syncSuperblock();
     }),
   );
+}
+
+/** False: it has that size already. */
+export function setSize(device: Device, size: number): boolean {
+  if (device.size === size) return false;
+  device.size = size;
+  logLine(device, 'info', `size = ${sizeText(size)}`);
+  return true;
 }

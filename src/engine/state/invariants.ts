@@ -86,9 +86,9 @@ const ofPeers: readonly Invariant<PeerDeviceChange>[] = [
       Math.min(
         io.pending,
         io.unacked,
-        connection.io.appInFlight,
-        connection.io.resyncInFlight,
-        connection.io.unconfirmedSectors,
+        connection.io.sentWrites.unackedSectors,
+        connection.resyncInFlight,
+        connection.io.sentWrites.unconfirmedSectors,
       ) >= 0,
   ],
 ];

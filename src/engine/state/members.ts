@@ -1,9 +1,11 @@
 /** The partition this node was last part of (engine.md 7.6). */
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState, DiskState } from '../../control/contract/states';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { DeviceFlag } from '../../metadata/superblock-flags';
 import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
-import { ownNode, type Resource } from '../model/objects';
-import { type StateChange } from '../model/state-change';
+import { type Device, ownNode, type Resource } from '../model/objects';
+import { type DeviceChange, type StateChange } from '../model/state-change';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 
 function connectedNodes({ connections }: Resource): NodeMask {
@@ -60,4 +62,24 @@ export function adoptMembers(resource: Resource, reachable: NodeMask): void {
   );
   if (quorate || quorateNeighbour) setMembers(resource, reachable);
   resource.reachedByOthers = reachable & complement(resource.members);
+}
+
+/** A disk that was the only member, UpToDate and with quorum, has quorum again when it is attached. */
+export function loadQuorum(device: Device, { members, flags }: Superblock09): void {
+  const needed = DeviceFlag.HAVE_QUORUM | DeviceFlag.WAS_UP_TO_DATE;
+  device.restoreQuorum = members === ownNode(device.resource) && (flags & needed) === needed;
+}
+/** Part of every commit. */
+export function reviewRestoredQuorum(node: DeviceChange): void {
+  const { device } = node;
+  if ((!node.old.haveQuorum && node.new.haveQuorum) || node.new.disk < DiskState.UpToDate) {
+    if (node.old.disk >= DiskState.Negotiating) device.restoreQuorum = false;
+  }
+  // Quorum of its own: what it had before the reboot says nothing any more.
+  if (node.new.quorum && node.new.disk >= DiskState.Negotiating) device.restoreQuorum = false;
+}
+
+/** The node gets a bitmap UUID. Unless it is a member, it meets none of us from now on. */
+export function noteLeftBehind(device: Device, node: number): void {
+  if (!hasNode(device.resource.members, node)) device.mayHaveMetOthers &= ~nodeBit(node);
 }

@@ -45,7 +45,6 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
     sanitizeDevice(change, node, options, notes);
     if (maybeCrashedPrimary) doubtAfterLostPrimary(change, node);
   }
-  noteDataAccess(change, notes);
   sanitizeResource(change, options, notes);
   return notes;
 }
@@ -202,20 +201,6 @@ function forgetOutdated(node: OpenDeviceChange): void {
       state.pdsk = DiskState.DUnknown;
 }
 
-/** Has a Primary lost its last data, or got some again? */
-function noteDataAccess(change: OpenChange, notes: TransactionNotes): void {
-  for (const node of change.devices) {
-    const had = change.old.role === Role.Primary && hasAccessibleData(node, 'old');
-    const lacked = change.old.role === Role.Primary && !hasAccessibleData(node, 'old');
-    if (change.new.role !== Role.Primary) continue;
-    if (hasAccessibleData(node, 'new')) {
-      if (lacked) notes.gainedData = true;
-    } else if (had || change.old.role !== Role.Primary) {
-      notes.lostData = true;
-    }
-  }
-}
-
 /** S28: the lost Primary may have written what we do not have. */
 function doubtAfterLostPrimary(change: OpenChange, node: OpenDeviceChange): void {
   if (change.links.some((link) => link.new.peerRole === Role.Primary)) return;
@@ -249,9 +234,15 @@ function sanitizeResource(change: OpenChange, options: ChangeOptions, notes: Tra
   const { resource } = change;
   const state = change.new;
   const suspendsWithoutData = resource.options.onNoDataAccessible === 'suspend-io';
+  const lacksData = (node: OpenDeviceChange, side: 'old' | 'new'): boolean =>
+    change[side].role === Role.Primary && !hasAccessibleData(node, side);
   if (change.devices.every((node) => hasAccessibleData(node, 'new'))) {
     const hold =
-      resource.resumeHeldForOutdate || (notes.gainedData && suspendsWithoutData && hasDistantMembers(change));
+      resource.resumeHeldForOutdate ||
+      (state.role === Role.Primary &&
+        change.devices.some((node) => lacksData(node, 'old')) &&
+        suspendsWithoutData &&
+        hasDistantMembers(change));
     if (hold && !resource.resumeHeldForOutdate) {
       notes.atCommit(() => {
         resource.resumeHeldForOutdate = true;
@@ -259,7 +250,8 @@ function sanitizeResource(change: OpenChange, options: ChangeOptions, notes: Tra
     }
     state.suspNoData = hold;
   }
-  if (notes.lostData && suspendsWithoutData) state.suspNoData = true;
+  const losesData = change.devices.some((node) => lacksData(node, 'new') && !lacksData(node, 'old'));
+  if (losesData && suspendsWithoutData) state.suspNoData = true;
   state.suspQuorum =
     resource.options.onNoQuorum === 'suspend-io' && change.devices.some((node) => !node.new.haveQuorum);
   if (

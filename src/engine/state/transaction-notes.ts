@@ -6,10 +6,6 @@ import { type LoggedObject, logLine } from '../model/object-log';
 import { type LogLevel } from '../ports';
 
 export class TransactionNotes {
-  /** A Primary newly without accessible data. */
-  lostData = false;
-  /** A Primary newly with accessible data. */
-  gainedData = false;
   private readonly effects: (() => void)[] = [];
 
   /** `effect` runs when the transaction commits, before the finish actions. It may set flags, not states. */

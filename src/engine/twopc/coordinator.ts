@@ -159,7 +159,7 @@ class Coordinator implements LocalTransaction {
     do this.tid = ports.random.below(0x1_0000_0000);
     while (this.tid === 0);
     let reach = directlyConnected(resource);
-    resource.twopc.preparedAmong = reach;
+    resource.twopc.notePrepared(reach);
     if (change.kind === 'connect' && target !== undefined) reach |= nodeBit(target.peerNodeId);
     this.startedAt = ports.scheduler.now();
     this.votes.clear();

@@ -9,7 +9,6 @@ export function beginHandshake({ peerDevices }: Connection): void {
   for (const peerDevice of peerDevices) {
     peerDevice.session = new Session();
     peerDevice.session.handshake = 'awaiting-state';
-    peerDevice.io.sequence = 0;
   }
   peerDevices.forEach(sendInitialParameters);
 }

@@ -181,7 +181,8 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   const { resource } = from;
   const affected = affectedConnection(resource, packet);
   const remote = new RemoteTransaction(resource, packet, from, affected, resize);
-  resource.twopc.remote = remote;
+  let reachable = directlyConnected(resource);
+  resource.twopc.notePrepared(reachable, remote);
   remote.timer = resource.host.ports.scheduler.after(resource.options.twopcTimeout * 100, {
     onTimer: () => {
       if (resource.twopc.remote !== remote) return;
@@ -189,8 +190,6 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
       dropRemote(remote);
     },
   });
-  let reachable = directlyConnected(resource);
-  resource.twopc.preparedAmong = reachable;
   // With whomever it connects; and from whomever it goes, it counts itself.
   if (changedField(packet, 'conn') === ConnectionState.Connected)
     reachable |= nodeBit(packet.initiatorNodeId);

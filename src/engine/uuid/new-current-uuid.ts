@@ -11,8 +11,6 @@ import {
   peerKeepingItsUuid,
   servesData,
 } from '../facts/node-data';
-import { skippedUuids } from '../facts/unused-uuid';
-import { sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
@@ -26,7 +24,7 @@ import { forgetCrash, noteMayLackWrites } from './last-writes';
 import { noteNewCurrentUuid } from './note-node-data';
 import { rotateIntoBitmapSlots } from './rotate';
 import { rememberCurrent, setCurrentUuid } from './stored-uuids';
-import { noteUnusedOnDisk, noteUnusedWithoutDisk } from './unused-uuids';
+import { exposeNewUuid, noteUnannounced, noteUnusedOnDisk, takeUuidsToAnnounce } from './unused-uuids';
 
 type Done = () => void;
 const nothing: Done = () => undefined;
@@ -105,8 +103,7 @@ function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
     stored();
     // A disk that is being detached may have it, and no peer is told of what such a disk holds.
     const leaves = error === 0 && device.now.disk < DiskState.Negotiating;
-    if (leaves || error !== 0)
-      device.unannouncedUuid = { uuid: superblock.currentUuid, predecessor: before.currentUuid };
+    if (leaves || error !== 0) noteUnannounced(device, superblock.currentUuid, before.currentUuid);
     if (leaves) {
       done('failed');
       return;
@@ -147,26 +144,12 @@ function newCurrentWithoutDisk(device: Device): boolean {
   if (!device.peerDevices.some(servesData)) return false;
   if (!needsNewCurrentUuid(device)) return true;
   startNewEpoch(resource);
-  announceUnwritten(device);
-  for (const uuid of skippedUuids(device)) tellOfCurrent(device, uuid);
-  device.exposedUuidPredecessor = device.exposedUuid;
-  setExposedUuid(device, ports.random.u64());
-  noteUnusedWithoutDisk(device, device.exposedUuidPredecessor);
+  for (const uuid of takeUuidsToAnnounce(device)) tellOfCurrent(device, uuid);
+  exposeNewUuid(device, ports.random.u64());
   logLine(device, 'info', `sending new current UUID: ${hex16(device.exposedUuid)}`);
   actions.newUuidAnnounced(device);
   tellOfCurrent(device, device.exposedUuid);
   return true;
-}
-
-/**
- * The failed disk may or may not hold the UUID that could not be written to it. Once the peers have had that UUID too,
- * the disk returns as an ancestor, not as a split brain.
- */
-function announceUnwritten(device: Device): void {
-  const { unannouncedUuid, exposedUuid } = device;
-  if (unannouncedUuid === undefined || !sameUuid(unannouncedUuid.predecessor, exposedUuid)) return;
-  device.unannouncedUuid = undefined;
-  if (!skippedUuids(device).includes(unannouncedUuid.uuid)) tellOfCurrent(device, unannouncedUuid.uuid);
 }
 
 /** The disk of a weak node stays behind (receive-new-current.ts). */

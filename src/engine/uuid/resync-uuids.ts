@@ -1,7 +1,7 @@
 /** UUIDs at the start and the end of a resync (engine.md 4.7). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { hasNewerUuidThan } from '../facts/data-trust';
+import { currentUuidOf, hasNewerUuidThan } from '../facts/data-trust';
 import { peerMayLackWrites } from '../facts/equal-uuids';
 import { lineageOf, relationTo, remembers, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
@@ -35,6 +35,11 @@ export function adoptInitialUuid(peerDevice: PeerDevice): void {
   for (const { io } of device.peerDevices)
     if (io.handshakeUuid === UUID_JUST_CREATED) io.handshakeUuid = fromSource;
   logOwnUuids(peerDevice, 'setting UUIDs to');
+}
+
+/** The direction of a resync is being decided. */
+export function noteHandshakeUuid({ io, device }: PeerDevice): void {
+  io.handshakeUuid = currentUuidOf(device);
 }
 
 /** Entering SyncTarget or PausedSyncT (part of the commit). */

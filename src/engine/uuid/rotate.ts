@@ -7,6 +7,7 @@ import { slotOf, superblockOf } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { noteLeftBehind } from '../state/members';
 import { setBitmapUuid } from './stored-uuids';
 
 function previousUuid(device: Device): bigint {
@@ -47,7 +48,7 @@ export function rotateIntoBitmapSlots(
 
 function leaveBehind(device: Device, node: number, previous: bigint, dagtag: number | bigint): void {
   const { bitmapUuid, bitmapIndex } = slotOf(superblockOf(device), node);
-  if (bitmapUuid === 0n && !hasNode(device.resource.members, node)) device.mayHaveMetOthers &= ~nodeBit(node);
+  if (bitmapUuid === 0n) noteLeftBehind(device, node);
   if (bitmapUuid === 0n && bitmapIndex >= 0) device.backing?.bitmap.noteNewBitmapUuid(bitmapIndex);
   setBitmapUuid(device, node, previous, dagtag);
 }

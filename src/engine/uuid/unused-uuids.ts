@@ -2,13 +2,14 @@
  * A new current UUID is unused until a write completes under it: it stands for the same data as its predecessor. A Primary that fails or is
  * cut off before its peers have heard of it takes it back. Else nobody would know it, and that looks like a split brain.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
-import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused } from '../facts/unused-uuid';
+import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
 import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
+import { type DeviceChange } from '../model/state-change';
 import { nodeBit } from '../node-mask';
 import { sendCurrentUuid } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
@@ -16,8 +17,9 @@ import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 
 // --- without a disk
 
-/** The exposed UUID has just been created. */
-export function noteUnusedWithoutDisk(device: Device, predecessor: bigint): void {
+export function exposeNewUuid(device: Device, created: bigint): void {
+  const predecessor = (device.exposedUuidPredecessor = device.exposedUuid);
+  setExposedUuid(device, created);
   const goesOn = device.unusedUuids.some((uuid) => sameUuid(uuid, predecessor));
   device.unusedUuids = [...(goesOn ? device.unusedUuids : [predecessor]), device.exposedUuid];
 }
@@ -114,4 +116,34 @@ export function takeBackOnDisk(device: Device): void {
   setCurrentUuid(device, predecessor);
   pushHistory(device, currentUuid);
   syncMetadata(device);
+}
+
+/**
+ * A Primary detaches a disk whose UUID no peer has confirmed. It continues from the UUID before, and the disk must
+ * later find its own among the ancestors.
+ */
+export function rememberUnconfirmed({ device, old }: DeviceChange, uuid: bigint): void {
+  const { exposedUuid, backing, resource } = device;
+  if (old.disk !== DiskState.UpToDate || backing === undefined || resource.now.role !== Role.Primary) return;
+  const { currentUuid, peers } = backing.superblock;
+  if (!sameUuid(exposedUuid, currentUuid) || sameUuid(exposedUuid, uuid)) return;
+  if (peers.some(({ bitmapUuid }) => sameUuid(bitmapUuid, uuid))) {
+    device.unannouncedUuid = { uuid: currentUuid, predecessor: uuid };
+    // A peer may have stored it after all.
+    device.unusedUuids = [uuid, currentUuid];
+  }
+}
+
+/** The disk has failed or is being detached, and may or may not have stored this UUID. */
+export function noteUnannounced(device: Device, uuid: bigint, predecessor: bigint): void {
+  device.unannouncedUuid = { uuid, predecessor };
+}
+
+/** The UUIDs that peers have to go through before the next one, so that a disk which has one of them returns as an ancestor, not as a split brain. */
+export function takeUuidsToAnnounce(device: Device): readonly bigint[] {
+  const { unannouncedUuid, exposedUuid } = device;
+  const skipped = skippedUuids(device);
+  if (unannouncedUuid === undefined || !sameUuid(unannouncedUuid.predecessor, exposedUuid)) return skipped;
+  device.unannouncedUuid = undefined;
+  return skipped.includes(unannouncedUuid.uuid) ? skipped : [unannouncedUuid.uuid, ...skipped];
 }

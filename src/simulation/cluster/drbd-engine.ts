@@ -42,11 +42,21 @@ class DrbdPeerView implements PeerView {
   }
   get leastUnderWay(): number {
     const { io, connection } = this.peerDevice;
-    return Math.min(io.pending, io.unacked, connection.io.appInFlight, connection.io.resyncInFlight);
+    return Math.min(
+      io.pending,
+      io.unacked,
+      connection.io.sentWrites.unackedSectors,
+      connection.resyncInFlight,
+    );
   }
   get mostUnderWay(): number {
     const { io, connection } = this.peerDevice;
-    return Math.max(io.pending, io.unacked, connection.io.appInFlight, connection.io.resyncInFlight);
+    return Math.max(
+      io.pending,
+      io.unacked,
+      connection.io.sentWrites.unackedSectors,
+      connection.resyncInFlight,
+    );
   }
 }
 

@@ -223,7 +223,7 @@ test('the resync keeps the link busy, and its queue short', () => {
   let most = 0;
   world.runUntil(
     () => {
-      most = Math.max(most, peerOf(a, b).connection.io.resyncInFlight * 512);
+      most = Math.max(most, peerOf(a, b).connection.resyncInFlight * 512);
       return b.inSyncWith(a);
     },
     30_000,

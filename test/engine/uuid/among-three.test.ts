@@ -119,7 +119,7 @@ describe('a Primary with a disk', () => {
       setBits(peer, 1);
     }
     sees(c, SyncSource, Inconsistent, FIRST);
-    c.connection.io.resyncInFlight = 8;
+    c.io.repliesOut.sectors = 8;
     changeState(resource, { hard: true }, () => (c.connection.next.cstate = ConnectionState.BrokenPipe));
     newCurrentUuid(device, false);
     world.settle();

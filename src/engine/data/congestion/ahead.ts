@@ -3,12 +3,13 @@ import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isSyncSource, resyncSuspended } from '../../facts/derived';
 import { type Connection, type PeerDevice, type Resource, type ResyncDecision } from '../../model/objects';
-import { renewDecision } from '../../out-of-sync/peer-data';
+import { noteReplicationStopped, renewDecision } from '../../out-of-sync/peer-data';
 import { announceAllBits } from '../../out-of-sync/set-bits';
 import { type TimerWaiter } from '../../ports';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
 import { runBeforeResyncHelper } from '../resync/resync-start';
+import { holdRequests } from '../writes/drain-writes';
 import { isTimeToCatchUp, LOOK_INTERVAL } from './catch-up-policy';
 
 /** Congestion within so many milliseconds of leaving Ahead is a relapse, unless that resync has ended and the writer had paused. */
@@ -23,7 +24,7 @@ export function pullAhead(connection: Connection, volumes: readonly PeerDevice[]
   io.relapses = isRelapse ? io.relapses + 1 : 0;
   changeInOrder(resource, 'congestion', edit);
   for (const peerDevice of volumes) {
-    peerDevice.io.replicatedUpTo = resource.dagtag;
+    noteReplicationStopped(peerDevice);
     peerDevice.session.lastReplState = ReplicationState.Established;
   }
   afterDeferred(resource, () => unannounced.filter(isAhead).forEach(announceAllBits));
@@ -32,15 +33,9 @@ export function pullAhead(connection: Connection, volumes: readonly PeerDevice[]
 
 /** Writes wait until the peer has been sent the new state: it has to know what they mean. */
 function changeInOrder(resource: Resource, tag: string, edit: () => void): void {
-  const devices = [...resource.devices];
-  for (const { io } of devices) io.suspendCount++;
+  const releases = resource.devices.map(holdRequests);
   changeState(resource, { hard: true, verbose: true, tag }, edit);
-  afterDeferred(resource, () => {
-    for (const device of devices) {
-      device.io.suspendCount--;
-      resource.host.actions.requestsMayGoOn(device);
-    }
-  });
+  afterDeferred(resource, () => releases.forEach((release) => release()));
 }
 
 const isAhead = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.Ahead;
@@ -61,7 +56,7 @@ class AheadWatch implements TimerWaiter {
     const { resource, io } = connection;
     this.since = resource.host.ports.scheduler.now();
     this.dagtag = resource.dagtag;
-    this.backlog = io.unconfirmedSectors;
+    this.backlog = io.sentWrites.unconfirmedSectors;
     this.decisions = volumes.map(({ decision }) => decision);
     this.lookedAt = { time: this.since, dagtag: this.dagtag };
   }

@@ -31,7 +31,7 @@ export function watchCongestion({ connection, device }: PeerDevice): void {
 function thresholdReached(connection: Connection, { backing }: Device): string | undefined {
   const { io, options } = connection;
   const { congestionFill, congestionExtents } = options;
-  const fill = io.unconfirmedSectors + (isQueueFull(connection) ? io.resyncInFlight : 0);
+  const fill = io.sentWrites.unconfirmedSectors + (isQueueFull(connection) ? connection.resyncInFlight : 0);
   if (congestionFill > 0 && fill >= congestionFill)
     return `Congestion-fill threshold reached (${fill} >= ${congestionFill})`;
   const extents = backing?.activityLog.referenced ?? 0;
@@ -75,5 +75,5 @@ function mayGoAhead(peerDevice: PeerDevice): boolean {
 /** All that the target lacks is on its way. One more round trip gives it a consistent disk, so that is waited for. */
 function isAboutToFinish(peerDevice: PeerDevice): boolean {
   const { connection } = peerDevice;
-  return outOfSyncBits(peerDevice) * 8 <= connection.io.resyncInFlight;
+  return outOfSyncBits(peerDevice) * 8 <= connection.resyncInFlight;
 }

@@ -7,9 +7,11 @@ import { type BackingDevice, type BackingOwner } from '../../disk/backing-device
 import { WhenDone } from '../../disk/disk-batch';
 import { type AttachWaiter, openBacking } from '../../disk/open-backing';
 import { type Recovery } from '../../disk/recover-bitmap';
+import { noteDiskClosed } from '../../model/device-disk';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { wakeStateWaiters } from '../../model/waiters';
+import { cancelLazyWrite } from '../../out-of-sync/lazy-bitmap';
 import { announceDue } from '../../out-of-sync/peers-in-sync';
 import { Errno } from '../../ports';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
@@ -75,7 +77,7 @@ export function goDiskless(device: Device): void {
   if (backing === undefined || backing.leaving) return;
   backing.leaving = true;
   if (device.forceDetach || device.now.disk === DiskState.Failed) {
-    backing.aborted = true;
+    backing.abort();
     backing.activityLog.abort(Errno.EIO);
   }
   backing.whenIdle(new WhenDone(() => writeLastState(device, backing)));
@@ -101,19 +103,13 @@ function closeDisk(device: Device, backing: BackingDevice): void {
     return;
   }
   device.io.nextTransaction = backing.activityLog.transactionNumber;
-  device.io.lazyBitmapTimer?.cancel();
-  device.io.lazyBitmapTimer = undefined;
+  cancelLazyWrite(device);
   noteDetached(device, backing.superblock);
   changeState(resource, { hard: true, tag: 'go-diskless' }, () => {
     device.next.disk = DiskState.Diskless;
   });
   backing.close(() => {
-    device.backing = undefined;
-
-    device.io.readSectors = 0;
-    device.io.writtenSectors = 0;
-    device.io.resyncWrittenSectors = 0;
-    for (const peerDevice of device.peerDevices) peerDevice.bitmapSlot = -1;
+    noteDiskClosed(device);
     recomputeWriteOrdering(resource);
     wakeStateWaiters(resource);
   });

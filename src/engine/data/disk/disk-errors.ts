@@ -4,6 +4,7 @@ import { DiskState } from '../../../control/contract/states';
 import { type Patience } from '../../disk/disk-watch';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
+import { noteDiskRefusal } from '../../model/refusals';
 import { Errno, type ErrnoCode } from '../../ports';
 import { changeState } from '../../state/transaction';
 
@@ -19,7 +20,7 @@ function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
   const policy = device.diskOptions?.onIoError ?? 'detach';
   if (device.now.disk <= DiskState.Failed) return;
-  device.refusal = causeOf(device, place);
+  noteDiskRefusal(device, causeOf(device, place));
   if (policy === 'pass_on' && kind === 'data') {
     logLine(device, 'error', `Local IO failed in ${place}.`);
     if (device.now.disk > DiskState.Inconsistent) changeLater(device, DiskState.Inconsistent);
@@ -59,9 +60,9 @@ export function giveUpHangingDisk(device: Device, patience: number): void {
       ? 'Local backing device failed to meet the disk-timeout'
       : `Local backing device has not answered for ${patience / 1000} s: detaching without writing the meta-data`;
   logLine(device, 'warning', text);
-  if (device.backing !== undefined) device.backing.aborted = true;
+  device.backing?.abort();
   handleDiskError(device, 'request_timer_fn', 'meta-data');
-  device.refusal = { kind: 'disk-timeout', milliseconds: patience };
+  noteDiskRefusal(device, { kind: 'disk-timeout', milliseconds: patience });
 }
 
 /** Disk errors may be noticed inside a transaction: the change is a task of its own if so. */

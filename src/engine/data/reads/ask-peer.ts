@@ -35,7 +35,7 @@ export function readAnswered(
   if (request?.peerDevice !== peerDevice || request.sector !== sector) return false;
   if (data.length !== request.into.length) return false;
   request.into.set(data);
-  if (request.wanted !== 'digest') peerDevice.io.receivedSectors += request.sectors;
+  if (request.wanted !== 'digest') peerDevice.io.countReceived(request.sectors);
   leavePeer(request);
   answer(request, 0);
   return true;

@@ -69,7 +69,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
 
   start(): void {
-    this.peerDevice.io.unacked++;
+    this.peerDevice.io.countUnacked(1);
     if (this.waitsForDagtag() || this.waitsForOldNews()) return;
     this.begin();
   }
@@ -110,7 +110,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
       return;
     }
     this.backing = backing;
-    connection.io.activeDiskIo++;
+    connection.io.beginDiskIo();
     device.io.intervals.insert(this);
     this.retryAfterConflict();
   }
@@ -136,7 +136,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (this.isForHole) this.lookForHole(backing);
     else {
       this.data = pooledMemory(this.sectors * 512);
-      device.io.readSectors += this.sectors;
+      device.io.countRead(this.sectors);
       backing.dataDisk.read(this.sector * 512, this.data, this);
     }
     return true;
@@ -179,8 +179,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     }
     this.end();
     if (!this.peerDevice.io.repliesOut.has(this)) this.release();
-    connection.io.activeDiskIo--;
-    if (connection.io.activeDiskIo === 0) connection.io.idleWaiter?.();
+    connection.io.endDiskIo();
   }
   /**
    * The range may be written again: at once, or, if its data was sent, when the target has said that it is there. What
@@ -199,7 +198,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private end(): void {
     if (this.finished) return;
     this.finished = true;
-    this.peerDevice.io.unacked--;
+    this.peerDevice.io.countUnacked(-1);
   }
 
   private ack(name: 'P_NEG_DREPLY' | 'P_NEG_RS_DREPLY' | 'P_RS_CANCEL' | 'P_RS_IS_IN_SYNC'): void {
@@ -239,7 +238,6 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
         }
         peerDevice.io.repliesOut.add(this);
         peerDevice.io.countPending(1);
-        peerDevice.connection.io.resyncInFlight += sectors;
         if (this.holeBehind !== undefined) this.replyZeros(this.holeBehind);
         else sendDataPacket(peerDevice, 'P_RS_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
     }

@@ -127,7 +127,7 @@ function prefersPeer(policy: string, request: ReadRequest, peer: PeerDevice): bo
 
 function readLocally(request: ReadRequest, backing: BackingDevice): void {
   request.backing = backing;
-  request.device.io.readSectors += request.sectors;
+  request.device.io.countRead(request.sectors);
   backing.hold();
   backing.dataDisk.read(request.sector * 512, request.into, request);
 }

@@ -5,24 +5,9 @@ import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { targetRunOf } from '../../model/resync-run';
-import { verifyOf, verifySourceOf } from '../verify/verify-run';
+import { verifyOf } from '../verify/verify-run';
 import { giveUpTurn } from './resync-answers';
 import { continueAsTarget } from './resync-target';
-
-export function verifyEnded(peerDevice: PeerDevice): void {
-  const { io, device } = peerDevice;
-  const run = verifyOf(peerDevice);
-  if (run === undefined) return;
-  run.cancel();
-  device.backing?.storeDiffering();
-  io.verifyStop = Infinity;
-  if (peerDevice.now.repl === ReplicationState.VerifyS)
-    io.verifyPosition = run.position >= device.size ? 0 : run.position;
-  // Results need not come in order: the last one does not tell that all were there.
-  else if (run.left === 0) io.verifyPosition = 0;
-  if (run.left > 0 && io.verifyPosition > 0)
-    logLine(peerDevice, 'info', `Online Verify reached sector ${io.verifyPosition}`);
-}
 
 export function resyncContinues(peerDevice: PeerDevice): void {
   const run = peerDevice.io.resync;
@@ -44,11 +29,4 @@ export function resyncStopped(peerDevice: PeerDevice): void {
   if (!isSync(now.repl)) run?.enter('stopped');
   if (now.repl === ReplicationState.Behind && run) giveUpTurn(run);
   if (!isVerify(now.repl)) verifyOf(peerDevice)?.cancel();
-}
-
-export function startVerify(peerDevice: PeerDevice): void {
-  const run = verifySourceOf(peerDevice);
-  if (run === undefined) return;
-  logLine(peerDevice, 'info', `Starting Online Verify from sector ${run.position}`);
-  run.schedule(0);
 }

@@ -3,6 +3,7 @@ import { DiskState, ReplicationState, Role } from '../../../control/contract/sta
 import { resyncsInTurns } from '../../facts/resync-in-turns';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
+import { type DeviceChange, type PeerDeviceChange } from '../../model/state-change';
 import { reconcile } from '../../reconcile/reconcile';
 import { agreeOnResync } from '../../twopc/agree-on-resync';
 
@@ -22,7 +23,7 @@ const isIdle = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.E
  * The device grew with an attach: the new area is out of sync; the diskful Primary is the source. The peer has it already, perhaps, and
  * knows of nothing: it is asked to follow.
  */
-export function resyncGrownArea(peerDevice: PeerDevice): void {
+function resyncGrownArea(peerDevice: PeerDevice): void {
   if (resyncsInTurns(peerDevice.resource)) return void reconcile(peerDevice.device);
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');
   if (peerDevice.device.now.disk < DiskState.Inconsistent) return;
@@ -48,4 +49,36 @@ export function syncNewStorage(peerDevice: PeerDevice): void {
   const stillLeads = (): boolean =>
     isIdle(peerDevice) && device.now.disk > DiskState.Inconsistent && leads(peerDevice);
   agreeOnResync(peerDevice, ReplicationState.WFBitMapS, 'online-grow', () => undefined, stillLeads);
+}
+
+// --- while a peer connects or a disk is being attached, nothing can be resynced
+
+/** Both had agreed on the first `known` sectors. What is beyond counts as different, on both sides. */
+export function expectNewStorage(peerDevice: PeerDevice, known: number): void {
+  const { device, bitmapSlot } = peerDevice;
+  if (known === 0 || known >= device.size || bitmapSlot < 0) return;
+  peerDevice.session.newStorageAtConnect = true;
+  device.backing?.bitmap.setRange(bitmapSlot, known, device.size - known);
+}
+export function resyncAfterNegotiation(peerDevice: PeerDevice, isWanted: boolean): void {
+  peerDevice.resyncAfterNegotiation = isWanted;
+}
+/** After every change of state. */
+export function syncPostponedStorage(node: DeviceChange, peer: PeerDeviceChange): void {
+  const { peerDevice } = peer;
+  const { Established } = ReplicationState;
+  if (
+    peerDevice.resyncAfterNegotiation &&
+    node.new.disk > DiskState.Negotiating &&
+    peer.new.pdsk > DiskState.Negotiating &&
+    peer.new.repl >= Established
+  ) {
+    peerDevice.resyncAfterNegotiation = false;
+    // A resync takes the new blocks with it.
+    if (peer.new.repl === Established) resyncGrownArea(peerDevice);
+  }
+  if (peerDevice.session.newStorageAtConnect && peer.new.repl >= Established) {
+    peerDevice.session.newStorageAtConnect = false;
+    if (peer.new.repl === Established) syncNewStorage(peerDevice);
+  }
 }

@@ -1,9 +1,9 @@
 /** What the target of a resync gets for its requests, and writes (engine.md 12.3). */
 import { ReplicationState } from '../../../control/contract/states';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
-import { AL_EXTENT_SECTORS } from '../../disk/activity-log';
 import { type BackingDevice } from '../../disk/backing-device';
 import { DiskBatch } from '../../disk/disk-batch';
+import { AL_EXTENT_SECTORS } from '../../disk/extents';
 import { writeKeepingHoles, zeroKeepingHoles } from '../../disk/keep-holes';
 import { IntervalKind } from '../../model/interval-set';
 import { type Device, type PeerDevice } from '../../model/objects';
@@ -22,6 +22,7 @@ import { JoinedDiscards } from './joined-discards';
 import { keepReceived, type ReceivedData } from './received-data';
 import { checkPassEnd, isRunning, scheduleTick, shortenPace, thinBlocks, tick } from './resync-target';
 import { skipsHoles } from './source-holes';
+import { noteDataFrom } from './source-stability';
 
 /** Writes that the local disk does not have yet. */
 const ACTIVE_WRITES = IntervalKind.AppWrite | IntervalKind.PeerWrite;
@@ -74,8 +75,8 @@ export function resyncDataArrived(request: ResyncRequest, data: Uint8Array | 'ze
   const { run, source } = request;
   const { backing } = source.device;
   const isAwaited = takeRequest(request);
-  if (run.isSourceUnstable && isAwaited) source.device.stableResync = false;
-  source.io.receivedSectors += request.weight;
+  if (isAwaited) noteDataFrom(run);
+  source.io.countReceived(request.weight);
   if (backing === undefined || !isAwaited) return acknowledge(source, request, false);
   new ResyncWrite(run, backing, request, data).start();
   if (data === 'zeros') afterAnswer(run);
@@ -149,7 +150,7 @@ class ResyncWrite extends ResyncInterval {
     return this.request.setAgain;
   }
   start(): void {
-    this.run.peerDevice.connection.io.activeDiskIo++;
+    this.run.peerDevice.connection.io.beginDiskIo();
     this.device.io.intervals.insert(this);
     this.retryAfterConflict();
   }
@@ -180,8 +181,7 @@ class ResyncWrite extends ResyncInterval {
     this.backing.hold();
     const batch = new DiskBatch((error) => this.written(error));
     for (const part of parts) {
-      this.device.io.writtenSectors += part.sectors;
-      this.device.io.resyncWrittenSectors += part.sectors;
+      this.device.io.countWritten(part.sectors, true);
       this.write(part, batch);
     }
     batch.started();
@@ -219,8 +219,7 @@ class ResyncWrite extends ResyncInterval {
     const alive = this.life === connection.io.life;
     if (alive) acknowledge(peerDevice, request, inSync);
     wakeConflicts(this.device);
-    connection.io.activeDiskIo--;
-    if (connection.io.activeDiskIo === 0) connection.io.idleWaiter?.();
+    connection.io.endDiskIo();
     if (alive) afterAnswer(run);
   }
 }

@@ -7,23 +7,24 @@ import { hasNewerUuidThan } from '../../facts/data-trust';
 import { isSync, isSyncTarget } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { missesOnePrimary } from '../../facts/far-primaries';
-import { hasStableSource } from '../../facts/stable-source';
+import { syncAgain } from '../../handshake/resync-after-unstable';
 import { lineageOf, remembers, sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { readBitmapUuid } from '../../model/peer-uuids';
-import { type ResyncRun, type TargetRun, targetRunOf } from '../../model/resync-run';
-import { committedDevice } from '../../model/state-change';
+import { type ResyncRun, type TargetRun } from '../../model/resync-run';
 import { hasNode, NO_NODES } from '../../node-mask';
 import { settlePendingBases } from '../../out-of-sync/bitmap-basis';
-import { announceClearedSlots, announceInSync } from '../../out-of-sync/peers-in-sync';
+import { announceInSync } from '../../out-of-sync/peers-in-sync';
+import { announceClearedSlots } from '../../send/announce';
 import { requestPing } from '../../send/keep-alive';
 import { runHelper } from '../../send/run-helper';
 import { adoptDiskState } from '../../state/raise-disk';
-import { afterDeferred, changeState } from '../../state/transaction';
+import { changeState } from '../../state/transaction';
 import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { handleFlushError } from '../disk/disk-errors';
+import { hasItFromStableSource, noteStableEnd, noteUnstableSource } from './source-stability';
 
 /**
  * Nothing is left to ask for: make what was written durable, be sure that the source is there, then finish; or go on with `again`, if
@@ -57,42 +58,6 @@ export function passEnded(run: TargetRun, again: () => void): void {
   );
 }
 
-/** A source that follows a Primary which we do not see may be overtaken while we sync (engine.md 5.11). */
-export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevice(peerDevice.device)): void {
-  const { uuids } = peerDevice;
-  if (uuids === undefined || (uuids.flags & UUID_FLAG.STABLE) !== 0n) return;
-  const peer = node.peers.find((candidate) => candidate.peerDevice === peerDevice);
-  const run = targetRunOf(peerDevice);
-  if (peer && run && !hasStableSource(node, peer, 'new')) run.isSourceUnstable = true;
-}
-
-/**
- * What was said of the source when the resync was decided may be long ago, if it had to wait for its turn: it may have
- * been synced itself since.
- */
-export function checkSource(run: TargetRun): void {
-  if (run.isSourceChecked) return;
-  run.isSourceChecked = true;
-  run.isSourceUnstable = false;
-  // What it adds to the data of a stable source has the same current UUID.
-  if (!hasItFromStableSource(run.peerDevice)) noteUnstableSource(run.peerDevice);
-}
-
-export function doubtSource(run: TargetRun): void {
-  run.isSourceChecked = false;
-}
-
-/** A stable source has given us all that this one had (engine.md 5.11). */
-function hasItFromStableSource({ device, uuids }: PeerDevice): boolean {
-  const current = device.backing?.superblock.currentUuid;
-  return (
-    device.stableResync &&
-    uuids !== undefined &&
-    current !== undefined &&
-    sameUuid(uuids.currentUuid, current)
-  );
-}
-
 function finishAsTarget(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
   const { device, bitmapSlot } = peerDevice;
@@ -109,7 +74,7 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
     (!run.isSourceUnstable || hasItFromStableSource(peerDevice)) && !missesOnePrimary(device.resource);
   const newDisk = peerDevice.now.pdsk;
   const clean = run.failed === 0;
-  if (stable && clean) device.stableResync = true;
+  if (stable && clean) noteStableEnd(device);
   logDone(run);
   const elsewhere = waitingWithOtherData(peerDevice);
   const lacking = elsewhere.filter((other) => lacksMoreThan(peerDevice, other));
@@ -204,19 +169,6 @@ function afterEnd(run: TargetRun, clean: boolean): void {
   device.backing?.syncSuperblock();
   runHelper('after-resync-target', peerDevice);
   syncAgain(peerDevice, ReplicationState.WFBitMapT);
-}
-
-/** A comparison during the resync asked for one that could not begin meanwhile; the peer came to the same result. */
-function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void {
-  if (peerDevice.session.resyncAgain === 0) return;
-  peerDevice.session.resyncAgain--;
-  // The peer learns of the end of this resync first.
-  afterDeferred(peerDevice.resource, () => {
-    if (peerDevice.now.repl !== ReplicationState.Established) return;
-    changeState(peerDevice.resource, { tag: 'resync-again', verbose: true }, () => {
-      peerDevice.next.repl = repl;
-    });
-  });
 }
 
 /** As source: the target has said by its state that it is done. `peerDisk` is what it says of its disk. */

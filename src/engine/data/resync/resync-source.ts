@@ -6,13 +6,12 @@ import { noteResynced } from '../../out-of-sync/resynced-blocks';
 
 /** P_RS_WRITE_ACK or its negative. False: it acknowledges nothing that was sent. */
 export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: number, ok: boolean): boolean {
-  const { io, device, bitmapSlot, connection } = peerDevice;
+  const { io, device, bitmapSlot } = peerDevice;
   const sectors = bytes / 512;
   const read = io.repliesOut.take(sector, sectors);
   if (read === undefined) return false;
   read.acknowledged();
   io.countPending(-1);
-  connection.io.resyncInFlight -= sectors;
   const bitmap = device.backing?.bitmap;
   if (bitmap === undefined || bitmapSlot < 0) return true;
   if (!ok) {

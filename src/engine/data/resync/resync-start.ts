@@ -13,8 +13,9 @@ import { afterDeferred, changeState } from '../../state/transaction';
 import { adoptInitialUuid } from '../../uuid/resync-uuids';
 import { exceedsResyncLimit } from './parallel-resyncs';
 import { abandonRequests } from './resync-answers';
-import { finishResyncAsSource, noteUnstableSource } from './resync-end';
+import { finishResyncAsSource } from './resync-end';
 import { scheduleTick } from './resync-target';
+import { noteNewSource } from './source-stability';
 
 const BUSY_MILLISECONDS = 100;
 
@@ -142,10 +143,7 @@ export function beginResync(peerDevice: PeerDevice): void {
     `Began resync as ${replicationStateName(now.repl)} (will sync ${bits * 4} KB [${bits} bits set]).`,
   );
   if (io.resync.side === 'source' || !isSyncTarget(now.repl)) return;
-  const { device } = peerDevice;
-  const first = !device.peerDevices.some((other) => other !== peerDevice && isSyncTarget(other.now.repl));
-  if (first) device.stableResync = false;
-  noteUnstableSource(peerDevice);
+  noteNewSource(peerDevice);
   storeInconsistentFirst(io.resync);
 }
 

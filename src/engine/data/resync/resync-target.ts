@@ -12,10 +12,11 @@ import { pauseReading } from '../../model/packet-handler';
 import { decideRate, leastRequest, paceOf } from '../../model/rate-controller';
 import { rateSettings, ResyncRequest, type TargetRun } from '../../model/resync-run';
 import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-of-sync/dagtag-dependency';
-import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
+import { takeNewBits } from '../../out-of-sync/set-bits';
 import { awaitsFlush } from '../writes/flush-requests';
-import { checkSource, doubtSource, passEnded } from './resync-end';
+import { passEnded } from './resync-end';
 import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';
+import { checkSource, doubtSource } from './source-stability';
 import { enableReplication, isWorthAnotherPass, lacksReplication } from './without-replication';
 
 const TICK = 100;
@@ -279,9 +280,7 @@ function storeBitsBeforePass(run: TargetRun): boolean {
   const { peerDevice } = run;
   const { backing } = peerDevice.device;
   if (backing === undefined) return false;
-  const { hasNewBits } = peerDevice.io;
-  peerDevice.io.hasNewBits = false;
-  if (setAllBitsForOthers(peerDevice, backing.bitmap) === 0 && !hasNewBits) return false;
+  if (!takeNewBits(peerDevice, backing.bitmap)) return false;
   const release = run.holdForMetaData();
   // Without replication new bits come all the time: they wait, or the bitmap would never be on disk when blocks are to be requested.
   const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice.connection);

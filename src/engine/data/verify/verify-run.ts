@@ -1,8 +1,11 @@
 /** The online verify with a peer: a source's run or a target's. */
 import { ReplicationState } from '../../../control/contract/states';
+import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
+import { type HandlerResult } from '../../model/packet-handler';
 import { verifyRequestsOf } from './verify-requests';
 import { VerifySource } from './verify-source';
+import { type VerifyResult } from './verify-tally';
 import { VerifyTarget } from './verify-target';
 
 const runs = new WeakMap<PeerDevice, VerifySource | VerifyTarget>();
@@ -34,4 +37,41 @@ export function forgetVerify(peerDevice: PeerDevice): void {
   verifyOf(peerDevice)?.cancel();
   const requests = verifyRequestsOf(peerDevice);
   for (const block of requests.all()) requests.remove(block);
+}
+
+/** Without `start` it goes on where the last one has ended. */
+export function setVerifyRange({ io }: PeerDevice, start = io.verifyPosition, stop = Infinity): void {
+  [io.verifyPosition, io.verifyStop] = [start, stop];
+}
+export function startVerify(peerDevice: PeerDevice): void {
+  const run = verifySourceOf(peerDevice);
+  if (run === undefined) return;
+  logLine(peerDevice, 'info', `Starting Online Verify from sector ${run.position}`);
+  run.schedule(0);
+}
+export function verifyResult(
+  peerDevice: PeerDevice,
+  sector: number,
+  size: number,
+  verdict: VerifyResult,
+): HandlerResult {
+  const { io } = peerDevice;
+  if (verdict !== 'closer') io.verifyPosition = sector + size / 512;
+  if (peerDevice.now.repl === ReplicationState.VerifyT)
+    verifyTargetOf(peerDevice)?.peerFound(sector, size / 512, verdict);
+  return 'ok';
+}
+export function verifyEnded(peerDevice: PeerDevice): void {
+  const { io, device } = peerDevice;
+  const run = verifyOf(peerDevice);
+  if (run === undefined) return;
+  run.cancel();
+  device.backing?.storeDiffering();
+  io.verifyStop = Infinity;
+  if (peerDevice.now.repl === ReplicationState.VerifyS)
+    io.verifyPosition = run.position >= device.size ? 0 : run.position;
+  // Results need not come in order: the last one does not tell that all were there.
+  else if (run.left === 0) io.verifyPosition = 0;
+  if (run.left > 0 && io.verifyPosition > 0)
+    logLine(peerDevice, 'info', `Online Verify reached sector ${io.verifyPosition}`);
 }

@@ -4,7 +4,7 @@ import { isBlocked, isSendBufferFull, isSuspended, writableBacking } from '../..
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
-import { type WriteFlow, type WriteRequest, WriteStage } from '../../model/write-request';
+import { type WriteFlow, type WriteRequest } from '../../model/write-request';
 import { Errno, type ErrnoCode } from '../../ports';
 import { createNeededUuidAfterPing } from '../../uuid/create-needed-uuid';
 import { noteWriteAdmitted } from '../../uuid/last-writes';
@@ -61,8 +61,6 @@ function awaitNetwork(request: WriteRequest): void {
 function letIn(request: WriteRequest): void {
   const { device } = request;
   noteWriteAdmitted(device);
-  request.stage = WriteStage.Conflict;
-  request.intervalKind = IntervalKind.AppWrite;
   device.io.intervals.insert(request);
   tryPastConflicts(request);
 }
@@ -85,22 +83,17 @@ function tryPastConflicts(request: WriteRequest): void {
 
 function takeExtents(request: WriteRequest): void {
   const backing = writableBacking(request.device);
-  request.stage = WriteStage.Extents;
   request.backing = backing;
   if (backing === undefined) {
     submit(request);
     return;
   }
-  request.holdsExtents = true;
   if (backing.activityLog.begin(request.sector, request.sectors, request)) submit(request);
 }
 
 function extentsActive(request: WriteRequest, error: ErrnoCode): void {
-  if (error !== 0) {
-    // The disk is going away: the peers may still take the write.
-    request.holdsExtents = false;
-    request.backing = undefined;
-  }
+  // The disk is going away: the peers may still take the write.
+  if (error !== 0) request.backing = undefined;
   if (isToStartAgain(request)) startAgain(request);
   else submit(request);
 }
@@ -108,11 +101,11 @@ const isToStartAgain = ({ device, repeats }: WriteRequest): boolean =>
   (repeats ? isSuspended(device) : isBlocked(device)) || device.newUuid.isNeeded || !hasUpToDateDisk(device);
 /** The state changed while the request waited: it has to be admitted again. */
 function startAgain(request: WriteRequest): void {
-  request.device.io.lostWrites++;
+  request.device.io.countLostWrite();
   releaseExtents(request);
   request.device.io.intervals.remove(request);
   wakeConflicts(request.device);
-  request.stage = WriteStage.Waiting;
+  request.backing = undefined;
   if (request.repeats) request.device.io.toResend.push(request);
   else startWrite(request);
 }

@@ -12,18 +12,18 @@ import { hasLeftUnflushed, hasYetToConfirmUuid } from '../../facts/unflushed-wri
 import { type WaitingFlush } from '../../model/io-state';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
-import { sendPendingBarriers } from '../../send/transfer-log';
+import { sendBarriersForFlush } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { askForNewUuid } from './admit-write';
-import { mayHaveLostCache } from './own-cache';
+import { mayHaveLostCache, noteFlushFailed } from './own-cache';
 
 export class AppFlush implements WaitingFlush, Task {
   /** Position in the write stream: completed writes lie before it, except those that have been resent since. */
   private readonly askedAt: number;
   private local: LocalFlush | undefined;
-  private answered = false;
-  private error: ErrnoCode = 0;
+  /** Undefined until it completes. */
+  private error: ErrnoCode | undefined;
 
   constructor(
     private readonly device: Device,
@@ -36,29 +36,24 @@ export class AppFlush implements WaitingFlush, Task {
   }
   start(): void {
     const { resource } = this.device;
-    const { io } = resource;
-    io.flushes.push(this);
-    io.flushesEach = io.sinceFlush === 1;
-    io.sinceFlush = 0;
-    // Peers flush at barriers, so those of completed writes have to be on their way.
-    sendPendingBarriers(resource);
+    resource.io.flushes.push(this);
+    sendBarriersForFlush(resource);
     this.look();
   }
   look(): void {
-    const outcome = this.answered ? undefined : this.outcome();
+    const outcome = this.error === undefined ? this.outcome() : undefined;
     if (outcome === undefined) return;
     const { resource } = this.device;
     // Now a promise rests on the peers alone: the disk that has failed is not current any more.
     if (outcome === 0 && mayHaveLostCache(this.device)) noteCompletedWrite(this.device, false);
-    this.answered = true;
     this.error = outcome;
     resource.io.flushes.splice(resource.io.flushes.indexOf(this), 1);
     resource.host.ports.scheduler.soon(this);
   }
   /** As a task: answers the application. */
   run(): void {
-    if (this.error !== 0) this.device.io.failsNextFlush = false;
-    this.waiter.onIoDone(this.error);
+    if (this.error !== 0) noteFlushFailed(this.device);
+    this.waiter.onIoDone(this.error ?? Errno.EIO);
   }
 
   /** 0 or an errno; undefined: not yet. */

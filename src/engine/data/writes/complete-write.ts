@@ -10,7 +10,7 @@ import { isAbsentAndInSync } from '../../facts/node-data';
 import { type Device, type Resource } from '../../model/objects';
 import { reportViolation } from '../../model/violation';
 import { whenStateChanges } from '../../model/waiters';
-import { type WriteRequest, WriteStage } from '../../model/write-request';
+import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { clearWritten } from '../../out-of-sync/clear-bits';
 import { setLackingBits } from '../../out-of-sync/resynced-blocks';
@@ -23,8 +23,7 @@ import { awaitsRoom, becameSafe, retainData, retainForResend } from './retained-
 import { lookAtFlushes } from './waiting-flushes';
 
 export function releaseExtents(request: WriteRequest): void {
-  if (request.holdsExtents) request.backing?.activityLog.end(request.sector, request.sectors);
-  request.holdsExtents = false;
+  request.backing?.activityLog.end(request.sector, request.sectors);
 }
 
 /** The completion does not wait for peers under protocol A. */
@@ -51,7 +50,7 @@ export function settle(request: WriteRequest): void {
   if (!request.inLog || request.localPending) return;
   if (!request.completed) {
     if (isAwaited(request)) return;
-    if (!request.restarts) {
+    if (request.stage === 'open') {
       if (isWithheld(request) || isStoringUuid(device)) return;
       if (awaitsRoom(request)) return startNewEpoch(resource);
     }
@@ -83,7 +82,7 @@ export function giveUpConfirmation(resource: Resource): void {
     if (device.io.unconfirmedUuid === undefined) continue;
     stopAwaitingConfirmation(device);
     for (let request = resource.io.logHead; request; request = request.next)
-      if (request.device === device && !request.completed) request.okMask &= connected;
+      if (request.device === device && !request.completed) request.doubt(~connected);
     completionWithheld(device);
   }
 }
@@ -159,11 +158,11 @@ function mayComplete(request: WriteRequest): boolean {
 function complete(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
-  const succeeded = isOnDisk(request);
-  if (succeeded && !request.restarts) request.restarts = !mayComplete(request);
-  const ok = succeeded && !request.restarts;
-  const isOnLostDisk = !ok && (request.localOk || okAtPeers(request) !== 0);
-  request.completed = true;
+  const ok = isOnDisk(request) && request.stage === 'open' && mayComplete(request);
+  // The kernel, too, restarts requests when the suspension ends (engine.md 10.2).
+  const mayTryAgain =
+    resource.cachedSuspended || request.stage === 'restarts' || request.localOk || okAtPeers(request) !== 0;
+  request.enter(!ok && !request.repeats && mayTryAgain ? 'postponed' : 'completed');
   if (request.dagtag > device.io.completedUpTo) device.io.completedUpTo = request.dagtag;
   if (request.repeats) device.io.repeatedUpTo = request.dagtag;
   device.io.intervals.remove(request);
@@ -175,12 +174,7 @@ function complete(request: WriteRequest): void {
   }
   if (ok && awaitsQuorum(device)) return completeWithQuorum(request);
   if (ok) retainData(request);
-  if (!ok && (resource.cachedSuspended || isOnLostDisk || request.restarts)) {
-    // The kernel restarts such requests when the suspension ends (engine.md 10.2).
-    request.postponed = true;
-    return;
-  }
-  answer(request, ok && !device.cachedErrIo ? 0 : Errno.EIO);
+  if (request.stage === 'completed') answer(request, ok && !device.cachedErrIo ? 0 : Errno.EIO);
 }
 
 const awaitsQuorum = ({ resource, cachedErrIo }: Device): boolean => resource.now.suspQuorum && !cachedErrIo;
@@ -221,40 +215,22 @@ export function answer(request: WriteRequest, error: ErrnoCode): void {
 /** Done on every peer that could do it: bits, extents, peer ack. */
 function finishWrite(request: WriteRequest): void {
   const { device } = request;
-  if (request.postponed) {
+  if (request.stage === 'postponed') {
     // It may fail when it is tried again, and has changed our disk all the same.
     if (request.localOk) applyBits(request);
     releaseExtents(request);
     // No second attempt follows: the peers that have it must set out-of-sync bits for those that do not.
     if (isToFail(device)) notePeerAck(request);
-    startAfresh(renewed(request));
+    startAfresh(request.successor());
     return;
   }
-  forgetLeft(request);
+  if (request.leftMask !== 0) request.doubt(request.leftMask & ~connectedNodes(device.resource));
   if (request.backing) applyBits(request);
   releaseExtents(request);
   notePeerAck(request);
 }
 const isToFail = ({ resource, cachedErrIo }: Device): boolean =>
   cachedErrIo || resource.now.role !== Role.Primary;
-
-function renewed(request: WriteRequest): WriteRequest {
-  request.stage = WriteStage.Waiting;
-  request.completed = false;
-  request.postponed = request.restarts = false;
-  request.sentMask = request.pendingMask = request.barrierMask = request.okMask = request.inSyncMask = 0;
-  request.partialMask = request.leftMask = 0;
-  request.backing = undefined;
-  request.resynced = undefined;
-  request.localOk = false;
-  return request;
-}
-
-function forgetLeft(request: WriteRequest): void {
-  if (request.leftMask === 0) return;
-  for (const connection of request.device.resource.connections)
-    if (!isConnected(connection)) request.okMask &= ~(request.leftMask & bitOf(connection.peerNodeId));
-}
 
 /** Slots of nodes that have it stay or are cleared; all others, unconfigured nodes included, are set. */
 function applyBits(request: WriteRequest): void {

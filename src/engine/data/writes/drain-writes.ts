@@ -1,9 +1,8 @@
 /** Waiting until every write of a device is durable on every peer that gets it. */
 import { DiskState } from '../../../control/contract/states';
-import { isConnected } from '../../facts/derived';
 import { type Device, type Resource } from '../../model/objects';
-import { bitOf } from '../../node-mask';
 import { startNewEpoch } from '../../send/transfer-log';
+import { connectedNodes } from './complete-write';
 
 const LOOK_AGAIN_MILLISECONDS = 5;
 
@@ -12,8 +11,7 @@ const LOOK_AGAIN_MILLISECONDS = 5;
  * suspended resource retains for a lost peer do not.
  */
 export function writesGoOn(resource: Resource): boolean {
-  let connected = 0;
-  for (const peer of resource.connections) if (isConnected(peer)) connected |= bitOf(peer.peerNodeId);
+  const connected = connectedNodes(resource);
   for (let request = resource.io.logHead; request; request = request.next)
     if (request.localPending || ((request.pendingMask | request.barrierMask) & connected) !== 0) return true;
   return false;
@@ -37,15 +35,22 @@ function hasWritesUnderWay(device: Device): boolean {
  * suspended resource retains. Returns what admits new writes again.
  */
 export function drainWrites(device: Device, done: () => void): () => void {
-  const { resource, io } = device;
+  const { resource } = device;
   const { scheduler } = resource.host.ports;
-  io.suspendCount++;
+  const release = holdRequests(device);
   const look = (): void => {
     startNewEpoch(resource);
     if (!hasWritesUnderWay(device) && !awaitsLossOfDisk(device)) done();
     else scheduler.after(LOOK_AGAIN_MILLISECONDS, { onTimer: look });
   };
   scheduler.soon({ run: look });
+  return release;
+}
+
+/** New requests wait until the result is called. */
+export function holdRequests(device: Device): () => void {
+  const { resource, io } = device;
+  io.suspendCount++;
   return () => {
     io.suspendCount--;
     resource.host.actions.requestsMayGoOn(device);

@@ -4,6 +4,7 @@ import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
+import { forgetSentTo } from '../../send/transfer-log';
 import { connectedNodes, retire, settle } from './complete-write';
 import { retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
@@ -12,11 +13,8 @@ import { lookAtFlushes } from './waiting-flushes';
 export function loseRequests(connection: Connection): void {
   const { resource, io } = connection;
   const bit = bitOf(connection.peerNodeId);
-  io.openEpochWrites = 0;
-  io.openEpoch = -1;
-  const lost = io.sentWrites.all();
-  io.sentWrites.clear();
-  io.appInFlight = io.unconfirmedSectors = 0;
+  io.sentWrites.closeEpoch();
+  const lost = io.sentWrites.takeAll();
   for (const request of lost) losePart(connection, request, bit);
   for (const request of lost) settle(request);
   retire(resource);
@@ -25,16 +23,10 @@ export function loseRequests(connection: Connection): void {
 export function losePart(connection: Connection, request: WriteRequest, bit: number): void {
   if (request.completed && (request.barrierMask & bit) !== 0 && !isElsewhere(request.device, connection))
     retainForResend(request);
-  if (request.pendingMask & bit) {
-    const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
-    if (peerDevice) peerDevice.io.countPending(-1);
-  }
-  request.pendingMask &= ~bit;
-  request.barrierMask &= ~bit;
-  request.okMask &= ~bit;
-  request.inSyncMask &= ~bit;
+  if (request.stopAwaitingAck(bit)) request.device.peerDeviceOf(connection.peerNodeId)?.io.countPending(-1);
+  request.giveUp(bit);
   // No disk has refused it: one that has returned meanwhile may take it.
-  if (!request.completed && isOnNoDisk(request)) request.restarts = true;
+  if (!request.completed && isOnNoDisk(request)) request.enter('restarts');
 }
 const isOnNoDisk = ({ localOk, localPending, okMask, pendingMask, partialMask }: WriteRequest): boolean =>
   !localOk && !localPending && ((okMask | pendingMask) & ~partialMask) === 0;
@@ -42,31 +34,12 @@ const isOnNoDisk = ({ localOk, localPending, okMask, pendingMask, partialMask }:
 /** Step 7 of engine.md 6.1: while I/O is suspended, writes that were to be acknowledged are retained for resending. */
 export function connectionLost(connection: Connection): void {
   const { resource, io } = connection;
-  forgetSentTo(connection);
   const areRetained = resource.cachedSuspended && connection.options.protocol !== 'A';
+  forgetSentTo(connection, areRetained);
   noteUnflushed(connection, areRetained);
-  if (!areRetained) {
-    loseRequests(connection);
-    return;
-  }
+  if (!areRetained) return loseRequests(connection);
   setUnflushedBits(connection);
-  io.openEpochWrites = 0;
-  io.openEpoch = -1;
-  for (let request = resource.io.logHead; request; request = request.next)
-    request.leftMask |= request.okMask & bitOf(connection.peerNodeId);
-}
-
-/**
- * With the connection they came by the peer has forgotten its writes: a peer ack for one of them would name nothing. One that was being
- * synced may get older blocks from somebody else now.
- */
-function forgetSentTo({ resource, peerNodeId }: Connection): void {
-  const bit = bitOf(peerNodeId);
-  resource.io.ackSentTo &= ~bit;
-  for (let request = resource.io.logHead; request; request = request.next) {
-    request.sentMask &= ~bit;
-    request.okMask &= ~(request.partialMask & bit);
-  }
+  io.sentWrites.closeEpoch();
 }
 
 /** Bits of every write that the peer has not made durable, before the bitmap is sent to it (engine.md 2.7 4e). */

@@ -62,3 +62,11 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
   if (isAttached) io.cachedOn = undefined;
   else if (now.disk === DiskState.Diskless && peers.some(returnsWithAllWrites)) io.failsNextFlush = false;
 }
+/** The last disk that had a completed write has dropped it. */
+export function noteDroppedWrite({ io }: Device): void {
+  io.failsNextFlush = true;
+}
+/** The application knows now. */
+export function noteFlushFailed({ io }: Device): void {
+  io.failsNextFlush = false;
+}

@@ -15,22 +15,17 @@ export type PeerVerdict = 'received' | 'written' | 'in-sync' | 'failed';
 export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verdict: PeerVerdict): void {
   const { connection } = peerDevice;
   const bit = bitOf(connection.peerNodeId);
-  if (request.pendingMask & bit) {
-    request.pendingMask &= ~bit;
-    connection.io.appInFlight -= request.sectors;
+  if (request.stopAwaitingAck(bit)) {
+    connection.io.sentWrites.noteAcked(request);
     peerDevice.io.countPending(-1);
   }
   if (verdict === 'failed') {
     if ((request.okMask & bit) !== 0) peerLostWrite(connection, request);
-    request.okMask &= ~bit;
+    request.doubt(bit);
     noteRefusedWrite(peerDevice);
     const slot = peerDevice.bitmapSlot;
     if (slot >= 0) request.device.backing?.bitmap.setRange(slot, request.sector, request.sectors);
-  } else {
-    request.okMask |= bit;
-    if (peerDevice.now.pdsk === DiskState.UpToDate) request.partialMask &= ~bit;
-    if (verdict === 'in-sync') request.inSyncMask |= bit;
-  }
+  } else request.noteTaken(bit, peerDevice.now.pdsk === DiskState.UpToDate, verdict === 'in-sync');
   settle(request);
 }
 
@@ -40,13 +35,12 @@ export function barrierAcked(connection: Connection, barrier: number, setSize: n
   const oldest = io.sentWrites.first();
   if (oldest === undefined) return `BAD! BarrierAck #${barrier} received, but no epoch in tl!?`;
   const expected = oldest.epoch;
-  if (expected !== barrier || (io.openEpochWrites > 0 && io.openEpoch === barrier))
+  if (expected !== barrier || io.sentWrites.isOpen(barrier))
     return `BAD! BarrierAck #${barrier} received, expected #${expected}!`;
   const writes: WriteRequest[] = [];
   for (let next = io.sentWrites.first(); next?.epoch === barrier; next = io.sentWrites.first()) {
     writes.push(next);
-    io.sentWrites.shift();
-    io.unconfirmedSectors -= next.payloadSectors;
+    io.sentWrites.confirm(next);
   }
   if (connection.options.onCongestion !== 'block')
     io.confirmedAt = connection.resource.host.ports.scheduler.now();
@@ -68,11 +62,8 @@ export function stableConfirmed(
   if (oldest === undefined || youngest === undefined || io.sentWrites.first() !== oldest) return false;
   const count = io.sentWrites.all().indexOf(youngest) + 1;
   if (count !== setSize) return false;
-  for (let i = 0; i < count; i++) {
-    const request = io.sentWrites.shift();
-    if (request === undefined) break;
-    io.unconfirmedSectors -= request.payloadSectors;
-    if (io.openEpochWrites > 0 && request.epoch === io.openEpoch) io.openEpochWrites--;
+  for (const request of io.sentWrites.all().slice(0, count)) {
+    io.sentWrites.confirm(request);
     stableOnPeer(connection, request);
   }
   lookAtFlushes(connection.resource);
@@ -81,7 +72,7 @@ export function stableConfirmed(
 /** The peer has it and will keep it. */
 export function stableOnPeer(connection: Connection, request: WriteRequest): void {
   const bit = bitOf(connection.peerNodeId);
-  request.barrierMask &= ~bit;
+  request.noteDurable(bit);
   if (request.pendingMask & bit) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
     if (peerDevice) {

@@ -11,7 +11,7 @@ import { giveBack, pooledCopy } from '../../disk/buffer-pool';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
 import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { type Connection, type PeerDevice } from '../../model/objects';
-import { type WriteOperation } from '../../model/write-request';
+import { NO_DATA, type WriteOperation } from '../../model/write-request';
 import { noteHeldBlocks, presentBasis } from '../../out-of-sync/bitmap-basis';
 import { clearByReport, clearWritten } from '../../out-of-sync/clear-bits';
 import { noteWritesInDoubt } from '../../out-of-sync/peer-data';
@@ -102,9 +102,9 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
 
   start(): void {
     const { io } = this.peerDevice.connection;
-    io.activeDiskIo++;
+    io.beginDiskIo();
     takeBuffer(this.peerDevice.connection, this.data.length);
-    this.peerDevice.io.unacked++;
+    this.peerDevice.io.countUnacked(1);
     this.peerDevice.device.io.intervals.insert(this);
     // A disk that is detached stays until this write is done, whatever it waits for.
     this.backing.hold();
@@ -154,7 +154,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     }
     noteOverwritten(device, this, this.peerDevice);
     this.rememberForDisklessSender();
-    device.io.writtenSectors += this.sectors;
+    device.io.countWritten(this.sectors);
     this.acknowledgeReceipt();
     writeLocally(device, this.backing, this, this);
     return true;
@@ -194,7 +194,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.data = NO_DATA;
     device.io.intervals.remove(this);
     if (this.failed) {
-      device.io.lostWrites++;
+      device.io.countLostWrite();
       this.backing.setInAllSlots(sector, sectors);
     }
     if (this.alive) {
@@ -203,12 +203,11 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       this.epoch.active--;
       finishEpochs(connection);
     }
-    peerDevice.io.unacked--;
-    connection.io.activeDiskIo--;
+    peerDevice.io.countUnacked(-1);
     const getsPeerAck = this.alive && connection.capabilities.knowsThirdNodes;
     if (!getsPeerAck || this.backing.activityLog.starving) abandonPeerWrite(this);
     wakeConflicts(device);
-    if (connection.io.activeDiskIo === 0) connection.io.idleWaiter?.();
+    connection.io.endDiskIo();
     this.backing.release();
   }
   /** Its epoch was flushed. A disk that has failed or gone by now may have dropped it, so it counts as a failed write after all. */
@@ -292,7 +291,6 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.releaseExtents();
   }
 }
-const NO_DATA = new Uint8Array(0);
 
 function tellSyncTarget(write: PeerWrite, nodeId: number): void {
   const other = write.peerDevice.device.peerDeviceOf(nodeId);

@@ -66,9 +66,8 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
   const { io, resource } = connection;
   const { life } = io;
   epoch.flushing = true;
-  io.activeDiskIo++;
+  io.beginDiskIo();
   const batch = new DiskBatch((error) => {
-    io.activeDiskIo--;
     if (error !== 0) logLine(resource, 'info', `local disk FLUSH FAILED with status ${error}`);
     if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
     if (life === io.life) {
@@ -81,7 +80,7 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
         finishEpochs(connection);
       }
     }
-    if (io.activeDiskIo === 0) io.idleWaiter?.();
+    io.endDiskIo();
   });
   const disks = attached(resource);
   for (const { device, backing } of disks) {

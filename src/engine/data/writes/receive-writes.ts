@@ -1,6 +1,6 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
 import { ConnectionState, Role } from '../../../control/contract/states';
-import { maxDiscardSize, NO_VOLUME } from '../../../wire/features';
+import { maxDiscardSize } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
 import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
@@ -9,8 +9,9 @@ import { logLine } from '../../model/object-log';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type HandlerResult } from '../../model/packet-handler';
 import { peerFault, type PeerFault } from '../../model/peer-fault';
+import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
 import { reconcile } from '../../reconcile/reconcile';
-import { sendBlockAck } from '../../send/packet-sender';
+import { forgetSentDagtag, sendBlockAck } from '../../send/packet-sender';
 import { noteRecentWrite } from '../../send/transfer-log';
 import { wakeConflicts } from '../conflicts';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
@@ -64,7 +65,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
     : undefined;
   if (rival !== undefined) return rival;
   epoch.active++;
-  io.receivedSectors += sectors;
+  io.countReceived(sectors);
   const write = new IncomingWrite(peerDevice, backing, packet, epoch);
   write.dagtag = connection.lastDagtag;
   if (connection.capabilities.knowsThirdNodes) connection.io.unacked.push(write);
@@ -121,6 +122,14 @@ function overlapsOwnWrite(peerDevice: PeerDevice, sector: number, sectors: numbe
   return peerFault(peerDevice, 'concurrent-writes', text, 'alert');
 }
 
+/** P_DAGTAG: the position of the next write. */
+export function receiveDagtag(connection: Connection, dagtag: number): void {
+  if (dagtag < connection.lastDagtag) positionWentBack(connection, dagtag);
+  connection.lastDagtag = dagtag;
+  connection.receivedDagtag = true;
+  dagtagReached(connection.io.dagtagWaiters, dagtag);
+}
+
 /** P_BARRIER closes the epoch that is open. */
 export function receiveBarrier(connection: Connection, barrier: number): void {
   const { epochs } = connection.io;
@@ -173,8 +182,7 @@ export function drainConnection(connection: Connection, done: () => void): void 
     dropRequests(peerDevice);
     forgetVerify(peerDevice);
 
-    peerDevice.io.sentSectors = 0;
-    peerDevice.io.receivedSectors = 0;
+    peerDevice.io.resetTrafficCounters();
   }
   // Writes held back for the order of epochs were never acknowledged: they are not done any more.
   for (const epoch of io.epochs.splice(0)) for (const write of epoch.held.splice(0)) write.cancel();
@@ -182,17 +190,10 @@ export function drainConnection(connection: Connection, done: () => void): void 
   for (const other of resource.connections) forgetReadsFor(connection, other.io.dagtagWaiters);
   // What waits for overlapping work is given up: that work may be a write which waits for this connection to end.
   for (const { device } of connection.peerDevices) wakeConflicts(device);
-  const finish = (): void => {
-    io.idleWaiter = undefined;
+  io.whenDiskIsIdle(resource.host.ports.scheduler, () => {
     windUp(connection);
     done();
-  };
-  if (io.activeDiskIo > 0)
-    io.idleWaiter = () => resource.host.ports.scheduler.soon({ run: () => whenIdle() });
-  else resource.host.ports.scheduler.soon({ run: finish });
-  const whenIdle = (): void => {
-    if (io.activeDiskIo === 0 && io.idleWaiter !== undefined) finish();
-  };
+  });
 }
 
 function windUp(connection: Connection): void {
@@ -205,20 +206,10 @@ function windUp(connection: Connection): void {
   for (const write of unacked) abandonPeerWrite(write);
   for (const { device } of connection.peerDevices) device.io.recentWrites.forget(connection.peerNodeId);
   io.droppedWrites = false;
-  io.sentDagtag = -1;
-  io.resyncInFlight = 0;
+  forgetSentDagtag(connection);
   connection.receivedDagtag = false;
   for (const peerDevice of connection.peerDevices) {
     peerDevice.io.countPending(-peerDevice.io.repliesOut.size);
     for (const read of peerDevice.io.repliesOut.takeAll()) read.release();
-    peerDevice.io.sequence = 0;
   }
-}
-
-/** Replication towards this peer begins: it learns where the stream of writes stands. */
-export function announceDagtag(connection: Connection): void {
-  const { io, resource, link } = connection;
-  if (io.sentDagtag === resource.dagtag || !link.up || !connection.capabilities.knowsThirdNodes) return;
-  io.sentDagtag = resource.dagtag;
-  link.sendData({ type: 'P_DAGTAG', volume: NO_VOLUME, dagtag: resource.dagtag });
 }

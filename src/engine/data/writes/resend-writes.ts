@@ -7,7 +7,7 @@ import { type Connection, type PeerDevice } from '../../model/objects';
 import { type PeerDeviceChange } from '../../model/state-change';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
-import { closeSentEpoch } from '../../send/transfer-log';
+import { closeEpochBefore } from '../../send/transfer-log';
 import { settle } from './complete-write';
 import { losePart } from './lost-peer-writes';
 import { stableOnPeer } from './peer-verdicts';
@@ -18,31 +18,28 @@ import { sendToPeer } from './submit-write';
 export function resendRequests(connection: Connection): void {
   const { io } = connection;
   const bit = bitOf(connection.peerNodeId);
-  const kept = io.sentWrites.all();
   const detached = connection.peerDevices.filter(mayAttachWithoutThem);
-  io.sentWrites.clear();
-  io.appInFlight = io.unconfirmedSectors = 0;
-  for (const request of kept) {
+  for (const request of io.sentWrites.takeAll()) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
     if (peerDevice === undefined || (request.completed && !request.keeps)) {
       stableOnPeer(connection, request);
     } else if (detached.includes(peerDevice)) {
       if (request.completed) retainForResend(request);
-      else request.restarts = true;
+      else request.enter('restarts');
       losePart(connection, request, bit);
       settle(request);
     } else if (holdsOtherData(peerDevice)) {
       losePart(connection, request, bit);
       settle(request);
     } else {
-      if ((request.pendingMask & bit) !== 0) peerDevice.io.countPending(-1);
-      request.pendingMask &= ~bit;
+      if (request.stopAwaitingAck(bit)) peerDevice.io.countPending(-1);
       if (request.completed) noteRepeated(request);
-      forgetTargets(request);
+      // A sync target may have got the older block since, from the node that returns without the write.
+      request.doubt(request.partialMask);
       sendToPeer(peerDevice, request, clearsBits(peerDevice, request));
     }
   }
-  if (io.openEpochWrites > 0 && io.openEpoch !== connection.resource.io.epoch) closeSentEpoch(connection);
+  closeEpochBefore(connection, connection.resource.io.epoch);
 }
 
 /**
@@ -58,12 +55,7 @@ export function noteNewTarget({ peerDevice, old, new: now }: PeerDeviceChange): 
   const isTarget = now.pdsk === DiskState.Inconsistent || now.pdsk === DiskState.Outdated;
   if (old.pdsk !== DiskState.UpToDate || !isTarget || device.peerDevices.length < 2) return;
   for (let request = device.resource.io.logHead; request; request = request.next)
-    if (request.device === device) request.partialMask |= request.sentMask & bitOf(peerNodeId);
-}
-
-/** A disk that was being synced when it took the write may have got the older block since, from the host that returns without it. */
-function forgetTargets(request: WriteRequest): void {
-  request.okMask &= ~request.partialMask;
+    if (request.device === device) request.noteSyncTarget(bitOf(peerNodeId));
 }
 
 /** A diskless node starts no resync: the write would land among the blocks of another UUID, and nobody would set its bit. */

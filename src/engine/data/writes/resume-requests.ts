@@ -1,7 +1,9 @@
 /** Requests that had to wait go on: after a change of state, or when what they waited for is over. */
-import { ReplicationState } from '../../../control/contract/states';
+import { ConnectionState, ReplicationState } from '../../../control/contract/states';
+import { isSuspended, isSyncTarget } from '../../facts/derived';
 import { type Device, type PeerDevice } from '../../model/objects';
-import { type StateChange } from '../../model/state-change';
+import { type LinkChange, type StateChange } from '../../model/state-change';
+import { noteHandshakeUuid } from '../../uuid/resync-uuids';
 import { forgetReadLease } from '../reads/read-lease';
 import { retryWaiting } from '../waiting-requests';
 import { resendRetained } from './admit-write';
@@ -16,24 +18,19 @@ import { lookAtFlushes } from './waiting-flushes';
 const waitsForBitmap = (repl: ReplicationState): boolean =>
   repl === ReplicationState.WFBitMapS || repl === ReplicationState.WFBitMapT;
 
-/** Waiting requests are looked at again; resends and cancellations noted in the commit are done. */
+/** Waiting requests are looked at again; retained writes are resent or given up. */
 export function stateCommitted(change: StateChange): void {
   const { Off, WFBitMapT } = ReplicationState;
   for (const { device } of change.devices) forgetReadLease(device);
   change.devices.forEach(followOwnCache);
-  for (const { connection } of change.links) {
-    const { io } = connection;
-    if (io.retainedWrites === 'cancel') loseRequests(connection);
-    else if (io.retainedWrites === 'resend') resendRequests(connection);
-    io.retainedWrites = undefined;
-  }
+  if (isSuspended(change, 'old')) for (const link of change.links) settleRetainedWrites(change, link);
   reviewRetainedWrites(change.resource);
   for (const { device, peers } of change.devices) {
     peers.forEach(noteNewTarget);
     for (const { peerDevice, old: before, new: after } of peers) {
       // A connect takes its time to commit: there it is what was compared.
       if (after.repl === WFBitMapT && before.repl !== WFBitMapT && before.repl !== Off)
-        peerDevice.io.handshakeUuid = device.backing?.superblock.currentUuid ?? 0n;
+        noteHandshakeUuid(peerDevice);
       if (waitsForBitmap(before.repl) && after.repl <= ReplicationState.Established) {
         // The exchange came to nothing (a disk was lost): the next one begins anew.
         peerDevice.session.peerBitmap.endTransfer();
@@ -44,6 +41,19 @@ export function stateCommitted(change: StateChange): void {
   }
   completeConfirmed(change.resource);
 }
+
+/** Those that were retained for this peer while I/O was suspended. */
+function settleRetainedWrites(change: StateChange, { connection, old, new: now }: LinkChange): void {
+  if (now.cstate < ConnectionState.Connected) {
+    if (!isSuspended(change, 'new') || change.new.failIo) loseRequests(connection);
+  } else if (old.cstate < ConnectionState.Connected) {
+    if (connection.peerDevices.some((peer) => getsByResync(peer.now.repl))) loseRequests(connection);
+    else resendRequests(connection);
+  }
+}
+/** What it lacks is set out of sync. A source never had it, and we may have lost it with our disk since: it is sent again. */
+const getsByResync = (repl: ReplicationState): boolean =>
+  repl > ReplicationState.Established && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);
 
 /** Requests that had to wait are looked at again, those first that the application takes for done. */
 function goOn(device: Device): void {

@@ -4,17 +4,16 @@
  * acknowledged as durable (engine.md 10.6).
  */
 import { DiskState, Role } from '../../../control/contract/states';
-import { giveBack, pooledCopy } from '../../disk/buffer-pool';
+import { giveBack } from '../../disk/buffer-pool';
 import { isElsewhere } from '../../facts/unflushed-writes';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
-import { noteCachedWrite } from './own-cache';
+import { noteCachedWrite, noteDroppedWrite } from './own-cache';
 
 /** Bytes that a resource retains. Further writes complete only when they are durable. */
 const MOST_KEPT = 32 << 20;
-const NO_DATA = new Uint8Array(0);
 
 const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
   localOk && device.now.disk === DiskState.UpToDate;
@@ -33,7 +32,7 @@ export function retainData(request: WriteRequest): void {
   if (request.barrierMask === 0 || isOnOurDisk(request)) return;
   request.keeps = true;
   if (request.repeats) return;
-  if (request.data.length > 0) request.data = pooledCopy(request.data);
+  request.copyData();
   request.device.resource.io.retainedBytes += request.data.length;
 }
 
@@ -45,7 +44,7 @@ export function becameSafe(request: WriteRequest): void {
     device.resource.io.retainedBytes -= request.data.length;
     // The network may still look at what was sent again.
     if (!request.repeats && request.data.length > 0) giveBack(request.data);
-    request.data = NO_DATA;
+    request.dropData();
   }
   if (request.repeats) {
     request.repeats = false;
@@ -67,9 +66,9 @@ export function noteRepeated(request: WriteRequest): void {
 /** The peer had acknowledged it, and its disk has failed before the flush. */
 export function peerLostWrite(connection: Connection, request: WriteRequest): void {
   const { device } = request;
-  if (!request.completed || request.postponed || isElsewhere(device, connection)) return;
+  if (request.stage !== 'completed' || isElsewhere(device, connection)) return;
   if (request.keeps) retainForResend(request);
-  else device.io.failsNextFlush = true;
+  else noteDroppedWrite(device);
 }
 
 /** The last disk that had it is out of reach: it is written again as soon as there is one. */

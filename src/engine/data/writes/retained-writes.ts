@@ -50,7 +50,7 @@ export function releaseRetainedWrites(connection: Connection): void {
 function restartWrites(resource: Resource, lost: readonly Connection[]): void {
   const owed = lost.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
   for (let request = resource.io.logHead; request; request = request.next) {
-    if (!request.completed) request.restarts = true;
+    if (!request.completed) request.enter('restarts');
     else if ((request.barrierMask & owed) !== 0) retainForResend(request);
   }
   for (const connection of lost) loseRequests(connection);

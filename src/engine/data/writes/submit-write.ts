@@ -5,11 +5,11 @@ import { isConnected, isSyncSource, shouldReplicate } from '../../facts/derived'
 import { IntervalKind } from '../../model/interval-set';
 import { sameUuid } from '../../model/lineage';
 import { type PeerDevice, type Resource } from '../../model/objects';
-import { type WriteRequest, WriteStage } from '../../model/write-request';
+import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { type ErrnoCode } from '../../ports';
 import { sendDagtagIfNeeded, sendOutOfSync, sendWrite, writeFlags } from '../../send/packet-sender';
-import { appendToLog, closeSentEpoch, noteSent, startNewEpoch } from '../../send/transfer-log';
+import { appendToLog, closeEpochBefore, precedesFlush, startNewEpoch } from '../../send/transfer-log';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
 import { handleDiskError } from '../disk/disk-errors';
@@ -36,7 +36,6 @@ const isAboutToServe = ({ now, device, uuids }: PeerDevice): boolean =>
 export function submit(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
-  request.stage = WriteStage.Submitted;
   request.submittedAt = resource.host.ports.scheduler.now();
   noteOverwritten(device, request);
   appendToLog(resource, request);
@@ -48,8 +47,8 @@ export function submit(request: WriteRequest): void {
   }
   const { backing } = request;
   if (backing && device.now.disk >= DiskState.Inconsistent) {
-    request.localPending = true;
-    device.io.writtenSectors += request.sectors;
+    request.onOwnDisk = 'pending';
+    device.io.countWritten(request.sectors);
     backing.hold();
     writeLocally(device, backing, request, request);
   } else request.intervalKind = IntervalKind.AppWriteAtPeers;
@@ -59,8 +58,6 @@ export function submit(request: WriteRequest): void {
   // Nobody left to wait for: protocol A without a disk, or all gone since the admission.
   settle(request);
 }
-/** One write, one flush, as last time: the barrier that the flush is going to wait for leaves with the data. */
-const precedesFlush = ({ io }: Resource): boolean => ++io.sinceFlush === 1 && io.flushesEach;
 function smallestEpochSize(resource: Resource): number {
   let size = 2048;
   for (const { options } of resource.connections) size = Math.min(size, options.maxEpochSize);
@@ -71,22 +68,17 @@ export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, clears
   const { connection } = peerDevice;
   const bit = bitOf(connection.peerNodeId);
   const flags = writeFlags(peerDevice, request, clearsBits);
-  if (connection.io.openEpochWrites > 0 && connection.io.openEpoch !== request.epoch)
-    closeSentEpoch(connection);
+  closeEpochBefore(connection, request.epoch);
   sendWrite(peerDevice, request, flags);
-  noteSent(connection, request);
-  request.sentMask |= bit;
-  request.barrierMask |= bit;
-  if (peerDevice.now.pdsk !== DiskState.UpToDate) request.partialMask |= bit;
-  if (flags & (DP.SEND_WRITE_ACK | DP.SEND_RECEIVE_ACK)) {
-    request.pendingMask |= bit;
-    connection.io.appInFlight += request.sectors;
-    peerDevice.io.countPending(1);
-  }
+  const awaitsAck = (flags & (DP.SEND_WRITE_ACK | DP.SEND_RECEIVE_ACK)) !== 0;
+  connection.io.sentWrites.add(request, awaitsAck);
+  request.noteSent(bit, awaitsAck);
+  if (peerDevice.now.pdsk !== DiskState.UpToDate) request.noteSyncTarget(bit);
+  if (awaitsAck) peerDevice.io.countPending(1);
   // Under protocol A nothing but the loss of the connection says that the peer has not got it. An ack that comes all
   // the same (MAY_SET_IN_SYNC) does not hold up the completion.
   if (connection.options.protocol !== 'A') return;
-  request.okMask |= bit;
+  request.noteTaken(bit, false, false);
   watchCongestion(peerDevice);
 }
 function tellOutOfSync(peerDevice: PeerDevice, request: WriteRequest): void {
@@ -119,10 +111,9 @@ function settleLocally(request: WriteRequest): void {
 
 export function localDone(request: WriteRequest, error: ErrnoCode): void {
   const { backing, device } = request;
-  request.localPending = false;
-  request.localOk = error === 0 && backing?.aborted !== true;
+  request.onOwnDisk = error === 0 && backing?.aborted !== true ? 'written' : 'no';
   if (!request.localOk) {
-    device.io.lostWrites++;
+    device.io.countLostWrite();
     backing?.setInAllSlots(request.sector, request.sectors);
     handleDiskError(device, 'drbd_request_endio', 'data');
   }

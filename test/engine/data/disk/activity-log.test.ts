@@ -1,10 +1,10 @@
 // Differences from the kernel module that are tested here:
 // - An activity log transaction fails while other writes wait for its extents. udrbd: the writes fail: a write outside
 //   the activity log must not reach the disk. Kernel module: the writes go to the disk while it detaches.
-import { AL_EXTENT_SECTORS } from '../../../../src/engine/disk/activity-log';
+import { AL_EXTENT_SECTORS } from '../../../../src/engine/disk/extents';
 import { replayActivityLog } from '../../../../src/metadata/activity-log-replay';
-import { FakeClock, FakeDisk } from '../fake-machine';
 import { attach, createMetaData } from '../fake-backing';
+import { FakeClock, FakeDisk } from '../fake-machine';
 
 const MIB = 1 << 20;
 const EXTENT_BYTES = AL_EXTENT_SECTORS * 512;

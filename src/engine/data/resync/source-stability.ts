@@ -1,0 +1,57 @@
+/** Does a sync target get data that cannot be overtaken, from one source or from several (engine.md 5.11)? */
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { isSyncTarget } from '../../facts/derived';
+import { hasStableSource } from '../../facts/stable-source';
+import { sameUuid } from '../../model/lineage';
+import { type Device, type PeerDevice } from '../../model/objects';
+import { type TargetRun, targetRunOf } from '../../model/resync-run';
+import { committedDevice } from '../../model/state-change';
+
+export function noteNewSource(peerDevice: PeerDevice): void {
+  const { device } = peerDevice;
+  const isFirst = !device.peerDevices.some((other) => other !== peerDevice && isSyncTarget(other.now.repl));
+  if (isFirst) device.stableResync = false;
+  noteUnstableSource(peerDevice);
+}
+export function noteDataFrom({ isSourceUnstable, peerDevice }: TargetRun): void {
+  if (isSourceUnstable) peerDevice.device.stableResync = false;
+}
+export function noteStableEnd(device: Device): void {
+  device.stableResync = true;
+}
+
+/** A source that follows a Primary which we do not see may be overtaken while we sync (engine.md 5.11). */
+export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevice(peerDevice.device)): void {
+  const { uuids } = peerDevice;
+  if (uuids === undefined || (uuids.flags & UUID_FLAG.STABLE) !== 0n) return;
+  const peer = node.peers.find((candidate) => candidate.peerDevice === peerDevice);
+  const run = targetRunOf(peerDevice);
+  if (peer && run && !hasStableSource(node, peer, 'new')) run.isSourceUnstable = true;
+}
+
+/**
+ * What was said of the source when the resync was decided may be long ago, if it had to wait for its turn: it may have
+ * been synced itself since.
+ */
+export function checkSource(run: TargetRun): void {
+  if (run.isSourceChecked) return;
+  run.isSourceChecked = true;
+  run.isSourceUnstable = false;
+  // What it adds to the data of a stable source has the same current UUID.
+  if (!hasItFromStableSource(run.peerDevice)) noteUnstableSource(run.peerDevice);
+}
+
+export function doubtSource(run: TargetRun): void {
+  run.isSourceChecked = false;
+}
+
+/** A stable source has given us all that this one had (engine.md 5.11). */
+export function hasItFromStableSource({ device, uuids }: PeerDevice): boolean {
+  const current = device.backing?.superblock.currentUuid;
+  return (
+    device.stableResync &&
+    uuids !== undefined &&
+    current !== undefined &&
+    sameUuid(uuids.currentUuid, current)
+  );
+}

@@ -1,0 +1,66 @@
+/** Activates extents before they are needed: those ahead of a sequential writer, and those around the writes of a scattered one. */
+import { AL_EXTENT_SECTORS, extentOfSector } from './extents';
+import { type MetaDataTarget } from './meta-data-target';
+
+/** Extents that are activated at once ahead of a writer that has written as many in a row, and the fewest for that. */
+const [MOST_AHEAD, LEAST_AHEAD] = [16, 2];
+/** Writes are scattered when so many have had to wait for the log within so many milliseconds. */
+const [SCATTERED, SCATTERED_WITHIN] = [64, 10_000];
+/** Such a write activates its whole group of so many extents, if so many of them are in the log already. */
+const [GROUP, USED_OF_GROUP] = [32, 2];
+
+interface Log {
+  has(extent: number): boolean;
+  /** Without an eviction, if each waiting write took so many extents. */
+  hasRoomFor(count: number): boolean;
+  mayReference(count: number): boolean;
+  activate(first: number, end: number): void;
+}
+
+export class ExtentForecast {
+  /** Sectors that the last writes have covered, one behind the other. */
+  private runStart = 0;
+  private runEnd = 0;
+  /** The extent up to which that run was activated ahead. */
+  private aheadUpTo = 0;
+  /** Writes that have had to wait since `missesSince`. */
+  private misses = 0;
+  private missesSince = 0;
+
+  constructor(
+    private readonly log: Log,
+    private readonly scheduler: MetaDataTarget['scheduler'],
+  ) {}
+
+  /** `isActive`: it has not had to wait for the log. */
+  noteWrite(sector: number, sectors: number, isActive: boolean): void {
+    if (sector !== this.runEnd) {
+      this.runStart = sector;
+      this.aheadUpTo = 0;
+      if (!isActive) this.activateAround(extentOfSector(sector));
+    }
+    this.runEnd = sector + sectors;
+    if (sector - this.runStart >= LEAST_AHEAD * AL_EXTENT_SECTORS) this.activateAhead();
+  }
+  /** It begins while the writer still has half of the last ones to go. */
+  private activateAhead(): void {
+    const next = extentOfSector(this.runEnd - 1) + 1;
+    const count = Math.min(MOST_AHEAD, extentOfSector(this.runEnd - this.runStart));
+    if (this.aheadUpTo - next > count / 2 || !this.log.mayReference(count)) return;
+    const first = Math.max(next, this.aheadUpTo);
+    this.aheadUpTo = next + count;
+    this.log.activate(first, this.aheadUpTo);
+  }
+  /** A log that starts empty would cost a transaction for each of its extents. Nothing is evicted for a guess. */
+  private activateAround(extent: number): void {
+    if (this.log.has(extent)) return;
+    const now = this.scheduler.now();
+    if (now - this.missesSince > SCATTERED_WITHIN) [this.misses, this.missesSince] = [0, now];
+    const hasRoom = this.log.hasRoomFor(GROUP);
+    if (++this.misses < SCATTERED || !hasRoom || !this.log.mayReference(GROUP)) return;
+    const first = extent - (extent % GROUP);
+    let used = 0;
+    for (let other = first; other < first + GROUP; other++) if (this.log.has(other)) used++;
+    if (used >= USED_OF_GROUP) this.log.activate(first, first + GROUP);
+  }
+}

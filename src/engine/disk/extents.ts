@@ -1,0 +1,59 @@
+/** Extents of 4 MiB, and their slots in the activity log. */
+import { AL_FREE } from '../../metadata/activity-log';
+import { type DeviceBitmap } from '../bitmap/device-bitmap';
+
+/** Sectors of one extent. */
+export const AL_EXTENT_SECTORS = 8192;
+export const extentOfSector = (sector: number): number => Math.floor(sector / AL_EXTENT_SECTORS);
+
+/** One slot of the log. */
+export class Slot {
+  extent = AL_FREE;
+  references = 0;
+  /** In a transaction that is not on disk yet. */
+  pending = false;
+  /** The data disk's flush mark when the last write to the extent had ended. */
+  idleSince = 0;
+  /** The log's tick at that moment. */
+  idleTick = 0;
+  newer: Slot | undefined;
+  older: Slot | undefined;
+  constructor(public index: number) {}
+}
+
+/** The slots without references, by age. */
+export class IdleSlots {
+  oldest: Slot | undefined;
+  private newest: Slot | undefined;
+  count = 0;
+
+  pushNewest(slot: Slot): void {
+    slot.older = this.newest;
+    slot.newer = undefined;
+    if (this.newest) this.newest.newer = slot;
+    this.newest = slot;
+    this.oldest ??= slot;
+    this.count++;
+  }
+  unlink(slot: Slot): void {
+    if (slot.older) slot.older.newer = slot.newer;
+    else this.oldest = slot.newer;
+    if (slot.newer) slot.newer.older = slot.older;
+    else this.newest = slot.older;
+    slot.older = undefined;
+    slot.newer = undefined;
+    this.count--;
+  }
+}
+
+/** Dirty pages of the bitmap that hold bits of the extents, ascending. */
+export function pagesOfExtents(bitmap: DeviceBitmap, extents: readonly number[]): number[] {
+  const pages = new Set<number>();
+  for (const extent of extents) {
+    const from = extent * AL_EXTENT_SECTORS;
+    if (from >= bitmap.sectors) continue;
+    const { first, last } = bitmap.pagesOf(from, Math.min(from + AL_EXTENT_SECTORS, bitmap.sectors));
+    for (let page = first; page <= last; page++) if (bitmap.pageMarks(page) !== 0) pages.add(page);
+  }
+  return [...pages].sort((a, b) => a - b);
+}

@@ -1,0 +1,19 @@
+/** The options of `connect`, which hold for less time than those of the connection. */
+import { type Connect } from '../../control/contract/requests';
+import { type Connection } from './objects';
+
+export function takeConnectOptions(connection: Connection, { discardMyData, tentative }: Connect): void {
+  connection.discardMyData = discardMyData;
+  connection.dryRun = tentative;
+}
+/** `--tentative` holds for both sides, and for one attempt. */
+export function followPeersDryRun(connection: Connection): void {
+  connection.dryRun = true;
+}
+export function endDryRun(connection: Connection): void {
+  connection.dryRun = false;
+}
+/** `--discard-my-data` holds until the nodes are connected, or this one is promoted. */
+export function keepOwnData(connection: Connection): void {
+  connection.discardMyData = false;
+}

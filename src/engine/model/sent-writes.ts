@@ -1,0 +1,53 @@
+/** The writes that one peer was sent and has not made durable, in the order of sending, and what they add up to. */
+import { Fifo } from './request-lists';
+import { type WriteRequest } from './write-request';
+export class SentWrites {
+  private readonly writes = new Fifo<WriteRequest>();
+  /** Epoch of the writes sent since the last barrier, and their number. */
+  openEpoch = -1;
+  openEpochWrites = 0;
+  /** Sectors: of all data, and of the writes whose acknowledgement is awaited. */
+  unconfirmedSectors = 0;
+  unackedSectors = 0;
+
+  first(): WriteRequest | undefined {
+    return this.writes.first();
+  }
+  all(): WriteRequest[] {
+    return this.writes.all();
+  }
+  get length(): number {
+    return this.writes.length;
+  }
+
+  add(request: WriteRequest, awaitsAck: boolean): void {
+    this.writes.push(request);
+    this.openEpoch = request.epoch;
+    this.openEpochWrites++;
+    this.unconfirmedSectors += request.payloadSectors;
+    if (awaitsAck) this.unackedSectors += request.sectors;
+  }
+  noteAcked({ sectors }: WriteRequest): void {
+    this.unackedSectors -= sectors;
+  }
+  /** Its barrier is sent, or the connection is lost. */
+  closeEpoch(): void {
+    this.openEpochWrites = 0;
+  }
+  isOpen(epoch: number): boolean {
+    return this.openEpochWrites > 0 && this.openEpoch === epoch;
+  }
+  /** The oldest is durable. */
+  confirm(request: WriteRequest): void {
+    if (this.writes.shift() !== request) throw new Error('a write was confirmed out of order');
+    this.unconfirmedSectors -= request.payloadSectors;
+    if (this.isOpen(request.epoch)) this.openEpochWrites--;
+  }
+  /** To be given up, or to be sent again. */
+  takeAll(): WriteRequest[] {
+    const all = this.all();
+    this.writes.clear();
+    this.unconfirmedSectors = this.unackedSectors = 0;
+    return all;
+  }
+}

@@ -1,0 +1,39 @@
+/** The exposed data UUID after a commit (engine.md 4.9). */
+import { DiskState, Role } from '../../control/contract/states';
+import { sameUuid } from '../model/lineage';
+import { logLine } from '../model/object-log';
+import { type DeviceChange, type StateChange } from '../model/state-change';
+import { setExposedUuid } from '../state/exposed-uuid';
+import { rememberUnconfirmed } from './unused-uuids';
+
+export function updateExposedUuids(change: StateChange): void {
+  for (const node of change.devices) {
+    const own = node.device.backing?.superblock.currentUuid;
+    const isOwn = node.new.disk === DiskState.UpToDate && own !== undefined;
+    const uuid = isOwn ? own : commonUuidOfPeers(node);
+    if (uuid === 0n || (!isOwn && worksOnWithoutDisk(node))) continue;
+    if (!isOwn) rememberUnconfirmed(node, uuid);
+    setExposedUuid(node.device, uuid, true);
+  }
+}
+
+function commonUuidOfPeers(node: DeviceChange): bigint {
+  const { exposedUuid, resource } = node.device;
+  let common = 0n;
+  let isHeld = false;
+  for (const { peerDevice, new: state } of node.peers) {
+    if (state.pdsk !== DiskState.UpToDate || !peerDevice.connection.options.allowRemoteRead) continue;
+    const current = peerDevice.uuids?.currentUuid ?? 0n;
+    if (common !== 0n && !sameUuid(common, current)) {
+      logLine(node.device, 'error', 'Multiple UpToDate peers have different current UUIDs');
+    }
+    common = current;
+    isHeld ||= sameUuid(current, exposedUuid);
+  }
+  // One of them may not have taken the UUID that a Primary works on.
+  return isHeld && resource.now.role === Role.Primary ? exposedUuid : common;
+}
+
+/** What it has written there does not go back when only peers are left, perhaps gone already, that had not followed. */
+const worksOnWithoutDisk = ({ device, old }: DeviceChange): boolean =>
+  device.resource.now.role === Role.Primary && device.exposedUuid !== 0n && old.disk < DiskState.UpToDate;
