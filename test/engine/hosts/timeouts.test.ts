@@ -36,6 +36,21 @@ test('a peer that does not finish a write within ko-count * timeout is dropped',
   expect(a.kernelLog()).toContain('conn( Connected -> Timeout ) peer( Secondary -> Unknown ) [timeout]');
 });
 
+test('so is one that has the last write and hangs at its flush, although no further write follows', () => {
+  const { world, a, b } = twoInSync(1, { 'ko-count': 3, timeout: 10, 'ping-timeout': 5 });
+  const file = a.open(true);
+  world.run(5000);
+  const written = began(a, (done) => file.write(0, bytes, false, { onIoDone: done }));
+  expect(world.runUntil(() => written() === 0, 100, 0.1)).toBe(true);
+  hangs(b, true);
+  const flushed = began(a, (done) => file.flush({ onIoDone: done }));
+  world.run(2800);
+  expect(flushed()).toBeUndefined();
+  world.run(1000);
+  expect(flushed()).toBe(0);
+  expect(a.kernelLog()).toContain('Remote failed to answer a P_BARRIER');
+});
+
 test('a peer that does not store a new current UUID within that time ends in Timeout too', () => {
   const history = `hosts 3; primary a; write a 1; slow-disk b 100000; cut a c
     write a 2, 40000 ms; wait, until a: has not confirmed the new current UUID

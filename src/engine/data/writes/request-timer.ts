@@ -44,8 +44,8 @@ function lookAtPeer(connection: Connection, now: number): number {
   const owed = read + limit <= now || (write !== undefined && isAwaited(connection, write));
   if (owed) return giveUp(connection, `Remote failed to finish a request within ${settings}`);
   // The write is acknowledged, its epoch not. A peer that has got no barrier is not late.
-  if (write === undefined || io.sentWrites.openEpoch === write.epoch || now < io.barrierSentAt + limit)
-    return now + limit;
+  if (write === undefined || io.sentWrites.isOpen(write.epoch)) return now + limit;
+  if (now < io.barrierSentAt + limit) return io.barrierSentAt + limit;
   const times = `(sent at ${Math.floor(io.barrierSentAt)} jif; now=${Math.floor(now)} jif)`;
   return giveUp(connection, `Remote failed to answer a P_BARRIER ${times} within ${settings}`);
 }
@@ -56,7 +56,7 @@ export function awaitedSince(connection: Connection): number {
   const read = oldestRead(connection);
   if (write === undefined) return read;
   if (isAwaited(connection, write)) return Math.min(read, write.submittedAt);
-  return io.sentWrites.openEpoch === write.epoch ? read : Math.min(read, io.barrierSentAt);
+  return io.sentWrites.isOpen(write.epoch) ? read : Math.min(read, io.barrierSentAt);
 }
 function isAwaited(connection: Connection, write: WriteRequest): boolean {
   return (write.pendingMask & bitOf(connection.peerNodeId)) !== 0;
