@@ -1,6 +1,7 @@
 /** What a resource knew before a restart of its daemon, and its meta-data do not say. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isBlindVoter } from '../facts/blind-voter';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
 import { noteFormerConnection } from '../reactions/finish-link';
@@ -9,7 +10,8 @@ import { recallExposedUuid } from '../state/exposed-uuid';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
 import { keepVote } from '../twopc/keep-votes';
-import { type ResourceRecord, volumeOf } from './resource-record';
+import { noteDetached } from '../uuid/note-node-data';
+import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
 
 /** The previous daemon has outdated the peers that it left. Fencing would suspend I/O for them. */
 function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): void {
@@ -28,6 +30,16 @@ function recallExposedUuids(devices: readonly Device[], record: ResourceRecord):
   for (const device of devices) {
     const uuid = volumeOf(record, device.minor)?.exposedUuid;
     if (uuid !== undefined) recallExposedUuid(device, fromHex64(uuid));
+  }
+}
+
+/** Unlike a node that has booted without its disk, this one knows that the disk has nothing newer than the peer, so its vote counts. */
+export function recallLostDisks({ devices }: Resource, record: ResourceRecord): void {
+  const hadQuorum = record.snapshot.devices.every(({ info }) => info.hasQuorum);
+  for (const device of devices.filter(isBlindVoter)) {
+    const uuid = volumeOf(record, device.minor)?.exposedUuid;
+    if (uuid !== undefined && hadQuorum && hadUpToDatePeer(record, device.vnr))
+      noteDetached(device, fromHex64(uuid));
   }
 }
 

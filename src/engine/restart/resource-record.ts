@@ -1,6 +1,6 @@
 /** A resource as one daemon describes it to the next. A release that changes it still has to read the older ones. */
 import { type Hex64, type ResourceSnapshot, toHex64 } from '../../control/contract/snapshot';
-import { Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
@@ -58,6 +58,11 @@ export const recordOf = (resource: Resource): ResourceRecord => ({
 
 export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>
   volumes?.find((volume) => volume.minor === minor);
+
+export const hadUpToDatePeer = ({ snapshot }: ResourceRecord, volume: number): boolean =>
+  snapshot.connections.some(({ peerDevices }) =>
+    peerDevices.some((peer) => peer.volume === volume && peer.info.disk === DiskState.UpToDate),
+  );
 
 /** Somebody relies on its data being what they were. */
 export const isInUse = ({ info, devices }: ResourceSnapshot): boolean =>

@@ -5,7 +5,13 @@ import { type Host } from '../host';
 import { type Connection, type Device, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
 import { type TimerHandle } from '../ports';
-import { recallPrimaryPeers, recallRole, recallUpToDate, regainTiebreaker } from './recall-state';
+import {
+  recallLostDisks,
+  recallPrimaryPeers,
+  recallRole,
+  recallUpToDate,
+  regainTiebreaker,
+} from './recall-state';
 import { isInUse, type ResourceRecord } from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
@@ -87,6 +93,7 @@ export class Resumption {
     this.look();
     this.hasLostDisk = resource !== undefined && data.doWithoutFailedDisks(resource);
     if (resource === undefined) return done();
+    recallLostDisks(resource, this.record);
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
     if (!this.wasPrimary || data.doubt !== undefined) return done();
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);

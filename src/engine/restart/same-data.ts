@@ -10,7 +10,7 @@ import { type BackingDevice } from '../disk/backing-device';
 import { isOrBecomesSyncTarget } from '../facts/derived';
 import { lineageOf, remembers, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
-import { type ResourceRecord, volumeOf } from './resource-record';
+import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
 
 /** The record may be a little older than the crash: a Primary creates a new current UUID when it loses a peer. */
 function isDiskOf({ disk, statistics }: DeviceSnapshot, { dataDisk, superblock }: BackingDevice): boolean {
@@ -50,14 +50,10 @@ export class SameData {
    * the one that was exposed. Returns whether there was such a disk.
    */
   doWithoutFailedDisks({ devices, connections }: Resource): boolean {
-    const isOnPeer = (volume: number): boolean =>
-      this.before.snapshot.connections.some(({ peerDevices }) =>
-        peerDevices.some((peer) => peer.volume === volume && peer.info.disk === DiskState.UpToDate),
-      );
     const hasFailed = ({ minor, volume }: DeviceSnapshot): boolean =>
       !this.attached.has(minor) &&
       devices.some((device) => device.minor === minor && device.backing === undefined) &&
-      isOnPeer(volume) &&
+      hadUpToDatePeer(this.before, volume) &&
       connections.every(({ options }) => options.protocol === 'C');
     const count = this.onOwnDisk.length;
     this.onOwnDisk = this.onOwnDisk.filter((device) => !hasFailed(device));

@@ -76,7 +76,7 @@ export function noteAttached(device: Device, superblock: Superblock09): void {
   if (isUnknownTo(device, exposedUuid)) device.followedUuid = exposedUuid;
 }
 
-export function noteDetached(device: Device, { currentUuid }: Superblock09): void {
+export function noteDetached(device: Device, currentUuid: bigint): void {
   device.lastDiskUuid = currentUuid;
 }
 

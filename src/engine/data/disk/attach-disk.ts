@@ -104,7 +104,7 @@ function closeDisk(device: Device, backing: BackingDevice): void {
   }
   device.io.nextTransaction = backing.activityLog.transactionNumber;
   cancelLazyWrite(device);
-  noteDetached(device, backing.superblock);
+  noteDetached(device, backing.superblock.currentUuid);
   changeState(resource, { hard: true, tag: 'go-diskless' }, () => {
     device.next.disk = DiskState.Diskless;
   });
