@@ -10,15 +10,22 @@ import { type KernelDevice } from './kernel-device';
 
 type Question = readonly [device: KernelDevice, holder: Holder];
 
+/** The table is only polled: reading it is the supervisor's job. */
+function watchMountTable(): () => boolean {
+  const table = fs.openSync('/proc/self/mounts', 'r');
+  return () => hasChanged(table);
+}
+
 export class KnownHolders {
-  /** Only polled: reading it is the supervisor's job. */
-  private readonly table = fs.openSync('/proc/self/mounts', 'r');
   private isInTable = new WeakMap<Holder, boolean>();
 
-  constructor(private readonly services: Pick<Services, 'areStillThere'>) {}
+  constructor(
+    private readonly services: Pick<Services, 'areStillThere'>,
+    private readonly haveMountsChanged = watchMountTable(),
+  ) {}
 
   async gone(questions: readonly Question[]): Promise<Holder[]> {
-    if (hasChanged(this.table)) this.isInTable = new WeakMap();
+    if (this.haveMountsChanged()) this.isInTable = new WeakMap();
     const { isInTable } = this;
     const mounts = questions.filter(
       ([, holder]) => holder.mountPoint !== undefined && !isInTable.has(holder),
