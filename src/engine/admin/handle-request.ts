@@ -3,9 +3,9 @@ import { type ControlRequest } from '../../control/contract/requests';
 import { type HostState } from '../model/objects';
 import { refreshDerivedState } from '../state/transaction';
 import { type Answer, onMinor, onPeer, onPeerDevice, onResource } from './answer';
+import { attach } from './attach';
 import { connectWhenAlone } from './connect-when-alone';
 import {
-  attachMinor,
   changeDiskOptions,
   deleteMinor,
   detachMinor,
@@ -74,7 +74,7 @@ function dispatch(host: HostState, request: ControlRequest, answer: Answer): voi
     case 'del-minor':
       return onMinor(host, request, answer, deleteMinor);
     case 'attach':
-      return onMinor(host, request, answer, attachMinor);
+      return onMinor(host, request, answer, attach);
     case 'disk-options':
       return onMinor(host, request, answer, changeDiskOptions);
     case 'detach':

@@ -2,7 +2,6 @@
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { deviceOptionRefusal } from '../../control/contract/option-refusals';
 import {
-  type Attach,
   type ChangeDiskOptions,
   type DeleteMinor,
   type Detach,
@@ -25,7 +24,6 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { createNeededUuids } from '../uuid/create-needed-uuid';
 import { type Answer, OK, refuse } from './answer';
-import { attach } from './attach';
 import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
@@ -63,10 +61,6 @@ export function deleteMinor(device: Device, _request: DeleteMinor, answer: Answe
     destroyDevice(device);
     answer(OK);
   });
-}
-
-export function attachMinor(device: Device, request: Attach, answer: Answer): void {
-  attach(device, request, answer);
 }
 
 export function detachMinor(device: Device, request: Detach, answer: Answer): void {

@@ -136,10 +136,6 @@ export class DeviceBitmap {
   count(slot: number): number {
     return this.slotBits[slot]?.count ?? 0;
   }
-  /** Sectors that the set bits of the slot stand for. */
-  outOfSyncSectors(slot: number): number {
-    return Math.min(this.count(slot) * this.blockSectors, this.sectors);
-  }
   allSet(): boolean {
     return this.slotBits.every(({ count }) => count === this.bits);
   }
@@ -302,7 +298,7 @@ export class DeviceBitmap {
     return this.dirty.count;
   }
   /** PAGE_SET | PAGE_CLEARED, 0 for a clean page. */
-  pageMarks(page: number): number {
+  pageChanges(page: number): number {
     return this.dirty.marksOf(page);
   }
   /** The first dirty page at or after `from`, -1 if there is none. */

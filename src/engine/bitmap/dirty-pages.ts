@@ -8,46 +8,46 @@ export const PAGE_CLEARED = 2;
 const GROUP = 1024;
 
 export class DirtyPages {
-  private readonly marks: Uint8Array;
+  private readonly changes: Uint8Array;
   private readonly inGroup: Uint16Array;
   /** Dirty pages. */
   count = 0;
 
   constructor(readonly pages: number) {
-    this.marks = new Uint8Array(pages);
+    this.changes = new Uint8Array(pages);
     this.inGroup = new Uint16Array(Math.ceil(pages / GROUP));
   }
 
   mark(page: number, kind: number): void {
-    const old = this.marks[page] ?? 0;
+    const old = this.changes[page] ?? 0;
     if (old === 0) this.add(page, 1);
-    this.marks[page] = old | kind;
+    this.changes[page] = old | kind;
   }
   markEverything(): void {
-    this.marks.fill(PAGE_SET | PAGE_CLEARED);
+    this.changes.fill(PAGE_SET | PAGE_CLEARED);
     this.count = this.pages;
     this.inGroup.fill(GROUP);
     if (this.pages % GROUP > 0) this.inGroup[this.inGroup.length - 1] = this.pages % GROUP;
   }
   cleanEverything(): void {
     if (this.count === 0) return;
-    this.marks.fill(0);
+    this.changes.fill(0);
     this.inGroup.fill(0);
     this.count = 0;
   }
   /** PAGE_SET | PAGE_CLEARED, 0 for a clean page. */
   marksOf(page: number): number {
-    return this.marks[page] ?? 0;
+    return this.changes[page] ?? 0;
   }
   clean(page: number): void {
-    if (this.marks[page] !== 0) this.add(page, -1);
-    this.marks[page] = 0;
+    if (this.changes[page] !== 0) this.add(page, -1);
+    this.changes[page] = 0;
   }
   /** The first dirty page at or after `from`, -1 if there is none. */
   next(from: number): number {
     for (let page = from; page < this.pages;) {
       if (this.inGroup[Math.floor(page / GROUP)] === 0) page = (Math.floor(page / GROUP) + 1) * GROUP;
-      else if (this.marks[page] !== 0) return page;
+      else if (this.changes[page] !== 0) return page;
       else page++;
     }
     return -1;

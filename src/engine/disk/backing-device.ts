@@ -182,9 +182,6 @@ export class BackingDevice implements MetaDataTarget {
   slotOf(nodeId: number): number {
     return this.superblock.peers[nodeId]?.bitmapIndex ?? -1;
   }
-  hasBitmapFor(nodeId: number): boolean {
-    return ((this.superblock.peers[nodeId]?.flags ?? 0) & PeerFlag.HAVE_BITMAP) !== 0;
-  }
 
   // --- bitmap
 

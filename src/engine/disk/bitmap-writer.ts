@@ -116,7 +116,7 @@ export class BitmapWriter implements Task {
       this.finish(job, [], Errno.EIO);
       return;
     }
-    const pages = job.pages?.filter((page) => this.bitmap.pageMarks(page) !== 0) ?? this.dirtyFrom(from);
+    const pages = job.pages?.filter((page) => this.bitmap.pageChanges(page) !== 0) ?? this.dirtyFrom(from);
     const next = job.pages ? -1 : this.bitmap.nextDirtyPage((pages.at(-1) ?? from) + 1);
     const { runs, cleared } = this.takePages(pages);
     if (runs.length === 0) this.finish(job, runs, 0);
@@ -137,7 +137,7 @@ export class BitmapWriter implements Task {
       while (length < RUN_PAGES && pages[i + length] === firstPage + length) length++;
       const bytes = new Uint8Array(length * BITMAP_PAGE_BYTES);
       for (let k = 0; k < length; k++) {
-        if (this.bitmap.pageMarks(firstPage + k) & PAGE_CLEARED) cleared = true;
+        if (this.bitmap.pageChanges(firstPage + k) & PAGE_CLEARED) cleared = true;
         this.bitmap.takePage(firstPage + k, bytes.subarray(k * BITMAP_PAGE_BYTES));
       }
       runs.push({ firstPage, bytes });

@@ -60,37 +60,38 @@ export class ResyncRequest extends ResyncInterval {
   }
 }
 
-export interface ProgressMark {
+export interface ProgressSample {
   /** Milliseconds of the scheduler. */
   readonly time: number;
   /** Bits left. */
   readonly left: number;
 }
-const MARKS = 8;
-const MARK_MILLISECONDS = 3000;
+const SAMPLES = 8;
+const SAMPLE_MILLISECONDS = 3000;
 
 /** Eight samples in a ring, a new one every 3 s: the rates that `status` shows come from them. */
-export class ProgressMarks {
-  private marks: ProgressMark[];
+export class ProgressSamples {
+  private samples: ProgressSample[];
   private last = 0;
   constructor(time: number, left: number) {
-    this.marks = new Array<ProgressMark>(MARKS).fill({ time, left });
+    this.samples = new Array<ProgressSample>(SAMPLES).fill({ time, left });
   }
   reset(time: number, left: number): void {
-    this.marks = new Array<ProgressMark>(MARKS).fill({ time, left });
+    this.samples = new Array<ProgressSample>(SAMPLES).fill({ time, left });
     this.last = 0;
   }
-  /** True if a mark was made: a progress notification is due. */
+  /** True if a sample was made: a progress notification is due. */
   advance(time: number, left: number): boolean {
-    const newest = this.marks[this.last];
-    if (newest === undefined || time - newest.time < MARK_MILLISECONDS || newest.left === left) return false;
-    this.last = (this.last + 1) % MARKS;
-    this.marks[this.last] = { time, left };
+    const newest = this.samples[this.last];
+    if (newest === undefined || time - newest.time < SAMPLE_MILLISECONDS || newest.left === left)
+      return false;
+    this.last = (this.last + 1) % SAMPLES;
+    this.samples[this.last] = { time, left };
     return true;
   }
   /** The sample that rates are computed against: the oldest (offset 2) or the one before the newest (offset 7). */
-  at(offset: number): ProgressMark {
-    return this.marks[(this.last + offset) % MARKS] ?? { time: 0, left: 0 };
+  at(offset: number): ProgressSample {
+    return this.samples[(this.last + offset) % SAMPLES] ?? { time: 0, left: 0 };
   }
 }
 
@@ -104,7 +105,7 @@ abstract class CountedRun {
   readonly startTime: number;
   pausedMilliseconds = 0;
   pausedSince: number | undefined;
-  readonly marks: ProgressMarks;
+  readonly samples: ProgressSamples;
 
   constructor(
     readonly peerDevice: PeerDevice,
@@ -113,7 +114,7 @@ abstract class CountedRun {
     readonly useChecksums: boolean,
   ) {
     this.startTime = this.now;
-    this.marks = new ProgressMarks(this.startTime, total);
+    this.samples = new ProgressSamples(this.startTime, total);
   }
   protected get now(): number {
     return this.peerDevice.resource.host.ports.scheduler.now();
@@ -130,7 +131,7 @@ abstract class CountedRun {
   resume(bitsLeft: number): void {
     if (this.pausedSince !== undefined) this.pausedMilliseconds += this.now - this.pausedSince;
     this.pausedSince = undefined;
-    this.marks.reset(this.now, bitsLeft);
+    this.samples.reset(this.now, bitsLeft);
   }
 }
 

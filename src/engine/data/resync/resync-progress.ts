@@ -2,7 +2,7 @@
 import { type PeerDeviceStatistics } from '../../../control/contract/snapshot';
 import { isSync, isVerify } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
-import { type ProgressMarks } from '../../model/resync-run';
+import { type ProgressSamples } from '../../model/resync-run';
 import { verifyOf } from '../verify/verify-run';
 
 const NONE = {
@@ -16,9 +16,9 @@ const NONE = {
   rsPausedMs: 0,
 };
 
-function rates(marks: ProgressMarks, now: number, left: number) {
-  const oldest = marks.at(2);
-  const recent = marks.at(7);
+function rates(samples: ProgressSamples, now: number, left: number) {
+  const oldest = samples.at(2);
+  const recent = samples.at(7);
   return {
     rsDt0Ms: Math.floor(now - oldest.time),
     rsDb0Sectors: Math.max(0, oldest.left - left) * 8,
@@ -37,7 +37,7 @@ export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefin
     const pausing = run.pausedSince === undefined ? 0 : time - run.pausedSince;
     return {
       ...NONE,
-      ...rates(run.marks, time, bits - run.failed),
+      ...rates(run.samples, time, bits - run.failed),
       rsTotal: run.total * 8,
       resyncFailed: run.failed * 8,
       rsSameCsum: run.sameChecksum * 8,
@@ -50,7 +50,7 @@ export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefin
   if (isVerify(now.repl) && run) {
     return {
       ...NONE,
-      ...rates(run.marks, time, run.left),
+      ...rates(run.samples, time, run.left),
       rsTotal: run.total * 8,
       rsDtStartMs: Math.floor(time - run.startTime),
       ovStartSector: run.startSector,

@@ -22,7 +22,9 @@ export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: numbe
   clearHeldByTarget(peerDevice, range);
   noteResynced(device, bitmapSlot, range);
   writeBitmapLazily(device);
-  if (io.resync?.marks.advance(device.resource.host.ports.scheduler.now(), bitmap.count(bitmapSlot)) === true)
+  if (
+    io.resync?.samples.advance(device.resource.host.ports.scheduler.now(), bitmap.count(bitmapSlot)) === true
+  )
     device.resource.host.notices.peerDeviceChanged(peerDevice);
   return true;
 }

@@ -46,7 +46,7 @@ export function tick(run: TargetRun): void {
   if (peerDevice.io.hasNewBits && storeBitsBeforePass(run)) return;
   run.setTimer(undefined);
   const now = device.resource.host.ports.scheduler.now();
-  if (run.marks.advance(now, backing.bitmap.count(bitmapSlot) - run.failed))
+  if (run.samples.advance(now, backing.bitmap.count(bitmapSlot) - run.failed))
     device.resource.host.notices.peerDeviceChanged(peerDevice);
   checkSource(run);
   const budget = sectorBudget(run, now);
@@ -91,10 +91,10 @@ function mustGiveWay(run: TargetRun, now: number): boolean {
   const others = io.readSectors + io.writtenSectors - io.resyncWrittenSectors;
   if (!backing.activityLog.contended && others - run.othersBefore <= OTHER_SECTORS) return false;
   run.othersBefore = others;
-  const mark = run.marks.at(7);
-  const seconds = Math.floor((now - mark.time) / 1000);
+  const sample = run.samples.at(7);
+  const seconds = Math.floor((now - sample.time) / 1000);
   const left = backing.bitmap.count(run.peerDevice.bitmapSlot) - run.failed;
-  return ((mark.left - left) * 4) / Math.max(1, seconds) > options.cMinRate;
+  return ((sample.left - left) * 4) / Math.max(1, seconds) > options.cMinRate;
 }
 
 function requestBlocks(run: TargetRun, backing: BackingDevice, budget: number): void {

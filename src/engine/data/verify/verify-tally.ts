@@ -1,7 +1,7 @@
 /** What both sides of a verify count, remember and report. */
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
-import { ProgressMarks } from '../../model/resync-run';
+import { ProgressSamples } from '../../model/resync-run';
 import { runHelper } from '../../send/run-helper';
 import { Finding } from './verify-findings';
 
@@ -27,7 +27,7 @@ export abstract class VerifyTally {
   readonly total: number;
   skipped = 0;
   readonly startTime: number;
-  readonly marks: ProgressMarks;
+  readonly samples: ProgressSamples;
   private found = 0;
   /** Blocks of pieces that have no result yet. */
   private closerLeft = 0;
@@ -41,7 +41,7 @@ export abstract class VerifyTally {
     this.stop = Math.min(io.verifyStop, device.size);
     this.total = this.left = Math.max(0, Math.ceil((this.stop - this.position) / BLOCK_SECTORS));
     this.startTime = resource.host.ports.scheduler.now();
-    this.marks = new ProgressMarks(this.startTime, this.left);
+    this.samples = new ProgressSamples(this.startTime, this.left);
     this.outOfSync = new Finding(peerDevice, 'Out of sync');
     this.tooBusy = new Finding(peerDevice, 'Skipped verify, too busy');
   }
@@ -75,7 +75,7 @@ export abstract class VerifyTally {
   }
   protected tellProgress(): void {
     const { ports, notices } = this.peerDevice.resource.host;
-    if (this.marks.advance(ports.scheduler.now(), this.left)) notices.peerDeviceChanged(this.peerDevice);
+    if (this.samples.advance(ports.scheduler.now(), this.left)) notices.peerDeviceChanged(this.peerDevice);
   }
 
   /** What was found, in words; and the helper is told. */

@@ -65,7 +65,7 @@ test('a bit is where the layout of the disk puts it, and only its page gets dirt
   bitmap.setBits(2, 33333, 33334);
   const { byte, mask } = bitmapBytePosition(33333, 2, 3);
   expect(bitmap.dirtyPages).toBe(1);
-  expect(bitmap.pageMarks(Math.floor(byte / 4096))).toBe(1);
+  expect(bitmap.pageChanges(Math.floor(byte / 4096))).toBe(1);
   const page = new Uint8Array(4096);
   bitmap.takePage(Math.floor(byte / 4096), page);
   expect(page[byte % 4096]).toBe(mask);
