@@ -8,7 +8,8 @@ import { bitmapBits, bitmapWordIndex, bitmapWordsPerSlot } from '../../metadata/
 import { bitmapBytes } from '../../metadata/layout';
 import { DirtyPages, PAGE_CLEARED, PAGE_SET } from './dirty-pages';
 import { type Share, SharedParts } from './shared-bitmap';
-import { PART_BITS, PART_WORDS, PartMemory, SlotBits } from './slot-bits';
+import { PART_WORDS, PartMemory, SlotBits } from './slot-bits';
+import { WrittenBlocks } from './written-blocks';
 
 const BLOCK_BYTES = 4096;
 /** 32-bit words of one page of 4 KiB. */
@@ -50,8 +51,8 @@ export class DeviceBitmap {
   /** Slots of nodes that were in sync with us when a resync between equal UUIDs replaced blocks of ours. */
   private readonly replaced: boolean[];
   private readonly shared: SharedParts | undefined;
-  /** Blocks that were written since their extent of the activity log was last idle; kept only in shared memory. */
-  private readonly inFlight: SlotBits | undefined;
+  /** Kept only in shared memory. */
+  private readonly inFlight: WrittenBlocks | undefined;
 
   constructor(
     readonly sectors: number,
@@ -67,11 +68,7 @@ export class DeviceBitmap {
     this.surplus = new Uint32Array(this.pages * PAGE_WORDS - words);
     this.shared = share && SharedParts.create(share, slots + 1, this.bits);
     const memory = this.shared ?? new PartMemory();
-    if (this.shared !== undefined) {
-      const neverWritten = new DirtyPages(Math.ceil(this.bits / PART_BITS) * (slots + 1));
-      const place = { slot: slots, slots: slots + 1, blocksPerBit: 1 };
-      this.inFlight = new SlotBits(this.bits, place, memory, neverWritten);
-    }
+    this.inFlight = this.shared && new WrittenBlocks(this.bits, slots, this.shared);
     for (let slot = 0; slot < slots; slot++)
       this.slotBits.push(
         new SlotBits(this.bits, { slot, slots, blocksPerBit: bytesPerBit / BLOCK_BYTES }, memory, this.dirty),
@@ -267,7 +264,7 @@ export class DeviceBitmap {
       this.replaced[slot] = other.isReplaced(slot);
       if (newBits && this.bits > other.bits) this.setBits(slot, other.bits, this.bits);
     }
-    if (other.inFlight !== undefined) this.inFlight?.merge(other.inFlight);
+    if (other.inFlight !== undefined) this.inFlight?.merge(other.inFlight, this.bits);
     this.dirty.markEverything();
   }
 
@@ -278,11 +275,11 @@ export class DeviceBitmap {
     this.shared?.setComplete(isComplete);
   }
   writeBegins(sector: number, sectors: number): void {
-    this.inFlight?.set(this.bitOfSector(sector), this.endBit(sector, sectors));
+    this.inFlight?.add(this.bitOfSector(sector), this.endBit(sector, sectors));
   }
-  /** Whatever the writes to this range have left out of sync is in the slots. */
-  writesEnded(sector: number, sectors: number): void {
-    this.inFlight?.clear(this.bitOfSector(sector), this.endBit(sector, sectors));
+  /** Whatever the writes to this extent of the activity log have left out of sync is in the slots. */
+  writesEnded(extent: number): void {
+    this.inFlight?.clearExtent(extent);
   }
 
   // --- dirty pages

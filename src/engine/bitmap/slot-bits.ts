@@ -17,7 +17,7 @@ function popcount(word: number): number {
   return Math.imul((n + (n >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 /** Which bits of word `word` lie in `from`..`end`-1; it does hold one of them. */
-function maskOf(word: number, from: number, end: number): number {
+export function maskOf(word: number, from: number, end: number): number {
   const first = from > word * 32 ? from - word * 32 : 0;
   const upTo = end >= word * 32 + 32 ? ALL : (1 << (end - word * 32)) - 1;
   return (upTo & ~((1 << first) - 1)) >>> 0;

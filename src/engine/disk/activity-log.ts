@@ -239,9 +239,7 @@ export class ActivityLog implements Task {
       slot.idleSince = this.target.dataDisk.flushMark;
       slot.idleTick = this.tick;
       this.idleSlots.pushNewest(slot);
-      // The device may have shrunk while the extent was activated ahead.
-      const from = extent * AL_EXTENT_SECTORS;
-      if (from < this.bitmap().sectors) this.bitmap().writesEnded(from, AL_EXTENT_SECTORS);
+      this.bitmap().writesEnded(extent);
       this.onExtentIdle(extent);
     }
     if (this.hasWork) this.schedule();
