@@ -59,3 +59,11 @@ test('a few handlers run at a time, and all of them in the end', async () => {
   }
   expect([now, most <= 8]).toEqual([0, true]);
 });
+
+test('after a reload into another folder, the next drbdadm is told which host it is on', async () => {
+  const next = write('next/bin/drbdadm', 'process.exit(process.env.UDRBD_CONFIG === undefined ? 1 : 7);');
+  write('next/bin/udrbd-node', '');
+  const environment = { UDRBD_CONFIG: write('drbd.conf', 'handlers { fence-peer "x"; }') };
+  const former = { launcher: `${folder}/former/bin/drbdadm`, runDirectory: folder, environment };
+  expect(await new HandlerPrograms(former).run(next, 'fence-peer', 'r0', {})).toEqual([7, 7 << 8]);
+});

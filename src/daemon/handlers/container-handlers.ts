@@ -4,10 +4,9 @@
  */
 import fs from 'node:fs';
 import net from 'node:net';
-import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { inContainerFile, socketPath } from '../../control/channel/run-directory';
-import { type HandlerEnd, type HandlerPrograms, type OwnHelper } from './handler-programs';
+import { asOwnHelper, type HandlerEnd, type HandlerPrograms, type OwnHelper } from './handler-programs';
 
 type Call = readonly [command: string, resource: string, environment: Readonly<Record<string, string>>];
 
@@ -43,18 +42,13 @@ async function askContainer(directory: string, call: Call): Promise<HandlerEnd> 
   return [0, 0];
 }
 
-/** Just after a reload, the worker names the next release's drbdadm to a supervisor of the former one. */
-const isOfAnyRelease = (program: string): boolean =>
-  path.basename(program) === 'drbdadm' && fs.existsSync(path.join(path.dirname(program), 'udrbd-node'));
-
 export function whereConfigured(
   directory: string,
   own: OwnHelper | undefined,
   here: HandlerPrograms,
 ): HandlerPrograms['run'] {
   return (program, ...call) =>
-    (program === own?.launcher || isOfAnyRelease(program)) &&
-    fs.existsSync(inContainerFile(directory, call[1]))
+    asOwnHelper(program, own) !== undefined && fs.existsSync(inContainerFile(directory, call[1]))
       ? askContainer(directory, call)
       : here.run(program, ...call);
 }

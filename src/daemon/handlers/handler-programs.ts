@@ -43,6 +43,14 @@ export function ownHelper(runDirectory: string, environment: NodeJS.ProcessEnv):
   return { launcher, runDirectory, environment: passed };
 }
 
+/** Undefined for a foreign program. Just after a reload, the worker names the next release's drbdadm to the former one's supervisor. */
+export function asOwnHelper(program: string, own: OwnHelper | undefined): OwnHelper | undefined {
+  if (own === undefined || program === own.launcher) return own;
+  const isOurs =
+    path.basename(program) === 'drbdadm' && fs.existsSync(path.join(path.dirname(program), 'udrbd-node'));
+  return isOurs ? { ...own, launcher: program } : undefined;
+}
+
 /**
  * The kernel's helpers find programs in four folders. What handlers call there (drbdadm, drbdsetup) may be the real one and
  * knows nothing of this daemon, so ours come first. They want Node: where that lies elsewhere (/usr/local, a folder of the
@@ -83,7 +91,7 @@ export class HandlerPrograms {
     resourceName: string,
     environment: Readonly<Record<string, string>>,
   ): Promise<HandlerEnd> {
-    const own = program === this.ours?.launcher ? this.ours : undefined;
+    const own = asOwnHelper(program, this.ours);
     if (!this.hasHandler(own, command, resourceName)) return [0, 0];
     const argv = [...(own === undefined ? [] : [process.execPath]), program, command, resourceName];
     const env = { ...environment, PATH: searchPath(environment['PATH'], own), ...own?.environment };
