@@ -12,6 +12,7 @@ import {
   whyNotNow,
 } from '../../engine/restart/leave-cluster';
 import { whyNotResumable } from '../../engine/restart/resource-record';
+import { FewAtATime } from './few-at-a-time';
 import { inEngine, type Parts } from './parts';
 import { type FormerHost, type HostRecord, hostRecordOf, type Records } from './records';
 import { Milestones, stackedOn } from './restore';
@@ -20,6 +21,8 @@ import { Milestones, stackedOn } from './restore';
 const [COMMAND_PATIENCE, NEGOTIATION_PATIENCE, IO_PATIENCE] = [10_000, 1_000, 5_000];
 /** Milliseconds that commands wait for a refused reload to connect again. */
 const REJOIN_PATIENCE = 1_000;
+/** Resources that leave at once. Each pings its peers, and with hundreds at work the answers would come after `ping-timeout`. */
+const TOGETHER = 16;
 
 export interface Refusal {
   readonly reason: string;
@@ -52,6 +55,7 @@ async function stillBusy(busy: () => string | undefined, patience: number): Prom
 export class HandOver {
   /** Of the resources that have begun to leave their peers, from before that. */
   private readonly left = new Map<Resource, HostRecord>();
+  private readonly leaving = new FewAtATime(TOGETHER);
 
   constructor(
     private readonly parts: Parts,
@@ -64,9 +68,12 @@ export class HandOver {
   private async forEach(
     resources: readonly Resource[],
     operation: (resource: Resource, done: (refusal: string | undefined) => void) => void,
+    turns = this.leaving,
   ): Promise<string | undefined> {
     const one = async (resource: Resource): Promise<string | undefined> => {
-      const refusal = await inEngine<string | undefined>(this.parts, (done) => operation(resource, done));
+      const refusal = await turns.run(() =>
+        inEngine<string | undefined>(this.parts, (done) => operation(resource, done)),
+      );
       return refusal && cannot(resource.name, refusal);
     };
     return firstOf(await Promise.all(resources.map(one)));
@@ -84,7 +91,11 @@ export class HandOver {
     if (command !== undefined) return { reason: command, isWorthWaiting: false };
     control.hold();
     const drainAll = (resources: readonly Resource[]): Promise<string | undefined> =>
-      this.forEach(resources, (resource, done) => drain(resource, IO_PATIENCE, done));
+      this.forEach(
+        resources,
+        (resource, done) => drain(resource, IO_PATIENCE, done),
+        new FewAtATime(Infinity),
+      );
     const slow = await drainAll(this.resources.filter(hasPrimaryPeer));
     if (slow !== undefined) return { reason: slow, isWorthWaiting: false };
     const needed = await this.leavePrimaries();
