@@ -24,6 +24,8 @@ const deviceOf = (file: string): number | undefined => fs.statSync(file, { throw
 
 class ImageFile implements ImageSink {
   private unflushed = 0;
+  /** The last flush. Writing goes on beside it, until the next one is due. */
+  flushed = Promise.resolve();
 
   /** `lookAtSpace` throws if there is too little. */
   constructor(
@@ -44,7 +46,11 @@ class ImageFile implements ImageSink {
         at += (await this.handle.write(bytes, at - offset, end - at, at)).bytesWritten;
     if ((this.unflushed += bytes.length) < FLUSH_EVERY) return;
     this.unflushed = 0;
-    await this.handle.datasync();
+    const before = this.flushed;
+    this.flushed = before.then(() => this.handle.datasync());
+    // Reported when it is waited for.
+    this.flushed.catch(() => undefined);
+    await before;
   }
 }
 
@@ -95,7 +101,9 @@ export class ToFile implements Destination {
       const handle = await fs.promises.open(path.join(this.partial, imageName(image.volume)), 'wx', 0o600);
       // Not a multiple of SECTOR yet: a power cut leaves this file behind.
       await handle.truncate(image.size + 1);
-      await readImage(this.subject, moment, image, new ImageFile(handle, this.lookAtSpace));
+      const file = new ImageFile(handle, this.lookAtSpace);
+      await readImage(this.subject, moment, image, file);
+      await file.flushed;
       await handle.close();
     }
   }
