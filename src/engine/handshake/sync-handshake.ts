@@ -3,7 +3,7 @@
  * the bitmap accordingly.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
 import { logLine } from '../model/object-log';
@@ -50,6 +50,7 @@ export function syncHandshake(
     takeBackOnDisk(peerDevice.device);
     return { kind: 'retry' };
   }
+  if (!attach && divergesByMissedUuids(view, compared)) return { kind: 'retry' };
   const decision = attach ? compared : withoutFullSync(view, compared);
   const strategy = applyPolicies(view, decision);
   if (strategy.kind === 'no-sync' && !attach && wouldClearItsBits(view, decision)) {
@@ -125,6 +126,14 @@ function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision
   if (isSplitBrain(strategy) || strategy.kind === 'unrelated-data') return isUnused(self) || isUnused(peer);
   if (rule === 'bitmap-self-other' || rule === 'history-self') return isUnused(self);
   return (rule === 'bitmap-peer-other' || rule === 'history-peer') && isUnused(peer);
+}
+
+/** A sync target names its source's current UUID, and gets the source's history only at the end: until then a former UUID looks foreign. */
+function divergesByMissedUuids({ self, peer }: View, { rule }: Decision): boolean {
+  const isSaid = (flag: bigint): boolean => ((self.flags | peer.flags) & flag) !== 0n;
+  // A kernel module would not try again.
+  if (rule !== 'history-both' || (peer.flags & OWN_UUID_FLAGS) === 0n) return false;
+  return isSaid(UUID_FLAG.SYNC_TARGET) && !isSaid(UUID_FLAG.DISCARD_MY_DATA);
 }
 
 /** The peer has compared first, and its request to retry has overtaken its state: without this we would offer the same UUID for ever. */
