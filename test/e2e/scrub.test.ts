@@ -76,6 +76,21 @@ test('a Secondary finds the damage, why reports it, and its commands repair it a
   expect((await run('beta', 'drbdadm why r0')).stdout).not.toContain('scrub');
 });
 
+test('damage that was found wins no majority by a resync', async () => {
+  rot('alpha', 5);
+  expect((await run('alpha', 'udrbd scrub r0')).status).toBe(2);
+  await lab.drbdadm('alpha', 'invalidate-remote', 'r0:beta');
+  await until('the damage is copied', () => rotten().length === 2);
+  await lab.until(...well);
+  // The second one reads what the first has recorded.
+  for (let times = 0; times < 2; times++) {
+    const { status, stdout } = await run('alpha', 'udrbd scrub r0 --repair');
+    expect([status, rotten()]).toEqual([2, ['alpha', 'beta']]);
+    expect(stdout).toContain('no majority: alpha and beta against gamma; it was wrong on alpha before');
+  }
+  expect([(await run('alpha', 'udrbd scrub r0 --repair --keep gamma')).status, rotten()]).toEqual([0, []]);
+});
+
 test.each([
   ['cut off', (file: string) => fs.writeFileSync(file, '{"volumes":[{'), 'is damaged'],
   ['of another shape', (file: string) => fs.writeFileSync(file, '{"volumes":[1]}'), 'is damaged'],

@@ -25,9 +25,13 @@ const rangesWord = (ranges: readonly Range[]): string =>
     .join(',');
 
 /** `wrong on beta; alpha and gamma agree`. */
-export function verdictText({ groups, wrong }: Damage): string {
+export function verdictText({ groups, wrong, wasWrong }: Damage): string {
   const right = groups.flat().filter((host) => !wrong.includes(host));
-  if (wrong.length === 0) return `no majority: ${groups.map(listed).join(' against ')}`;
+  const earlier =
+    wasWrong === undefined
+      ? ''
+      : `; it was wrong on ${listed(wasWrong)} before, and a resync may have copied that`;
+  if (wrong.length === 0) return `no majority: ${groups.map(listed).join(' against ')}${earlier}`;
   return `wrong on ${listed(wrong)}; ${listed(right)} ${right.length === 1 ? 'was chosen' : 'agree'}`;
 }
 

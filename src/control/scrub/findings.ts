@@ -15,6 +15,13 @@ export interface Damage extends Range {
   readonly groups: readonly (readonly string[])[];
   /** Empty: there is no majority. */
   readonly wrong: readonly string[];
+  /** Only without a majority: the hosts that an earlier scrub found wrong there. */
+  readonly wasWrong?: readonly string[] | undefined;
+}
+
+/** These disks have no vote there: a resync may have copied their damage since it was found. */
+export interface KnownDamage extends Range {
+  readonly hosts: readonly string[];
 }
 
 /** The disk has failed to read something in the range, and has it back from a peer. */
@@ -72,7 +79,12 @@ export const union = (...lists: readonly (readonly string[])[]): string[] =>
   [...new Set(lists.flat())].sort();
 const byOffset = (one: Range, two: Range): number => one.offset - two.offset;
 const between = (offset: number, end: number): Range => ({ offset, length: end - offset });
-const verdictOf = ({ groups, wrong }: Damage): string => JSON.stringify([groups, wrong]);
+const verdictOf = ({ groups, wrong, wasWrong }: Damage): string => JSON.stringify([groups, wrong, wasWrong]);
+
+export const knownDamage = ({ damaged }: VolumeRecord): KnownDamage[] =>
+  damaged
+    .map(({ offset, length, wrong, wasWrong = wrong }) => ({ offset, length, hosts: wasWrong }))
+    .filter(({ hosts }) => hosts.length > 0);
 
 /** Ascending, with neighbours of one verdict as one range. Where there are too many, the last one covers the rest. */
 export function joined(damage: readonly Damage[]): Damage[] {

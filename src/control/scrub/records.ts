@@ -23,8 +23,8 @@ function isPass(value: unknown, ...more: readonly string[]): boolean {
   return hasCounts(pass, 'startedAt', 'position', 'repaired', ...more) && isHosts(pass.missing);
 }
 function isDamage(value: unknown): boolean {
-  const { groups, wrong, ...counts } = fieldsOf(value);
-  const hasVerdict = Array.isArray(groups) && groups.every(isHosts) && isHosts(wrong);
+  const { groups, wrong, wasWrong = [], ...counts } = fieldsOf(value);
+  const hasVerdict = Array.isArray(groups) && [...groups, wrong, wasWrong].every(isHosts);
   return hasVerdict && hasCounts(counts, 'offset', 'length', 'blocks');
 }
 export function isVolumeRecord(value: unknown): value is VolumeRecord {

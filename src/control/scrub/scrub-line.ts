@@ -7,7 +7,7 @@
  *            command answers with the line `saved`; at last `done` or `failed`
  */
 import { socketPath } from '../channel/run-directory';
-import { BLOCK, type Range, type Stretch } from './findings';
+import { BLOCK, type KnownDamage, type Range, type Stretch } from './findings';
 
 export const scrubLinePath = (directory: string): string => socketPath(directory, 'scrub.sock');
 export const SAVED = 'saved';
@@ -22,6 +22,7 @@ export interface ScrubOrder {
   readonly repair: boolean;
   /** The host whose data count where there is no majority. */
   readonly keep?: string | undefined;
+  readonly known?: readonly KnownDamage[] | undefined;
   /** Bytes a second, at most. */
   readonly rate?: number | undefined;
   /** Hosts that were compared before the daemon was restarted: they get time to connect. */
@@ -49,9 +50,10 @@ const isRange = (range: Partial<Range> | null): boolean =>
 export function decodeScrubOrder(line: string): ScrubOrder | undefined {
   try {
     const order = JSON.parse(line) as ScrubOrder;
-    const { resource, volume, ranges, repair, keep = '', rate = 1, awaited } = order;
-    const hasNames = [resource, keep, ...awaited].every((name) => typeof name === 'string');
-    const hasNumbers = isCount(volume) && isCount(rate) && rate > 0 && ranges.every(isRange);
+    const { resource, volume, ranges, repair, keep = '', rate = 1, awaited, known = [] } = order;
+    const hosts = [...awaited, ...known.flatMap((one) => [...one.hosts])];
+    const hasNames = [resource, keep, ...hosts].every((name) => typeof name === 'string');
+    const hasNumbers = isCount(volume) && isCount(rate) && rate > 0 && [...ranges, ...known].every(isRange);
     return hasNames && hasNumbers && typeof repair === 'boolean' ? order : undefined;
   } catch {
     return undefined;

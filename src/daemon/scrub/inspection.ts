@@ -18,7 +18,7 @@ const KERNEL_SENDS_WITHIN = 200;
 export interface Inspector {
   readonly device: Device;
   readonly scheduler: Scheduler;
-  readonly order: Pick<ScrubOrder, 'repair' | 'keep'>;
+  readonly order: Pick<ScrubOrder, 'repair' | 'keep' | 'known'>;
   readonly rewriter: Rewriter;
   /** Waits until differences mean something; then the hosts to compare. */
   awaitJudgement(): Steps<readonly string[]>;
@@ -41,6 +41,11 @@ interface Repair {
 
 const damageOf = ({ offset, length, verdict }: Block): Damage[] =>
   verdict === undefined ? [] : [{ offset, length, blocks: 1, ...verdict }];
+
+const overlaps =
+  (one: Range) =>
+  (two: Range): boolean =>
+    one.offset < endOf(two) && two.offset < endOf(one);
 
 export class Inspection {
   private readonly blocks: Block[] = [];
@@ -102,11 +107,12 @@ export class Inspection {
   private judge(watch: RangeWatch, span: Range, whole: Copies): Repair[] {
     const { device, order } = this.inspector;
     const [isQuiet, disks] = [watch.quietness(), diskfulHosts(device).length];
+    const known = order.known?.filter(overlaps(span));
     return this.having('open', 'rewritten').flatMap((block) => {
       const at = block.offset - span.offset;
       const copies = new Map<string, Uint8Array>();
       for (const [host, data] of whole) if (data) copies.set(host, data.subarray(at, at + block.length));
-      const verdict = verdictOn(copies, disks, order.keep);
+      const verdict = verdictOn(copies, disks, known?.find(overlaps(block))?.hosts, order.keep);
       if (verdict === undefined) block.outcome = 'equal';
       if (verdict === undefined || !isQuiet(inSectors(block))) return [];
       block.verdict = verdict;

@@ -6,6 +6,7 @@ import {
   BLOCK,
   finished,
   joined,
+  knownDamage,
   type Stretch,
   union,
   withStretch,
@@ -59,7 +60,8 @@ export class VolumeScrub implements Listener {
         2,
         `${volumeName(subject, task)}: going on at ${sizeText(this.before / 512)}; --restart begins anew.`,
       );
-    const order = { ...wishes, resource: subject.resource.name, volume, ranges, awaited: [] };
+    const known = knownDamage(ledger.of(volume));
+    const order = { ...wishes, resource: subject.resource.name, volume, ranges, known, awaited: [] };
     await carryOut(subject.directory, order, this).finally(() => this.progress.end());
     const record = ledger.of(volume);
     if (pass !== undefined) ledger.put(finished(record, record.unfinished ?? pass, Date.now()));
