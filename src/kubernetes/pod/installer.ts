@@ -59,12 +59,12 @@ export class Installer {
     }
   }
 
-  /** Piraeus's containers end with the daemon. Until their pods are deleted, each restart makes their mount's source anew. */
+  /** Piraeus's containers end with the daemon. Until their pods are deleted, each restart makes their mount's source anew, with a socket in it. */
   private leave(): void {
     const root = '/proc/1/root';
-    const isInstalledAgain = fs.existsSync(root + this.directory);
-    if (isInstalledAgain) process.exit(0);
-    fs.rmdir(root + RUN_DIRECTORY, () => process.exit(0));
+    const isInstalledAgain = fs.existsSync(root + this.directory) || isServed(root + RUN_DIRECTORY);
+    if (!isInstalledAgain) fs.rmSync(root + RUN_DIRECTORY, { recursive: true, force: true });
+    process.exit(0);
   }
 
   private onNode(...words: readonly string[]): Promise<void> {
