@@ -221,11 +221,13 @@ async function measurePauses(title, cluster, probes, load) {
   };
   const goesOn = () => Promise.all(probes.map((probe) => probe.goesOn()));
   for (const [name, event] of Object.entries(eventsOf(cluster))) {
-    const seconds = [];
+    const [seconds, wholes] = [[], []];
     for (let round = 0; round < rounds; round++) {
       await goesOn();
       for (const probe of probes) probe.longest = 0;
+      const began = performance.now();
       await event();
+      wholes.push((performance.now() - began) / 1000);
       await goesOn();
       await cluster.untilAll(/replication:(?:Established|Sync|PausedSync)/);
       await goesOn();
@@ -240,6 +242,7 @@ async function measurePauses(title, cluster, probes, load) {
       name,
       `median ${median(seconds).toFixed(2)} s`,
       `longest ${Math.max(...seconds).toFixed(2)} s`,
+      `all resources back after ${median(wholes).toFixed(1)} s`,
     );
   }
 }
@@ -253,7 +256,7 @@ const processorTime = (pid) =>
 
 async function measureSupervisor(title, state, cluster) {
   const pid = await cluster.supervisor('alpha');
-  await pause(3000);
+  await pause(8000);
   const before = processorTime(pid);
   await pause(IDLE_SECONDS * 1000);
   const share = (processorTime(pid) - before) / (IDLE_SECONDS * 10);

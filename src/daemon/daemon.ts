@@ -24,6 +24,7 @@ import { rememberMovedMetaData } from './disk/moved-meta-data';
 import { InputQueue } from './network/input-queue';
 import { LabFailures } from './lab-failures/lab-failures';
 import { LongTurns } from './process/long-turns';
+import { stateChanges } from './process/optimise-early';
 import { PathNamespaces } from './namespaces/path-namespaces';
 import { type NetworkSettings } from './nbd/network-settings';
 import { serveResyncLimit } from './module-files/resync-limit';
@@ -241,6 +242,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       }),
     },
   );
+  host.subscribe(stateChanges);
   if (blockDevices) host.subscribe(({ resource }) => followState(host, blockDevices, resource));
   if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);
   const resourceBelow = (path: string): string | undefined => layers.stackedOn.get(path)?.resourceName;

@@ -26,6 +26,18 @@ describe('the input queue', () => {
     });
     expect(seen).toEqual(['first input', 'task 1', 'task 2', 'task of a task', 'second input']);
   });
+  test('hears of all streams that have closed before a timeout ends', async () => {
+    const seen: string[] = [];
+    const queue = new InputQueue(throwing);
+    queue.after(100, { onTimer: () => seen.push('timeout') });
+    for (let stream = 0; stream < 10; stream++)
+      queue.unhurried(() => {
+        stall(25);
+        seen.push('closed');
+      });
+    await until('all is heard', () => seen.length === 11);
+    expect(seen.at(-1)).toBe('timeout');
+  });
   test('sends before it starts disk operations, and both after all inputs of the round', () => {
     const seen: string[] = [];
     const queue = new InputQueue(throwing);

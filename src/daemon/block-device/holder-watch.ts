@@ -20,6 +20,8 @@ export class HolderWatch {
   private due = Infinity;
   private interval = LOOK;
   private last: Promise<void> = Promise.resolve();
+  /** One that has not begun. It serves all who ask until then: each looks at every device. */
+  private nextRefresh: Promise<void> | undefined;
   private readonly known: KnownHolders;
 
   /** `devices`: those that may be looked at now. */
@@ -42,7 +44,10 @@ export class HolderWatch {
   }
   /** Resolves when the engine knows the openers as they are at this moment. */
   refresh(): Promise<void> {
-    return this.inTurn(() => this.adjust(this.devices(), true));
+    return (this.nextRefresh ??= this.inTurn(() => {
+      this.nextRefresh = undefined;
+      return this.adjust(this.devices(), true);
+    }));
   }
   /** Resolves when no look is under way. */
   idle(): Promise<void> {

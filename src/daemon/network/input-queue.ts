@@ -20,6 +20,8 @@ export interface RoundEnd {
 const LONGEST_TURN = 20;
 /** What took so many milliseconds is remembered by its name. */
 const WORTH_A_NAME = 10;
+/** Milliseconds. A timeout waits for what is `unhurried`: a peer that has closed its stream must not be taken for a silent one. */
+const SHORTEST_TIMEOUT = 100;
 const LONGEST_DELAY = 0x7fffffff;
 /** Taken from the module once: a bundle looks up what is imported with every use. */
 const clock = performance;
@@ -43,7 +45,7 @@ class Timer implements TimerHandle {
 
   constructor(
     private readonly queue: InputQueue,
-    delay: number,
+    private readonly delay: number,
     private readonly waiter: TimerWaiter,
   ) {
     this.due = clock.now() + delay;
@@ -60,7 +62,10 @@ class Timer implements TimerHandle {
       return;
     }
     // If this process could not run for a while, what it waited for may have arrived: that is heard first.
-    setImmediate(() => this.queue.input(() => this.ring(), 'a timer'));
+    setImmediate(() => {
+      if (this.delay >= SHORTEST_TIMEOUT && this.queue.hasUnhurried) this.queue.unhurried(() => this.ring());
+      else this.queue.input(() => this.ring(), 'a timer');
+    });
   }
   private ring(): void {
     if (this.timeout === undefined) return;
@@ -134,6 +139,9 @@ export class InputQueue implements Scheduler {
   unhurried(action: () => void): void {
     this.waiting.push(action);
     if (this.waiting.length === 1) setImmediate(this.takeFromWaiting);
+  }
+  get hasUnhurried(): boolean {
+    return this.waiting.length > 0;
   }
   private readonly takeFromWaiting = (): void => {
     const began = clock.now();

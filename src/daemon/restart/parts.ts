@@ -1,4 +1,5 @@
 /** The parts of a daemon that a restart works with. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { type ControlServer } from '../../control/channel/server';
 import { type Host } from '../../engine/host';
 import { type BlockDevices } from '../block-device/block-devices';
@@ -29,3 +30,6 @@ export const inEngine = <Result = void>(
   { queue }: Parts,
   operation: (done: (result: Result) => void) => void,
 ): Promise<Result> => new Promise((resolve) => queue.input(() => operation(resolve), 'a restart'));
+
+export const atMost = (milliseconds: number, work: Promise<unknown>): Promise<unknown> =>
+  Promise.race([work, pause(milliseconds, undefined, { ref: false })]);

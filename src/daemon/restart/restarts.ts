@@ -9,7 +9,7 @@ import { errorMessage } from '../../control/program/system-error';
 import { relieveKeeper } from './former-keeper';
 import { HandOver, reloadObstacle } from './hand-over';
 import { become, type Inheritance } from './inheritance';
-import { type Parts } from './parts';
+import { atMost, type Parts } from './parts';
 import { type FormerHost, readRemains, Records } from './records';
 import { Restore } from './restore';
 
@@ -47,8 +47,6 @@ export interface RestartSettings {
 }
 
 const refused = (...infoTexts: string[]): ControlReply => ({ code: ErrorCode.InvalidRequest, infoTexts });
-const atMost = (milliseconds: number, work: Promise<unknown>): Promise<unknown> =>
-  Promise.race([work, pause(milliseconds, undefined, { ref: false })]);
 
 export class Restarts {
   readonly records: Records | undefined;

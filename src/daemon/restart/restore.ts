@@ -1,8 +1,9 @@
 /** Sets the resources of a former worker up again, lower ones before those that are stacked on them, and gives them back to their users. */
 import fs from 'node:fs';
 import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
+import { isOpen } from '../../engine/restart/resource-record';
 import { Resumption } from '../../engine/restart/resumption';
-import { inEngine, type Parts } from './parts';
+import { atMost, inEngine, type Parts } from './parts';
 import { diskPathsOf, type FormerHost, type HostRecord } from './records';
 
 /** Promises that are kept by name, and asked for before or after that. */
@@ -30,6 +31,9 @@ export const namesOf = (records: readonly HostRecord[]): string[] =>
   records.map(({ snapshot }) => snapshot.name);
 export const stackedOn = (name: string, records: readonly HostRecord[]): string[] =>
   namesOf(records.filter(({ below = [] }) => below.includes(name)));
+
+/** Milliseconds at most for which open resources, whose I/O waits, have the processor to themselves. */
+const HEAD_START = 500;
 
 /** Bytes that were in use. A daemon without a supervisor has not recorded them, but `drbdadm up` has. */
 function sizeInUse(
@@ -93,8 +97,11 @@ export class Restore {
       if (!existing.has(name)) this.complain(name, refusals);
     }
     void this.attached.reached(namesOf(records)).then(forgetDisks);
+    const open = records.filter(({ snapshot }) => isOpen(snapshot));
+    const headStart = atMost(HEAD_START, this.attached.reached(namesOf(open)));
     await Promise.all(
       records.map(async (record) => {
+        if (!isOpen(record.snapshot)) await headStart;
         await this.bringBack(record, isOurs(record.snapshot.name));
         this.waiting.delete(record.snapshot.name);
         onDone(record.snapshot.name);

@@ -9,6 +9,8 @@ import { type searches } from '../block-device/openers';
 /** Milliseconds after which a thread counts as hanging. */
 const PATIENCE = 3_000;
 const MOST_THREADS = 4;
+/** Milliseconds without a question after which a thread gives its megabytes back. */
+const IDLE = 5_000;
 
 type Searches = typeof searches;
 export interface Question {
@@ -25,12 +27,14 @@ class SearchThread {
   });
   /** It answers in the order in which it was asked. */
   private readonly waiting: Asker[] = [];
+  private readonly idle = setTimeout(() => this.endIfIdle(), IDLE).unref();
 
   constructor() {
     threads.add(this);
     this.worker.on('message', (value) => {
       this.waiting.shift()?.resolve(value);
-      if (current !== this && this.waiting.length === 0) void this.worker.terminate();
+      if (current === this) this.idle.refresh();
+      else this.endIfIdle();
     });
     this.worker.on('error', (error) => {
       for (const { reject } of this.waiting.splice(0)) reject(error);
@@ -39,6 +43,11 @@ class SearchThread {
       threads.delete(this);
       if (current === this) current = undefined;
     });
+  }
+  private endIfIdle(): void {
+    if (this.waiting.length > 0) return;
+    if (current === this) current = undefined;
+    void this.worker.terminate();
   }
   ask(question: Question): Promise<unknown> {
     this.worker.postMessage(question);

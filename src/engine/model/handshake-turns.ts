@@ -5,12 +5,12 @@
 import { type Scheduler, type TimerHandle } from '../ports';
 
 /** Others wait while so many are under way. */
-const TOGETHER = 16;
+const TOGETHER = 4;
 /**
  * Milliseconds until one more begins whatever is under way: a peer may be far away, or not answer. Where the processor is
- * busy timers are late, and fewer begin.
+ * busy timers are late, and the next pause is longer by so many times that.
  */
-const PAUSE = 10;
+const [PAUSE, BACK_OFF, LONGEST_PAUSE] = [10, 8, 500];
 
 export class HandshakeTurn {
   constructor(
@@ -21,6 +21,13 @@ export class HandshakeTurn {
   /** Begins now or later. */
   request(): void {
     this.peer.add(this);
+  }
+  /** I/O waits for it. */
+  hurry(): void {
+    this.peer.hurry(this);
+  }
+  get isWaiting(): boolean {
+    return this.peer.waiting.has(this);
   }
   /** Out of turn. */
   begin(): void {
@@ -33,7 +40,9 @@ export class HandshakeTurn {
 }
 
 class PeerTurns {
-  private readonly waiting = new Set<HandshakeTurn>();
+  readonly waiting = new Set<HandshakeTurn>();
+  /** Of those that wait. */
+  private readonly hurried = new Set<HandshakeTurn>();
   private readonly running = new Set<HandshakeTurn>();
   private timer: TimerHandle | undefined;
 
@@ -47,8 +56,12 @@ class PeerTurns {
     if (this.running.size < TOGETHER) this.begin(turn);
     else this.arm();
   }
+  hurry(turn: HandshakeTurn): void {
+    if (this.waiting.has(turn)) this.hurried.add(turn);
+  }
   begin(turn: HandshakeTurn): void {
     if (!this.waiting.delete(turn)) return;
+    this.hurried.delete(turn);
     this.running.add(turn);
     turn.onBegin();
   }
@@ -66,15 +79,17 @@ class PeerTurns {
     if (this.running.size < TOGETHER) this.beginNext();
   }
   private beginNext(): void {
-    const [next] = this.waiting;
+    const [next] = this.hurried.size > 0 ? this.hurried : this.waiting;
     if (next !== undefined) this.begin(next);
   }
-  private arm(): void {
-    this.timer ??= this.scheduler.after(PAUSE, {
+  private arm(pause = PAUSE): void {
+    const due = this.scheduler.now() + pause;
+    this.timer ??= this.scheduler.after(pause, {
       onTimer: () => {
         this.timer = undefined;
         this.beginNext();
-        if (this.waiting.size > 0) this.arm();
+        const late = this.scheduler.now() - due;
+        if (this.waiting.size > 0) this.arm(Math.min(LONGEST_PAUSE, PAUSE + BACK_OFF * late));
       },
     });
   }

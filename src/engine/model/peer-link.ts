@@ -54,7 +54,7 @@ export class PeerLink {
   context: WireContext = BEFORE_FEATURES;
   establishing: { readonly holdsStream: boolean; stop(): void } | undefined;
   balanced: { followPaths(): void; beforePing(): void; stop(): void } | undefined;
-  private turn: HandshakeTurn | undefined;
+  turn: HandshakeTurn | undefined;
   dataReader = new PacketReader('data');
   controlReader = new PacketReader('control');
 

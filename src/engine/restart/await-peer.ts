@@ -9,7 +9,7 @@ import { logLine } from '../model/object-log';
 import { changeState } from '../state/transaction';
 import { regainTiebreaker } from './recall-state';
 
-/** Milliseconds from the close: for the peer to connect, also on a busy host, and for its resync to end. */
+/** Milliseconds from the close: for the peer to connect, also on a busy host, and for its handshake and resync to end. */
 const [CONNECT_WAIT, RESYNC_WAIT] = [15_000, 30_000];
 /** Milliseconds: between two looks, and after which a disk counts as hanging. */
 const [LOOK, HANGS] = [50, 1_000];
@@ -61,7 +61,9 @@ function waitFor(connection: Connection): void {
     const isHere = isBack(connection);
     if (isHere && isPrimary) regainTiebreaker(resource);
     if (hangs() && canServe(resource)) since = scheduler.now();
-    const isLate = scheduler.now() - since >= (isHere ? RESYNC_WAIT : CONNECT_WAIT);
+    const { turn } = connection.link;
+    if (!canServe(resource)) turn?.hurry();
+    const isLate = scheduler.now() - since >= (isHere || turn !== undefined ? RESYNC_WAIT : CONNECT_WAIT);
     if (isPrimary && !isLate && !(isHere && canServe(resource)))
       return void scheduler.after(LOOK, { onTimer: look });
     peers.delete(connection);

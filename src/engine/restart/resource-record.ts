@@ -65,8 +65,10 @@ export const hadUpToDatePeer = ({ snapshot }: ResourceRecord, volume: number): b
   );
 
 /** Somebody relies on its data being what they were. */
-export const isInUse = ({ info, devices }: ResourceSnapshot): boolean =>
-  info.role === Role.Primary || devices.some((device) => device.info.open === true);
+export const isInUse = (snapshot: ResourceSnapshot): boolean =>
+  snapshot.info.role === Role.Primary || isOpen(snapshot);
+export const isOpen = ({ devices }: ResourceSnapshot): boolean =>
+  devices.some(({ info }) => info.open === true);
 
 /** Why its users could not go on with another daemon; undefined if they could. */
 export function whyNotResumable(snapshot: ResourceSnapshot): string | undefined {

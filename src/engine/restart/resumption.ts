@@ -12,7 +12,7 @@ import {
   recallUpToDate,
   regainTiebreaker,
 } from './recall-state';
-import { isInUse, type ResourceRecord } from './resource-record';
+import { isInUse, isOpen, type ResourceRecord } from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
 
@@ -38,9 +38,12 @@ type Waiting = Extract<Stage, { readonly peersUntil: number }>;
 
 const canServe = ({ now, cachedDataAccessible }: Device): boolean => now.haveQuorum && cachedDataAccessible;
 
-/** The peer answers, and the cluster has not agreed to the connection: a disk that hangs on any node delays that until it is detached. */
+/**
+ * The peer answers, and the cluster has not agreed to the connection: other resources come first, or a disk that hangs on any node
+ * delays that until it is detached.
+ */
 const isHeldUp = ({ now, link }: Connection): boolean =>
-  now.cstate === ConnectionState.Connecting && link.phase === 'running';
+  now.cstate === ConnectionState.Connecting && (link.phase === 'running' || link.turn?.isWaiting === true);
 
 /** Its methods are called in the order in which they stand here, each within an input. */
 export class Resumption {
@@ -160,6 +163,7 @@ export class Resumption {
       regainTiebreaker(resource);
     const now = this.host.ports.scheduler.now();
     this.decideIn(LOOK);
+    if (isOpen(this.record.snapshot)) for (const { link } of resource?.connections ?? []) link.turn?.hurry();
     if (now >= stage.peersUntil && resource?.connections.some(isHeldUp))
       stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HANG));
     if (!isInUse(this.record.snapshot)) {
