@@ -1,9 +1,12 @@
 'use strict';
-// npm run check. The linter takes as long as all other checks together, so it runs beside them.
+// npm run check, on two processors.
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 
-const LANES = [['lint'], ['types', 'boundaries', 'unused', 'citations']];
+const LANES = [
+  ['boundaries', 'citations'],
+  ['types', 'lint', 'unused'],
+];
 
 async function failuresOf(names) {
   const failed = [];

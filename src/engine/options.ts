@@ -41,7 +41,11 @@ export type AfterSplitBrain0 =
   | 'discard-local'
   | 'discard-remote';
 export type AfterSplitBrain1 =
-  'disconnect' | 'consensus' | 'discard-secondary' | 'call-pri-lost-after-sb' | 'violently-as0p';
+  | 'disconnect'
+  | 'consensus'
+  | 'discard-secondary'
+  | 'call-pri-lost-after-sb'
+  | 'violently-as0p';
 export type AfterSplitBrain2 = 'disconnect' | 'call-pri-lost-after-sb' | 'violently-as0p';
 
 export interface NetOptions {

@@ -96,7 +96,13 @@ export interface TiebreakerNode {
 }
 
 export type VolumeItem =
-  OptionsNode | DiskPathNode | DeviceNode | MetaDiskNode | TiebreakerNode | SkipNode | ErrorNode;
+  | OptionsNode
+  | DiskPathNode
+  | DeviceNode
+  | MetaDiskNode
+  | TiebreakerNode
+  | SkipNode
+  | ErrorNode;
 
 export interface VolumeNode {
   readonly kind: 'volume';
@@ -189,7 +195,13 @@ export interface ShowNode {
 }
 
 export type ConnectionItem =
-  PairNode | PathNode | PeerVolumeNode | OptionsNode | ShowNode | SkipNode | ErrorNode;
+  | PairNode
+  | PathNode
+  | PeerVolumeNode
+  | OptionsNode
+  | ShowNode
+  | SkipNode
+  | ErrorNode;
 
 export interface ConnectionNode {
   readonly kind: 'connection';

@@ -74,7 +74,11 @@ export interface NetOptions {
     | 'discard-local'
     | 'discard-remote';
   readonly 'after-sb-1pri'?:
-    'disconnect' | 'consensus' | 'discard-secondary' | 'call-pri-lost-after-sb' | 'violently-as0p';
+    | 'disconnect'
+    | 'consensus'
+    | 'discard-secondary'
+    | 'call-pri-lost-after-sb'
+    | 'violently-as0p';
   readonly 'after-sb-2pri'?: 'disconnect' | 'call-pri-lost-after-sb' | 'violently-as0p';
   readonly 'always-asbp'?: boolean;
   readonly 'rr-conflict'?: 'disconnect' | 'call-pri-lost' | 'violently' | 'retry-connect' | 'auto-discard';

@@ -31,11 +31,7 @@ export function makeBlockNode(path: string, mode: number, major: number, minor: 
 }
 
 /** Runs on a thread. The result, or a negative errno. */
-export const ioctl = (
-  fd: number,
-  request: number,
-  argument: number | ArrayBufferView = 0,
-): Promise<number> =>
+export const ioctl = (fd: number, request: number, argument: number | ArrayBufferView = 0): Promise<number> =>
   typeof argument === 'number'
     ? ioctlWithNumber.onThread(fd, request, argument)
     : ioctlWithPointer.onThread(fd, request, argument);

@@ -158,7 +158,8 @@ export function encodeRuns(source: RunSource, from: number, out: Uint8Array): En
 }
 
 export type DecodedRuns =
-  { readonly ok: true; readonly next: number } | { readonly ok: false; readonly reason: string };
+  | { readonly ok: true; readonly next: number }
+  | { readonly ok: false; readonly reason: string };
 
 /**
  * Sets the bits that the code says, from bit `from` on. `next` is the first bit not covered. On bad code

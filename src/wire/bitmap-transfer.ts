@@ -26,7 +26,8 @@ export interface BitmapSink extends RunSink {
 }
 
 export type BitmapPiece =
-  Omit<PacketOf<'P_BITMAP'>, 'volume'> | Omit<PacketOf<'P_COMPRESSED_BITMAP'>, 'volume'>;
+  | Omit<PacketOf<'P_BITMAP'>, 'volume'>
+  | Omit<PacketOf<'P_COMPRESSED_BITMAP'>, 'volume'>;
 
 /** Packets and bytes (with headers) so far, plain and compressed. */
 export interface BitmapStatistics {

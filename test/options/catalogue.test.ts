@@ -44,7 +44,7 @@ describe('grammar/options.json', () => {
     }: { generate(document: unknown): string } = require('../../scripts/generate-option-types.cjs');
     const text = generate(JSON.parse(read('grammar/options.json')));
     const file = read('src/options/option-values.ts');
-    // only prettier's line breaks may differ
+    // only the formatter's line breaks may differ
     const plain = (source: string): string => source.replace(/\s+/g, '').replace(/([=:])\|/g, '$1');
     expect(plain(file)).toBe(plain(text));
   });

@@ -37,7 +37,16 @@ const QUIET = {
 
 interface Message {
   readonly kind:
-    'hello' | 'write' | 'ack' | 'block' | 'end-of-sync' | 'synced' | 'ping' | 'pong' | 'flush' | 'flushed';
+    | 'hello'
+    | 'write'
+    | 'ack'
+    | 'block'
+    | 'end-of-sync'
+    | 'synced'
+    | 'ping'
+    | 'pong'
+    | 'flush'
+    | 'flushed';
   readonly generation?: number;
   readonly crashed?: boolean;
   readonly primary?: boolean;

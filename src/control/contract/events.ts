@@ -70,7 +70,12 @@ export interface HelperEvent extends EventCommon {
   readonly status: number;
 }
 export type ControlEvent =
-  ResourceEvent | DeviceEvent | ConnectionEvent | PeerDeviceEvent | PathEvent | HelperEvent;
+  | ResourceEvent
+  | DeviceEvent
+  | ConnectionEvent
+  | PeerDeviceEvent
+  | PathEvent
+  | HelperEvent;
 
 /**
  * The initial dump of one resource in the kernel's order: resource, connections, paths, devices, peer devices

@@ -24,7 +24,8 @@ const MOST_AT_ONCE = 128;
 
 /** What became of an entry that has run ahead. */
 export type Outcome = { readonly said: HeldOutput } & (
-  { readonly kind: 'done'; readonly code: number } | { readonly kind: 'threw'; readonly error: unknown }
+  | { readonly kind: 'done'; readonly code: number }
+  | { readonly kind: 'threw'; readonly error: unknown }
 );
 
 /** Begins the work of an entry. */

@@ -20,7 +20,8 @@ export function deviceSectors(minor: number): number | undefined {
 }
 
 export type DeviceSize =
-  { readonly kind: 'bytes'; readonly bytes: number } | { readonly kind: 'error'; readonly message: string };
+  | { readonly kind: 'bytes'; readonly bytes: number }
+  | { readonly kind: 'error'; readonly message: string };
 
 /**
  * Size in bytes of a disk. Unlike the real tool, which insists on block devices here, files count too: our daemon

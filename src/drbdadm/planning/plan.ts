@@ -12,7 +12,8 @@ export type ErrorOutput = 'shown' | 'hidden' | 'held';
 
 /** The registry link to make when the call succeeded (drbdadm.md 4.3). */
 export type Registration =
-  { readonly kind: 'resource'; readonly name: string } | { readonly kind: 'minor'; readonly minor: number };
+  | { readonly kind: 'resource'; readonly name: string }
+  | { readonly kind: 'minor'; readonly minor: number };
 
 export interface BackEndCall {
   readonly tool: Tool;

@@ -14,7 +14,8 @@ export interface HostView {
 }
 
 export type Wish =
-  { readonly kind: 'quit' } | { readonly kind: 'run'; readonly host: string; readonly command: string };
+  | { readonly kind: 'quit' }
+  | { readonly kind: 'run'; readonly host: string; readonly command: string };
 
 const colors: Readonly<Record<string, (text: string) => string>> = {
   '!!': styles.bold.red,

@@ -177,7 +177,8 @@ export class TargetRun extends CountedRun {
   holeRequests = 0;
   /** From the first discard on (data/resync/joined-discards.ts). */
   discards:
-    { add(backing: BackingDevice, range: SectorRange, waiter: DiskWaiter): void; settle(): void } | undefined;
+    | { add(backing: BackingDevice, range: SectorRange, waiter: DiskWaiter): void; settle(): void }
+    | undefined;
 
   // --- the rate
   plan = emptyPlan(rateSettings(this.peerDevice));

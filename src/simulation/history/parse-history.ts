@@ -4,7 +4,10 @@ import { OPTION_GROUPS, optionValue } from '../cluster/option-groups';
 
 /** What passes after a step: milliseconds, the time to settle, until a host logs a text, or until a packet is about to arrive. */
 export type Pause =
-  number | 'settle' | { readonly host: string; readonly text: string } | { readonly packet: number };
+  | number
+  | 'settle'
+  | { readonly host: string; readonly text: string }
+  | { readonly packet: number };
 export interface Step {
   readonly verb: string;
   readonly words: readonly string[];

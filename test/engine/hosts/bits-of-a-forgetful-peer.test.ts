@@ -30,7 +30,9 @@ function forgetLikeKernel(host: TestHost, peer: TestHost): void {
   let { announced } = peerDevice;
   Object.defineProperty(peerDevice, 'announced', {
     get: () => announced,
-    set: (told: Announced) => (announced = { ...told, uuidFlags: asKernel(told.uuidFlags) }),
+    set: (told: Announced) => {
+      announced = { ...told, uuidFlags: asKernel(told.uuidFlags) };
+    },
   });
   const { link } = peerDevice.connection;
   const send = link.sendData.bind(link);
