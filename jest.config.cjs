@@ -41,7 +41,11 @@ module.exports = {
   ...common,
   testPathIgnorePatterns: ['/node_modules/', ...leftOut().map((name) => `<rootDir>/${name}`)],
   globalSetup: '<rootDir>/scripts/test-run.cjs',
-  setupFilesAfterEnv: ['<rootDir>/test/fixed-seed.ts', '<rootDir>/test/own-folders.ts'],
+  setupFilesAfterEnv: [
+    '<rootDir>/test/fixed-seed.ts',
+    '<rootDir>/test/equal-bytes.ts',
+    '<rootDir>/test/own-folders.ts',
+  ],
   testTimeout: 240000,
   maxWorkers: 2,
   // A worker grows with every test file, and starting a program takes longer the larger it is.

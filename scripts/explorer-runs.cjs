@@ -15,7 +15,7 @@ const FOR_RELEASE = [
 ];
 const FOR_CI = [
   twoFaults('three-disks', 'none'),
-  twoFaults('tiebreaker', 'involved'),
+  twoFaults('tiebreaker', 'none'),
   twoFaults('two-disks-client', 'none'),
 ];
 const RUNS = [

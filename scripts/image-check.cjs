@@ -1,6 +1,6 @@
 'use strict';
 // Builds packaging/Containerfile with buildah and lets two containers of the image replicate to each other. The base
-// image is a stand-in made on this machine: a minimal Debian of debootstrap's with Node and its npm. Wants root;
+// image is a stand-in made on this machine: a minimal Debian of mmdebstrap's with Node and its npm. Wants root;
 // what is missing is said loudly. The containers share the network of this machine.
 //   node scripts/image-check.cjs
 const { spawn, spawnSync } = require('node:child_process');
@@ -19,7 +19,7 @@ const NOBODY_SPECIAL = 12345;
 function missing() {
   if (process.getuid?.() !== 0) return 'not root';
   const searched = (process.env.PATH ?? '').split(':');
-  const absent = ['buildah', 'debootstrap', 'npm'].find(
+  const absent = ['buildah', 'mmdebstrap', 'npm'].find(
     (name) => !searched.some((folder) => fs.existsSync(path.join(folder, name))),
   );
   return absent === undefined ? undefined : `no ${absent}`;
@@ -74,7 +74,15 @@ function trustAsThisMachine(base) {
 /** Fetches a minimal Debian, Node and npm; false, with the reason on stderr, where they cannot be had. */
 function fetchParts(folder, base, node) {
   try {
-    execute('debootstrap', '--variant=minbase', 'bookworm', base);
+    execute(
+      'mmdebstrap',
+      '--variant=essential',
+      '--include=libstdc++6',
+      '--aptopt=Acquire::Retries "5"',
+      '--dpkgopt=force-unsafe-io',
+      'bookworm',
+      base,
+    );
     fs.writeFileSync(path.join(folder, 'package.json'), '{}');
     const options = ['--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund'];
     execute('npm', 'install', ...options, node, 'npm@10');

@@ -9,6 +9,8 @@ const path = require('node:path');
 const esbuild = require('esbuild');
 
 const root = path.dirname(__dirname);
+/** Else every third is planted, and those with a history. */
+const isRelease = process.env.UDRBD_RELEASE !== undefined;
 const SEEDS = 2000;
 /** Of one mutation: a loaded machine must not wait for ever. */
 const MINUTES = 5;
@@ -123,20 +125,24 @@ const mutations = [
   },
 ];
 
-function mutate({ name, file, find, replace }) {
+function mutatedText({ name, file, find, replace }) {
+  const parts = fs.readFileSync(path.join(root, 'src/engine', file), 'utf8').split(find);
+  if (parts.length !== 2) throw new Error(`${name}: found ${parts.length - 1} times in ${file}`);
+  return parts.join(replace);
+}
+
+function mutate(mutation) {
+  const { name, file } = mutation;
   let done = false;
   const target = path.join(root, 'src/engine', file);
   return {
     plugin: {
       name,
       setup({ onLoad }) {
-        onLoad({ filter: /\.ts$/ }, async ({ path: loaded }) => {
+        onLoad({ filter: /\.ts$/ }, ({ path: loaded }) => {
           if (loaded !== target) return undefined;
-          const text = await fs.promises.readFile(loaded, 'utf8');
-          const parts = text.split(find);
-          if (parts.length !== 2) throw new Error(`${name}: found ${parts.length - 1} times in ${file}`);
           done = true;
-          return { contents: parts.join(replace), loader: 'ts' };
+          return { contents: mutatedText(mutation), loader: 'ts' };
         });
       },
     },
@@ -210,7 +216,9 @@ async function findByHistory(program, mutation) {
 
 async function main() {
   const wanted = process.argv.slice(2);
-  const chosen = mutations.filter(({ name }) => wanted.length === 0 || wanted.includes(name));
+  for (const mutation of mutations) mutatedText(mutation);
+  const isUsual = ({ history }, index) => isRelease || history !== undefined || index % 3 === 1;
+  const chosen = mutations.filter(wanted.length === 0 ? isUsual : ({ name }) => wanted.includes(name));
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'mutations-'));
   const queue = [...chosen];
   let missed = 0;

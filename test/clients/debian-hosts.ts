@@ -51,7 +51,9 @@ export class DebianHosts {
   private async installDebian(more: string): Promise<void> {
     if (ready !== undefined) return;
     const options = ['--variant=essential', `--include=${packages} ${more}`, '--aptopt=Acquire::Retries "5"'];
-    await execute('mmdebstrap', [...options, 'trixie', this.root], { maxBuffer: 1 << 26 });
+    await execute('mmdebstrap', [...options, '--dpkgopt=force-unsafe-io', 'trixie', this.root], {
+      maxBuffer: 1 << 26,
+    });
   }
   private async makePackage(): Promise<string> {
     const program = path.join(SOURCES, 'scripts/make-deb.cjs');

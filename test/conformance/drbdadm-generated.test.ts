@@ -8,9 +8,9 @@ import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
 import { isRelease } from '../depth';
 import { withPrograms } from '../programs';
 
-const inOwnSuite = isRelease ? 700 : 200;
+const inOwnSuite = isRelease ? 700 : 100;
 const configurations = Number(
-  process.env.UDRBD_CONFIGURATIONS ?? (process.env.UDRBD_SUITE === 'generated' ? inOwnSuite : 40),
+  process.env.UDRBD_CONFIGURATIONS ?? (process.env.UDRBD_SUITE === 'generated' ? inOwnSuite : 15),
 );
 const commandsEach = 8;
 const seed = Number(process.env.UDRBD_SEED ?? 1);

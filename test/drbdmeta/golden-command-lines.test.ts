@@ -96,12 +96,22 @@ function normal(text: string): string {
     .replace(/"dump_host": "[^"]*"/, '"dump_host": "<HOST>"');
 }
 
+const ZEROS = Buffer.alloc(1 << 18);
+/** Most of an image is zeros before its meta-data. By their number of pieces. */
+const hashesOfZeros: crypto.Hash[] = [];
+
+function hashOfZeros(pieces: number): crypto.Hash {
+  return (hashesOfZeros[pieces] ??=
+    pieces === 0 ? crypto.createHash('sha256') : hashOfZeros(pieces - 1).update(ZEROS)).copy();
+}
+
 function sha256(file: string): string {
-  const hash = crypto.createHash('sha256');
   const fd = fs.openSync(file, 'r');
-  const buffer = Buffer.alloc(1 << 18);
-  for (let count = fs.readSync(fd, buffer); count > 0; count = fs.readSync(fd, buffer))
-    hash.update(buffer.subarray(0, count));
+  const buffer = Buffer.alloc(ZEROS.length);
+  const read = (): Buffer => buffer.subarray(0, fs.readSync(fd, buffer));
+  let [piece, hash] = [read(), hashOfZeros(0)];
+  for (let pieces = 1; piece.equals(ZEROS); piece = read()) hash = hashOfZeros(pieces++);
+  for (; piece.length > 0; piece = read()) hash.update(piece);
   fs.closeSync(fd);
   return hash.digest('hex');
 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { isRelease } from '../depth';
+import { isRelease, seeds } from '../depth';
 import { runBundled } from './run-bundled';
 
 const simulateAsItIs = (...args: string[]): string =>
@@ -26,30 +26,30 @@ test('the same seed is the same history to the bit', () => {
   expect(hashOf(simulate('--seed', '8', '--steps', '200'))).not.toBe(first);
 });
 
-test('two nodes survive 50 histories with failing disks and rare commands', () => {
-  const printed = simulate('--from', '1', '--seeds', '50', '--workload', 'full');
+test(`two nodes survive ${seeds(50)} histories with failing disks and rare commands`, () => {
+  const printed = simulate('--from', '1', '--seeds', `${seeds(50)}`, '--workload', 'full');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe('50 passed, 0 failed');
+  expect(lastLine(printed)).toBe(`${seeds(50)} passed, 0 failed`);
 });
 
-test('two nodes with disks of terabytes survive 3 histories', () => {
-  const printed = simulate('--from', '1', '--seeds', '3', '--workload', 'large');
+test(`two nodes with disks of terabytes survive ${seeds(3)} histories`, () => {
+  const printed = simulate('--from', '1', '--seeds', `${seeds(3)}`, '--workload', 'large');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe('3 passed, 0 failed');
+  expect(lastLine(printed)).toBe(`${seeds(3)} passed, 0 failed`);
 });
 
-test('two nodes with quorum survive 40 histories of operators who rely on it', () => {
-  const printed = simulate('--from', '1', '--seeds', '40', '--workload', 'quorum');
+test(`two nodes with quorum survive ${seeds(40)} histories of operators who rely on it`, () => {
+  const printed = simulate('--from', '1', '--seeds', `${seeds(40)}`, '--workload', 'quorum');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe('40 passed, 0 failed');
+  expect(lastLine(printed)).toBe(`${seeds(40)} passed, 0 failed`);
   for (const name of ['primary: code -25', 'write: acknowledged', 'resource-options: done', 'write: errno 5'])
     expect(printed).toMatch(new RegExp(`^${name} +[1-9]`, 'm'));
 });
 
-test('two nodes survive 30 histories of disks that grow', () => {
-  const printed = simulate('--from', '1', '--seeds', '30', '--workload', 'grow');
+test(`two nodes survive ${seeds(30)} histories of disks that grow`, () => {
+  const printed = simulate('--from', '1', '--seeds', `${seeds(30)}`, '--workload', 'grow');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe('30 passed, 0 failed');
+  expect(lastLine(printed)).toBe(`${seeds(30)} passed, 0 failed`);
   for (const name of ['resize: done', 'meta-data moved'])
     expect(printed).toMatch(new RegExp(`^${name} +[1-9]`, 'm'));
 });

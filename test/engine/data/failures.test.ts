@@ -2,6 +2,7 @@ import { DiskState, ReplicationState } from '../../../src/control/contract/state
 import { type Opener } from '../../../src/engine/application-io';
 import { type NetOptions } from '../../../src/engine/options';
 import { replayActivityLog } from '../../../src/metadata/activity-log-replay';
+import { seeds } from '../../depth';
 import { FakeClock } from './fake-machine';
 import { Cluster, type Node } from './two-nodes';
 
@@ -93,7 +94,7 @@ test.each(['A', 'B', 'C'] as const)(
 );
 
 test('without quorum-like suspension a lost peer fails nothing; suspended, requests wait and are resent', () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= seeds(10); seed++) {
     const { clock, all, a, b } = upToDatePair(seed);
     const opener = a.open();
     const early = write(opener, 0, 8, 1);
@@ -141,7 +142,7 @@ test('a diskless Primary reads and writes through its peers', () => {
 });
 
 test('of three nodes the one that missed writes is owed them by both others, and peer acks clear the rest', () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= seeds(10); seed++) {
     const { clock, all, a, b, c } = cluster(seed, 3);
     for (const node of [a, b, c]) node.attach(DiskState.UpToDate);
     all.connect(a, b, Established, Established);
@@ -174,7 +175,7 @@ test('of three nodes the one that missed writes is owed them by both others, and
 });
 
 test('after a crash of the Primary every block that differs from the peer is hot or has a bit', () => {
-  for (let seed = 1; seed <= 15; seed++) {
+  for (let seed = 1; seed <= seeds(15); seed++) {
     const { clock, all, a, b } = upToDatePair(seed);
     const opener = a.open();
     const acknowledged: { result: Result; sector: number; fill: number }[] = [];

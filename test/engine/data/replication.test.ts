@@ -1,6 +1,7 @@
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { type NetOptions } from '../../../src/engine/options';
 import { type Opener } from '../../../src/engine/application-io';
+import { seeds } from '../../depth';
 import { FakeClock } from './fake-machine';
 import { Cluster, type Node } from './two-nodes';
 
@@ -48,7 +49,7 @@ test('a write under protocol C is on both disks when it completes, then its epoc
 test.each(['A', 'B', 'C'] as const)(
   'random overlapping writes under protocol %s end identical',
   (protocol) => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= seeds(20); seed++) {
       const { clock, a, b } = pair(seed, { protocol });
       const opener = a.open();
       const results: { error: number | undefined }[] = [];
@@ -87,7 +88,7 @@ test('large writes and discards are cut into requests that fit into a packet', (
 });
 
 test('what the peer misses is in the bitmap, and a resync brings exactly that', () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= seeds(10); seed++) {
     const { clock, cluster, a, b } = pair(seed);
     const opener = a.open();
     const results = [write(opener, 0, block(1, 65536))];

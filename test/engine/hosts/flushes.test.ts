@@ -11,6 +11,7 @@ import { DiskState } from '../../../src/control/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
+import { seeds } from '../../depth';
 import { placeOf } from './grown-disks';
 import { TestHost, twoInSync } from './two-hosts';
 
@@ -89,7 +90,7 @@ test.each([1, 2, 3, 4, 5, 6])('a Primary without a disk: its only server has it 
 });
 
 test.each(['A', 'B'])('so it does under protocol %s', (protocol) => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= seeds(6); seed++) {
     const { world, servers, client } = withClient(seed, 1, { protocol });
     const [server] = servers;
     const file = client.open(true);
@@ -148,7 +149,7 @@ test('while I/O is suspended a flush waits', () => {
 });
 
 test('what a peer acknowledged before it was away while I/O was suspended is brought to it', () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= seeds(6); seed++) {
     const { world, a, b } = twoInSync(seed);
     const file = a.open(true);
     const ways = [
@@ -195,7 +196,7 @@ describe.each([
   const resource = { 'on-no-data-accessible': policy };
 
   test('what it had acknowledged is written again', () => {
-    for (let seed = 1; seed <= 6; seed++) {
+    for (let seed = 1; seed <= seeds(6); seed++) {
       const { world, servers, client } = withClient(seed, 1, net, resource);
       const [server] = servers;
       if (server === undefined) throw new Error('no server');

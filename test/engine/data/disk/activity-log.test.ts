@@ -3,6 +3,7 @@
 //   the activity log must not reach the disk. Kernel module: the writes go to the disk while it detaches.
 import { AL_EXTENT_SECTORS } from '../../../../src/engine/disk/extents';
 import { replayActivityLog } from '../../../../src/metadata/activity-log-replay';
+import { seeds } from '../../../depth';
 import { attach, createMetaData } from '../fake-backing';
 import { FakeClock, FakeDisk } from '../fake-machine';
 
@@ -89,7 +90,7 @@ test('when the log cannot be written, no write of the extent goes to the disk, n
 });
 
 test('after a crash at any moment every write on the disk is in the log or in the bitmap', () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= seeds(40); seed++) {
     const { clock, disk, backing } = machine(seed, 4, 10);
     const log = backing.activityLog;
     let outstanding = 0;

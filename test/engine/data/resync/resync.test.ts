@@ -6,6 +6,7 @@ import { Cluster, type Node } from '../two-nodes';
 import { differingBlocks } from '../../../../src/engine/facts/verify-choice';
 import { verifyOf } from '../../../../src/engine/data/verify/verify-run';
 import { verifySourceOf } from '../../../../src/engine/data/verify/verify-run';
+import { seeds } from '../../../depth';
 
 const { Established, SyncTarget, WFBitMapS, WFBitMapT } = ReplicationState;
 
@@ -57,7 +58,7 @@ function fillWithNoise(node: Node, clock: FakeClock): void {
 }
 
 test.each(['A', 'C'] as const)('a full sync under a load of writes, protocol %s', (protocol) => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= seeds(8); seed++) {
     const { clock, all, a, b } = cluster(seed, 2, { protocol });
     a.attach(DiskState.UpToDate);
     b.attach(DiskState.Inconsistent);
@@ -84,7 +85,7 @@ test.each(['A', 'C'] as const)('a full sync under a load of writes, protocol %s'
 });
 
 test('a Primary that is itself the target ends with the data of its writes', () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= seeds(8); seed++) {
     const { clock, all, a, b } = cluster(seed, 2);
     a.attach(DiskState.Inconsistent);
     b.attach(DiskState.UpToDate);
@@ -109,7 +110,7 @@ test('a Primary that is itself the target ends with the data of its writes', () 
 });
 
 test('a target that crashes in the middle and loses its cache has a bit on disk for every block it lacks', () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= seeds(12); seed++) {
     const { clock, all, a, b } = cluster(seed, 2);
     a.attach(DiskState.UpToDate);
     b.attach(DiskState.Inconsistent);
@@ -233,7 +234,7 @@ test.each([
 ])(
   'what a resync has %s is not marked once more by a write that retires behind a slow one',
   (_, csumsAlg) => {
-    for (let seed = 1; seed <= 8; seed++) {
+    for (let seed = 1; seed <= seeds(8); seed++) {
       const { clock, all, a, b } = cluster(seed, 2, { csumsAlg });
       a.attach(DiskState.UpToDate);
       b.attach(DiskState.Outdated);
