@@ -1,5 +1,5 @@
 'use strict';
-// The explorer's runs (npm run test:explore). Further arguments, such as --all, go to each run.
+// The explorer's runs (npm run test:explore [-- operations]). Further arguments, such as --all, go to each run.
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 
@@ -18,16 +18,25 @@ const FOR_CI = [
   twoFaults('tiebreaker', 'none'),
   twoFaults('two-disks-client', 'none'),
 ];
-const RUNS = [
+const USUAL = [
   ...(process.env.UDRBD_RELEASE === undefined ? FOR_CI : FOR_RELEASE),
   oneStep('tiebreaker'),
   oneStep('three-disks-io-error'),
 ];
 
+/** Any two steps, then two faults and an operation. They take hours. */
+const OPERATIONS = ['--operations 2 --steps 2', '--operations 1'].flatMap((steps) =>
+  ['three-disks', 'tiebreaker', 'two-disks-client'].map(
+    (layout) => `--layout ${layout}-io-error --placement none ${steps}`,
+  ),
+);
+const [RUNS, more] =
+  process.argv[2] === 'operations' ? [OPERATIONS, process.argv.slice(3)] : [USUAL, process.argv.slice(2)];
+
 const program = path.join(__dirname, '../dist/explore.cjs');
 
 const failed = RUNS.filter((options) => {
-  const args = [program, ...options.split(' '), ...process.argv.slice(2)];
+  const args = [program, ...options.split(' '), ...more];
   return spawnSync(process.execPath, args, { stdio: 'inherit' }).status !== 0;
 });
 console.log(`${RUNS.length - failed.length} of ${RUNS.length} runs passed`);

@@ -25,6 +25,7 @@ const stepsFor = (options) => ({
   suites: [path.join(root, '.ci/run')],
   'kernel-matrix': npmRun('kernel-matrix'),
   explore: npmRun('explore'),
+  operations: [...npmRun('test:explore'), '--', 'operations', '--all'],
   restarts: npmRun('restarts'),
   soak: npmRun('soak'),
   scenarios: scenarioCommand(options),
