@@ -26,9 +26,10 @@ const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/',
 const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
 const RELEASE_ONLY = [
   'test/clients/changes',
+  'test/clients/debian',
   'test/slow/backups-of-postgres',
   'test/slow/online-grow-cuts',
-  'test/stock-kernels/linux-6\\.1\\.',
+  'test/stock-kernels/linux-',
 ];
 
 function leftOut() {
