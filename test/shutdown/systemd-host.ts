@@ -91,7 +91,15 @@ export class SystemdHost {
     // In /usr/sbin there may be others of these names.
     for (const folder of ['/usr/bin', '/usr/sbin']) {
       fs.mkdirSync(this.file(folder), { recursive: true });
-      for (const name of ['drbdadm', 'drbdsetup', 'drbdmeta', 'drbdd', 'drbd-proxy', 'drbd-proxy-ctl'])
+      for (const name of [
+        'udrbd',
+        'drbdadm',
+        'drbdsetup',
+        'drbdmeta',
+        'drbdd',
+        'drbd-proxy',
+        'drbd-proxy-ctl',
+      ])
         fs.symlinkSync(`../lib/udrbd/bin/${name}`, path.join(this.file(folder), name));
     }
     if (PATH.split(':').includes(path.dirname(process.execPath))) return;
