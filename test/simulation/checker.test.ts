@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { isRelease } from '../depth';
 import { runBundled } from './run-bundled';
 import { type ToyVerdict } from './check-toys';
 import { toyBugs } from './toy-mirror';
@@ -16,8 +17,11 @@ test('a simple mirror without bugs passes, and everything was tried', () => {
   expect(steps['write: acknowledged']).toBeGreaterThan(3000);
 });
 
-test.each(toyBugs.filter((bug) => bug !== 'none'))('the checker finds: %s', (bug) => {
-  // Some need a rare history: the first seed that shows one of them is above 500.
+/** They need a rare history, which takes hundreds of seeds. */
+const FOR_RELEASE = ['two-primaries', 'target-stays-consistent'];
+const bugs = toyBugs.filter((bug) => bug !== 'none' && (isRelease || !FOR_RELEASE.includes(bug)));
+
+test.each(bugs)('the checker finds: %s', (bug) => {
   expect(check(bug, 1500).failed).toBeDefined();
 });
 
