@@ -28,7 +28,11 @@ const RELEASE_ONLY = [
   'test/clients/changes',
   'test/clients/debian',
   'test/slow/backups-of-postgres',
+  'test/slow/drbdmeta',
+  'test/slow/guest',
   'test/slow/online-grow-cuts',
+  'test/slow/proxy-surroundings',
+  'test/slow/rehearsed-layouts',
   'test/stock-kernels/linux-',
 ];
 
@@ -46,6 +50,7 @@ module.exports = {
     '<rootDir>/test/fixed-seed.ts',
     '<rootDir>/test/equal-bytes.ts',
     '<rootDir>/test/own-folders.ts',
+    '<rootDir>/test/no-inlining.ts',
   ],
   testTimeout: 240000,
   maxWorkers: 2,

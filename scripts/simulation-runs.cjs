@@ -39,7 +39,11 @@ const runs = process.env.UDRBD_RELEASE === undefined ? RUNS.map(inCi) : RUNS;
 
 function passes(options) {
   console.log(`== simulate ${options.join(' ')}`);
-  return spawnSync(process.execPath, [program, ...options], { stdio: 'inherit' }).status === 0;
+  // No row runs long enough to earn back the compiler's time for inlining.
+  return (
+    spawnSync(process.execPath, ['--no-turbo-inlining', program, ...options], { stdio: 'inherit' }).status ===
+    0
+  );
 }
 
 const failed = runs.map(optionsOf).filter((options) => !passes(options));

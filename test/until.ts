@@ -2,16 +2,17 @@
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Waits until `holds`, at most `ms`: CI shares two cores. Asks often at first, then ten times a second. */
+/** Waits until `holds`, at most `ms`: CI shares two cores. Asks less and less often, since asking may start a program. */
 export async function until(
   what: string | (() => string),
   holds: () => Promise<boolean> | boolean,
   ms = 60_000,
 ): Promise<void> {
-  const deadline = Date.now() + ms;
-  for (let wait = 1; !(await holds()); wait = Math.min(2 * wait, 100)) {
-    if (Date.now() > deadline) throw new Error(`waited in vain: ${typeof what === 'string' ? what : what()}`);
-    await pause(wait);
+  const began = Date.now();
+  while (!(await holds())) {
+    const waited = Date.now() - began;
+    if (waited > ms) throw new Error(`waited in vain: ${typeof what === 'string' ? what : what()}`);
+    await pause(Math.min(waited / 4, 400));
   }
 }
 

@@ -1,4 +1,5 @@
 /** docs/getting-started.md and the short form in the README, typed as they stand on hosts that boot systemd. */
+import { isRelease } from '../depth';
 import { whatIsMissingForHosts } from './debian-hosts';
 import { pageText, type Step, stepsOf } from './page-steps';
 import { Site } from './site';
@@ -22,6 +23,7 @@ onMachine('getting started', () => {
   }
 
   const [installation, ...steps] = stepsOf(pageText('docs/getting-started.md'));
+  const newNode = steps.findIndex((step) => step.kind === 'power on' && step.node === 'n4');
   const three = ['n1', 'n2', 'n3'];
 
   beforeAll(async () => {
@@ -48,11 +50,16 @@ onMachine('getting started', () => {
       ).toBe('exists -\n');
   });
 
-  test('the page leads to a database that survives a power cut, and a new node, a removed one and a larger disk', async () => {
-    for (const step of steps.slice(0, -1)) {
-      if (step.kind === 'power on' && step.node === 'n4') await site.startLoad('n1');
-      await follow(step);
-    }
+  test('the page leads to a database that survives a power cut', async () => {
+    for (const step of steps.slice(0, newNode)) await follow(step);
+    expect(await site.type('n1', 'su - postgres -c "psql -Atc \'table notes\'"')).toBe(
+      'written on n1\nwritten without n1\n',
+    );
+  });
+
+  (isRelease ? test : test.skip)('and a new node, a removed one and a larger disk', async () => {
+    await site.startLoad('n1');
+    for (const step of steps.slice(newNode, -1)) await follow(step);
     await site.type('n1', 'udrbd init --from db --disk n1=/var/lib/other.img; udrbd apply db.res');
     await site.type('n3', 'ip address add 10.0.0.13/24 dev eth0');
     await site.type('n1', 'udrbd init --from db --node n3=10.0.0.13; udrbd apply db.res');

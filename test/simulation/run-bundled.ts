@@ -20,7 +20,7 @@ export function runBundled(entry: string, args: readonly string[]): string {
       outfile,
       logLevel: 'error',
     });
-    const { stdout, stderr } = spawnSync(process.execPath, [outfile, ...args], {
+    const { stdout, stderr } = spawnSync(process.execPath, ['--no-turbo-inlining', outfile, ...args], {
       encoding: 'utf8',
       maxBuffer: 1 << 26,
     });

@@ -1,5 +1,4 @@
 /** More images for the conformance test: 400 for a release. */
-import { isRelease, sample } from '../depth';
 import { compareGenerated, referenceMissing, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
 import { reportMissing } from '../programs';
@@ -8,10 +7,10 @@ const missing = referenceMissing();
 if (missing !== undefined) reportMissing(missing);
 const compare = missing === undefined ? test : test.skip;
 
-const BATCH = isRelease ? 100 : 20;
+const BATCH = 100;
 const batches = Array.from({ length: 4 }, (_, i) => 10_000 + i * BATCH);
 
-compare.each(sample(batches, 4))(
+compare.each(batches)(
   'images from seed %i on: the same bytes, output and status as the reference after every command',
   async (first) => {
     const scratch = new ScratchHost();

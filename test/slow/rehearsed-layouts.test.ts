@@ -1,5 +1,4 @@
 /** The verdicts that follow from DRBD's rules for votes. */
-import { sample } from '../depth';
 import { FENCING, QUORUM, reportFor, resourceText } from '../rehearse/configurations';
 
 const twoCopies = 'options { quorum majority; quorum-minimum-redundancy 2; }';
@@ -24,7 +23,7 @@ const LAYOUTS: readonly (readonly [number, number, string, number, boolean, bool
   [2, 0, FENCING.replace('resource-and-stonith', 'resource-only'), 1, false, false, 0],
   [2, 0, 'net { fencing resource-and-stonith; }', 0, false, false, 1],
 ];
-test.each(sample(LAYOUTS, 3))(
+test.each(LAYOUTS)(
   '%i disks and %i diskless with "%s"',
   async (disks, diskless, sections, tolerates, splitBrain, lostWrites, exitCode) => {
     expect(await reportFor(resourceText(disks, diskless, sections), '--failures', '1')).toMatchObject({

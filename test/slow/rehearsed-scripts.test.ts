@@ -87,7 +87,7 @@ const chosen: readonly (readonly [Name, string])[] = [
 ];
 
 (areInstalled('qemu-io') ? describe : describe.skip)('ends as rehearsed', () => {
-  test.each(sample(printed, 5))('%s, case %i', async (name, number) => {
+  test.each(sample(printed, 10))('%s, case %i', async (name, number) => {
     const { stdout, exitCode } = await rehearse(
       configurations[name],
       '--failures',
@@ -98,7 +98,7 @@ const chosen: readonly (readonly [Name, string])[] = [
     expect(exitCode).toBe(0);
     await mustEndAsRehearsed(name, stdout);
   });
-  test.each(sample(chosen, 4))('%s: %s', (name, history) =>
+  test.each(sample(chosen, 8))('%s: %s', (name, history) =>
     mustEndAsRehearsed(name, scriptFor(name, history)),
   );
 

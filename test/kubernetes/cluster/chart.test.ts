@@ -1,5 +1,6 @@
 /** The chart on a real Kubernetes, with `local` volumes in place of LINSTOR's. The tests build on each other. */
 import fs from 'node:fs';
+import { sample } from '../../depth';
 import {
   apply,
   capabilities,
@@ -43,6 +44,8 @@ const onMachine = missing === undefined ? describe : describe.skip;
 
 jest.setTimeout(12 * 60_000);
 
+const ROLLOUTS = sample([2, 1, 2, 1, 2], 5);
+const KILLS = sample(['n1', 'n2', 'n1', 'n2', 'n1'], 3);
 const INSTALLER = 'app.kubernetes.io/name=udrbd';
 const installerLog = async (node: string): Promise<string> =>
   kubectl(`-n udrbd logs ${await podOn(node, INSTALLER)}`);
@@ -131,8 +134,8 @@ onMachine('the chart', () => {
     expect(await roleOf('n2', 'raw')).toBe('Primary');
   });
 
-  step('reloads every node in five rollouts, unnoticed by the pods', async () => {
-    for (const release of [2, 1, 2, 1, 2]) {
+  step('reloads every node in each rollout, unnoticed by the pods', async () => {
+    for (const release of ROLLOUTS) {
       const before = await Promise.all(NODES.map(runningRelease));
       await rollOut(release);
       await rolledOut();
@@ -142,8 +145,8 @@ onMachine('the chart', () => {
     expect(writerStarts()).toEqual(['n1']);
   });
 
-  step('survives five kills of the daemon, and leaves no loop device', async () => {
-    for (const node of ['n1', 'n2', 'n1', 'n2', 'n1']) {
+  step('survives kills of the daemon, and leaves no loop device', async () => {
+    for (const node of KILLS) {
       await allConnected();
       await on(node, 'kill -9 $(cat /run/udrbd/drbdd.pid)');
       await writerGoesOn();
@@ -172,7 +175,7 @@ onMachine('the chart', () => {
   step('refuses to uninstall while volumes are up', async () => {
     await expect(on('cp', 'helm -n udrbd uninstall udrbd')).rejects.toThrow();
     expect(await kubectl('-n udrbd logs job/udrbd-uninstall')).toContain('n1: resources are up: files, raw');
-    await on('cp', 'helm -n udrbd rollback udrbd 6');
+    await on('cp', `helm -n udrbd rollback udrbd ${1 + ROLLOUTS.length}`);
     await writerGoesOn();
   });
 
