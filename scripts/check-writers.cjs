@@ -1,13 +1,11 @@
 'use strict';
 // Each field of a class in src/engine is assigned in one module, so that a reader finds all that can happen to it in one place.
-// The fields for which that does not hold yet are in shared-fields.txt with their number of writers, which may only fall.
-const fs = require('node:fs');
+// The exception is `options`, which commands and peers replace whole.
 const path = require('node:path');
 const ts = require('typescript');
 
 const root = path.dirname(__dirname);
 const engine = path.join(root, 'src/engine');
-const LIST = 'scripts/shared-fields.txt';
 
 function engineProgram() {
   const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile);
@@ -34,10 +32,12 @@ function writersOf(program) {
   const visit = (node) => {
     if (ts.isConstructorDeclaration(node)) return;
     const target = assignedBy(node);
-    const isField = target !== undefined && ts.isPropertyAccessExpression(target);
-    const field = isField ? checker.getSymbolAtLocation(target.name)?.valueDeclaration : undefined;
-    if (field !== undefined && ts.isPropertyDeclaration(field)) {
-      const name = `${field.parent.name.text}.${field.name.getText()}`;
+    const targets = target === undefined ? [] : (target.elements ?? [target]);
+    for (const { name: property } of targets.filter(ts.isPropertyAccessExpression)) {
+      const field = checker.getSymbolAtLocation(property)?.valueDeclaration;
+      if (field === undefined || property.text === 'options') continue;
+      if (!ts.isPropertyDeclaration(field) && !ts.isParameter(field)) continue;
+      const name = `${ts.findAncestor(field, ts.isClassLike).name.text}.${property.text}`;
       const file = path.relative(engine, node.getSourceFile().fileName);
       writers.set(name, (writers.get(name) ?? new Set()).add(file));
     }
@@ -47,22 +47,11 @@ function writersOf(program) {
   return writers;
 }
 
-const listed = new Map(
-  [...fs.readFileSync(path.join(root, LIST), 'utf8').matchAll(/^(\S+) (\d+)$/gm)].map(([, name, count]) => [
-    name,
-    Number(count),
-  ]),
-);
 const writers = writersOf(engineProgram());
-for (const name of new Set([...writers.keys(), ...listed.keys()])) {
-  const files = [...(writers.get(name) ?? [])];
-  const allowed = listed.get(name) ?? 1;
-  if (files.length === allowed) continue;
-  const advice =
-    files.length > allowed
-      ? 'Call a function of the module that owns it.'
-      : `Lower its number in ${LIST}, or remove it.`;
-  console.error(`${name} ${files.length}: written by ${files.join(', ') || 'nothing'}. ${advice}`);
-  process.exitCode = 1;
-}
-console.log(`${writers.size - listed.size} of ${writers.size} fields of the engine have one writer`);
+const shared = [...writers].filter(([, files]) => files.size > 1);
+for (const [name, files] of shared)
+  console.error(
+    `${name} is written by ${[...files].join(', ')}. Call a function of the module that owns it.`,
+  );
+console.log(`${writers.size - shared.length} of ${writers.size} fields of the engine have one writer`);
+process.exitCode = shared.length === 0 ? 0 : 1;

@@ -5,7 +5,7 @@ import { NO_VOLUME } from '../../wire/features';
 import { changeWord } from '../model/change-words';
 import { type Connection } from '../model/objects';
 import { type ChangeDone } from '../model/twopc-state';
-import { whenStateChanges } from '../model/waiters';
+import { whenStateOrAfter } from '../model/waiters';
 import { QUORUM_OFF } from '../options';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
@@ -116,22 +116,9 @@ function finish(
   if (code === StateCode.AlreadyStandAlone) return done(ErrorCode.NoError, infoTexts);
   if (code < StateCode.Success) return done(code, infoTexts);
   const { resource } = connection;
-  const { scheduler } = resource.host.ports;
-  let answered = false;
-  const answer = (): void => {
-    if (answered) return;
-    answered = true;
-    afterDeferred(resource, () => done(ErrorCode.NoError, infoTexts));
-  };
   const isDone = (): boolean => connection.now.cstate === ConnectionState.StandAlone;
-  if (isDone()) return answer();
   const patience = tag === 'del-peer' ? DELETION_PATIENCE : STAND_ALONE_PATIENCE;
-  const timer = scheduler.after(patience, { onTimer: answer });
-  whenStateChanges(resource, () => {
-    if (answered) return true;
-    if (!isDone()) return false;
-    timer.cancel();
-    answer();
-    return true;
-  });
+  whenStateOrAfter(resource, patience, isDone, () =>
+    afterDeferred(resource, () => done(ErrorCode.NoError, infoTexts)),
+  );
 }

@@ -14,6 +14,8 @@ import { type IncomingStreams } from './incoming-streams';
 
 export interface BalancedWaiter extends EstablishWaiter {
   onPathJoined(path: Path): void;
+  /** The control socket of another path decides which node breaks ties. */
+  onControlChosen(isAccepted: boolean): void;
   onNotEncrypted(reason: string, lasting: boolean): void;
 }
 
@@ -101,7 +103,6 @@ export class BalancedPaths {
       this.streams.control.add(control);
       return;
     }
-    connection.resolveConflicts = control.accepted;
     const { scheduler } = connection.resource.host.ports;
     const surroundings = { scheduler, grace: connection.options.pingTimeout * 100 };
     const streams = {
@@ -111,7 +112,7 @@ export class BalancedPaths {
     this.streams = streams;
     this.waiter.onEstablished({
       data: new HeldStream(streams.data, path),
-      control: new HeldStream(streams.control, path),
+      control: new HeldStream(streams.control, path, control.accepted),
       path,
     });
   }
@@ -120,6 +121,6 @@ export class BalancedPaths {
     const { connection } = this;
     const state = this.states.get(peersFirst);
     if (state?.kind === 'up' && connection.peerNodeId < connection.resource.nodeId)
-      connection.resolveConflicts = state.acceptedControl;
+      this.waiter.onControlChosen(state.acceptedControl);
   }
 }

@@ -73,7 +73,7 @@ function afterFailure(connection: Connection, code: number): void {
   if (isSuccess(code)) return;
   const forceSecondary =
     resource.now.role === Role.Primary &&
-    resource.cachedSuspended &&
+    resource.isSuspended &&
     resource.options.onSuspendedPrimaryOutdated === 'force-secondary';
   const retry = options.rrConflict === 'retry-connect' || forceSecondary;
   const refused = code === StateCode.RefusedByPeer || code === StateCode.TwoPrimaries;
@@ -122,7 +122,7 @@ export function handshakeCommitted(connection: Connection): void {
   link.endTurn();
   link.repeatedHandshakes = 0;
   keepOwnData(connection);
-  connection.disconnectExpected = false;
+  link.noteDisconnect('called-off');
   forgetRefusal(connection);
   primaryCameBack(connection);
   wakeStateWaiters(connection.resource);

@@ -37,10 +37,9 @@ export class EstablishStreams implements ConnectWaiter {
   private pathIndex = 0;
   private attempt: ConnectAttempt | undefined;
   private timer: TimerHandle | undefined;
-  private accepting = false;
-  private stopped = false;
-  private warnedAboutAddress = false;
-  private warnedAboutStranger = false;
+  private stage: 'connecting' | 'accepting' | 'checking' | 'stopped' = 'connecting';
+  /** Each is logged once, not at every retry. */
+  private readonly warnings = new Set<'address' | 'stranger'>();
 
   constructor(
     private readonly connection: Connection,
@@ -54,7 +53,7 @@ export class EstablishStreams implements ConnectWaiter {
     const arrivals: ArrivalWaiter = {
       onArrived: () => this.acceptNext(),
       onNotArrived: () => {
-        if (this.accepting) this.acceptFailed();
+        if (this.stage === 'accepting') this.acceptFailed();
       },
       onOtherFraming: () => this.refuseFraming(),
     };
@@ -85,12 +84,12 @@ export class EstablishStreams implements ConnectWaiter {
       onListenFailed: (error: ErrnoCode) => this.onListenFailed(error),
     }));
     for (const interest of this.interests) this.incoming.add(interest);
-    if (!this.stopped) this.tryConnect();
+    if (this.stage !== 'stopped') this.tryConnect();
   }
 
   /** Drops everything; the waiter is not called any more. */
   stop(): void {
-    if (this.stopped) return;
+    if (this.stage === 'stopped') return;
     this.finish();
     this.held.data?.destroy();
     this.held.control?.destroy();
@@ -118,7 +117,6 @@ export class EstablishStreams implements ConnectWaiter {
     let kind: StreamKind = stream.localIsGreater ? 'data' : 'control';
     if (data !== undefined) kind = 'control';
     else if (control !== undefined) kind = 'data';
-    if (kind === 'control' && !this.isBalanced) this.connection.resolveConflicts = false;
     stream.write(initialPacket(kind, this.isBalanced));
     this.held[kind]?.destroy();
     this.held[kind] = new HeldStream(stream, path, false, this.isBalanced);
@@ -126,8 +124,7 @@ export class EstablishStreams implements ConnectWaiter {
   }
   onConnectFailed(error: ErrnoCode): void {
     this.attempt = undefined;
-    if (error === Errno.EADDRNOTAVAIL && !this.warnedAboutAddress) {
-      this.warnedAboutAddress = true;
+    if (error === Errno.EADDRNOTAVAIL && this.isNews('address')) {
       const seconds = this.connection.options.connectInt;
       this.logLine(
         'warning',
@@ -152,7 +149,7 @@ export class EstablishStreams implements ConnectWaiter {
       return;
     }
     const timeout = this.connection.options.connectInt * 1000;
-    this.accepting = false;
+    this.enter('connecting');
     this.attempt = this.connection.resource.host.ports.network.connect(
       path.local,
       path.remote,
@@ -168,7 +165,7 @@ export class EstablishStreams implements ConnectWaiter {
   }
   private waitForCrossing(): void {
     const { socketCheckTimeout, pingTimeout } = this.connection.options;
-    this.accepting = false;
+    this.enter('checking');
     this.setTimer((socketCheckTimeout || pingTimeout) * 100, () => {
       this.dropDead();
       const { data, control } = this.held;
@@ -184,12 +181,12 @@ export class EstablishStreams implements ConnectWaiter {
     const { random } = this.connection.resource.host.ports;
     const wait = this.connection.options.connectInt * 1000;
     const jitter = Math.floor(wait / 7) * (random.below(2) === 0 ? 1 : -1);
-    this.accepting = true;
+    this.enter('accepting');
     this.setTimer(wait + jitter, () => this.tryConnect());
     this.acceptNext();
   }
   private acceptNext(): void {
-    const next = this.accepting ? this.arriving.take() : undefined;
+    const next = this.stage === 'accepting' ? this.arriving.take() : undefined;
     if (next === undefined) return;
     const { held, kind } = next;
     this.dropDead();
@@ -202,7 +199,6 @@ export class EstablishStreams implements ConnectWaiter {
       this.dropBoth();
     }
     this.pathIndex = Math.max(0, this.paths.indexOf(held.path));
-    if (kind === 'control' && !this.isBalanced) this.connection.resolveConflicts = true;
     const older = this.held[kind];
     this.held[kind] = held;
     if (older !== undefined) {
@@ -217,14 +213,12 @@ export class EstablishStreams implements ConnectWaiter {
   }
   /** The peer may have given up this attempt: chance decides which side waits and which connects. */
   private acceptFailed(): void {
-    if (!this.warnedAboutStranger) this.logLine('warning', 'Error receiving initial packet: -5');
-    this.warnedAboutStranger = true;
+    if (this.isNews('stranger')) this.logLine('warning', 'Error receiving initial packet: -5');
     if (this.coin()) this.acceptNext();
     else this.leaveAccept();
   }
   private refuseFraming(): void {
-    if (!this.warnedAboutStranger) this.logLine('error', 'load-balance-paths is not the same on both hosts');
-    this.warnedAboutStranger = true;
+    if (this.isNews('stranger')) this.logLine('error', 'load-balance-paths is not the same on both hosts');
     noteRefusal(this.connection, { kind: 'setting', option: 'load-balance-paths' });
   }
   private leaveAccept(): void {
@@ -240,6 +234,12 @@ export class EstablishStreams implements ConnectWaiter {
 
   // --- small things
 
+  private enter(stage: typeof this.stage): void {
+    if (this.stage !== 'stopped') this.stage = stage;
+  }
+  private isNews(warning: 'address' | 'stranger'): boolean {
+    return !this.warnings.has(warning) && this.warnings.add(warning).size > 0;
+  }
   private coin(): boolean {
     return this.connection.resource.host.ports.random.below(2) === 0;
   }
@@ -247,7 +247,7 @@ export class EstablishStreams implements ConnectWaiter {
     this.timer?.cancel();
     this.timer = this.connection.resource.host.ports.scheduler.after(delay, {
       onTimer: () => {
-        if (!this.stopped) then();
+        if (this.stage !== 'stopped') then();
       },
     });
   }
@@ -266,10 +266,9 @@ export class EstablishStreams implements ConnectWaiter {
     delete this.held.control;
   }
   private finish(): void {
-    this.stopped = true;
+    this.enter('stopped');
     this.timer?.cancel();
     this.attempt?.cancel();
-    this.accepting = false;
     this.arriving.clear();
     for (const interest of this.interests) this.incoming.remove(interest);
     this.interests = [];

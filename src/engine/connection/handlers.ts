@@ -19,6 +19,7 @@ import { noteRefusal } from '../model/refusals';
 import { whenStateChanges } from '../model/waiters';
 import { noteReplicationStopped } from '../out-of-sync/peer-data';
 import { onPing, onPingAck } from '../send/keep-alive';
+import { noteVerifyAlgorithm } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import { onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
 import { onPrepareInTurn } from '../twopc/waiting-prepares';
@@ -60,7 +61,7 @@ export function receiveSyncParameters(
   packet: PacketOf<'P_SYNC_PARAM89'>,
 ): HandlerResult {
   const { connection } = peerDevice;
-  const { options, link } = connection;
+  const { options } = connection;
   const csumsAlg = plainName(packet.csumsAlg);
   const verifyAlg = plainName(packet.verifyAlg);
   const connected = connection.now.cstate >= ConnectionState.Connected;
@@ -84,7 +85,7 @@ export function receiveSyncParameters(
       logLine(connection, 'warning', text);
     }
   }
-  link.peerVerifyAlg = verifyAlg;
+  noteVerifyAlgorithm(connection, verifyAlg);
   return 'ok';
 }
 

@@ -26,6 +26,7 @@ import { type StagedPeerState } from '../model/session';
 import { wakeStateWaiters } from '../model/waiters';
 import { sendState, sendUuids } from '../send/announce';
 import { yieldToNewerData } from '../state/force-secondary';
+import { noteReportedDisk, noteReportedReplication } from '../state/peer-reports';
 import { noteAttachAnswer, stopAwaitingAttachAnswer } from '../state/sanitize-attach';
 import { changeState, refreshDerivedState } from '../state/transaction';
 import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
@@ -106,12 +107,10 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   }
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
-  peerDevice.reportedDisk = announced.disk;
+  noteReportedDisk(peerDevice, announced.disk);
   if (finishedByPeer(peerDevice, state)) return 'ok';
   const staged = decide(peerDevice, announced, state, connecting);
-  if (isStartingSync(peerDevice.session.lastReplState) && !isStartingSync(announced.conn))
-    peerDevice.session.startUnanswered = false;
-  peerDevice.session.lastReplState = announced.conn;
+  noteReportedReplication(peerDevice, announced.conn);
   noteStateCompared(peerDevice);
   stopAwaitingAttachAnswer(peerDevice);
   if (connecting) return stage(peerDevice, staged);
@@ -176,7 +175,7 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
     device.now.disk >= DiskState.Inconsistent &&
     state.conn === ReplicationState.Established
   ) {
-    peerDevice.session.lastReplState = state.conn;
+    noteReportedReplication(peerDevice, state.conn);
     // Our before-resync helper still runs.
     if (now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.StartingSyncS) {
       if (peerDevice.decision) peerDevice.decision.endedAs = state.disk;
@@ -186,7 +185,7 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
     return true;
   }
   if (now.repl !== ReplicationState.VerifyT || state.conn !== ReplicationState.Established) return false;
-  peerDevice.session.lastReplState = state.conn;
+  noteReportedReplication(peerDevice, state.conn);
   verifyTargetOf(peerDevice)?.peerFinished();
   // If either disk was not UpToDate, or no longer is, the state means more than that. An Outdated kernel module
   // verifies for ever.

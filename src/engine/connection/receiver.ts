@@ -104,10 +104,7 @@ export class Receiver {
     });
     if (code < StateCode.Success) return;
     link.phase = 'establishing';
-    link.attempt++;
-    connection.disconnectExpected = false;
-    if (!link.pauseBeforeRetry) return this.establish(connection);
-    link.pauseBeforeRetry = false;
+    if (!link.beginAttempt()) return this.establish(connection);
     link.setTimer(
       'retry',
       this.host.ports.scheduler.after(RETRY_PAUSE, { onTimer: () => this.establish(connection) }),
@@ -124,6 +121,7 @@ export class Receiver {
         noteRefusal(connection, { kind: 'cannot-listen', text: reason });
         this.giveUp(connection);
       },
+      onControlChosen: (isAccepted) => (connection.resolveConflicts = isAccepted),
       onPathJoined: (path) => this.pathUp(connection, path),
       onNotEncrypted: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
     };
@@ -249,7 +247,7 @@ export class Receiver {
     this.cleanUp(connection);
   }
   private retry(connection: Connection): void {
-    connection.link.pauseBeforeRetry = true;
+    connection.link.delayNextAttempt();
     this.fail(connection, ConnectionState.NetworkFailure);
   }
 
@@ -264,6 +262,7 @@ export class Receiver {
       streams.data.destroy();
       streams.control.destroy();
     });
+    connection.resolveConflicts = streams.control.accepted;
     link.awaitTurn(turn);
     streams.data.awaitNews(() => turn.begin());
     streams.control.awaitNews(() => turn.begin());
@@ -322,7 +321,7 @@ export class Receiver {
   }
 
   private onDataClosed(connection: Connection, error: ErrnoCode): void {
-    const expected = connection.disconnectExpected || connection.now.cstate < ConnectionState.Connecting;
+    const expected = connection.link.expectsEnd || connection.now.cstate < ConnectionState.Connecting;
     if (!expected) {
       const text = error === 0 ? 'sock was shut down by peer' : 'sock was reset by peer';
       logLine(connection, 'info', text);
@@ -331,7 +330,7 @@ export class Receiver {
     const { link, options } = connection;
     const fail = (): void => this.fail(connection, ConnectionState.BrokenPipe);
     if (link.phase !== 'running' && link.phase !== 'cleanup') this.retry(connection);
-    else if (link.awaitsFarewell) this.limitDataWait(connection, options.pingTimeout * 100, fail);
+    else if (link.disconnect === 'asked') this.limitDataWait(connection, options.pingTimeout * 100, fail);
     else fail();
   }
   private onControlClosed(connection: Connection): void {
@@ -340,7 +339,7 @@ export class Receiver {
       return;
     }
     // The verdict on the disconnect is still in the data stream, or its end is.
-    if (connection.disconnectExpected) return;
+    if (connection.link.expectsEnd) return;
     logLine(connection, 'warning', 'meta connection shut down by peer.');
     if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerClosed?.(connection);
     const fail = (): void => this.fail(connection, ConnectionState.NetworkFailure);

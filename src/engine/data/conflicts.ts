@@ -7,11 +7,9 @@ import { type SectorRange } from '../model/sector-range';
 /** An interval is gone: whoever waited looks again, in a task of its own. */
 export function wakeConflicts(device: Device): void {
   const { io } = device;
-  if (io.conflicts.length === 0 || io.conflictTask) return;
-  io.conflictTask = true;
-  device.resource.host.ports.scheduler.soon({
+  if (io.conflicts.length === 0) return;
+  io.conflictTask.soon(device.resource.host.ports.scheduler, {
     run: () => {
-      io.conflictTask = false;
       const waiting = io.conflicts;
       io.conflicts = [];
       for (const waiter of waiting) waiter.retryAfterConflict();

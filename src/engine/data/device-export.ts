@@ -231,7 +231,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     const look = (): void => {
       startNewEpoch(resource);
       flushPeerAck(resource);
-      if (settled() || (resource.cachedSuspended && !writesGoOn(resource))) this.later(done);
+      if (settled() || (resource.isSuspended && !writesGoOn(resource))) this.later(done);
       else resource.host.ports.scheduler.after(5, { onTimer: look });
     };
     look();

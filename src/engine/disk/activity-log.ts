@@ -24,12 +24,13 @@ import {
 } from '../../metadata/activity-log';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
-import { type DiskWaiter, type ErrnoCode, type Task, type TimerHandle } from '../ports';
+import { type DiskWaiter, type ErrnoCode, type TimerHandle } from '../ports';
 import { type BitmapWriter } from './bitmap-writer';
 import { WhenDone } from './disk-batch';
 import { ExtentForecast } from './extent-forecast';
 import { AL_EXTENT_SECTORS, extentOfSector, IdleSlots, pagesOfExtents, Slot } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
+import { MetaDataWriter } from './meta-data-writer';
 
 /** An extent is dropped when it has been idle for so many ticks of so many milliseconds, unless the log has only `FEW`. */
 const [IDLE_TICKS, TICK, FEW] = [10, 60_000, 256];
@@ -60,7 +61,7 @@ export interface ActivityLogSettings {
 /** Where the ring is. */
 export type ActivityLogPlace = Pick<ActivityLogSettings, 'geometry' | 'alByte'>;
 
-export class ActivityLog implements Task {
+export class ActivityLog extends MetaDataWriter {
   /** Transactions written: the statistics counter al-writes. */
   writes = 0;
   /** Without log writes every extent counts as active (disk option al-updates, engine.md 11.5). */
@@ -84,7 +85,6 @@ export class ActivityLog implements Task {
   private readonly idleSlots = new IdleSlots();
   private readonly forecast: ExtentForecast;
   private queue: Waiting[] = [];
-  private writing = false;
   /** A transaction could not be written: the disk is being given up, and no extent can be relied on. */
   private broken: ErrnoCode = 0;
   /** The latest `idleSince` of the evicted extents. */
@@ -92,8 +92,6 @@ export class ActivityLog implements Task {
   private contextStart = 0;
   private nextTransaction: number;
   private place: ActivityLogPlace;
-  private held = false;
-  private holder: Task | undefined;
   /** What the transactions so far have put into each slot; undefined: to be found out again. */
   private written: Uint32Array | undefined;
   private tick = 0;
@@ -101,11 +99,12 @@ export class ActivityLog implements Task {
   private readonly block = new Uint8Array(AL_BLOCK_BYTES);
 
   constructor(
-    private readonly target: MetaDataTarget,
+    target: MetaDataTarget,
     private readonly bitmap: () => DeviceBitmap,
     private readonly bitmapWriter: BitmapWriter,
     settings: ActivityLogSettings,
   ) {
+    super(target);
     this.nextTransaction = settings.firstTransaction;
     this.place = settings;
     this.forecast = new ExtentForecast(this, target.scheduler);
@@ -129,10 +128,7 @@ export class ActivityLog implements Task {
   get referenced(): number {
     return this.byExtent.size - this.idleSlots.count;
   }
-  get idle(): boolean {
-    return !this.writing && !this.hasWork;
-  }
-  private get hasWork(): boolean {
+  protected get hasWork(): boolean {
     return this.queue.length > 0 || this.hasSurplus;
   }
   /** More extents than allowed or needed, and some of them can be evicted now. */
@@ -160,7 +156,7 @@ export class ActivityLog implements Task {
   /** The option al-extents has changed. */
   resize(slots: number): void {
     this.wanted = slots;
-    if (this.held) return;
+    if (this.isHeld) return;
     this.limit = Math.min(slots, alMaxExtents(this.place.geometry));
     while (this.capacity < this.limit) this.spare.push(this.capacity++);
     this.written = undefined;
@@ -268,32 +264,18 @@ export class ActivityLog implements Task {
     }
   }
 
-  private scheduled = false;
-  /** Requests that arrive in one turn share a transaction. */
-  private schedule(): void {
-    if (this.scheduled || this.writing) return;
-    this.scheduled = true;
-    this.target.scheduler.soon(this);
-  }
-  run(): void {
-    this.scheduled = false;
-    if (this.holder !== undefined) this.checkHeld();
-    if (this.writing || this.held) return;
+  protected work(): void {
     if (this.broken !== 0) return this.abort(this.broken);
     if (this.target.isPrimaryFlagStored() || this.queue.length === 0) {
       this.startTransaction();
       return;
     }
-    this.writing = true;
+    this.beginWrite();
     this.target.storePrimaryFlag(
       new WhenDone((error) => {
-        this.writing = false;
-        if (error === 0) this.run();
-        else {
-          this.abort(error);
-          this.checkHeld();
-          this.target.writerPaused();
-        }
+        this.endWrite();
+        if (error !== 0) this.abort(error);
+        this.run();
       }),
     );
   }
@@ -304,22 +286,10 @@ export class ActivityLog implements Task {
   get slotCount(): number {
     return Math.max(this.limit, this.byExtent.size);
   }
-  /** No transaction begins until `resumeAt`; `ready` runs when none is under way. */
-  hold(ready: Task): void {
-    this.held = true;
-    this.holder = ready;
-    this.target.scheduler.soon({ run: () => this.checkHeld() });
-  }
-  private checkHeld(): void {
-    const { holder } = this;
-    if (holder === undefined || this.writing) return;
-    this.holder = undefined;
-    holder.run();
-  }
   /** Resumes writing, in the ring at `place`. */
   resumeAt(place: ActivityLogPlace): void {
     this.place = place;
-    this.held = false;
+    this.resume();
     this.resize(this.wanted);
   }
   /** A new ring that says what the log says now; transactions go on behind it. To be called while held. */
@@ -379,7 +349,6 @@ export class ActivityLog implements Task {
     if (granted.length === 0 && updates.length === 0) {
       this.starving = this.queue.length > 0;
       if (this.starving) this.onStarving();
-      else this.target.writerPaused();
       return;
     }
     this.starving = false;
@@ -431,7 +400,7 @@ export class ActivityLog implements Task {
     evicted: readonly number[],
     granted: readonly Waiting[],
   ): void {
-    this.writing = true;
+    this.beginWrite();
     const finish = (error: ErrnoCode) => this.finish(granted, updates, error);
     const writeBlock = (error: ErrnoCode) => {
       if (error !== 0) finish(error);
@@ -470,7 +439,7 @@ export class ActivityLog implements Task {
   }
 
   private finish(granted: readonly Waiting[], updates: readonly AlUpdate[], error: ErrnoCode): void {
-    this.writing = false;
+    this.endWrite();
     for (const { slot, extent } of updates) {
       if (this.written !== undefined) this.written[slot] = extent;
       const taken = this.byExtent.get(extent);
@@ -486,9 +455,7 @@ export class ActivityLog implements Task {
       waiter.onExtentsActive(error);
     }
     this.keepTicking();
-    this.checkHeld();
-    if (this.hasWork) this.schedule();
-    else if (!this.writing) this.target.writerPaused();
+    this.schedule();
   }
   private dropReferences({ first, last }: Waiting): void {
     this.end(first * AL_EXTENT_SECTORS, (last - first + 1) * AL_EXTENT_SECTORS);

@@ -5,9 +5,10 @@
  */
 import { BITMAP_PAGE_BYTES, type DeviceBitmap } from '../bitmap/device-bitmap';
 import { PAGE_CLEARED } from '../bitmap/dirty-pages';
-import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../ports';
+import { type DiskWaiter, Errno, type ErrnoCode } from '../ports';
 import { DiskBatch } from './disk-batch';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
+import { MetaDataWriter } from './meta-data-writer';
 
 /** Contiguous pages are written together, at most this many. */
 const RUN_PAGES = 64;
@@ -24,29 +25,27 @@ interface Run {
   readonly bytes: Uint8Array;
 }
 
-export class BitmapWriter implements Task {
+export class BitmapWriter extends MetaDataWriter {
   /** Writes issued: the statistics counter bm-writes. */
   bmWrites = 0;
   private readonly jobs: Job[] = [];
   /** The meta-data disk's flush mark when the last pages had been written. */
   private writtenAt = -1;
-  private busy = false;
-  private scheduled = false;
-  private held = false;
-  private holder: Task | undefined;
 
   constructor(
-    private readonly target: MetaDataTarget,
+    target: MetaDataTarget,
     private readonly current: () => DeviceBitmap,
     /** Absolute byte of the bitmap on the meta-data disk. */
     private bitmapByte: number,
-  ) {}
+  ) {
+    super(target);
+  }
 
   private get bitmap(): DeviceBitmap {
     return this.current();
   }
-  get idle(): boolean {
-    return !this.busy && !this.held && this.jobs.length === 0;
+  protected get hasWork(): boolean {
+    return this.jobs.length > 0;
   }
   /** All pages that have been written are on stable storage. */
   get isFlushed(): boolean {
@@ -64,27 +63,15 @@ export class BitmapWriter implements Task {
 
   private enqueue(job: Job): void {
     this.jobs.push(job);
-    if (this.busy || this.scheduled) return;
-    this.scheduled = true;
-    this.target.scheduler.soon(this);
-  }
-  run(): void {
-    this.scheduled = false;
-    this.next();
+    this.schedule();
   }
 
   // --- moving (move-meta-data.ts)
 
-  /** Nothing is written until `resumeAt`; `ready` runs when no write is under way. */
-  hold(ready: Task): void {
-    this.holder = ready;
-    this.target.scheduler.soon(this);
-  }
   /** Resumes writing, with the bitmap at `bitmapByte`. */
   resumeAt(bitmapByte: number): void {
     this.bitmapByte = bitmapByte;
-    this.held = false;
-    this.next();
+    this.resume();
   }
   /** The whole bitmap, to `bitmapByte`; for whoever holds the writer. Not yet flushed when it is done. */
   writeAllAt(bitmapByte: number, waiter: DiskWaiter): void {
@@ -97,21 +84,13 @@ export class BitmapWriter implements Task {
     this.bitmap.markEveryPage();
   }
 
-  private next(): void {
-    if (this.busy || this.held) return;
-    if (this.holder !== undefined) {
-      const { holder } = this;
-      this.holder = undefined;
-      this.held = true;
-      holder.run();
-      return;
-    }
+  protected work(): void {
     const job = this.jobs.shift();
     if (job !== undefined) this.begin(job);
   }
   /** Goes on with the job at page `from`. */
   private begin(job: Job, from = 0): void {
-    this.busy = true;
+    this.beginWrite();
     if (this.target.closed) {
       this.finish(job, [], Errno.EIO);
       return;
@@ -167,14 +146,13 @@ export class BitmapWriter implements Task {
   }
 
   private finish(job: Job, runs: readonly Run[], error: ErrnoCode): void {
-    this.busy = false;
+    this.endWrite();
     if (error !== 0) {
       for (const { firstPage, bytes } of runs)
         for (let k = 0; k * BITMAP_PAGE_BYTES < bytes.length; k++) this.bitmap.markPage(firstPage + k);
       this.target.onMetaDataError('bm_rw_range', error);
     }
     job.waiter?.onDiskDone(error);
-    this.next();
-    if (this.idle) this.target.writerPaused();
+    this.run();
   }
 }

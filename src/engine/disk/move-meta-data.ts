@@ -42,8 +42,6 @@ export function moveMetaData(
 
 class Move {
   private readonly from: Layout;
-  private readonly overlap: boolean;
-  private readonly inPlace: boolean;
 
   constructor(
     private readonly backing: BackingDevice,
@@ -51,9 +49,11 @@ class Move {
     private readonly done: (error: ErrnoCode) => void,
   ) {
     this.from = backing.layout;
-    const [old, next] = [areaOf(this.from), areaOf(to.layout)];
-    this.overlap = next.start < old.end && old.start < next.end;
-    this.inPlace = this.from.superblockByte === to.layout.superblockByte;
+  }
+
+  private get overlap(): boolean {
+    const [old, next] = [areaOf(this.from), areaOf(this.to.layout)];
+    return next.start < old.end && old.start < next.end;
   }
 
   /** The log first: its transactions need the superblock and the bitmap. The superblock may need the bitmap. */
@@ -68,7 +68,8 @@ class Move {
   private steps(): Step[] {
     const contents = [this.writeBitmap, this.writeLog, this.flush];
     if (!this.overlap) return [...contents, this.adopt, this.writeSuperblock, this.wipeOld];
-    const announce = this.inPlace ? [this.writeCautious, this.adopt] : [this.adopt, this.clearPlace];
+    const inPlace = this.from.superblockByte === this.to.layout.superblockByte;
+    const announce = inPlace ? [this.writeCautious, this.adopt] : [this.adopt, this.clearPlace];
     return [...announce, this.writeCautious, ...contents, this.writeSuperblock, this.wipeOld];
   }
   private follow(steps: readonly Step[]): void {

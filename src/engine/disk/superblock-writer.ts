@@ -6,18 +6,13 @@ import { type Bases, takeBases, withBases } from '../../metadata/bitmap-basis';
 import { withGeneration } from '../../metadata/generation-mark';
 import { encodeSuperblock09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
-import {
-  type DiskWaiter,
-  Errno,
-  type ErrnoCode,
-  type Task,
-  type TimerHandle,
-  type TimerWaiter,
-} from '../ports';
+import { type DiskWaiter, Errno, type ErrnoCode, type TimerHandle, type TimerWaiter } from '../ports';
 import { WhenDone } from './disk-batch';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
+import { MetaDataWriter } from './meta-data-writer';
 
 const DIRTY_MILLISECONDS = 5000;
+const NOBODY: DiskWaiter = { onDiskDone: () => undefined };
 
 /**
  * The flag PRIMARY_IND makes apply-al look at the activity log after a crash. It may be cleared only when everything
@@ -43,34 +38,29 @@ export function distrustful(superblock: Superblock09): Superblock09 {
   return { ...superblock, flags, peers };
 }
 
-export class SuperblockWriter implements Task, TimerWaiter {
+export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private dirty = false;
-  private writing = false;
   private timer: TimerHandle | undefined;
   /** The flags that are on stable storage. */
   durableFlags: number;
   /** A write without the flag is on its way: the flag on stable storage can no longer be relied on. */
   private clearingPrimaryFlag = false;
-  private scheduled = false;
-  /** A sync was asked for during a write: what changed since is written after it. */
-  private again = false;
   /** Waiting for the write that starts next. */
   private waiters: DiskWaiter[] = [];
-  private held = false;
-  private holder: Task | undefined;
   private contentsLost = false;
   private waitsForBitmap = false;
   /** Stored with the superblock; changed by out-of-sync/bitmap-basis.ts. */
   readonly bases: Bases;
 
   constructor(
-    private readonly target: MetaDataTarget,
+    target: MetaDataTarget,
     private readonly superblock: Superblock09,
     /** Absolute byte of the superblock on the meta-data disk. */
     private superblockByte: number,
     private readonly onTimerExpired: () => void,
     private readonly guard: PrimaryFlagGuard,
   ) {
+    super(target);
     this.durableFlags = superblock.flags;
     this.bases = takeBases(superblock);
   }
@@ -79,8 +69,8 @@ export class SuperblockWriter implements Task, TimerWaiter {
   get hasPrimaryFlag(): boolean {
     return (this.durableFlags & DeviceFlag.PRIMARY_IND) !== 0 && !this.clearingPrimaryFlag;
   }
-  get idle(): boolean {
-    return !this.writing && !this.held && !this.scheduled && !this.again && this.waiters.length === 0;
+  protected get hasWork(): boolean {
+    return this.waiters.length > 0;
   }
 
   /** The record in memory was changed. */
@@ -100,11 +90,8 @@ export class SuperblockWriter implements Task, TimerWaiter {
   }
   /** Writes the superblock if it is dirty. The waiter is called when what it says now is on stable storage. */
   sync(waiter?: DiskWaiter): void {
-    if (waiter) this.waiters.push(waiter);
-    if (this.writing || this.held) this.again = true;
-    if (this.writing || this.held || this.scheduled) return;
-    this.scheduled = true;
-    this.target.scheduler.soon(this);
+    if (waiter !== undefined || !this.hasWork) this.waiters.push(waiter ?? NOBODY);
+    this.schedule();
   }
   /** Detach: nothing is written any more by the timer. */
   stop(): void {
@@ -114,25 +101,10 @@ export class SuperblockWriter implements Task, TimerWaiter {
 
   // --- moving (move-meta-data.ts)
 
-  /** Nothing is written until `resumeAt`; `ready` runs when no write is under way. */
-  hold(ready: Task): void {
-    this.holder = ready;
-    this.target.scheduler.soon({ run: () => this.checkHeld() });
-  }
-  private checkHeld(): void {
-    const { holder } = this;
-    if (holder === undefined || this.writing) return;
-    this.holder = undefined;
-    this.held = true;
-    holder.run();
-  }
   /** Resumes writing, with the superblock at `superblockByte`. */
   resumeAt(superblockByte: number): void {
     this.superblockByte = superblockByte;
-    this.held = false;
-    if (!this.again && this.waiters.length === 0) return;
-    this.again = false;
-    this.sync();
+    this.resume();
   }
   /** Bitmap and log are not where the superblock says: as long as this disk is attached it demands a full sync. */
   loseContents(): void {
@@ -150,24 +122,17 @@ export class SuperblockWriter implements Task, TimerWaiter {
     this.durableFlags = image.flags;
   }
 
-  run(): void {
-    this.scheduled = false;
-    if (this.held) {
-      this.again = true;
-      return;
-    }
-    if (this.writing) return;
+  protected work(): void {
     const waiters = this.waiters;
     this.waiters = [];
     if (!this.dirty || this.target.closed) {
       for (const waiter of waiters) waiter.onDiskDone(this.dirty ? Errno.EIO : 0);
-      if (this.idle) this.target.writerPaused();
       return;
     }
     this.dirty = false;
     this.timer?.cancel();
     this.timer = undefined;
-    this.writing = true;
+    this.beginWrite();
     const clearsPrimaryFlag =
       (this.durableFlags & ~this.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
       !this.guard.logIsNeeded();
@@ -207,17 +172,12 @@ export class SuperblockWriter implements Task, TimerWaiter {
   }
 
   private finish(waiters: readonly DiskWaiter[], error: ErrnoCode): void {
-    this.writing = false;
+    this.endWrite();
     if (error !== 0) {
       this.dirty = true;
       this.target.onMetaDataError('drbd_md_write', error);
     }
     for (const waiter of waiters) waiter.onDiskDone(error);
-    this.checkHeld();
-    if (this.again || this.waiters.length > 0) {
-      this.again = false;
-      this.sync();
-    }
-    if (this.idle) this.target.writerPaused();
+    this.schedule();
   }
 }

@@ -6,7 +6,14 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
-import { announcedFlags, noteAnnounced, sendSizes, sendSyncParameters, stateWord } from '../send/announce';
+import {
+  announcedFlags,
+  noteAnnounced,
+  noteInitialStateSent,
+  sendSizes,
+  sendSyncParameters,
+  stateWord,
+} from '../send/announce';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { SYNC_UUID_STEP, type UuidSet } from './compare-uuids';
 import { volumeOf } from './session';
@@ -138,9 +145,8 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   const { connection, device, resource, peerNodeId, inHandshake } = peerDevice;
   sendSyncParameters(peerDevice);
   sendSizes(peerDevice, 0);
-  peerDevice.session.initialStateSent = false;
   if (!inHandshake || (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid ?? 0n) === 0n)
-    return sendFirstState(peerDevice);
+    return introduce(peerDevice);
   const { generation } = connection.link;
   resource.host.ports.scheduler.after(FOR_PEERS_UUIDS, {
     onTimer: () => {
@@ -150,9 +156,12 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
 }
 
 export function sendFirstState(peerDevice: PeerDevice): void {
+  if (!peerDevice.session.initialStateSent) introduce(peerDevice);
+}
+
+function introduce(peerDevice: PeerDevice): void {
   const { device, peerNodeId } = peerDevice;
   const { mayHaveReached } = peerDevice.data;
-  if (peerDevice.session.initialStateSent) return;
   const { heard } = volumeOf(peerDevice);
   const current = device.backing?.superblock.currentUuid;
   // It ended our last resync unheard, and our bitmap covers all that it lacks since.
@@ -161,5 +170,5 @@ export function sendFirstState(peerDevice: PeerDevice): void {
     setBitmapUuidWithHistory(device, peerNodeId, mayHaveReached);
   sendUuids(peerDevice);
   sendState(peerDevice);
-  peerDevice.session.initialStateSent = true;
+  noteInitialStateSent(peerDevice);
 }

@@ -14,7 +14,7 @@ import { outdatedOr } from '../twopc/remote-edit';
 import { asReplicationState, asRole } from '../twopc/state-values';
 import { commitConnect } from './connect';
 import { createUuidForDisklessPrimary } from './diskless-primary';
-import { handleWhen, peerRoleOf, sessionOf, volumeOf } from './session';
+import { handleWhen, notePeerRole, peerRoleOf, sessionOf, volumeOf } from './session';
 import { whyUnsafe } from './unsafe-changes';
 
 type RequestPacket = PacketOf<'P_STATE_CHG_REQ'> | PacketOf<'P_CONN_ST_CHG_REQ'>;
@@ -50,7 +50,7 @@ export function answerRequest(connection: Connection, packet: RequestPacket): Ha
     code,
   });
   if (isSuccess(code) && conn === ConnectionState.TearDown) {
-    connection.disconnectExpected = true;
+    link.noteDisconnect('agreed');
     link.closeGently();
     return 'handled-drop';
   }
@@ -70,7 +70,7 @@ function makeChange(connection: Connection, volumes: readonly PeerDevice[], word
     pdsk: peerDevice.now.pdsk,
     role: volumeOf(peerDevice).peerRole,
   }));
-  if (role !== undefined) for (const peerDevice of volumes) volumeOf(peerDevice).peerRole = asRole(role);
+  if (role !== undefined) for (const peerDevice of volumes) notePeerRole(peerDevice, asRole(role));
   const code = changeState(resource, { tag: 'remote', verbose: true, ignOutdFail: true }, () => {
     if (role !== undefined) connection.next.peerRole = peerRoleOf(connection);
     if (changedField(word, 'conn') === ConnectionState.TearDown)
@@ -78,7 +78,7 @@ function makeChange(connection: Connection, volumes: readonly PeerDevice[], word
     for (const peerDevice of volumes) editVolume(peerDevice, word);
   });
   for (const { peerDevice, pdsk, role: former } of before) {
-    if (!isSuccess(code)) volumeOf(peerDevice).peerRole = former;
+    if (!isSuccess(code)) notePeerRole(peerDevice, former);
     // `primary --force` there: its new UUIDs and its state follow.
     else if (pdsk === DiskState.Inconsistent && peerDevice.now.pdsk === DiskState.UpToDate)
       compareAtNextState(peerDevice);

@@ -13,6 +13,7 @@ import { type HandlerResult } from '../model/packet-handler';
 import { uuidsOfCurrent } from '../model/peer-uuids';
 import { noteRefusal } from '../model/refusals';
 import { type StagedPeerState, stagedState } from '../model/session';
+import { notePeerUuids } from '../state/peer-reports';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { beginHandshake } from '../twopc/exchange';
@@ -86,7 +87,7 @@ export function applyVolume(peerDevice: PeerDevice, { repl, pdsk, resyncSuspPeer
 
 /** A diskless Primary sends no UUID. It only stays connected if it works on ours. */
 export function noteAcceptedByDisklessPrimary(peerDevice: PeerDevice): void {
-  peerDevice.uuids = uuidsOfCurrent(peerDevice.announced.currentUuid, 0n);
+  notePeerUuids(peerDevice, uuidsOfCurrent(peerDevice.announced.currentUuid, 0n));
 }
 
 /** After a split brain, the lowest bit of each side's bitmap UUID tells who was Primary before it (`discard-younger-primary`). */

@@ -67,7 +67,7 @@ export function awaitAttachAnswer(peerDevice: PeerDevice): void {
   const { scheduler } = resource.host.ports;
   const { backing } = device;
   const volume = volumeOf(peerDevice);
-  volume.attachAnswered = false;
+  volume.heardBeforeAttach = volume.heard;
   const isOpen = (): boolean =>
     device.backing === backing && device.now.disk === DiskState.Negotiating && !volume.attachAnswered;
   const giveUp = (): void => {

@@ -21,13 +21,14 @@ import { type HandlerResult } from '../model/packet-handler';
 import { noteRefusal, noteVolumeRefusal } from '../model/refusals';
 import { handshakeOutcome, type StagedPeerState, stagedState } from '../model/session';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { notePeerUuids, noteReportedDisk, noteReportedReplication } from '../state/peer-reports';
 import { noteAttachAnswer } from '../state/sanitize-attach';
 import { changeState, refreshDerivedState } from '../state/transaction';
 import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { sendFirstState, sendInitialParameters, sendState, sendUuids } from './announce';
 import { applyVolume, commitConnect, noteAcceptedByDisklessPrimary } from './connect';
 import { createUuidForDisklessPrimary } from './diskless-primary';
-import { connectAgain, giveUp, pauseUntilTask, peerRoleOf, volumeOf } from './session';
+import { connectAgain, giveUp, notePeerRole, pauseUntilTask, peerRoleOf, volumeOf } from './session';
 import { syncHandshake } from './sync-handshake';
 import { targetReportedEnd } from './sync-uuid';
 
@@ -62,11 +63,11 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
 
 function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const { connection } = peerDevice;
-  volumeOf(peerDevice).peerRole = state.role;
+  notePeerRole(peerDevice, state.role);
   sendFirstState(peerDevice);
   if (handshakeOutcome(connection.peerDevices) === 'disconnect') return giveUp(connection);
   if (state.disk < DiskState.Negotiating) {
-    peerDevice.uuids = undefined;
+    notePeerUuids(peerDevice, undefined);
     if (state.role === Role.Primary && state.conn <= Off) return 'ok';
     if (state.role === Role.Primary) noteAcceptedByDisklessPrimary(peerDevice);
   }
@@ -74,16 +75,16 @@ function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   if (outcome === 'retry') return connectAgain(connection, 'The handshake has to be repeated');
   if (typeof outcome === 'string') return giveUp(connection);
   noteHandshakeResult(peerDevice, outcome);
-  peerDevice.reportedDisk = state.disk;
-  peerDevice.session.lastReplState = state.conn;
+  noteReportedDisk(peerDevice, state.disk);
+  noteReportedReplication(peerDevice, state.conn);
   return handshakeOutcome(connection.peerDevices) === 'agreed' ? commitConnect(connection) : 'ok';
 }
 
 function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const { connection, device, now } = peerDevice;
   const volume = volumeOf(peerDevice);
-  volume.peerRole = state.role;
-  peerDevice.session.lastReplState = state.conn;
+  notePeerRole(peerDevice, state.role);
+  noteReportedReplication(peerDevice, state.conn);
   if (state.conn === now.repl && (now.repl === WFBitMapS || now.repl === WFBitMapT))
     return connectAgain(connection, 'Both sides are at the same end of a resync');
   const isEnd = state.conn === Established && state.disk >= DiskState.Inconsistent;

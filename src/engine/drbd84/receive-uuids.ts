@@ -12,6 +12,7 @@ import { uuidsOfCurrent } from '../model/peer-uuids';
 import { wakeStateWaiters } from '../model/waiters';
 import { NO_NODES } from '../node-mask';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { notePeerUuids } from '../state/peer-reports';
 import { changeState, refreshDerivedState } from '../state/transaction';
 import { acceptInitialUuid, skipsInitialSync } from '../uuid/receive-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
@@ -24,15 +25,13 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   if (sized !== 'ok') return sized;
   const volume = volumeOf(peerDevice);
   volume.heard = packet;
-  volume.attachAnswered = device.now.disk === DiskState.Negotiating;
   const uuids = uuidsOfCurrent(packet.current, NO_NODES);
   uuids.bitmapUuids[resource.nodeId] = packet.bitmap;
   uuids.historyUuids.splice(0, 2, packet.history0, packet.history1);
   uuids.dirtyBits = packet.dirtyBits;
   // No third node can write to its disk.
   uuids.flags = (packet.flags & 0xfn) | UUID_FLAG.STABLE;
-  peerDevice.uuids = uuids;
-  peerDevice.session.uuidsReceived = true;
+  notePeerUuids(peerDevice, uuids);
   if (hasFinishedUnnoticed(peerDevice, packet.bitmap)) {
     setExposedUuid(device, packet.current, true);
     changeState(resource, { tag: 'receive-uuids', hard: true }, () => {

@@ -104,7 +104,7 @@ function ask(connection: Connection, { peerDevice, word }: Request, done: (reply
   if (peerDevice === undefined && connection.capabilities.hasVolumes)
     link.sendData({ type: 'P_CONN_ST_CHG_REQ', volume: NO_VOLUME, ...fields });
   else link.sendData({ type: 'P_STATE_CHG_REQ', volume: peerDevice?.device.vnr ?? 0, ...fields });
-  connection.disconnectExpected = link.awaitsFarewell = peerDevice === undefined;
+  if (peerDevice === undefined) link.noteDisconnect('asked');
   const timer = resource.host.ports.scheduler.after(resource.options.twopcTimeout * 100, {
     onTimer: () => connectAgain(connection, 'The peer has not answered a state change request'),
   });
@@ -115,8 +115,7 @@ function ask(connection: Connection, { peerDevice, word }: Request, done: (reply
   });
   session.onReply = (reply) => {
     session.onReply = undefined;
-    link.awaitsFarewell = false;
-    if (!isSuccess(reply)) connection.disconnectExpected = false;
+    if (peerDevice === undefined) link.noteDisconnect(isSuccess(reply) ? 'agreed' : 'called-off');
     timer.cancel();
     waiter.remove();
     done(reply);

@@ -14,10 +14,14 @@ class VolumeSession {
   stateWord: number | undefined;
   /** DRBD 8.4 has a role for each volume. */
   peerRole: Role = Role.Unknown;
-  /** Our disk is Negotiating, and the peer's UUIDs have come since we said so. */
-  attachAnswered = false;
+  /** `heard` when our disk began to negotiate. The next UUIDs are the peer's answer. */
+  heardBeforeAttach: UuidSet | undefined;
   /** Waits for the P_SIZES that answers our resize. */
   onSizes: (() => void) | undefined;
+
+  get attachAnswered(): boolean {
+    return this.heard !== this.heardBeforeAttach;
+  }
 }
 
 class Session84 {
@@ -44,6 +48,9 @@ export function volumeOf(peerDevice: PeerDevice): VolumeSession {
   return volume;
 }
 
+export function notePeerRole(peerDevice: PeerDevice, role: Role): void {
+  volumeOf(peerDevice).peerRole = role;
+}
 /** The connection's peer is Primary as long as one of its volumes is. */
 export const peerRoleOf = ({ peerDevices }: Connection): Role =>
   peerDevices.some((peerDevice) => volumeOf(peerDevice).peerRole === Role.Primary)
@@ -53,7 +60,7 @@ export const peerRoleOf = ({ peerDevices }: Connection): Role =>
 /** DRBD 8.4 cannot repeat a handshake on the same streams. */
 export function connectAgain(connection: Connection, reason: string): HandlerResult {
   logLine(connection, 'warning', `${reason}, connecting again.`);
-  connection.link.pauseBeforeRetry = true;
+  connection.link.delayNextAttempt();
   connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   return 'handled-drop';
 }

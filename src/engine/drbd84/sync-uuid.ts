@@ -14,6 +14,8 @@ import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
+import { setExposedUuid } from '../state/exposed-uuid';
+import { noteReportedReplication } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import {
   pushHistory,
@@ -118,7 +120,7 @@ export function receiveSyncUuid(peerDevice: PeerDevice, { uuid }: PacketOf<'P_SY
   }
   if (now.repl !== WFSyncUUID && now.repl !== Behind)
     return connectAgain(connection, 'The peer has begun a resync that was not agreed on');
-  peerDevice.session.lastReplState = ReplicationState.SyncSource;
+  noteReportedReplication(peerDevice, ReplicationState.SyncSource);
   catchUpFromBehind(peerDevice, pauseUntilTask(connection), () => adoptSyncUuid(peerDevice, uuid));
   return 'ok';
 }
@@ -129,7 +131,7 @@ function adoptSyncUuid(peerDevice: PeerDevice, uuid: bigint): void {
   const { exposedUuid } = device;
   setCurrentUuid(device, uuid);
   // Applications read the source's data meanwhile.
-  device.exposedUuid = uuids?.currentUuid ?? exposedUuid;
+  setExposedUuid(device, uuids?.currentUuid ?? exposedUuid);
   for (const node of [peerNodeId, resource.nodeId]) setBitmapUuid(device, node, 0n);
   if (uuids !== undefined) {
     // The source's history, oldest first, as DRBD 8.4 has it at the end.

@@ -4,9 +4,9 @@ import { type Connection, type Device, type PeerDevice } from '../model/objects'
 
 /** New requests of this device have to wait (engine.md 1.5, "blocked:upper"). */
 export const isBlocked = (device: Device): boolean =>
-  !device.cachedErrIo && (device.io.repeating > 0 || isSuspended(device));
-export const isSuspended = ({ resource, io, cachedUnstable }: Device): boolean =>
-  resource.cachedSuspended || resource.violation !== undefined || io.suspendCount > 0 || cachedUnstable;
+  device.admission !== 'fails' && (device.io.repeating > 0 || !takesRequests(device));
+export const takesRequests = ({ resource, io, admission }: Device): boolean =>
+  admission === 'open' && resource.violation === undefined && io.suspendCount === 0;
 
 /** A disk that takes writes: what get_ldev is to the kernel. */
 export const writableBacking = (device: Device) =>

@@ -34,7 +34,7 @@ export function disklessHandshake(
   }
   if (uuids !== undefined && peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
     if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
-    else if (device.cachedDataAccessible) return DiskState.Outdated;
+    else if (device.hasData) return DiskState.Outdated;
     // The peer has compared with what we exposed before.
     return 'retry';
   }
@@ -78,7 +78,7 @@ const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
 /** It has every completed write, unless it refused one or was lost with some in its cache. Beside a disk that is here we only go forward. */
 function servesForExposed({ device, io, refusedWrite }: PeerDevice, peer: bigint): boolean {
   if (refusedWrite === 'completed' || io.unflushedUuid !== 0n) return false;
-  return !device.cachedDataAccessible || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
+  return !device.hasData || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
 }
 
 /** Only a handshake changes what we expose. */
@@ -97,8 +97,7 @@ export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskSta
 /** A Primary without any data meets a disk with a newer current UUID. That disk cannot become UpToDate while we are Primary. */
 export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, uuids } = peerDevice;
-  if (resource.now.role !== Role.Primary || !isDetached(device.now.disk) || device.cachedDataAccessible)
-    return false;
+  if (resource.now.role !== Role.Primary || !isDetached(device.now.disk) || device.hasData) return false;
   if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
   const ours = equivalentUuids(device);
   return (

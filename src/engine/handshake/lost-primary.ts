@@ -24,6 +24,7 @@ import { hasNode, type NodeMask } from '../node-mask';
 import { clearSlot } from '../out-of-sync/clear-bits';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
+import { notePosition } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import { askCluster } from '../twopc/ask-cluster';
 import { expectBitmap } from './expect-bitmap';
@@ -182,7 +183,7 @@ function comparePositions(connection: Connection, lost: Connection, dagtag: numb
   if (direction === 'source' || direction === 'target')
     resync(connection, lost, withDisks, direction, offset);
   else withoutResync(connection, lost, withDisks, offset);
-  if (direction === 'target') lost.lastDagtag = dagtag;
+  if (direction === 'target') notePosition(lost, dagtag);
 }
 
 function resync(

@@ -159,7 +159,7 @@ function automatically(view: View, ambiguous: boolean): Strategy | undefined {
 function giveUpPrimary(peerDevice: PeerDevice, primaries: number): boolean {
   const { resource } = peerDevice;
   const tag = primaries === 1 ? 'after-sb-1pri' : 'after-sb-2pri';
-  const code = changeState(resource, { tag, verbose: true, localOnly: true }, () => {
+  const code = changeState(resource, { tag, verbose: true }, () => {
     resource.next.role = Role.Secondary;
   });
   if (code >= StateCode.Success) {

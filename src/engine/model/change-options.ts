@@ -14,14 +14,10 @@ export interface ChangeOptions {
   readonly prepared?: boolean;
   /** End of a two-phase commit. */
   readonly twopc?: boolean;
-  /** For the caller's choice between a local and a cluster-wide change; the local pipeline ignores it. */
-  readonly localOnly?: boolean;
   /** Silently drop "become Outdated" where the disk is below Outdated. */
   readonly ignOutdFail?: boolean;
   /** Run the pipeline even if nothing was edited. */
   readonly forceRecalc?: boolean;
-  readonly fpLocalUpToDate?: boolean;
-  readonly fpOutdatePeers?: boolean;
   /** A forced demotion: openers do not prevent it. */
   readonly fsIgnOpeners?: boolean;
   /** The daemon is being replaced, and holds back all requests: a Primary may be without data, quorum or fenced peers. */

@@ -9,15 +9,7 @@ export function queueDeferred(resource: Resource, work: DeferredWork): void {
 }
 
 function schedule(resource: Resource): void {
-  const { transaction } = resource;
-  if (transaction.deferredScheduled || transaction.deferredHeld) return;
-  transaction.deferredScheduled = true;
-  resource.host.ports.scheduler.soon({
-    run: () => {
-      transaction.deferredScheduled = false;
-      drain(resource);
-    },
-  });
+  resource.transaction.deferredTask.soon(resource.host.ports.scheduler, { run: () => drain(resource) });
 }
 
 function drain(resource: Resource): void {

@@ -2,6 +2,7 @@
 import { type OpenerIdentity } from '../application-io';
 import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
 import { type Scheduler, type TimerHandle } from '../ports';
+import { SingleTask } from '../single-task';
 import { IntervalSet } from './interval-set';
 import { type Connection, type PeerDevice } from './objects';
 import { type ReadRequest } from './read-request';
@@ -34,7 +35,7 @@ export class ResourceIo {
   ackDagtag = 0;
   ackMask = 0;
   ackSentTo = 0;
-  ackPending = false;
+  /** Of all writes that it stands for; 0: none is due. */
   ackSectors = 0;
   ackTimer: TimerHandle | undefined;
   /** Scheduler time at which it is to be sent. */
@@ -65,7 +66,7 @@ export class ConnectionIo {
   sentDagtag = -1;
 
   // --- on-congestion (congestion/)
-  congestionDue = false;
+  readonly congestionTask = new SingleTask();
   /** Scheduler times of the last barrier ack, and of the last start of a resync under a busy writer. */
   confirmedAt = 0;
   leftAheadAt = -Infinity;
@@ -132,7 +133,7 @@ export class DeviceIo {
   /** Requests that may not start now (engine.md 10.1 step 3), oldest first. */
   waiting = new Fifo<WriteRequest | ReadRequest>();
   conflicts: ConflictWaiter[] = [];
-  conflictTask = false;
+  readonly conflictTask = new SingleTask();
   /** Writes, own and of peers, that were let in and did not reach the disk. */
   lostWrites = 0;
   /** Writes of resync data that have begun. */

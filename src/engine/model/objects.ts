@@ -69,6 +69,8 @@ export interface ResourceState {
   role: Role;
   suspUser: boolean;
   suspNoData: boolean;
+  /** A Primary has data again, and `suspNoData` stays until nodes that it does not see are Outdated. */
+  awaitsOutdating: boolean;
   suspQuorum: boolean;
   suspUuid: boolean;
   failIo: boolean;
@@ -123,8 +125,6 @@ export class Resource {
   downInProgress = false;
   /** Demotions of this node under way. */
   demotions = 0;
-  /** A Primary has data again, and stays suspended until nodes that it does not see are Outdated. */
-  resumeHeldForOutdate = false;
   /** Nodes that left the members at the same moment: they may be connected to each other. */
   leftTogether: NodeMask = NO_NODES;
   /** Told to be reachable through others when we had no quorum, and so no say in who the members are. */
@@ -133,9 +133,6 @@ export class Resource {
   keepsVoteFor: NodeMask = NO_NODES;
   /** The invariant that was last found violated, until `resume-io`. */
   violation: string | undefined;
-
-  // derived, recomputed at each commit (engine.md 1.5, 2.2 step 9)
-  cachedSuspended = false;
 
   constructor(
     readonly host: HostState,
@@ -153,6 +150,7 @@ export class Resource {
       role: Role.Secondary,
       suspUser: false,
       suspNoData: false,
+      awaitsOutdating: false,
       suspQuorum: false,
       suspUuid: false,
       failIo: false,
@@ -166,6 +164,13 @@ export class Resource {
 
   get unregistered(): boolean {
     return this.host.resources.get(this.name) !== this;
+  }
+  /** For any reason. */
+  get isSuspended(): boolean {
+    const { suspUser, suspNoData, suspQuorum, suspUuid } = this.now;
+    return (
+      suspUser || suspNoData || suspQuorum || suspUuid || this.connections.some(({ now }) => now.suspFencing)
+    );
   }
   connectionTo(peerNodeId: number): Connection | undefined {
     return this.connections.find((connection) => connection.peerNodeId === peerNodeId);
@@ -205,7 +210,6 @@ export class Connection {
   // hidden flags, engine.md 1.4
   discardMyData = false;
   dryRun = false;
-  disconnectExpected = false;
   /** Was Connected before since the object exists. */
   reconnect = false;
   /** One side closed the last connection on purpose. */
@@ -304,18 +308,14 @@ export class Device {
   forceDetach = false;
   /** It had quorum alone when its disk was last used. */
   restoreQuorum = false;
-  /** The last resync has ended with blocks that could not be read or written: only an operator can help. */
-  resyncFailed = false;
+  /**
+   * As a target. `failed`: blocks could not be read or written, and only an operator can help. `stable`: its source was stable, and no data
+   * have come since from another one that is not.
+   */
+  lastResync: 'failed' | 'stable' | undefined;
 
-  /** Several peers are our sources: one has ended that was stable, and no data came from another one that is not. */
-  stableResync = false;
-
-  // derived, recomputed at each commit (engine.md 1.5, 2.2 step 9)
-  /** New application requests fail at once. */
-  cachedErrIo = false;
-  /** New application requests wait for the state to settle. */
-  cachedUnstable = false;
-  cachedDataAccessible = false;
+  /** Of new application requests (state/admission.ts). */
+  admission: 'open' | 'waits' | 'fails' = 'open';
 
   /** An attach command is under way. */
   attaching = false;
@@ -341,6 +341,15 @@ export class Device {
 
   get unregistered(): boolean {
     return this.resource.host.minors.get(this.minor) !== this;
+  }
+  /** It can be read and written, here or on a peer. */
+  get hasData(): boolean {
+    return (
+      this.now.disk === DiskState.UpToDate ||
+      this.peerDevices.some(
+        ({ now, connection }) => now.pdsk === DiskState.UpToDate && connection.options.allowRemoteRead,
+      )
+    );
   }
   peerDeviceOf(peerNodeId: number): PeerDevice | undefined {
     return this.peerDevices.find((peerDevice) => peerDevice.connection.peerNodeId === peerNodeId);

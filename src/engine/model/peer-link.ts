@@ -62,11 +62,11 @@ export class PeerLink {
   offer: ProtocolOffer = OFFER;
   myChallenge: Uint8Array | undefined;
 
-  /** DRBD 8.4 was asked to disconnect: the end of its data stream may overtake its reply. */
-  awaitsFarewell = false;
+  /** Of this attempt. `asked`: DRBD 8.4 has not replied yet, and the end of its data stream may overtake the reply. */
+  disconnect: 'asked' | 'agreed' | undefined;
 
   /** The next attempt waits a second: this one failed in a way that may repeat itself. */
-  pauseBeforeRetry = false;
+  private pauseBeforeRetry = false;
   /** Since it was last Connected. */
   repeatedHandshakes = 0;
 
@@ -75,13 +75,12 @@ export class PeerLink {
   peerVerifyAlg = '';
 
   // keep-alive, engine.md 6.3
-  /** The connection ends if no answer comes in time. */
-  pingPending = false;
   /** The one ping in flight: a kernel may answer two with one P_PING_ACK. */
   pingInFlight: { readonly sentAt: number; readonly isProbe: boolean } | undefined;
   /** Scheduler time. The peer had this connection then, or later. */
   answeredPingSentAt = -Infinity;
 
+  /** While there is one, the connection ends if no answer comes in time. */
   readonly pingWaiters: (() => void)[] = [];
   /** Scheduler time by which something must come on the control stream. */
   controlDeadline = 0;
@@ -123,6 +122,24 @@ export class PeerLink {
   }
   get dataPaused(): boolean {
     return this.dataPauses > 0;
+  }
+
+  get expectsEnd(): boolean {
+    return this.disconnect !== undefined;
+  }
+
+  /** Returns whether it has to begin with a pause. */
+  beginAttempt(): boolean {
+    const { pauseBeforeRetry } = this;
+    [this.pauseBeforeRetry, this.disconnect] = [false, undefined];
+    this.attempt++;
+    return pauseBeforeRetry;
+  }
+  delayNextAttempt(): void {
+    this.pauseBeforeRetry = true;
+  }
+  noteDisconnect(stage: 'asked' | 'agreed' | 'called-off'): void {
+    this.disconnect = stage === 'called-off' ? undefined : stage;
   }
 
   adopt(data: HeldStream, control: HeldStream, events: LinkEvents): void {

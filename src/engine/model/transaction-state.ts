@@ -1,7 +1,8 @@
+import { SingleTask } from '../single-task';
+
 /** Looks at the state again after a committed change; true = satisfied, not asked again. */
 export interface StateWaiter {
   readonly check: () => boolean;
-  removed: boolean;
 }
 /** Work that follows a commit, in strict order (engine.md 2.7). */
 export type DeferredWork = () => void;
@@ -12,10 +13,10 @@ export class TransactionState {
   open = false;
   /** Volumes whose disks the open transaction has made UpToDate on evidence (raise-disk.ts). */
   readonly raised = new Set<number>();
-  waiters: StateWaiter[] = [];
-  wakeScheduled = false;
+  readonly waiters = new Set<StateWaiter>();
+  readonly wakeTask = new SingleTask();
   readonly deferred: DeferredWork[] = [];
-  deferredScheduled = false;
+  readonly deferredTask = new SingleTask();
   /** A deferred step waits for something (a helper program): the queue stands still. */
   deferredHeld = false;
 }

@@ -31,6 +31,8 @@ export const arePrimariesIncapable = ({ primaryNodes, weakNodes }: ClusterOutcom
 export type Vote = 'pending' | 'yes' | 'no' | 'retry';
 export type Votes = Map<Connection, Vote>;
 
+export const voteIn = ({ type }: Reply): Vote =>
+  type === 'P_TWOPC_YES' ? 'yes' : type === 'P_TWOPC_NO' ? 'no' : 'retry';
 export const anyVote = (votes: Votes, wanted: Vote): boolean => {
   for (const vote of votes.values()) if (vote === wanted) return true;
   return false;
@@ -108,8 +110,6 @@ export interface ClusterChange {
   edit(phase: ChangePhase, outcome: ClusterOutcome | undefined): void;
   /** Looked at after the edit, while `next` is valid. */
   word(): ChangeWord;
-  /** Never ask the peers (7.1: HARD, LOCAL_ONLY, or nothing of 7.1 applies). */
-  readonly localOnly?: boolean;
   /** A change to WFBitMapS or WFBitMapT is to be agreed (7.1). */
   readonly bitmapClusterWide?: boolean;
   /** Timeouts and collisions are the caller's to retry. */
@@ -147,8 +147,7 @@ export class RemoteTransaction {
   /** Our own answer to the change; undefined while it is being found. */
   own: Vote = 'pending';
   answered: ReplyType | undefined;
-  edit: RemoteEdit;
-  isConnect: boolean;
+  readonly edit: RemoteEdit;
 
   constructor(
     readonly resource: Resource,
@@ -162,9 +161,13 @@ export class RemoteTransaction {
     this.parents.push(parent);
     this.word = inReceiversView(packet);
     this.outcome = emptyOutcome(NO_NODES);
-    this.isConnect =
+    const isConnect =
       changedField(packet, 'conn') === ConnectionState.Connected && packet.volume === NO_VOLUME;
-    this.edit = { resource, packet, word: this.word, affected, isConnect: this.isConnect };
+    this.edit = { resource, packet, word: this.word, affected, isConnect };
+  }
+
+  get isConnect(): boolean {
+    return this.edit.isConnect;
   }
 
   /** Everybody below has answered, and for a connect aimed at us the handshake is through. */

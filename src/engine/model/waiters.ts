@@ -10,30 +10,19 @@ export interface WaiterHandle {
  * deferred actions, until it returns true or is removed. It is not called at once: the caller looks first.
  */
 export function whenStateChanges(resource: Resource, check: () => boolean): WaiterHandle {
-  const waiter = { check, removed: false };
-  resource.transaction.waiters.push(waiter);
-  return {
-    remove: () => {
-      waiter.removed = true;
-      const { transaction } = resource;
-      transaction.waiters = transaction.waiters.filter((other) => other !== waiter);
-    },
-  };
+  const { waiters } = resource.transaction;
+  const waiter = { check };
+  waiters.add(waiter);
+  return { remove: () => waiters.delete(waiter) };
 }
 
 /** Something that waiters look at changed outside of a transaction (a flag, a helper's answer, a 2PC). */
 export function wakeStateWaiters(resource: Resource): void {
-  const { transaction } = resource;
-  if (transaction.wakeScheduled || transaction.waiters.length === 0) return;
-  transaction.wakeScheduled = true;
-  resource.host.ports.scheduler.soon({
+  const { waiters, wakeTask } = resource.transaction;
+  if (waiters.size === 0) return;
+  wakeTask.soon(resource.host.ports.scheduler, {
     run: () => {
-      transaction.wakeScheduled = false;
-      for (const waiter of [...transaction.waiters]) {
-        if (waiter.removed || !waiter.check()) continue;
-        waiter.removed = true;
-        transaction.waiters = transaction.waiters.filter((other) => other !== waiter);
-      }
+      for (const waiter of [...waiters]) if (waiters.has(waiter) && waiter.check()) waiters.delete(waiter);
     },
   });
 }
@@ -46,4 +35,22 @@ export function whenState(resource: Resource, holds: () => boolean, then: () => 
     return true;
   };
   if (!check()) whenStateChanges(resource, check);
+}
+
+/** As `whenState`, but after `milliseconds` at the latest. */
+export function whenStateOrAfter(
+  resource: Resource,
+  milliseconds: number,
+  holds: () => boolean,
+  then: () => void,
+): void {
+  if (holds()) return then();
+  const end = (): true => {
+    timer.cancel();
+    waiter.remove();
+    then();
+    return true;
+  };
+  const timer = resource.host.ports.scheduler.after(milliseconds, { onTimer: end });
+  const waiter = whenStateChanges(resource, () => holds() && end());
 }

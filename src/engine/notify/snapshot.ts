@@ -85,9 +85,9 @@ export const deviceInfo = (device: Device, state: Readonly<DeviceState> = device
   backingDevice: device.backing?.dataDisk.path ?? '',
 });
 export function deviceStatistics(device: Device): DeviceStatistics {
-  const { resource, backing } = device;
+  const { backing } = device;
   const blocked =
-    !device.cachedErrIo && (resource.cachedSuspended || device.cachedUnstable || device.io.suspendCount > 0);
+    device.admission !== 'fails' && (device.admission === 'waits' || device.io.suspendCount > 0);
   const history = backing?.superblock.historyUuids ?? [];
   return {
     size: device.size,

@@ -113,6 +113,6 @@ function scheduleReturn(change: StateChange, healed: boolean): void {
       mayReturnToUpToDate(node, 'new'),
   );
   if (!doubted && !healed) return;
-  const kind = healed && resource.resumeHeldForOutdate ? 'primary-resume' : 'lost-peer';
+  const kind = healed && resource.now.awaitsOutdating ? 'primary-resume' : 'lost-peer';
   askCluster(resource, kind);
 }

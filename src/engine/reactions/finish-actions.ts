@@ -114,7 +114,7 @@ function releaseRequests(change: StateChange): void {
 
   if (change.new.failIo && !change.old.failIo) logLine(resource, 'info', 'Failing IOs');
   const beginsToFail = (node: DeviceChange): boolean =>
-    failsRequests(change, node, 'new') && !node.device.cachedErrIo;
+    failsRequests(change, node, 'new') && node.device.admission !== 'fails';
   if (change.devices.some(beginsToFail))
     resource.host.ports.scheduler.soon({ run: () => giveUpConfirmation(resource) });
 }

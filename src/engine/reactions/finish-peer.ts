@@ -20,6 +20,7 @@ import { reviewPostponedResyncs } from '../handshake/resync-after-unstable';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
 import { notePeerData, noteResyncDecided } from '../out-of-sync/peer-data';
 import { announceDagtag } from '../send/packet-sender';
+import { expectAnswerTo } from '../state/peer-reports';
 import { compareAtNextState } from '../twopc/exchange';
 import { noteResyncStart } from '../uuid/resync-uuids';
 
@@ -39,8 +40,7 @@ export function finishReplication(peer: PeerDeviceChange, notes: FinishNotes): v
   if (before !== after) notes.newEpoch = true;
   const from = peer.old.repl;
   const to = peer.new.repl;
-  if (from !== to && (isStartingSync(to) || to === ReplicationState.Off))
-    peerDevice.session.startUnanswered = isStartingSync(to);
+  if (from !== to) expectAnswerTo(peerDevice, to);
   const entersBitmap =
     from !== to && (to === ReplicationState.WFBitMapS || to === ReplicationState.WFBitMapT);
   const winner = to === ReplicationState.WFBitMapS ? 'ours' : 'theirs';

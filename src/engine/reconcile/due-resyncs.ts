@@ -114,7 +114,11 @@ const isThirdNodeFirst = (peer: PeerDevice): boolean =>
 function dueByDisks(device: Device): DueResync[] {
   const { disk } = device.now;
   if (disk !== Inconsistent && disk !== Outdated && disk !== Consistent) return [];
-  if (device.resyncFailed || !device.peerDevices.every(bringsNothing) || missesOnePrimary(device.resource))
+  if (
+    device.lastResync === 'failed' ||
+    !device.peerDevices.every(bringsNothing) ||
+    missesOnePrimary(device.resource)
+  )
     return [];
   const node = committedDevice(device);
   const sources = node.peers.filter((peer) => isStableSource(node, peer)).map(({ peerDevice }) => peerDevice);

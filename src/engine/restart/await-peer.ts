@@ -18,7 +18,7 @@ const [LOOK, HANGS] = [50, 1_000];
 const awaited = new WeakMap<Resource, Set<Connection>>();
 
 const canServe = ({ devices }: Resource): boolean =>
-  devices.every(({ now, cachedDataAccessible }) => now.haveQuorum && cachedDataAccessible);
+  devices.every(({ now, hasData }) => now.haveQuorum && hasData);
 
 const isBack = ({ now, peerDevices }: Connection): boolean =>
   now.cstate === ConnectionState.Connected &&

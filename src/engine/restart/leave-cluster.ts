@@ -9,6 +9,7 @@ import { votesNeeded } from '../facts/quorum';
 import { type Host } from '../host';
 import { type Connection, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
+import { noteWhyPrimary } from '../roles/set-role';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { awaitLeftPeers } from './await-peer';
 import { isInUse, recordOf, type ResourceRecord } from './resource-record';
@@ -152,7 +153,7 @@ function connectAgain(host: Host, resource: Resource, snapshot: ResourceSnapshot
 
 /** A Primary stays one when its last opener goes: the peers are to be left by a Primary. The record knows why it is one. */
 export function keepRole(resource: Resource): void {
-  resource.explicitPrimary = resource.now.role === Role.Primary;
+  if (resource.now.role === Role.Primary) noteWhyPrimary(resource, 'command');
 }
 
 /** Its users have closed the devices. `done` gets the record with the UUIDs that the disks are left with. */

@@ -6,6 +6,7 @@ import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
 import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion } from '../roles/after-role-change';
+import { noteWhyPrimary } from '../roles/set-role';
 import { recallExposedUuid } from '../state/exposed-uuid';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
@@ -73,7 +74,7 @@ export function recallRole(resource: Resource, record: ResourceRecord, done: () 
     resource.next.role = Role.Primary;
   });
   if (resource.now.role !== Role.Primary) return done();
-  resource.explicitPrimary = true;
+  noteWhyPrimary(resource, 'command');
   afterDeferred(resource, () => afterPromotion(resource, false, done));
 }
 

@@ -5,6 +5,7 @@ import { type Host } from '../host';
 import { type Connection, type Device, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
 import { type TimerHandle } from '../ports';
+import { noteWhyPrimary } from '../roles/set-role';
 import {
   recallLostDisks,
   recallPrimaryPeers,
@@ -36,7 +37,7 @@ type Stage =
     };
 type Waiting = Extract<Stage, { readonly peersUntil: number }>;
 
-const canServe = ({ now, cachedDataAccessible }: Device): boolean => now.haveQuorum && cachedDataAccessible;
+const canServe = ({ now, hasData }: Device): boolean => now.haveQuorum && hasData;
 
 /**
  * The peer answers, and the cluster has not agreed to the connection: other resources come first, or a disk that hangs on any node
@@ -49,7 +50,6 @@ const isHeldUp = ({ now, link }: Connection): boolean =>
 export class Resumption {
   readonly name: string;
   private readonly data: SameData;
-  private readonly wasPrimary: boolean;
   private readonly unsubscribe: () => void;
   private stage: Stage = { kind: 'setting-up' };
   /** Who has made it Primary again. */
@@ -65,12 +65,14 @@ export class Resumption {
   ) {
     this.name = record.snapshot.name;
     this.data = new SameData(record);
-    this.wasPrimary = record.snapshot.info.role === Role.Primary;
     this.unsubscribe = host.subscribe(({ resource }) => {
       if (resource !== this.name) return;
       this.look();
       this.decideIn(0);
     });
+  }
+  private get wasPrimary(): boolean {
+    return this.record.snapshot.info.role === Role.Primary;
   }
   private get resource(): Resource | undefined {
     return this.host.resources.get(this.name);
@@ -138,7 +140,7 @@ export class Resumption {
         [requestStep(host, { command: 'secondary', resource: name, force: false })],
         done,
       );
-    resource.explicitPrimary = false;
+    noteWhyPrimary(resource, 'openers');
     done();
   }
 

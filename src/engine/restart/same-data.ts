@@ -41,7 +41,7 @@ export class SameData {
   }
   /** All data have been compared with the record: own disks are attached, and peers serve the other volumes. */
   isVerified({ devices, now }: Resource): boolean {
-    const isServed = (device: Device): boolean => this.isOnOwnDisk(device) || device.cachedDataAccessible;
+    const isServed = (device: Device): boolean => this.isOnOwnDisk(device) || device.hasData;
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
@@ -114,8 +114,8 @@ export class SameData {
     return sources.length > 0 && sources.every(hasAll);
   }
   /** A node that writes without a diskless Primary creates a new current UUID first, and a Secondary exposes what its peers have. */
-  private doubtOfPeers({ minor, exposedUuid, cachedDataAccessible, resource }: Device): string | undefined {
-    if (!cachedDataAccessible || resource.now.role === Role.Primary) return undefined;
+  private doubtOfPeers({ minor, exposedUuid, hasData, resource }: Device): string | undefined {
+    if (!hasData || resource.now.role === Role.Primary) return undefined;
     const recorded = volumeOf(this.before, minor)?.exposedUuid;
     return recorded !== undefined && sameUuid(fromHex64(recorded), exposedUuid)
       ? undefined

@@ -6,7 +6,7 @@ import { changeWord } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
 import { type ChangeDone, type ChangePhase, type ClusterOutcome } from '../model/twopc-state';
-import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
+import { wakeStateWaiters, whenStateOrAfter } from '../model/waiters';
 import { hasNode } from '../node-mask';
 import { checkPeers } from '../send/keep-alive';
 import { afterDemotion } from '../state/force-secondary';
@@ -24,12 +24,8 @@ export interface RoleOptions {
   /** A promotion that has no data waits for peers that are just connecting. An open has its own way to wait. */
   readonly awaitsPeers?: boolean;
 }
-/** How a forced promotion bends the rules. */
-export interface Forced {
-  localUpToDate: boolean;
-  outdatePeers: boolean;
-  ignoreOpeners: boolean;
-}
+/** Against a refusal; each is tried once. The first three need `--force`. */
+type Remedy = 'trust-own-disk' | 'outdate-peers' | 'ignore-openers' | 'fence' | 'wait-for-primary';
 const MAX_ATTEMPTS = 4;
 
 export function setRole(
@@ -52,11 +48,14 @@ export function setRole(
   createUuidIfNeeded(resource, () => demotion.attempt());
 }
 
+/** A Primary by command stays one at the last close. */
+export function noteWhyPrimary(resource: Resource, reason: 'command' | 'openers'): void {
+  resource.explicitPrimary = reason === 'command';
+}
+
 class RoleChange {
   private tries = 0;
-  private waitedForPrimary = false;
-  private fenced = false;
-  private readonly forced: Forced = { localUpToDate: false, outdatePeers: false, ignoreOpeners: false };
+  private readonly remedies = new Set<Remedy>();
 
   constructor(
     private readonly resource: Resource,
@@ -70,26 +69,13 @@ class RoleChange {
     const { resource } = this;
     const isReady = (): boolean =>
       isSettled(resource) && !(this.options.awaitsPeers === true && expectsData(resource));
-    if (isReady()) return this.attempt();
-    let waiting = true;
-    const go = (): void => {
-      if (!waiting) return;
-      waiting = false;
-      timer.cancel();
-      handle.remove();
-      this.attempt();
-    };
     const patience = resource.options.autoPromoteTimeout * 100 + largestPingTimeout(resource);
-    const timer = resource.host.ports.scheduler.after(patience, { onTimer: go });
-    const handle = whenStateChanges(resource, () => {
-      if (waiting && isReady()) go();
-      return !waiting;
-    });
+    whenStateOrAfter(resource, patience, isReady, () => this.attempt());
   }
 
   attempt(): void {
     this.tries++;
-    const { forced } = this;
+    const { remedies } = this;
     changeClusterWide(
       this.resource,
       {
@@ -97,9 +83,7 @@ class RoleChange {
         options: {
           tag: this.options.tag,
           verbose: this.tries >= 3,
-          fpLocalUpToDate: forced.localUpToDate,
-          fpOutdatePeers: forced.outdatePeers,
-          fsIgnOpeners: forced.ignoreOpeners,
+          fsIgnOpeners: remedies.has('ignore-openers'),
         },
         volume: NO_VOLUME,
         target: undefined,
@@ -107,7 +91,7 @@ class RoleChange {
         word: () =>
           changeWord({
             role: this.role,
-            ...(forced.localUpToDate && this.role === Role.Primary && { disk: DiskState.UpToDate }),
+            ...(remedies.has('trust-own-disk') && this.role === Role.Primary && { disk: DiskState.UpToDate }),
           }),
       },
       (code, infoTexts) => this.onResult(code, infoTexts),
@@ -115,72 +99,65 @@ class RoleChange {
   }
 
   private edit(phase: ChangePhase, outcome: ClusterOutcome | undefined): void {
-    const { resource, forced } = this;
+    const { resource, remedies } = this;
     resource.next.role = this.role;
     if (this.role !== Role.Primary) return;
     for (const device of resource.devices) {
-      if (forced.localUpToDate) forceUpToDate(device);
+      if (remedies.has('trust-own-disk')) forceUpToDate(device);
       for (const peerDevice of device.peerDevices) {
         if (peerDevice.next.pdsk !== DiskState.DUnknown || !wantsBitmap(peerDevice)) continue;
         const seen = phase === 'commit' && outcome && hasNode(outcome.reachable, peerDevice.peerNodeId);
-        if (forced.outdatePeers || seen) peerDevice.next.pdsk = DiskState.Outdated;
+        if (remedies.has('outdate-peers') || seen) peerDevice.next.pdsk = DiskState.Outdated;
       }
     }
   }
 
   private onResult(code: number, infoTexts: readonly string[]): void {
     if (isSuccess(code)) return this.succeeded(code, infoTexts);
-    const { force } = this.options;
-    const { forced } = this;
-    if (code === StateCode.PrimaryNop && !this.fenced && this.role === Role.Primary) return this.fence();
-    const again = this.tries < MAX_ATTEMPTS;
-    if (force && again) {
-      if (code === StateCode.NoUpToDateDisk && !forced.localUpToDate) {
-        forced.localUpToDate = true;
-        return this.attempt();
-      }
-      if (code === StateCode.DeviceInUse && !forced.ignoreOpeners) {
-        logLine(this.resource, 'info', 'forced demotion');
-        forced.ignoreOpeners = true;
-        return this.attempt();
-      }
-      const outdate = code === StateCode.NoQuorum || code === StateCode.PrimaryNop;
-      if (outdate && !forced.outdatePeers) {
-        forced.outdatePeers = true;
-        return this.attempt();
-      }
-    }
-    if (code === StateCode.TwoPrimaries && !this.waitedForPrimary && this.role === Role.Primary) {
-      this.waitedForPrimary = true;
-      this.tries = 0;
-      const wait = largestPingTimeout(this.resource);
-      this.resource.host.ports.scheduler.after(wait, { onTimer: () => this.attempt() });
-      return;
-    }
-    this.done(code, infoTexts);
+    const remedy = this.remedyFor(code);
+    if (remedy === undefined || this.remedies.has(remedy)) return this.done(code, infoTexts);
+    this.remedies.add(remedy);
+    if (remedy === 'fence') return this.fence();
+    if (remedy === 'ignore-openers') logLine(this.resource, 'info', 'forced demotion');
+    if (remedy !== 'wait-for-primary') return this.attempt();
+    this.tries = 0;
+    this.resource.host.ports.scheduler.after(largestPingTimeout(this.resource), {
+      onTimer: () => this.attempt(),
+    });
+  }
+
+  private remedyFor(code: number): Remedy | undefined {
+    const promotes = this.role === Role.Primary;
+    if (code === StateCode.PrimaryNop && promotes && !this.remedies.has('fence')) return 'fence';
+    if (code === StateCode.TwoPrimaries && promotes) return 'wait-for-primary';
+    if (!this.options.force || this.tries >= MAX_ATTEMPTS) return undefined;
+    if (code === StateCode.NoUpToDateDisk) return 'trust-own-disk';
+    if (code === StateCode.DeviceInUse) return 'ignore-openers';
+    return code === StateCode.NoQuorum || code === StateCode.PrimaryNop ? 'outdate-peers' : undefined;
   }
 
   private fence(): void {
-    const { resource, options, forced } = this;
-    this.fenced = true;
+    const { resource, options, remedies } = this;
     fenceAll(resource, options.tag, (all) => {
       if (!all && options.force) {
         logLine(resource, 'warning', 'Forced into split brain situation!');
-        forced.localUpToDate = true;
+        remedies.add('trust-own-disk');
       }
       this.attempt();
     });
   }
 
   private succeeded(code: number, infoTexts: readonly string[]): void {
-    const { resource, forced } = this;
+    const { resource, remedies } = this;
     if (this.role === Role.Primary) {
-      if (forced.localUpToDate) logLine(resource, 'warning', 'Forced to consider local data as UpToDate!');
-      if (forced.outdatePeers) logLine(resource, 'warning', 'Forced to consider peers as Outdated!');
+      if (remedies.has('trust-own-disk'))
+        logLine(resource, 'warning', 'Forced to consider local data as UpToDate!');
+      if (remedies.has('outdate-peers'))
+        logLine(resource, 'warning', 'Forced to consider peers as Outdated!');
       if (code !== StateCode.NothingToDo) {
         // First what the change itself entails, then what the command does (engine.md 8.1).
         afterDeferred(resource, () =>
-          afterPromotion(resource, forced.localUpToDate, () => this.finish(code, infoTexts)),
+          afterPromotion(resource, remedies.has('trust-own-disk'), () => this.finish(code, infoTexts)),
         );
         return;
       }

@@ -9,7 +9,7 @@ import { createNeededUuidAfterPing } from '../uuid/create-needed-uuid';
 import { whenAll } from '../when-all';
 
 export function createUuidIfNeeded(resource: Resource, done: () => void): void {
-  const keeps = resource.cachedSuspended && hasWritesInLog(resource);
+  const keeps = resource.isSuspended && hasWritesInLog(resource);
   // Without quorum none can be made.
   const owing = resource.devices.filter(({ newUuid, now }) => keeps && newUuid.isNeeded && now.haveQuorum);
   whenAll(owing, createNeededUuidAfterPing, done);

@@ -23,6 +23,7 @@ import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
+import { noteVerifyAlgorithm } from '../state/peer-reports';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -45,7 +46,7 @@ export function sendSyncParameters(peerDevice: PeerDevice): void {
   });
   // A connected peer takes over what it is told, and says nothing.
   if (peerDevice.now.repl > ReplicationState.Off)
-    connection.link.peerVerifyAlg = connection.options.verifyAlg;
+    noteVerifyAlgorithm(connection, connection.options.verifyAlg);
 }
 
 /** `room`: sectors, where other hosts allow less than our disk does. */
@@ -255,7 +256,10 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   const primary = device.resource.now.role === Role.Primary;
   sendUuids(peerDevice, 0n, primary ? weakNodes(committedDevice(device), 'old') : undefined);
   sendState(peerDevice);
-  peerDevice.session.initialStateSent = true;
+  noteInitialStateSent(peerDevice);
+}
+export function noteInitialStateSent({ session }: PeerDevice): void {
+  session.initialStateSent = true;
 }
 
 export function noteAnnouncedOutOfSync(device: Device, node: number): void {

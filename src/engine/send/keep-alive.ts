@@ -12,7 +12,6 @@ const pingPatience = (connection: Connection): number => connection.options.ping
 
 export function startKeepAlive(connection: Connection): void {
   const { link } = connection;
-  link.pingPending = false;
   link.pingInFlight = undefined;
   link.answeredPingSentAt = -Infinity;
   link.controlDeadline = now(connection) + pingInterval(connection);
@@ -22,7 +21,7 @@ export function startKeepAlive(connection: Connection): void {
 /** Something came on the control stream: the peer lives. */
 export function controlActivity(connection: Connection): void {
   const { link } = connection;
-  const wait = link.pingPending ? pingPatience(connection) : pingInterval(connection);
+  const wait = link.pingWaiters.length > 0 ? pingPatience(connection) : pingInterval(connection);
   link.controlDeadline = now(connection) + wait;
 }
 
@@ -33,8 +32,7 @@ export function requestPing(connection: Connection, done: () => void): void {
     connection.resource.host.ports.scheduler.soon({ run: done });
     return;
   }
-  link.pingWaiters.push(done);
-  if (!link.pingPending) sendPing(connection);
+  if (link.pingWaiters.push(done) === 1) sendPing(connection);
 }
 
 /** A ping without a timeout of its own, for the read lease: a busy peer must not be lost because somebody reads. */
@@ -53,7 +51,7 @@ export function onPingAck(connection: Connection): void {
   if (connection.peerDevices.some(({ device }) => device.io.leaseWaiters.length > 0))
     wakeStateWaiters(connection.resource);
   // A caller that asked for a ping behind a probe relies on one that follows what it has sent.
-  if (ping?.isProbe === true && link.pingPending) return sendPing(connection);
+  if (ping?.isProbe === true && link.pingWaiters.length > 0) return sendPing(connection);
   link.controlDeadline = now(connection) + pingInterval(connection);
   arm(connection);
   releasePingWaiters(connection);
@@ -61,7 +59,6 @@ export function onPingAck(connection: Connection): void {
 /** The connection is going down: whoever waits for an answer must not wait for ever. */
 export function releasePingWaiters(connection: Connection): void {
   const { link } = connection;
-  link.pingPending = false;
   const { scheduler } = connection.resource.host.ports;
   for (const run of link.pingWaiters.splice(0)) scheduler.soon({ run });
 }
@@ -71,7 +68,6 @@ const now = (connection: Connection): number => connection.resource.host.ports.s
 function sendPing(connection: Connection): void {
   const { link } = connection;
   transmit(connection, false);
-  link.pingPending = true;
   link.controlDeadline = now(connection) + pingPatience(connection);
   arm(connection);
 }
@@ -96,10 +92,7 @@ function onDeadline(connection: Connection): void {
     arm(connection);
     return;
   }
-  if (!link.pingPending) {
-    sendPing(connection);
-    return;
-  }
+  if (link.pingWaiters.length === 0) return requestPing(connection, () => undefined);
   logLine(connection, 'error', 'PingAck did not arrive in time.');
   connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
 }

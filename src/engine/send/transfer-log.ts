@@ -127,8 +127,7 @@ export function notePeerAck(request: WriteRequest): void {
   if (request.sentMask === 0) return;
   const mask = request.okMask | (request.localOk ? bitOf(resource.nodeId) : 0);
   noteRecentWrite(request.device, resource.nodeId, request, mask);
-  if (io.ackPending && (io.ackMask !== mask || io.ackSentTo !== request.sentMask)) flushPeerAck(resource);
-  io.ackPending = true;
+  if (io.ackSectors > 0 && (io.ackMask !== mask || io.ackSentTo !== request.sentMask)) flushPeerAck(resource);
   io.ackMask = mask;
   io.ackSentTo = request.sentMask;
   io.ackDagtag = request.dagtag;
@@ -164,8 +163,7 @@ export function flushPeerAck(resource: Resource): void {
   const { io } = resource;
   io.ackTimer?.cancel();
   io.ackTimer = undefined;
-  if (!io.ackPending) return;
-  io.ackPending = false;
+  if (io.ackSectors === 0) return;
   io.ackSectors = 0;
   for (const connection of resource.connections) {
     if ((io.ackSentTo & bitOf(connection.peerNodeId)) === 0 || !connection.capabilities.knowsThirdNodes)

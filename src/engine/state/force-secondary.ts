@@ -9,7 +9,7 @@ import { changeState } from './transaction';
 /** In the handshake, which both hosts go through: how a connect has failed only the one learns that began it. */
 export function yieldToNewerData(peerDevice: PeerDevice): void {
   const { resource } = peerDevice;
-  if (!resource.cachedSuspended || resource.options.onSuspendedPrimaryOutdated !== 'force-secondary') return;
+  if (!resource.isSuspended || resource.options.onSuspendedPrimaryOutdated !== 'force-secondary') return;
   logLine(peerDevice, 'warning', 'force secondary!');
   changeState(resource, { tag: 'peer-state', verbose: true, hard: true }, () => {
     resource.next.role = Role.Secondary;

@@ -37,7 +37,7 @@ const ofDevices: readonly Invariant<DeviceChange>[] = [
   ],
   [
     'without quorum I/O waits or fails',
-    ({ device, new: now }) => now.haveQuorum || device.cachedErrIo || device.resource.cachedSuspended,
+    ({ device, new: now }) => now.haveQuorum || device.admission !== 'open',
   ],
   [
     'no counter of a device is negative',

@@ -45,7 +45,7 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
     sanitizeDevice(change, node, options, notes);
     if (maybeCrashedPrimary) doubtAfterLostPrimary(change, node);
   }
-  sanitizeResource(change, options, notes);
+  sanitizeResource(change, options);
   return notes;
 }
 
@@ -230,25 +230,19 @@ function hasDistantMembers(change: StateChange): boolean {
 }
 
 /** For which reasons I/O is suspended now, S29 to S33. */
-function sanitizeResource(change: OpenChange, options: ChangeOptions, notes: TransactionNotes): void {
+function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
   const { resource } = change;
   const state = change.new;
   const suspendsWithoutData = resource.options.onNoDataAccessible === 'suspend-io';
   const lacksData = (node: OpenDeviceChange, side: 'old' | 'new'): boolean =>
     change[side].role === Role.Primary && !hasAccessibleData(node, side);
   if (change.devices.every((node) => hasAccessibleData(node, 'new'))) {
-    const hold =
-      resource.resumeHeldForOutdate ||
-      (state.role === Role.Primary &&
-        change.devices.some((node) => lacksData(node, 'old')) &&
-        suspendsWithoutData &&
-        hasDistantMembers(change));
-    if (hold && !resource.resumeHeldForOutdate) {
-      notes.atCommit(() => {
-        resource.resumeHeldForOutdate = true;
-      });
-    }
-    state.suspNoData = hold;
+    state.awaitsOutdating ||=
+      state.role === Role.Primary &&
+      change.devices.some((node) => lacksData(node, 'old')) &&
+      suspendsWithoutData &&
+      hasDistantMembers(change);
+    state.suspNoData = state.awaitsOutdating;
   }
   const losesData = change.devices.some((node) => lacksData(node, 'new') && !lacksData(node, 'old'));
   if (losesData && suspendsWithoutData) state.suspNoData = true;

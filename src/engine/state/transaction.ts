@@ -6,7 +6,7 @@ import { type ChangeOptions } from '../model/change-options';
 import { queueDeferred } from '../model/deferred-queue';
 import { type PeerDevice, type Resource } from '../model/objects';
 import { copyChange, openChange, type OpenChange } from '../model/state-change';
-import { staleDerivedValue, updateCaches } from './caches';
+import { staleDerivedValue, updateAdmission } from './admission';
 import { checkHardRules } from './hard-rules';
 import { checkInvariants } from './invariants';
 import { adoptMembers, updateMembers } from './members';
@@ -69,7 +69,7 @@ function endChange(change: OpenChange, options: ChangeOptions): StateCode {
   change.resource.host.actions.finishChange(change);
   const committed = copyChange(change);
   commit(change);
-  updateCaches(committed);
+  updateAdmission(committed);
   change.resource.host.actions.afterCommit(committed);
   checkInvariants(committed);
   return code;

@@ -37,9 +37,10 @@ export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resu
 }
 
 function resume(resource: Resource): void {
-  resource.resumeHeldForOutdate = false;
   // Whether there are data is decided there: the disk that came back may have been lost again.
-  changeState(resource, { tag: 'primary-resumed', hard: true, forceRecalc: true }, () => undefined);
+  changeState(resource, { tag: 'primary-resumed', hard: true, forceRecalc: true }, () => {
+    resource.next.awaitsOutdating = false;
+  });
 }
 
 /** *In commit.* Nobody is asked about a peer that has taken its leave. */
@@ -49,7 +50,7 @@ export function askAboutLostPeer(connection: Connection): void {
     run: () => {
       const { cstate } = connection.now;
       const isAgreed = cstate === ConnectionState.Disconnecting || cstate === ConnectionState.TearDown;
-      if (connection.disconnectExpected || isAgreed) return;
+      if (connection.link.expectsEnd || isAgreed) return;
       if (hasNode(resource.members, connection.peerNodeId)) askCluster(resource, 'lost-peer');
     },
   });

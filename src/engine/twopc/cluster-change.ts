@@ -6,7 +6,7 @@ import { type ClusterChange } from '../model/twopc-state';
 
 /** Is this change, just edited into `next`, one that the cluster must agree to (engine.md 7.1)? */
 export function isClusterWide(resource: Resource, change: ClusterChange): boolean {
-  if (change.localOnly || change.options.hard) return false;
+  if (change.options.hard) return false;
   if (change.kind === 'empty' || change.kind === 'primary-resume') return true;
   if (resource.next.role !== resource.now.role) return true;
   for (const connection of resource.connections) {

@@ -17,7 +17,7 @@ import {
   type LocalTransaction,
   type Reply,
   type ResizePlan,
-  type Vote,
+  voteIn,
   type Votes,
 } from '../model/twopc-state';
 import { whenState } from '../model/waiters';
@@ -68,7 +68,6 @@ class Coordinator implements LocalTransaction {
   private timer: TimerHandle | undefined;
   private startedAt = 0;
   private retries = 0;
-  private finished = false;
   private infoTexts: string[] = [];
 
   constructor(
@@ -77,6 +76,10 @@ class Coordinator implements LocalTransaction {
     private readonly done: ChangeDone,
   ) {
     this.outcome = emptyOutcome(NO_NODES);
+  }
+
+  private get finished(): boolean {
+    return this.resource.twopc.local !== this;
   }
 
   begin(): void {
@@ -232,7 +235,7 @@ class Coordinator implements LocalTransaction {
   onReply(connection: Connection, reply: Reply): void {
     if (!this.preparing || reply.tid !== this.tid || reply.initiatorNodeId !== this.resource.nodeId) return;
     if (this.votes.get(connection) !== 'pending') return;
-    const vote: Vote = reply.type === 'P_TWOPC_YES' ? 'yes' : reply.type === 'P_TWOPC_NO' ? 'no' : 'retry';
+    const vote = voteIn(reply);
     this.votes.set(connection, vote);
     if (vote === 'yes') this.merge(connection, reply);
     if (vote === 'no') {
@@ -450,11 +453,9 @@ class Coordinator implements LocalTransaction {
   }
   private finish(code: number): void {
     if (this.finished) return;
-    this.finished = true;
     this.preparing = false;
     this.timer?.cancel();
-    const { twopc } = this.resource;
-    if (twopc.local === this) twopc.local = undefined;
+    this.resource.twopc.local = undefined;
     if (this.change.kind === 'connect') restAfterConnect(this.resource, code, () => startNext(this.resource));
     this.done(code, this.infoTexts);
     startNext(this.resource);

@@ -17,6 +17,7 @@ import {
   type ReplyType,
   type Verdict,
   type Vote,
+  voteIn,
 } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { requestPing } from '../send/keep-alive';
@@ -152,7 +153,7 @@ export function onTwopcReply(from: Connection, packet: Reply): void {
   const running = twopc.remote;
   if (running === undefined || keyOf(running.packet) !== keyOf(packet)) return;
   if (running.votes.get(from) !== 'pending') return;
-  const vote: Vote = packet.type === 'P_TWOPC_YES' ? 'yes' : packet.type === 'P_TWOPC_NO' ? 'no' : 'retry';
+  const vote = voteIn(packet);
   running.votes.set(from, vote);
   if (vote === 'yes') {
     running.outcome.reachable |= packet.reachableNodes;
@@ -187,6 +188,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
     onTimer: () => {
       if (resource.twopc.remote !== remote) return;
       logLine(resource, 'info', `Two-phase commit ${packet.tid} timeout`);
+      affected?.link.noteDisconnect('called-off');
       dropRemote(remote);
     },
   });
@@ -195,7 +197,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
     reachable |= nodeBit(packet.initiatorNodeId);
   if (changedField(packet, 'conn') === ConnectionState.Disconnecting) {
     reachable &= ~nodeBit(packet.initiatorNodeId);
-    if (affected && packet.targetNodeId === resource.nodeId) affected.disconnectExpected = true;
+    if (affected && packet.targetNodeId === resource.nodeId) affected.link.noteDisconnect('agreed');
   }
   remote.outcome.reachable = reachable;
   if (resource.now.role === Role.Primary) {
@@ -324,7 +326,7 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
   logLine(from, 'info', `Aborting remote state change ${packet.tid}`);
   forward(resource, packet, from);
   endRemote(remote);
-  if (remote.affected) remote.affected.disconnectExpected = false;
+  remote.affected?.link.noteDisconnect('called-off');
   if (remote.isConnect) endSession(remote.affected);
 }
 function endRemote(remote: RemoteTransaction): void {

@@ -1,15 +1,12 @@
 /** Questions about the committed state of a whole resource that two-phase commits ask. */
 import { DiskState } from '../../control/contract/states';
-import { hasAccessibleData } from '../facts/derived';
 import { hasWritesInLog } from '../facts/unflushed-writes';
 import { type Device, type Resource } from '../model/objects';
-import { committedState } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
 
 /** Some volume can be read and written from here. */
 export const resourceHasAccessibleData = (resource: Resource): boolean =>
-  resource.now.yieldsTo === NO_NODES &&
-  committedState(resource).devices.some((node) => hasAccessibleData(node, 'old'));
+  resource.now.yieldsTo === NO_NODES && resource.devices.some(({ hasData }) => hasData);
 
 /** Nobody may compare with a UUID that is about to be replaced, or is not on disk yet. */
 export const isChangingUuid = (resource: Resource): boolean =>
@@ -20,9 +17,5 @@ const isStoringUuid = ({ newUuid, now }: Device): boolean =>
   newUuid.isBeingStored && now.disk >= DiskState.Negotiating;
 
 /** A peer was lost with writes in flight, and a peer that connects now does not get them. */
-const isAboutToCreateUuid = ({ newUuid, cachedDataAccessible, now, resource }: Device): boolean =>
-  newUuid.isNeeded &&
-  cachedDataAccessible &&
-  now.haveQuorum &&
-  !resource.cachedSuspended &&
-  hasWritesInLog(resource);
+const isAboutToCreateUuid = ({ newUuid, hasData, now, resource }: Device): boolean =>
+  newUuid.isNeeded && hasData && now.haveQuorum && !resource.isSuspended && hasWritesInLog(resource);

@@ -3,7 +3,7 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { changedField } from '../model/change-words';
 import { type Connection, type Resource } from '../model/objects';
 import { type Prepare } from '../model/twopc-state';
-import { whenStateChanges } from '../model/waiters';
+import { whenStateOrAfter } from '../model/waiters';
 import { askToRetry, onPrepare } from './participant';
 
 export function onPrepareInTurn(from: Connection, packet: Prepare): void {
@@ -12,8 +12,10 @@ export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   if (lookAtOpeners !== undefined && leavesPrimary(from, packet))
     lookAtOpeners(putOff(from, () => (resource.demotions > 0 ? askToRetry : onPrepare)(from, packet)));
   else if (isKeptOutByReaders(from, packet))
-    afterReaders(
+    whenStateOrAfter(
       resource,
+      resource.options.autoPromoteTimeout * 100,
+      () => !hasReaders(resource),
       putOff(from, () => onPrepare(from, packet)),
     );
   else if (overtakesVerdict(from, packet))
@@ -57,22 +59,6 @@ function isKeptOutByReaders({ resource }: Connection, packet: Prepare): boolean 
   if (initiator?.now.cstate !== ConnectionState.Connected || initiator.options.allowTwoPrimaries)
     return false;
   return resource.now.role === Role.Secondary && !resource.now.failIo && hasReaders(resource);
-}
-
-/** Or after auto-promote-timeout. */
-function afterReaders(resource: Resource, goOn: () => void): void {
-  const end = (): void => {
-    timer.cancel();
-    waiter.remove();
-    goOn();
-  };
-  const { scheduler } = resource.host.ports;
-  const timer = scheduler.after(resource.options.autoPromoteTimeout * 100, { onTimer: end });
-  const waiter = whenStateChanges(resource, () => {
-    if (hasReaders(resource)) return false;
-    end();
-    return true;
-  });
 }
 
 /** A host connects with us, and the end of its last change is still on its way by another one. No writes wait behind that. */

@@ -40,7 +40,7 @@ function create(device: Device): void {
     const isUndecided = device.peerDevices.some(
       ({ session, now }) => session.peerAttaching || now.pdsk === DiskState.Negotiating,
     );
-    if (isUndecided || !device.now.haveQuorum || !device.cachedDataAccessible) return end(device, false);
+    if (isUndecided || !device.now.haveQuorum || !device.hasData) return end(device, false);
     const former = currentUuidOf(device);
     newCurrentUuid(device, false, (isSettled) => {
       if (!isSettled) return end(device, false);
@@ -71,10 +71,10 @@ export function createUuidForLostPeer(connection: Connection, done: Done): void 
   const { resource } = connection;
 
   const owing = resource.devices.filter(
-    ({ newUuid, cachedDataAccessible, now }) => newUuid.isNeeded && cachedDataAccessible && now.haveQuorum,
+    ({ newUuid, hasData, now }) => newUuid.isNeeded && hasData && now.haveQuorum,
   );
   // Under protocol A nothing is retained for resending: writes in the log may have completed, suspended or not.
-  const isKept = resource.cachedSuspended && connection.options.protocol !== 'A';
+  const isKept = resource.isSuspended && connection.options.protocol !== 'A';
   const lacks = hasWritesInLog(resource) || connection.peerDevices.some(hasRefusedWrites);
   if (isKept || !lacks) return done();
   whenAll(owing, createNeededUuidAfterPing, done);

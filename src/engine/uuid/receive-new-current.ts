@@ -14,6 +14,7 @@ import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-ma
 import { noteSentNewUuid } from '../out-of-sync/bitmap-basis';
 import { sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { noteExposedByPeer, notePeerUuids } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import { noteMayLackWrites } from './last-writes';
 import { rotateIntoBitmapSlots } from './rotate';
@@ -102,7 +103,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   const movedOn = before !== undefined && hasMovedOn(peerDevice, before, uuid);
 
   noteNode(peerDevice);
-  peerDevice.session.primaryWorksOn = uuid;
+  noteExposedByPeer(peerDevice, uuid);
   const primary = connection.now.peerRole === Role.Primary;
   // A disk that is not UpToDate lacks earlier writes, so it must not take this UUID. A diskless Secondary takes it if
   // it reaches a disk.
@@ -112,7 +113,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   const follows =
     device.backing === undefined ? ownPrimary : device.now.disk === DiskState.UpToDate && begins;
   if (primary && follows && peerDevice.now.repl >= ReplicationState.Established) {
-    peerDevice.uuids ??= uuidsOfCurrent(uuid, weakNodes);
+    if (before === undefined) notePeerUuids(peerDevice, uuidsOfCurrent(uuid, weakNodes));
     receiveNewCurrent(peerDevice, uuid, weakNodes | nodeBit(peerDevice.peerNodeId));
     waitForSuperblock(peerDevice);
     return;
@@ -121,8 +122,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   const diskful =
     peerDevice.now.repl >= ReplicationState.Established && peerDevice.now.pdsk > DiskState.Diskless;
   if (before !== undefined && diskful) before.currentUuid = uuid;
-  else peerDevice.uuids = uuidsOfCurrent(uuid, weakNodes);
-  peerDevice.session.uuidsReceived = true;
+  else notePeerUuids(peerDevice, uuidsOfCurrent(uuid, weakNodes));
   // What it said in an attempt to connect that was aborted may have come late.
   if (connection.now.peerRole === Role.Unknown && sameUuid(uuid, currentUuidOf(device)))
     peerDevice.session.hasLeftUsBehind = false;

@@ -18,6 +18,7 @@ import { notePeersBits } from '../out-of-sync/peer-data';
 import { announceNeighbour } from '../out-of-sync/peers-in-sync';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { noteExposedByPeer, notePeerUuids } from '../state/peer-reports';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
@@ -42,10 +43,9 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   if (crossedOurNewUuid(peerDevice, received)) received.currentUuid = device.exposedUuid;
 
   const hasMovedOn = !sameUuid(peerDevice.uuids?.currentUuid ?? 0n, received.currentUuid);
-  peerDevice.uuids = received;
-  peerDevice.session.uuidsReceived = true;
+  notePeerUuids(peerDevice, received);
   // It works on its own disk, and what it once sent as P_CURRENT_UUID is out of date.
-  if (peerDevice.now.pdsk === DiskState.UpToDate) peerDevice.session.primaryWorksOn = 0n;
+  if (peerDevice.now.pdsk === DiskState.UpToDate) noteExposedByPeer(peerDevice, 0n);
 
   // The transaction below consumes GOT_STABLE.
   const { flags } = received;

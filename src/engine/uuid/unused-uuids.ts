@@ -49,7 +49,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
 /** A demoted node goes back to the UUID that its last write completed under: every successor of that is known as one. */
 export function takeBackOnDemotion(device: Device): void {
   const [used] = chainOf(device);
-  if (used !== undefined && !device.cachedDataAccessible) setExposedUuid(device, used, true);
+  if (used !== undefined && !device.hasData) setExposedUuid(device, used, true);
   noteUsed(device);
 }
 

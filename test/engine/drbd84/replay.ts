@@ -98,7 +98,7 @@ class Dialect84 implements Dialect {
   catchUp({ minors }: Host): void {
     for (const device of minors.values()) {
       const isAlone = device.peerDevices.every(({ now }) => now.repl === ReplicationState.Off);
-      if (isAlone && device.newUuid.isNeeded && !device.resource.cachedSuspended) createNeededUuid(device);
+      if (isAlone && device.newUuid.isNeeded && !device.resource.isSuspended) createNeededUuid(device);
     }
   }
 }

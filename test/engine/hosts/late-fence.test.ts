@@ -23,7 +23,7 @@ test('what fence-peer says of a peer that has been back since does not let I/O g
   world.run(20_000);
   expect(a.kernelLog()).toContain('Ignoring fence-peer exit code');
   expect(peerOf(a, b).now.pdsk).toBe(DiskState.DUnknown);
-  expect(peerOf(a, b).resource.cachedSuspended).toBe(true);
+  expect(peerOf(a, b).resource.isSuspended).toBe(true);
 });
 
 test('a host that was down when a third one was fenced gets the writes of the Primary', () => {

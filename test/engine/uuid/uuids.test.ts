@@ -114,7 +114,6 @@ describe('a new current UUID', () => {
     const world = new World();
     const { resource, device } = twoNodes(world, DiskState.UpToDate, 0x540n, Off, DiskState.DUnknown);
     becomePrimary(resource);
-    device.cachedDataAccessible = true;
     device.newUuid.need();
     createNeededUuidAfterPing(device);
     createNeededUuidAfterPing(device);

@@ -6,6 +6,7 @@ import { type Connection, type PeerDevice, type Resource, type ResyncDecision } 
 import { noteReplicationStopped, renewDecision } from '../../out-of-sync/peer-data';
 import { announceAllBits } from '../../out-of-sync/set-bits';
 import { type TimerWaiter } from '../../ports';
+import { noteReportedReplication } from '../../state/peer-reports';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
 import { runBeforeResyncHelper } from '../resync/resync-start';
@@ -25,7 +26,7 @@ export function pullAhead(connection: Connection, volumes: readonly PeerDevice[]
   changeInOrder(resource, 'congestion', edit);
   for (const peerDevice of volumes) {
     noteReplicationStopped(peerDevice);
-    peerDevice.session.lastReplState = ReplicationState.Established;
+    noteReportedReplication(peerDevice, ReplicationState.Established);
   }
   afterDeferred(resource, () => unannounced.filter(isAhead).forEach(announceAllBits));
   new AheadWatch(connection, volumes).lookLater();

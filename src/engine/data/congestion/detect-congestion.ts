@@ -14,14 +14,8 @@ import { pullAhead } from './ahead';
 export function watchCongestion({ connection, device }: PeerDevice): void {
   const { io, options, resource } = connection;
   if (!connection.capabilities.pullsAhead) return;
-  if (options.onCongestion === 'block' || io.congestionDue || !thresholdReached(connection, device)) return;
-  io.congestionDue = true;
-  resource.host.ports.scheduler.soon({
-    run: () => {
-      io.congestionDue = false;
-      handleCongestion(connection, device);
-    },
-  });
+  if (options.onCongestion === 'block' || !thresholdReached(connection, device)) return;
+  io.congestionTask.soon(resource.host.ports.scheduler, { run: () => handleCongestion(connection, device) });
 }
 
 /**

@@ -18,7 +18,7 @@ const NEWS_TAKES = 10_000;
 
 export function startRead(request: ReadRequest): void {
   const { device } = request;
-  if (device.cachedErrIo) answer(request, Errno.EIO);
+  if (device.admission === 'fails') answer(request, Errno.EIO);
   else if (isBlocked(device)) awaitAdmission(request);
   else if (holdsReadLease(device, request.began)) submitRead(request);
   else waitForLease(request);
@@ -41,7 +41,7 @@ function submitRead(request: ReadRequest): void {
     request.tried |= bitOf(peer.peerNodeId);
     askPeer(request, peer);
   } else if (local) readLocally(request, local);
-  else if (device.resource.cachedSuspended) awaitAdmission(request);
+  else if (device.resource.isSuspended) awaitAdmission(request);
   else if (isNewsAwaited(request)) tryAgainSoon(request);
   else {
     logLine(device, 'error', `IO ERROR: neither local nor remote data, sector ${sector}+${sectors}`);
@@ -57,7 +57,7 @@ function isNewsAwaited(request: ReadRequest): boolean {
   const { device } = request;
   const now = device.resource.host.ports.scheduler.now();
   if (request.refusedSince === 0) request.refusedSince = now;
-  return device.cachedDataAccessible && now - request.refusedSince < NEWS_TAKES;
+  return device.hasData && now - request.refusedSince < NEWS_TAKES;
 }
 function tryAgainSoon(request: ReadRequest): void {
   request.localTried = false;

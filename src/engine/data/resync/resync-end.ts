@@ -24,7 +24,7 @@ import { changeState } from '../../state/transaction';
 import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { handleFlushError } from '../disk/disk-errors';
-import { hasItFromStableSource, noteStableEnd, noteUnstableSource } from './source-stability';
+import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './source-stability';
 
 /**
  * Nothing is left to ask for: make what was written durable, be sure that the source is there, then finish; or go on with `again`, if
@@ -74,14 +74,13 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
     (!run.isSourceUnstable || hasItFromStableSource(peerDevice)) && !missesOnePrimary(device.resource);
   const newDisk = peerDevice.now.pdsk;
   const clean = run.failed === 0;
-  if (stable && clean) noteStableEnd(device);
+  noteResyncEnd(device, !clean ? 'failed' : stable ? 'stable' : 'unstable');
   logDone(run);
   const elsewhere = waitingWithOtherData(peerDevice);
   const lacking = elsewhere.filter((other) => lacksMoreThan(peerDevice, other));
   const passed = device.peerDevices.filter(({ uuids }) => hasNewerUuidThan(peerDevice, uuids?.currentUuid));
   const older = clean && stable ? finishResyncAsTarget(peerDevice) : NO_NODES;
   if (!stable) logLine(peerDevice, 'info', 'Peer was unstable during resync');
-  device.resyncFailed = !clean;
   const waiting = device.peerDevices.filter((other) => other.now.repl === ReplicationState.PausedSyncT);
   changeState(device.resource, { hard: true, verbose: true, tag: 'resync-finished' }, () => {
     peerDevice.next.repl = ReplicationState.Established;

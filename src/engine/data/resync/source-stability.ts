@@ -10,14 +10,18 @@ import { committedDevice } from '../../model/state-change';
 export function noteNewSource(peerDevice: PeerDevice): void {
   const { device } = peerDevice;
   const isFirst = !device.peerDevices.some((other) => other !== peerDevice && isSyncTarget(other.now.repl));
-  if (isFirst) device.stableResync = false;
+  if (isFirst) forget(device, 'stable');
   noteUnstableSource(peerDevice);
 }
 export function noteDataFrom({ isSourceUnstable, peerDevice }: TargetRun): void {
-  if (isSourceUnstable) peerDevice.device.stableResync = false;
+  if (isSourceUnstable) forget(peerDevice.device, 'stable');
 }
-export function noteStableEnd(device: Device): void {
-  device.stableResync = true;
+export function noteResyncEnd(device: Device, outcome: 'failed' | 'stable' | 'unstable'): void {
+  if (outcome === 'unstable') forget(device, 'failed');
+  else device.lastResync = outcome;
+}
+function forget(device: Device, outcome: Device['lastResync']): void {
+  if (device.lastResync === outcome) device.lastResync = undefined;
 }
 
 /** A source that follows a Primary which we do not see may be overtaken while we sync (engine.md 5.11). */
@@ -49,7 +53,7 @@ export function doubtSource(run: TargetRun): void {
 export function hasItFromStableSource({ device, uuids }: PeerDevice): boolean {
   const current = device.backing?.superblock.currentUuid;
   return (
-    device.stableResync &&
+    device.lastResync === 'stable' &&
     uuids !== undefined &&
     current !== undefined &&
     sameUuid(uuids.currentUuid, current)

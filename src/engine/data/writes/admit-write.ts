@@ -1,6 +1,6 @@
 /** The way of an application's write to its submission: admission, conflicts, activity log (engine.md 10.1, 10.2). */
 import { DiskState, Role } from '../../../control/contract/states';
-import { isBlocked, isSendBufferFull, isSuspended, writableBacking } from '../../facts/may-write';
+import { isBlocked, isSendBufferFull, takesRequests, writableBacking } from '../../facts/may-write';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
@@ -29,7 +29,7 @@ export function startWrite(request: WriteRequest): void {
   if (resource.now.role !== Role.Primary) {
     logLine(device, 'error', 'Rejected WRITE request, not in Primary role.');
     answer(request, Errno.EIO);
-  } else if (device.cachedErrIo) answer(request, Errno.EIO);
+  } else if (device.admission === 'fails') answer(request, Errno.EIO);
   else if (request.waiter.isObsolete?.()) answer(request, Errno.EAGAIN);
   else if (isBlocked(device)) device.io.waiting.push(request);
   else if (isSendBufferFull(device)) awaitNetwork(request);
@@ -98,7 +98,9 @@ function extentsActive(request: WriteRequest, error: ErrnoCode): void {
   else submit(request);
 }
 const isToStartAgain = ({ device, repeats }: WriteRequest): boolean =>
-  (repeats ? isSuspended(device) : isBlocked(device)) || device.newUuid.isNeeded || !hasUpToDateDisk(device);
+  (repeats ? !takesRequests(device) : isBlocked(device)) ||
+  device.newUuid.isNeeded ||
+  !hasUpToDateDisk(device);
 /** The state changed while the request waited: it has to be admitted again. */
 function startAgain(request: WriteRequest): void {
   request.device.io.countLostWrite();
@@ -114,7 +116,7 @@ export function resendRetained(device: Device): void {
   const { io, resource } = device;
   if (io.toResend.length === 0) return;
   if (resource.now.role !== Role.Primary) giveUpRetained(device);
-  else if (device.cachedErrIo || isSuspended(device) || !hasUpToDateDisk(device)) return;
+  else if (!takesRequests(device) || !hasUpToDateDisk(device)) return;
   else if (device.newUuid.isNeeded) askForNewUuid(device);
   else {
     const again = io.toResend.splice(0);

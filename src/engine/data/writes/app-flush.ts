@@ -59,7 +59,7 @@ export class AppFlush implements WaitingFlush, Task {
   /** 0 or an errno; undefined: not yet. */
   private outcome(): ErrnoCode | undefined {
     const { device } = this;
-    if (device.cachedErrIo) return Errno.EIO;
+    if (device.admission === 'fails') return Errno.EIO;
     if (isBlocked(device) || this.awaitsNewUuid()) return undefined;
     if (device.io.failsNextFlush) return Errno.EIO;
     const backing = device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;

@@ -76,7 +76,7 @@ export function completeConfirmed(resource: Resource): void {
  * they wait for the end of that.
  */
 export function giveUpConfirmation(resource: Resource): void {
-  if (resource.cachedSuspended && !resource.now.failIo) return;
+  if (resource.isSuspended && !resource.now.failIo) return;
   const connected = connectedNodes(resource);
   for (const device of resource.devices) {
     if (device.io.unconfirmedUuid === undefined) continue;
@@ -141,7 +141,7 @@ const hasUpToDatePeerBesides = ({ peerDevices }: Device, nodes: number): boolean
 function mayComplete(request: WriteRequest): boolean {
   const { device, okMask } = request;
   const { resource } = device;
-  if (device.cachedErrIo) return true;
+  if (device.admission === 'fails') return true;
   if (missesReturnedDisk(request)) return false;
   if (!device.now.haveQuorum && !resource.now.suspQuorum)
     reportViolation(resource, 'no write completes without quorum');
@@ -161,7 +161,7 @@ function complete(request: WriteRequest): void {
   const ok = isOnDisk(request) && request.stage === 'open' && mayComplete(request);
   // The kernel, too, restarts requests when the suspension ends (engine.md 10.2).
   const mayTryAgain =
-    resource.cachedSuspended || request.stage === 'restarts' || request.localOk || okAtPeers(request) !== 0;
+    resource.isSuspended || request.stage === 'restarts' || request.localOk || okAtPeers(request) !== 0;
   request.enter(!ok && !request.repeats && mayTryAgain ? 'postponed' : 'completed');
   if (request.dagtag > device.io.completedUpTo) device.io.completedUpTo = request.dagtag;
   if (request.repeats) device.io.repeatedUpTo = request.dagtag;
@@ -174,10 +174,11 @@ function complete(request: WriteRequest): void {
   }
   if (ok && awaitsQuorum(device)) return completeWithQuorum(request);
   if (ok) retainData(request);
-  if (request.stage === 'completed') answer(request, ok && !device.cachedErrIo ? 0 : Errno.EIO);
+  if (request.stage === 'completed') answer(request, ok && device.admission !== 'fails' ? 0 : Errno.EIO);
 }
 
-const awaitsQuorum = ({ resource, cachedErrIo }: Device): boolean => resource.now.suspQuorum && !cachedErrIo;
+const awaitsQuorum = ({ resource, admission }: Device): boolean =>
+  resource.now.suspQuorum && admission !== 'fails';
 
 /**
  * No ack is outstanding, as when a peer is to get the write by resync, but there may be fewer copies than quorum
@@ -192,7 +193,7 @@ function completeWithQuorum(request: WriteRequest): void {
   whenStateChanges(device.resource, () => {
     if (again && (!isOnDisk(request) || missesSomeDisk(request))) startAfresh(again);
     else if (awaitsQuorum(device) || device.resource.now.suspUuid) return false;
-    else answer(request, device.cachedErrIo ? Errno.EIO : 0);
+    else answer(request, device.admission === 'fails' ? Errno.EIO : 0);
     return true;
   });
 }
@@ -229,8 +230,8 @@ function finishWrite(request: WriteRequest): void {
   releaseExtents(request);
   notePeerAck(request);
 }
-const isToFail = ({ resource, cachedErrIo }: Device): boolean =>
-  cachedErrIo || resource.now.role !== Role.Primary;
+const isToFail = ({ resource, admission }: Device): boolean =>
+  admission === 'fails' || resource.now.role !== Role.Primary;
 
 /** Slots of nodes that have it stay or are cleared; all others, unconfigured nodes included, are set. */
 function applyBits(request: WriteRequest): void {

@@ -72,7 +72,7 @@ export function confirmedDevices(resource: Resource): Device[] {
     (device) =>
       device.io.unconfirmedUuid !== undefined &&
       (!suspendsWithoutQuorum(resource) || (device.now.quorum && hasWithheld(device))) &&
-      !resource.cachedSuspended &&
+      !resource.isSuspended &&
       hasUpToDateDisk(device) &&
       !device.peerDevices.some(blocks),
   );

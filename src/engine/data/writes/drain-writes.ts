@@ -24,7 +24,7 @@ export const awaitsLossOfDisk = (device: Device): boolean =>
   );
 
 function hasWritesUnderWay(device: Device): boolean {
-  if (device.resource.cachedSuspended) return writesGoOn(device.resource);
+  if (device.resource.isSuspended) return writesGoOn(device.resource);
   for (let request = device.resource.io.logHead; request; request = request.next)
     if (request.device === device) return true;
   return false;

@@ -34,7 +34,7 @@ const isOnNoDisk = ({ localOk, localPending, okMask, pendingMask, partialMask }:
 /** Step 7 of engine.md 6.1: while I/O is suspended, writes that were to be acknowledged are retained for resending. */
 export function connectionLost(connection: Connection): void {
   const { resource, io } = connection;
-  const areRetained = resource.cachedSuspended && connection.options.protocol !== 'A';
+  const areRetained = resource.isSuspended && connection.options.protocol !== 'A';
   forgetSentTo(connection, areRetained);
   noteUnflushed(connection, areRetained);
   if (!areRetained) return loseRequests(connection);

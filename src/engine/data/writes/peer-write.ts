@@ -18,6 +18,7 @@ import { noteWritesInDoubt } from '../../out-of-sync/peer-data';
 import { takesOurBits } from '../../out-of-sync/set-bits';
 import { type DiskWaiter, Errno, type ErrnoCode, type Retained } from '../../ports';
 import { sendBlockAck, sendOutOfSync } from '../../send/packet-sender';
+import { notePosition } from '../../state/peer-reports';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
 import { type LocalWrite, writeLocally } from '../disk/local-write';
@@ -57,14 +58,10 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   readonly sector: number;
   readonly sectors: number;
   data: Uint8Array;
-  readonly fua: boolean;
-  readonly mayUnmap: boolean;
   /** Position in the stream of the connection's node. */
   dagtag = 0;
   holdsExtents = false;
-  /** Written here, or given up. */
-  finished = false;
-  failed = false;
+  private stage: 'under-way' | 'written' | 'failed' = 'under-way';
   /** Node ids (bits) that a resync from here has brought it to, or is about to. */
   private bitsSetFor = 0;
   private readonly flags: number;
@@ -94,10 +91,18 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.flags = received.flags;
     this.idHigh = received.idHigh;
     this.idLow = received.idLow;
-    this.fua = (received.flags & DP.FUA) !== 0;
-    this.mayUnmap = (received.flags & DP.DISCARD) !== 0;
     this.life = peerDevice.connection.io.life;
     this.uuid = presentBasis(peerDevice.device);
+  }
+
+  get fua(): boolean {
+    return (this.flags & DP.FUA) !== 0;
+  }
+  get mayUnmap(): boolean {
+    return (this.flags & DP.DISCARD) !== 0;
+  }
+  get finished(): boolean {
+    return this.stage !== 'under-way';
   }
 
   start(): void {
@@ -135,7 +140,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
    */
   cancel(): void {
     const { connection } = this.peerDevice;
-    connection.lastDagtag = Math.min(connection.lastDagtag, this.dagtag - this.sectors);
+    notePosition(connection, Math.min(connection.lastDagtag, this.dagtag - this.sectors));
     this.finish(Errno.EIO);
   }
   /** Called again when the epoch before is over. */
@@ -185,21 +190,20 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   private finish(error: ErrnoCode): void {
     const { peerDevice, sector, sectors } = this;
     const { connection, device } = peerDevice;
-    this.finished = true;
-    this.failed = error !== 0;
+    this.stage = error === 0 ? 'written' : 'failed';
     releaseBuffer(connection, this.data.length);
     if (this.retained === undefined) giveBack(this.data);
     else this.retained.release();
     this.retained = undefined;
     this.data = NO_DATA;
     device.io.intervals.remove(this);
-    if (this.failed) {
+    if (this.stage === 'failed') {
       device.io.countLostWrite();
       this.backing.setInAllSlots(sector, sectors);
     }
     if (this.alive) {
       this.acknowledge();
-      if (!this.failed) this.epoch.cached.push(this);
+      if (this.stage !== 'failed') this.epoch.cached.push(this);
       this.epoch.active--;
       finishEpochs(connection);
     }
@@ -217,7 +221,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       device.backing === undefined ||
       (device.backing === this.backing && device.now.disk === DiskState.Failed);
     if (!isLost) return;
-    this.failed = true;
+    this.stage = 'failed';
     this.acknowledge();
   }
   private acknowledge(): void {
@@ -225,7 +229,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     const ack = (name: 'P_WRITE_ACK' | 'P_NEG_ACK' | 'P_RS_WRITE_ACK' | 'P_WRITE_ACK_IN_SYNC'): void =>
       sendBlockAck(peerDevice, name, sector, idHigh, idLow, sectors * 512);
     // A failed write is told under protocol A and B, too: the barrier ack that follows would count it as written.
-    if (this.failed) ack('P_NEG_ACK');
+    if (this.stage === 'failed') ack('P_NEG_ACK');
     else if ((flags & DP.SEND_WRITE_ACK) === 0) return;
     else if (this.clearsBits()) {
       clearWritten(this.backing.bitmap, peerDevice.bitmapSlot, this);
@@ -280,7 +284,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
         if ((this.bitsSetFor & (1 << nodeId)) !== 0) continue;
         bitmap.setRange(slot, sector, sectors);
         tellSyncTarget(this, nodeId);
-      } else if (!this.failed) {
+      } else if (this.stage !== 'failed') {
         // A resync may have replaced these blocks since, with data that the node lacks.
         if (this.resyncWrites === device.io.resyncWrites) clearByReport(bitmap, slot, peerDevice, this);
         noteHeldBlocks(device, nodeId, this.uuid);

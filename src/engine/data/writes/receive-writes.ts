@@ -13,6 +13,7 @@ import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
 import { reconcile } from '../../reconcile/reconcile';
 import { forgetSentDagtag, sendBlockAck } from '../../send/packet-sender';
 import { noteRecentWrite } from '../../send/transfer-log';
+import { notePosition } from '../../state/peer-reports';
 import { wakeConflicts } from '../conflicts';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { dagtagReached, forgetReadsFor } from '../reads/peer-read';
@@ -51,7 +52,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
     return peerFault(device, 'bad-range', text);
   }
   if (connection.now.peerRole === Role.Secondary) return refuseLateWrite(connection);
-  connection.lastDagtag += sectors;
+  notePosition(connection, connection.lastDagtag + sectors);
   const epoch = openEpoch(connection);
   epoch.size++;
   const backing = writableBacking(device);
@@ -125,7 +126,7 @@ function overlapsOwnWrite(peerDevice: PeerDevice, sector: number, sectors: numbe
 /** P_DAGTAG: the position of the next write. */
 export function receiveDagtag(connection: Connection, dagtag: number): void {
   if (dagtag < connection.lastDagtag) positionWentBack(connection, dagtag);
-  connection.lastDagtag = dagtag;
+  notePosition(connection, dagtag);
   connection.receivedDagtag = true;
   dagtagReached(connection.io.dagtagWaiters, dagtag);
 }

@@ -13,9 +13,9 @@ import { retainForResend } from './retained-data';
 
 /** After every change of state, and after the cleanup of a connection. */
 export function reviewRetainedWrites(resource: Resource): void {
-  if (!resource.cachedSuspended || resource.io.logHead === undefined) return;
+  if (!resource.isSuspended || resource.io.logHead === undefined) return;
   const areToFail =
-    resource.now.role !== Role.Primary || resource.devices.every(({ cachedErrIo }) => cachedErrIo);
+    resource.now.role !== Role.Primary || resource.devices.every(({ admission }) => admission === 'fails');
   if (!areToFail && !holdUpResync(resource)) return;
   restartAllWrites(resource);
 }
@@ -25,8 +25,8 @@ const holdUpResync = ({ now, options, devices }: Resource): boolean =>
   now.suspQuorum &&
   options.quorumMinimumRedundancy !== QUORUM_OFF &&
   devices.some(
-    ({ cachedDataAccessible, peerDevices }) =>
-      cachedDataAccessible &&
+    ({ hasData, peerDevices }) =>
+      hasData &&
       peerDevices.some(
         ({ now: { repl, pdsk } }) =>
           isSync(repl) || (repl === ReplicationState.Established && pdsk === DiskState.Inconsistent),
