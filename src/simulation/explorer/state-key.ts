@@ -47,7 +47,7 @@ function describe(
     node.disk.faults.losesCache === true && machine.openDisks > 0,
     node.pending,
     node.absence,
-    node.needsFullSync,
+    node.mayGetFullSync,
     device?.size,
     cluster.fenceAgent.bans.has(node),
     application.isOpen,

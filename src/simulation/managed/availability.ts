@@ -100,6 +100,12 @@ export class Availability {
     this.support = undefined;
     this.dropBroken(support);
     if (support.cause === 'crash of the Primary' && node.peers.some(({ isPrimary }) => isPrimary)) return;
+    // While the Primary's daemon was gone, that disk and the tiebreaker were the majority. It has taken quorum with it.
+    if (
+      support.cause === 'crash of the Primary' &&
+      support.disks.some((one) => this.left.has(one) && !one.alive)
+    )
+      support.nodes = support.nodes.filter((one) => one === node || !one.layout.diskless);
     if (isEnough(support))
       cluster.report('unavailable', `${node.letter} ${what} although a majority is well and connected`);
     else if (support.cause === 'operations')

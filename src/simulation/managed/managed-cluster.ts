@@ -33,6 +33,9 @@ export interface Watcher {
   logged(node: ManagedNode, line: string): void;
 }
 
+const isAway = (node: ManagedNode): boolean =>
+  node.diskState < DiskState.Inconsistent || node.peers.some((peer) => node.cluster.isCut(node, peer));
+
 export class ManagedCluster extends Cluster<ManagedNode> {
   readonly nodes: readonly ManagedNode[];
   readonly ledger = new WriteLedger();
@@ -131,6 +134,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       if (hash === this.hashes[node.index]) continue;
       this.hashes[node.index] = hash;
       this.lastChange = this.world.now();
+      node.wasAway ||= this.manager.isOn && isAway(node);
       this.watcher?.statusChanged(node);
       this.fenceAgent.liftBans();
       if (!node.alive) continue;
@@ -142,7 +146,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     this.watcher?.logged(node, line);
     if (/Split-Brain detected.*unresolved|Unrelated data/.test(line))
       this.report('split-brain', `${node.letter} logs: ${line}`);
-    else if (!node.needsFullSync && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
+    else if (!node.mayGetFullSync && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
       this.report('full-sync', `${node.letter} is synced as a whole`);
   }
 }

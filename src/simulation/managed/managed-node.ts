@@ -15,8 +15,16 @@ export class ManagedNode extends Node {
   absence: 'detached' | 'removed' | undefined;
   /** It was invalidated or is new, and the cluster has not been healthy since. */
   needsFullSync = false;
+  /** Its daemon, its disk or one of its links was gone, and the cluster has not been healthy since. */
+  wasAway = false;
+
   /** Its bitmap in shared memory, which outlives the daemon. */
   sharedMemory: Uint32Array | undefined;
+
+  /** A disk that was replaced as a whole cannot know how it differs from one that was away meanwhile. */
+  get mayGetFullSync(): boolean {
+    return this.needsFullSync || (this.wasAway && this.peers.some(({ needsFullSync }) => needsFullSync));
+  }
 
   override get inFlight(): number {
     return Number(this.application.isWaiting);

@@ -35,7 +35,7 @@ export function statusOf(node: ManagedNode): NodeStatus {
     role: node.isPrimary ? 'Primary' : 'Secondary',
     disk: diskStateName(device.now.disk),
     quorum: device.now.haveQuorum,
-    suspended: device.resource.cachedSuspended,
+    suspended: device.resource.isSuspended,
     peers: node.peers.flatMap((peer) => {
       const view = node.viewOf(peer);
       return view === undefined
@@ -50,11 +50,7 @@ export function statusHash({ device }: ManagedNode): number {
   if (device === undefined) return 0;
   const { resource, now } = device;
   let hash =
-    1 +
-    resource.now.role +
-    4 * now.disk +
-    64 * Number(now.haveQuorum) +
-    128 * Number(resource.cachedSuspended);
+    1 + resource.now.role + 4 * now.disk + 64 * Number(now.haveQuorum) + 128 * Number(resource.isSuspended);
   for (const peer of device.peerDevices) {
     const { cstate, peerRole } = peer.connection.now;
     const word =

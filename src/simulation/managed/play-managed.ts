@@ -105,7 +105,7 @@ export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => v
   const wrong = complaints(cluster);
   if (wrong.length > 0) return cluster.report('needs-operator', wrong.slice(0, 4).join(', '));
   checkDisks(cluster);
-  for (const node of cluster.nodes) node.needsFullSync = false;
+  for (const node of cluster.nodes) node.needsFullSync = node.wasAway = false;
 }
 
 /** Brings a cluster up and hands it to `play`. What the engine throws becomes a finding. */
