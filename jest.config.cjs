@@ -27,9 +27,11 @@ const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').m
 const RELEASE_ONLY = [
   'test/clients/changes',
   'test/clients/debian',
+  'test/simulation/two-nodes',
   'test/slow/backups-of-postgres',
   'test/slow/drbdmeta',
   'test/slow/guest',
+  'test/slow/migrate-real',
   'test/slow/online-grow-cuts',
   'test/slow/proxy-surroundings',
   'test/slow/rehearsed-layouts',

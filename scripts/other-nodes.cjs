@@ -13,7 +13,8 @@ const usual = isRelease ? ['22', '24', '26'] : ['26'];
 const majors = process.argv.length > 2 ? process.argv.slice(2) : usual;
 /** What depends on Node's processes, sockets and OpenSSL, and on koffi's prebuilt library. */
 const TESTS = [
-  'test/e2e/(clean-end|daemon-start|demo|package|resident)',
+  'test/e2e/(clean-end|daemon-start)',
+  ...(isRelease ? ['test/e2e/(demo|package|resident)'] : []),
   'test/control/channel',
   'test/daemon/tcp-network',
   'test/security/peer-encryption',

@@ -24,6 +24,7 @@ function scenarioCommand({ scenarios, harness }) {
 const stepsFor = (options) => ({
   suites: [path.join(root, '.ci/run')],
   'kernel-matrix': npmRun('kernel-matrix'),
+  image: npmRun('image'),
   explore: npmRun('explore'),
   operations: [...npmRun('test:explore'), '--', 'operations', '--all'],
   restarts: npmRun('restarts'),

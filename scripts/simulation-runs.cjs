@@ -33,8 +33,8 @@ const RUNS = [
 const program = path.join(__dirname, '../dist/simulate.cjs');
 const optionsOf = (run) => Object.entries(run).flatMap(([name, value]) => [`--${name}`, String(value)]);
 
-/** CI takes the first eighth of each row's seeds, but at least eight. */
-const inCi = (run) => ({ ...run, seeds: Math.min(run.seeds, Math.max(8, Math.ceil(run.seeds / 8))) });
+/** CI takes the first sixteenth of each row's seeds, but at least four. */
+const inCi = (run) => ({ ...run, seeds: Math.min(run.seeds, Math.max(4, Math.ceil(run.seeds / 16))) });
 const runs = process.env.UDRBD_RELEASE === undefined ? RUNS.map(inCi) : RUNS;
 
 function passes(options) {

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { isRelease, seeds } from '../depth';
 import { runBundled } from './run-bundled';
 
 const simulateAsItIs = (...args: string[]): string =>
@@ -10,12 +9,10 @@ const failuresIn = (printed: string): string[] =>
   printed.split('\n').filter((line) => line.includes('FAILED'));
 const lastLine = (printed: string): string | undefined => printed.trimEnd().split('\n').at(-1);
 
-const SEEDS = isRelease ? 200 : 20;
-
-test(`two nodes survive ${SEEDS} random histories`, () => {
-  const printed = simulate('--from', '1', '--seeds', `${SEEDS}`, '--workload', 'basic');
+test('two nodes survive 200 random histories', () => {
+  const printed = simulate('--from', '1', '--seeds', '200', '--workload', 'basic');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe(`${SEEDS} passed, 0 failed`);
+  expect(lastLine(printed)).toBe('200 passed, 0 failed');
 });
 
 test('the same seed is the same history to the bit', () => {
@@ -26,30 +23,30 @@ test('the same seed is the same history to the bit', () => {
   expect(hashOf(simulate('--seed', '8', '--steps', '200'))).not.toBe(first);
 });
 
-test(`two nodes survive ${seeds(50)} histories with failing disks and rare commands`, () => {
-  const printed = simulate('--from', '1', '--seeds', `${seeds(50)}`, '--workload', 'full');
+test('two nodes survive 50 histories with failing disks and rare commands', () => {
+  const printed = simulate('--from', '1', '--seeds', '50', '--workload', 'full');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe(`${seeds(50)} passed, 0 failed`);
+  expect(lastLine(printed)).toBe('50 passed, 0 failed');
 });
 
-test(`two nodes with disks of terabytes survive ${seeds(3)} histories`, () => {
-  const printed = simulate('--from', '1', '--seeds', `${seeds(3)}`, '--workload', 'large');
+test('two nodes with disks of terabytes survive 3 histories', () => {
+  const printed = simulate('--from', '1', '--seeds', '3', '--workload', 'large');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe(`${seeds(3)} passed, 0 failed`);
+  expect(lastLine(printed)).toBe('3 passed, 0 failed');
 });
 
-test(`two nodes with quorum survive ${seeds(40)} histories of operators who rely on it`, () => {
-  const printed = simulate('--from', '1', '--seeds', `${seeds(40)}`, '--workload', 'quorum');
+test('two nodes with quorum survive 40 histories of operators who rely on it', () => {
+  const printed = simulate('--from', '1', '--seeds', '40', '--workload', 'quorum');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe(`${seeds(40)} passed, 0 failed`);
+  expect(lastLine(printed)).toBe('40 passed, 0 failed');
   for (const name of ['primary: code -25', 'write: acknowledged', 'resource-options: done', 'write: errno 5'])
     expect(printed).toMatch(new RegExp(`^${name} +[1-9]`, 'm'));
 });
 
-test(`two nodes survive ${seeds(30)} histories of disks that grow`, () => {
-  const printed = simulate('--from', '1', '--seeds', `${seeds(30)}`, '--workload', 'grow');
+test('two nodes survive 30 histories of disks that grow', () => {
+  const printed = simulate('--from', '1', '--seeds', '30', '--workload', 'grow');
   expect(failuresIn(printed)).toEqual([]);
-  expect(lastLine(printed)).toBe(`${seeds(30)} passed, 0 failed`);
+  expect(lastLine(printed)).toBe('30 passed, 0 failed');
   for (const name of ['resize: done', 'meta-data moved'])
     expect(printed).toMatch(new RegExp(`^${name} +[1-9]`, 'm'));
 });

@@ -2,20 +2,13 @@
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { dropDaemons, holdsFiles } from '../../../src/lab/daemons';
 import { NbdClient } from '../../../src/lab/nbd-client';
 import { until } from '../../until';
 import { type Answer } from '../vm/machine';
 import { type Address, contentOf, MiB, Node, type Piece } from './node';
 
 const BIN = path.join(__dirname, '../../../bin');
-
-function isAlive(pid: number): boolean {
-  try {
-    return !/\) Z /.test(fs.readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  } catch {
-    return false;
-  }
-}
 
 export class UdrbdNode extends Node {
   private logStart = 0;
@@ -36,11 +29,12 @@ export class UdrbdNode extends Node {
     await this.clearLog();
   }
   async crash(): Promise<void> {
+    if (!fs.existsSync(path.join(this.folder, 'run/drbdd.pid'))) return;
     const pid = Number(this.runFile('drbdd.pid'));
-    if (pid === 0) return;
     fs.writeFileSync(path.join(this.folder, 'run/no-restart'), '');
-    if (isAlive(pid)) process.kill(pid, 'SIGKILL');
-    await until(`the end of ${this.name}'s daemon`, () => !isAlive(pid));
+    // The supervisor too: it would go on writing to the run directory.
+    await dropDaemons([{ runDirectory: path.join(this.folder, 'run') }]);
+    await until(`the end of ${this.name}'s daemon`, () => !holdsFiles(pid));
     fs.rmSync(path.join(this.folder, 'run/drbdd.pid'), { force: true });
   }
   ask(script: string): Promise<Answer> {
