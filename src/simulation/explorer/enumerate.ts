@@ -28,18 +28,20 @@ interface Plan {
   readonly withRun: (play: (run: Run) => void) => void;
   /** Histories with a lower one are played first. It must not fall when steps are added. */
   readonly rank?: (history: Steps) => number;
+  /** Picks the next among so many of one rank; else they are played as they were found. */
+  readonly pick?: ((count: number) => number) | undefined;
   /** At most so many are played. */
   readonly limit?: number | undefined;
   readonly onPlayed?: ((played: number, found: number) => void) | undefined;
 }
 
 /** `left`: histories that were found and not played, because of `limit`. Playing them would find more. */
-export function enumerate({ firsts, withRun, rank, limit, onPlayed }: Plan): {
+export function enumerate({ firsts, withRun, rank, pick, limit, onPlayed }: Plan): {
   runs: number;
   left: number;
   states: number;
 } {
-  const waiting: Steps[][] = [];
+  const waiting: (Steps[] | undefined)[] = [];
   const states = new Set<string>();
   let [runs, found] = [0, 0];
   const add = (histories: readonly Steps[]): void => {
@@ -67,8 +69,8 @@ export function enumerate({ firsts, withRun, rank, limit, onPlayed }: Plan): {
   };
   add(firsts);
   for (const histories of waiting)
-    for (const history of histories ?? []) {
-      if (runs === limit) break;
+    while (histories?.length && runs !== limit) {
+      const [history = []] = histories.splice(pick?.(histories.length) ?? 0, 1);
       withRun((run) => follow(run, history));
       runs++;
       onPlayed?.(runs, found);

@@ -12,6 +12,7 @@ import {
 import { type Finding, isPassing, worstOf } from '../managed/finding';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type Moment, playStep, withCluster } from '../managed/play-managed';
+import { RandomStream } from '../world/random-stream';
 import { enumerate, type Run, type Steps } from './enumerate';
 import { InvolvedFaults } from './involved-faults';
 import { stateKey } from './state-key';
@@ -41,6 +42,8 @@ interface ExploreOptions {
   readonly after?: Steps;
   /** At most so many are played. */
   readonly histories?: number | undefined;
+  /** Shuffles histories of one length, so that a part of them is a fair sample. */
+  readonly seed?: number | undefined;
   /** `found`: histories that are known by now, the played ones included. */
   readonly onPlayed?: (runs: number, found: number) => void;
   readonly onFailure?: (failure: Failure) => void;
@@ -190,7 +193,9 @@ export function explore(
     const worst = worstOf(findings);
     if (worst !== undefined) fail(worst, run?.steps ?? []);
   };
-  const counts = enumerate({ firsts: [[]], withRun, rank: lengthOf, limit, onPlayed });
+  const random = options.seed === undefined ? undefined : RandomStream.fromSeed(options.seed);
+  const pick = random?.below.bind(random);
+  const counts = enumerate({ firsts: [[]], withRun, rank: lengthOf, pick, limit, onPlayed });
   const cost = ({ steps }: Failure): number =>
     steps.length + steps.filter(({ pause }) => pause !== 'settle').length / 100;
   return { ...counts, failures: failures.sort((one, two) => cost(one) - cost(two)) };

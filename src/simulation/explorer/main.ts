@@ -21,12 +21,13 @@ const usage = `usage: explore [--layout NAME]... [--faults N] [--operations N] [
                   all: every step at each packet, also in the aftermath of one placed so
   --after STEPS   begin each history with these steps, which do not count
   --histories N   stop after so many for each layout, shortest first, and say how many were left
+  --seed N        play histories of one length in a random order
   --all           print progress, and every failure when it is found, not only the shortest of each sort
   --play STEPS    one history; --trace prints all that happens`;
 
 function readCommand() {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
-  const limits = { faults: text, operations: text, steps: text, histories: text };
+  const limits = { faults: text, operations: text, steps: text, histories: text, seed: text };
   const { values } = parseArgs({
     options: {
       ...limits,
@@ -51,6 +52,7 @@ function readCommand() {
     steps: numberOf(values.steps, 0),
     without: values.without?.split(','),
     histories: numberOf(values.histories, 1),
+    seed: numberOf(values.seed, 0),
     placement: choiceOf(values.placement ?? 'involved', PLACEMENTS),
   };
   return { ...values, chosen, options };
