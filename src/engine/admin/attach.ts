@@ -98,6 +98,15 @@ function abandon(
 
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
+  // We have agreed to that size without this disk.
+  if (resource.twopc.remote?.resize?.volume === device.vnr || backing.maxSectors < device.size)
+    return abandon(
+      device,
+      backing,
+      StateCode.InTransientState,
+      'The device is being resized: attach again.',
+      answer,
+    );
   const code = changeState(resource, { tag: 'attach', verbose: true }, () => {
     device.next.disk = DiskState.Attaching;
   });

@@ -1,7 +1,6 @@
 /** resize (engine.md 9.9): agreed by everybody who is there. Sizes in sectors. */
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { type ControlReply, type Resize } from '../../control/contract/requests';
-import { ReplicationState } from '../../control/contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { DDS } from '../../wire/packets';
 import { type BackingDevice } from '../disk/backing-device';
@@ -15,7 +14,13 @@ import { type Device, directlyConnected } from '../model/objects';
 import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { ALL_NODES, NO_NODES, nodeBit } from '../node-mask';
 import { reconcile } from '../reconcile/reconcile';
-import { adoptAgreedSize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
+import {
+  adoptAgreedSize,
+  applyAgreedSize,
+  isDiskfulPrimary,
+  maximumSize,
+  mayBeResized,
+} from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
@@ -28,7 +33,7 @@ const SMALLEST_LOG = 32;
 export function resize(device: Device, request: Resize, answer: Answer): void {
   const { backing } = device;
   if (backing === undefined) return answer(refuse(ErrorCode.NoDisk));
-  if (isResyncing(device)) return answer(refuse(ErrorCode.ResizeResync));
+  if (!mayBeResized(device)) return answer(refuse(ErrorCode.ResizeResync));
   const geometry = wantedGeometry(backing, request);
   if (typeof geometry === 'number') return answer(refuse(geometry));
   const look = { sectors: device.size, ...(geometry !== undefined && { geometry }) };
@@ -36,12 +41,10 @@ export function resize(device: Device, request: Resize, answer: Answer): void {
     const defect = backing === device.backing ? refusal(followed) : refuse(ErrorCode.NoDisk);
     if (defect !== undefined) return answer(defect);
     if (geometry !== undefined && followed.kind === 'moved') logGeometry(device, geometry);
-    if (isResyncing(device)) return answer(refuse(ErrorCode.ResizeResync));
+    if (!mayBeResized(device)) return answer(refuse(ErrorCode.ResizeResync));
     agree(device, request, answer);
   });
 }
-const isResyncing = (device: Device): boolean =>
-  device.peerDevices.some((peer) => peer.now.repl > ReplicationState.Established);
 
 /** The other geometry of the activity log that is asked for, if any, or the code that refuses it. */
 function wantedGeometry(

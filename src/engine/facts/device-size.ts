@@ -42,7 +42,13 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
   const { backing } = device;
   if (backing === undefined) return device.size;
   const user = device.diskOptions?.size ?? 0;
-  const effectiveSize = Math.max(backing.sizeToPersist ?? backing.superblock.effectiveSize, agreedElsewhere);
+  // A size from a handshake that was aborted is not stored yet.
+  const inUse = device.now.disk >= DiskState.Outdated ? device.size : 0;
+  const effectiveSize = Math.max(
+    backing.sizeToPersist ?? backing.superblock.effectiveSize,
+    inUse,
+    agreedElsewhere,
+  );
   const there = device.peerDevices.filter((peer) => wantsBitmap(peer) && tellsItsSize(peer));
   const room = there.map(({ sizes }) => (sizes.maxSize > 0 ? Math.max(sizes.maxSize, agreedElsewhere) : 0));
   const possible = smallest([backing.maxSectors, ...room]);

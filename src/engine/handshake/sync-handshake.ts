@@ -159,7 +159,9 @@ function wouldClearItsBits(
 ): boolean {
   if (peerBits === 0 || peerDevice.data.wantsPeersBits || rule === 'just-created-both') return false;
   if (ownDisk < DiskState.Outdated || peerDisk < DiskState.Outdated) return false;
-  return (peer.flags & UUID_FLAG.KEEPS_BITS) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);
+  // Two disks that are attached at the same moment are compared outside a handshake, where that flag is not sent.
+  const keepsBits = peerDevice.inHandshake ? UUID_FLAG.KEEPS_BITS : OWN_UUID_FLAGS;
+  return (peer.flags & keepsBits) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);
 }
 
 /**

@@ -21,6 +21,9 @@ function isDiskOf({ disk, statistics }: DeviceSnapshot, { dataDisk, superblock }
   return wasPrimaryLast && remembers(lineageOf(superblock), recorded);
 }
 
+/** A diskless node takes its first UUID only with quorum. */
+const exposesPeersData = ({ hasData, exposedUuid }: Device): boolean => hasData && exposedUuid !== 0n;
+
 export class SameData {
   /** Why the data may be others. */
   doubt: string | undefined;
@@ -41,7 +44,7 @@ export class SameData {
   }
   /** All data have been compared with the record: own disks are attached, and peers serve the other volumes. */
   isVerified({ devices, now }: Resource): boolean {
-    const isServed = (device: Device): boolean => this.isOnOwnDisk(device) || device.hasData;
+    const isServed = (device: Device): boolean => this.isOnOwnDisk(device) || exposesPeersData(device);
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
@@ -114,8 +117,9 @@ export class SameData {
     return sources.length > 0 && sources.every(hasAll);
   }
   /** A node that writes without a diskless Primary creates a new current UUID first, and a Secondary exposes what its peers have. */
-  private doubtOfPeers({ minor, exposedUuid, hasData, resource }: Device): string | undefined {
-    if (!hasData || resource.now.role === Role.Primary) return undefined;
+  private doubtOfPeers(device: Device): string | undefined {
+    const { minor, exposedUuid, resource } = device;
+    if (!exposesPeersData(device) || resource.now.role === Role.Primary) return undefined;
     const recorded = volumeOf(this.before, minor)?.exposedUuid;
     return recorded !== undefined && sameUuid(fromHex64(recorded), exposedUuid)
       ? undefined

@@ -25,6 +25,9 @@ export interface AgreedSize {
 
 /** The largest size this node can have. */
 export const maximumSize = (device: Device): number => device.backing?.maxSectors ?? NO_LIMIT;
+/** Not while its bitmap is being loaded, or in use by a resync or a verify. */
+export const mayBeResized = ({ attaching, peerDevices }: Device): boolean =>
+  !attaching && peerDevices.every(({ now }) => now.repl <= ReplicationState.Established);
 export const isDiskfulPrimary = (device: Device): boolean =>
   device.resource.now.role === Role.Primary && device.now.disk > DiskState.Diskless;
 
@@ -33,7 +36,7 @@ export const isDiskfulPrimary = (device: Device): boolean =>
  * that one would bring older data the resize is refused.
  */
 export function agreesToResize(device: Device, ddsFlags: number, askedBy: readonly Connection[]): boolean {
-  if (device.peerDevices.some(({ now }) => now.repl > ReplicationState.Established)) return false;
+  if (!mayBeResized(device)) return false;
   if ((ddsFlags & DDS.NO_RESYNC) !== 0 || isDiskfulPrimary(device)) return true;
   const mayBeSource = ({ connection }: PeerDevice): boolean =>
     askedBy.includes(connection) || connection.now.peerRole === Role.Primary;

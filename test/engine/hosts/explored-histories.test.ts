@@ -46,6 +46,11 @@ test.each([
   ['three-disks-io-error', 'resize a'],
   ['four-disks-client-two-copies', 'reload e'],
   ['tiebreaker-io-error', 'fail a; reload a; mend a'],
+  ['two-disks-client-io-error', 'write,; isolate b; heal a b; heal b c,; power-off c,; up c'],
+  ['two-disks-client-io-error', 'fail a,; fail b; mend a,; mend b'],
+  ['tiebreaker-io-error', 'power-off b,; resize a; up b,; unplug a c; heal a c'],
+  ['tiebreaker-io-error', 'power-off c; up c,; unplug a b; crash c'],
+  ['three-disks-io-error', 'power-off a; up a,; fail c; mend c,; resize a'],
   ['two-disks-client-both', 'isolate a,; fail b; heal a c; mend b; heal a b'],
 ])('with all options and the promise of availability, %s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();

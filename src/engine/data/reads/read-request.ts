@@ -1,11 +1,12 @@
 /** Reads of the application, from the local disk or from a peer (engine.md 10.10). */
 import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
-import { isConnected } from '../../facts/derived';
+import { isConnected, isSyncTarget } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
+import { targetRunOf } from '../../model/resync-run';
 import { bitOf } from '../../node-mask';
 import { Errno, type ErrnoCode } from '../../ports';
 import { answer, askPeer, leavePeer } from './ask-peer';
@@ -65,13 +66,19 @@ function tryAgainSoon(request: ReadRequest): void {
   request.device.resource.host.ports.scheduler.after(PAUSE, { onTimer: () => startRead(request) });
 }
 
-/** UpToDate, or Inconsistent with the range known to be in sync with every peer that has a slot. */
+/** Only then do our out-of-sync bits name all that the disk lacks: of the writes of a Primary that we do not see, we hear late or never. */
+const isStableSource = (peer: PeerDevice): boolean =>
+  isSyncTarget(peer.now.repl) &&
+  peer.now.pdsk === DiskState.UpToDate &&
+  targetRunOf(peer)?.isSourceUnstable === false;
+
+/** UpToDate, or a sync target with the range known to be in sync with every peer that has a slot. */
 function locallyReadable(device: Device, sector: number, sectors: number): BackingDevice | undefined {
   const { backing } = device;
   const { disk } = device.now;
   if (backing === undefined || backing.aborted) return undefined;
   if (disk === DiskState.UpToDate) return backing;
-  if (disk !== DiskState.Inconsistent) return undefined;
+  if (!device.peerDevices.some(isStableSource)) return undefined;
   const slots = backing.superblock.peers.filter((peer) => peer.bitmapIndex >= 0);
   const stale = slots.some((peer) => backing.bitmap.anyInRange(peer.bitmapIndex, sector, sectors));
   return stale ? undefined : backing;
