@@ -133,7 +133,7 @@ for (const when of ['before', 'while'])
         await lab.do('cut', 'beta', 'alpha', '--one-way');
       }
       for (const peer of ['gamma', 'beta']) await lab.peer(peer, 'disconnect', 'alpha', '--force');
-      await lab.until('alpha.quorum=false');
+      await lab.until('alpha.quorum=false', 'beta.disk=UpToDate');
       writing ??= outcome(write());
       await lab.do('heal');
       await lab.write('beta', 1, 9);
