@@ -5,7 +5,7 @@ import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
 import { hasNewerUuidThan } from './data-trust';
-import { mayHaveBecomeUpToDate } from './lost-target';
+import { mayHaveBecomeUpToDate } from './absent-disk';
 import { decideQuorum, type QuorumDecision, type QuorumPeer } from './quorum';
 
 const KNOWN_NODE = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;

@@ -1,7 +1,7 @@
 /** Flags of the superblock that follow the state (engine.md 11.1 and 2.6 step 6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
-import { mayHaveBecomeUpToDate } from '../facts/lost-target';
+import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
 import { markDirty, persistForQuorum } from '../model/meta-data';
 import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';

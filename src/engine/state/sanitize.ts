@@ -2,7 +2,7 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { hasAccessibleData, isDisconnectReason, isSuspended } from '../facts/derived';
 import { settleFarPrimaries } from '../facts/far-primaries';
-import { mayHaveBecomeUpToDate } from '../facts/lost-target';
+import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
 import { computeQuorum } from '../facts/quorum-view';
 import { type ChangeOptions } from '../model/change-options';
 import { sameUuid } from '../model/lineage';

@@ -49,12 +49,12 @@ export function refreshDerivedState(resource: Resource, tag: string): void {
 }
 
 function endChange(change: OpenChange, options: ChangeOptions): StateCode {
+  const { members } = change.resource;
   if (options.twopc === true && options.reachable !== undefined && options.prepare !== true) {
     adoptMembers(change.resource, options.reachable);
   }
-  if (options.forceRecalc !== true && !isEdited(change) && !hasPendingResult(change)) {
-    return StateCode.NothingToDo;
-  }
+  const recalculates = options.forceRecalc === true || change.resource.members !== members;
+  if (!recalculates && !isEdited(change) && !hasPendingResult(change)) return StateCode.NothingToDo;
   const notes = sanitize(change, options);
   let code = checkHardRules(change);
   if (code >= StateCode.Success && options.hard !== true) code = checkSoftRules(change, options);

@@ -6,7 +6,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
-import { mayHaveBecomeUpToDate } from '../facts/lost-target';
+import { mayHaveEndedResync } from '../facts/absent-disk';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { NO_NODES, nodeBit } from '../node-mask';
@@ -24,7 +24,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
     // The handshake has told.
     if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off)
       device.mayBeOnCurrent &= ~bit;
-    if (mayHaveBecomeUpToDate(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
+    if (mayHaveEndedResync(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
       device.mayBeOnCurrent |= bit;
     if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
       peer.peerDevice.refusedWrite = undefined;
