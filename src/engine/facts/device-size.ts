@@ -1,5 +1,5 @@
 /** The size of a device (engine.md 9.9). All sizes in sectors. */
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
@@ -58,13 +58,17 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
 }
 
 /**
- * The largest size that a connected peer with a disk works with, 0 = there is none: such peers may have grown with nodes that are away
- * now, while we had no disk.
+ * The largest size that a connected Primary or peer with a disk works with, 0 = there is none: such peers may have grown with nodes that
+ * are away now, while we had no disk.
  */
-export const sizeOfPeers = (device: Device): number =>
-  device.peerDevices
-    .filter((peer) => tellsItsSize(peer) && peer.sizes.dSize > 0)
-    .reduce((largest, { sizes }) => Math.max(largest, sizes.cSize), 0);
+export const sizeOfPeers = ({ peerDevices }: Device): number =>
+  Math.max(0, ...peerDevices.filter(tellsItsSize).map(sizeInUse));
+
+/** A diskless Primary tells no new size after a resize, but we have taken part in that. */
+function sizeInUse({ sizes, connection, device }: PeerDevice): number {
+  if (sizes.dSize > 0) return sizes.cSize;
+  return connection.now.peerRole === Role.Primary ? device.size : 0;
+}
 
 const UNITS = ['KB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
 

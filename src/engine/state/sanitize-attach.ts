@@ -1,6 +1,6 @@
 /** Sanitize, rule S4: the outcome of the attach negotiation with the connected peers (engine.md 2.3). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { diskStateFromMetadata, holdsOlderData } from '../facts/data-trust';
+import { diskStateFromMetadata, holdsOlderData, isUnknownTo } from '../facts/data-trust';
 import { type PeerDevice } from '../model/objects';
 import { type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 import { raiseDisk } from './raise-disk';
@@ -60,8 +60,13 @@ function negotiatedDisk(
   // One is enough, unlike in the kernel module: that peer has what we lack, and may wait for a bitmap. Peers with an
   // older UUID would make this disk the one that counts.
   if (partners.some((peer) => resultOf(peer) === 'no-result')) return DiskState.Detaching;
-  if (partners.some((peer) => peer.new.pdsk === DiskState.UpToDate)) return DiskState.UpToDate;
-  return diskStateWithoutPartner(node);
+  const good = partners.filter((peer) => peer.new.pdsk === DiskState.UpToDate);
+  if (good.length === 0) return diskStateWithoutPartner(node);
+  // A split brain is put off while a Primary writes to that peer. Its data are the ones in use.
+  const hasDiverged = (peer: OpenPeerDeviceChange): boolean =>
+    resultOf(peer) === ReplicationState.Established &&
+    isUnknownTo(node.device, peer.peerDevice.uuids?.currentUuid ?? 0n);
+  return good.some(hasDiverged) ? DiskState.Outdated : DiskState.UpToDate;
 }
 
 /** What the meta-data says, unless this Primary has already written elsewhere what this disk does not hold (9.1). */
