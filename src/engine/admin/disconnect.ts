@@ -4,7 +4,7 @@ import { ConnectionState, DiskState, Role } from '../../control/contract/states'
 import { NO_VOLUME } from '../../wire/features';
 import { changeWord } from '../model/change-words';
 import { type Connection } from '../model/objects';
-import { type ChangeDone } from '../model/twopc-state';
+import { arePrimariesIncapable, type ChangeDone } from '../model/twopc-state';
 import { whenStateOrAfter } from '../model/waiters';
 import { QUORUM_OFF } from '../options';
 import { noteFarPrimaries } from '../state/note-far-primaries';
@@ -77,8 +77,10 @@ function tryDisconnect(
       edit: (_phase, outcome) => {
         connection.next.cstate = ConnectionState.Disconnecting;
         if (connection.now.cstate !== ConnectionState.Connected) return;
-        // A node that leaves a Primary will have old data.
-        if (outcome !== undefined) noteFarPrimaries(resource, outcome.primaryNodes, false);
+        // A node that leaves a Primary will have old data. Quorum keeps one that has no data from going on without this disk.
+        const hasQuorum = resource.options.quorum !== QUORUM_OFF;
+        if (outcome !== undefined)
+          noteFarPrimaries(resource, outcome.primaryNodes, hasQuorum && arePrimariesIncapable(outcome));
         for (const peerDevice of connection.peerDevices) {
           if (who === 'peer') peerDevice.next.pdsk = atMostOutdated(peerDevice.next.pdsk);
           if (who === 'own') peerDevice.device.next.disk = atMostOutdated(peerDevice.device.next.disk);

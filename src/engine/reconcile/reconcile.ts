@@ -11,6 +11,7 @@ import { type TimerHandle } from '../ports';
 import { sendUuids } from '../send/announce';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { type DueResync, dueResyncs } from './due-resyncs';
+import { raiseNewestData } from './newest-data';
 
 /** Milliseconds between two looks while anything is due, and at least between two tries. */
 const LOOK = 1000;
@@ -30,6 +31,7 @@ const isSame = (one: DueResync, other: DueResync): boolean =>
 /** To be called after every change of state, and when a peer's UUIDs or late out-of-sync bits have come. */
 export function reconcile(device: Device): readonly Waiting[] {
   const { scheduler } = device.resource.host.ports;
+  raiseNewestData(device);
   const before = agendas.get(device);
   const now = scheduler.now();
   const waiting = dueResyncs(device).map((due) => {

@@ -12,7 +12,7 @@ export type Evidence =
   | 'resync'
   /** The attach handshake with UpToDate peers found nothing to resync. */
   | 'attach'
-  /** A diskless Primary exposes our current UUID. */
+  /** A diskless Primary exposes our current UUID; or the last one does, and all other disks have it too. */
   | 'diskless-primary'
   /** An UpToDate peer has our current UUID, and there is nothing to resync. */
   | 'equal-peer'

@@ -3,6 +3,7 @@ import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { commitReachableNodes, TWOPC_FLAG } from '../../wire/twopc';
+import { hasOwnData, servesData } from '../facts/node-data';
 import { changedField, describeChange } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../model/objects';
@@ -234,7 +235,27 @@ function voteAndForward(remote: RemoteTransaction, from: Connection): void {
   remote.own = validate(remote);
   if (remote.own === 'retry') return answerIfReady(remote);
   forwardPrepare(remote, from);
+  checkServers(remote, from);
   answerIfReady(remote);
+}
+
+/**
+ * A node that connects to a third one may have restarted unnoticed. It outdates its disk if we say that we have data, so a Primary
+ * that has only its peers' data makes sure of them first.
+ */
+function checkServers(remote: RemoteTransaction, from: Connection): void {
+  const { resource, votes } = remote;
+  if (!remote.isConnect || resource.now.role !== Role.Primary || resource.devices.every(hasOwnData)) return;
+  for (const connection of resource.connections) {
+    if (connection === from || votes.has(connection) || !connection.peerDevices.some(servesData)) continue;
+    votes.set(connection, 'pending');
+    requestPing(connection, () => {
+      if (resource.twopc.remote !== remote || votes.get(connection) !== 'pending') return;
+      if (connection.now.cstate === ConnectionState.Connected) votes.delete(connection);
+      else votes.set(connection, 'retry');
+      answerIfReady(remote);
+    });
+  }
 }
 
 function forwardPrepare(remote: RemoteTransaction, from: Connection): void {
