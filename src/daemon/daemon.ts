@@ -235,7 +235,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
         rememberMovedMetaData(directory, log)(minor, disk);
         records()?.updateSoon(nameOf(minor));
       },
-      onPeerClosed: settings.restart.wait > 0 ? awaitPeer : undefined,
+      onPeerAway: settings.restart.wait > 0 ? awaitPeer : undefined,
       onRecordChanged: (name) => records()?.updateSoon(name),
       ...(blockDevices && {
         lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),

@@ -305,6 +305,8 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
       connection.next.peerRole = announced.role;
     }
   };
+  const isBehind = staged.pdsk === DiskState.Outdated || staged.pdsk === DiskState.Inconsistent;
+  if (isBehind && peerDevice.now.pdsk === DiskState.UpToDate) resource.host.settings.onPeerAway?.(connection);
   // That the peer has lost its disk or its quorum is a fact, also if it costs us quorum or the last access to data.
   const verdict = changeState(resource, { prepare: true, forceRecalc }, edit);
   const hard = verdict === StateCode.NoQuorum || verdict === StateCode.NoUpToDateDisk;

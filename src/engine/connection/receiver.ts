@@ -325,7 +325,7 @@ export class Receiver {
     if (!expected) {
       const text = error === 0 ? 'sock was shut down by peer' : 'sock was reset by peer';
       logLine(connection, 'info', text);
-      if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerClosed?.(connection);
+      if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerAway?.(connection);
     }
     const { link, options } = connection;
     const fail = (): void => this.fail(connection, ConnectionState.BrokenPipe);
@@ -341,7 +341,7 @@ export class Receiver {
     // The verdict on the disconnect is still in the data stream, or its end is.
     if (connection.link.expectsEnd) return;
     logLine(connection, 'warning', 'meta connection shut down by peer.');
-    if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerClosed?.(connection);
+    if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerAway?.(connection);
     const fail = (): void => this.fail(connection, ConnectionState.NetworkFailure);
     // We have refused it: its request not to try again may be in the data stream.
     if (connection.refusal !== undefined && connection.now.cstate === ConnectionState.Connecting)

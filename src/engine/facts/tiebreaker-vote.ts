@@ -2,7 +2,7 @@
  * A tiebreaker keeps quorum and never grants it. So that a restart of a daemon does not take quorum away, the tiebreaker tells a disk that
  * connects whether it has given its vote to nobody else since that disk last had quorum with it (twopc/keep-votes.ts).
  */
-import { ReplicationState, Role } from '../../control/contract/states';
+import { ReplicationState } from '../../control/contract/states';
 import { type Connection, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { QUORUM_OFF } from '../options';
@@ -14,13 +14,13 @@ const VOTE_IS_GONE = nodeBit(63);
 export function withKeptVote(peer: PeerDevice, weak: NodeMask): NodeMask {
   const { device, resource, peerNodeId } = peer;
   const isTiebreaker = device.options.intentionalDiskless && resource.options.quorum !== QUORUM_OFF;
-  if (!isTiebreaker || resource.now.role === Role.Primary || !peer.connection.reconnect) return weak;
   // Disks that are here take part in the connect, and count that node again.
   const isHere = (other: PeerDevice): boolean =>
     other === peer || !wantsBitmap(other) || other.now.repl !== ReplicationState.Off;
-  return hasNode(resource.keepsVoteFor, peerNodeId) || device.peerDevices.every(isHere)
-    ? weak & ~VOTE_IS_GONE
-    : weak;
+  const isKept =
+    hasNode(resource.keepsVoteFor, peerNodeId) ||
+    (peer.connection.reconnect && device.peerDevices.every(isHere));
+  return isTiebreaker && isKept ? weak & ~VOTE_IS_GONE : weak;
 }
 
 export const hasKeptOurVote = ({ device, uuids }: PeerDevice): boolean =>

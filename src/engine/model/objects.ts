@@ -40,8 +40,8 @@ export interface HostSettings {
   readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
   /** Something has changed that no event tells of, and that the next daemon has to know. */
   readonly onRecordChanged?: (resource: string) => void;
-  /** A connected peer has left, or has closed its socket and is about to be lost (restart/await-peer.ts). */
-  readonly onPeerClosed?: ((connection: Connection) => void) | undefined;
+  /** A peer has left, is about to be lost since it has closed its socket, or its disk is about to be resynced (restart/await-peer.ts). */
+  readonly onPeerAway?: ((connection: Connection) => void) | undefined;
   /** `isolate` stops the I/O and the connections of that resource alone. `createHost` makes `throw` the default. */
   readonly onViolation?: 'throw' | 'isolate';
   /** Told of every packet that breaks the protocol: between hosts of this engine, a defect of one of the two. */

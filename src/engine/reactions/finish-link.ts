@@ -30,14 +30,14 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     if (isGivenUp || (from >= ConnectionState.Connecting && isDisconnectReason(to)))
       connection.resource.host.actions.endAttempt(connection);
     if (connectionLost) {
+      connection.leftInOrder = !byAccident;
       keepVoteForLostPeer(connection);
       endSession(connection);
       noteFormerConnection(connection, link.old.peerRole);
-      connection.leftInOrder = !byAccident;
       askAboutLostPeer(connection);
-      const { onPeerClosed } = connection.resource.host.settings;
-      if (onPeerClosed && to === ConnectionState.TearDown)
-        ports.scheduler.soon({ run: () => onPeerClosed(connection) });
+      const { onPeerAway } = connection.resource.host.settings;
+      if (onPeerAway && to === ConnectionState.TearDown)
+        ports.scheduler.soon({ run: () => onPeerAway(connection) });
     }
     if (to === ConnectionState.Connected) connection.lastReconnectTime = ports.scheduler.now();
   }

@@ -1,13 +1,14 @@
 /**
- * A peer that ends its connection may only be restarting its daemon. A Primary that needs it for quorum or for
- * data suspends I/O for that moment, whatever `on-no-quorum` and `on-no-data-accessible` say, and a tiebreaker that is back
- * in time gives it its vote again.
+ * A peer that ends its connection may only be restarting its daemon, and one whose disk was UpToDate until a resync began is soon
+ * so again. A Primary that needs it for quorum or for data suspends I/O for that moment, whatever `on-no-quorum` and
+ * `on-no-data-accessible` say, and a tiebreaker that is back in time gives its vote again.
  */
-import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
-import { type Connection, type Resource } from '../model/objects';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type Connection, type Resource, wantsBitmap } from '../model/objects';
 import { logLine } from '../model/object-log';
 import { changeState } from '../state/transaction';
 import { regainTiebreaker } from './recall-state';
+import { isOrWasPrimary } from './resource-record';
 
 /** Milliseconds from the close: for the peer to connect, also on a busy host, and for its handshake and resync to end. */
 const [CONNECT_WAIT, RESYNC_WAIT] = [15_000, 30_000];
@@ -24,6 +25,9 @@ const isBack = ({ now, peerDevices }: Connection): boolean =>
   now.cstate === ConnectionState.Connected &&
   peerDevices.every((peer) => peer.now.repl !== ReplicationState.Off);
 
+const isCatchingUp = ({ peerDevices }: Connection): boolean =>
+  peerDevices.some(({ now }) => now.pdsk === DiskState.Outdated || now.pdsk === DiskState.Inconsistent);
+
 /** No peer can connect while a disk hangs, here or on another node. The result is to be called at every look. */
 function watchForHang({ devices, host }: Resource): () => boolean {
   let [work, workedAt] = [-1, 0];
@@ -37,7 +41,25 @@ function watchForHang({ devices, host }: Resource): () => boolean {
 
 /** While the resource can still serve. Setting the resource's options ends the wait. */
 export function awaitPeer(connection: Connection): void {
-  if (canServe(connection.resource)) waitFor(connection);
+  if (connection.resource.now.role !== Role.Primary) awaitDisklessPrimary(connection);
+  else if (canServe(connection.resource)) waitFor(connection);
+}
+
+/** It is also our tiebreaker, and has quorum only if one of its disks has. */
+function awaitDisklessPrimary(connection: Connection): void {
+  const { resource, peerDevices } = connection;
+  const { scheduler } = resource.host.ports;
+  if (!isOrWasPrimary(connection) || peerDevices.some(wantsBitmap)) return;
+  const until = scheduler.now() + RESYNC_WAIT;
+  // A disk that we have left in order has quorum alone.
+  const hasLeftDisk = (other: Connection): boolean =>
+    other.leftInOrder && !isBack(other) && other.peerDevices.some(wantsBitmap);
+  const look = (): void => {
+    if (resource.unregistered || scheduler.now() >= until || resource.connections.some(hasLeftDisk)) return;
+    if (isBack(connection)) regainTiebreaker(resource);
+    if (!isBack(connection) || !canServe(resource)) scheduler.after(LOOK, { onTimer: look });
+  };
+  scheduler.after(LOOK, { onTimer: look });
 }
 
 /** It could serve until it left its peers for a reload, which was then refused. */
@@ -64,7 +86,7 @@ function waitFor(connection: Connection): void {
     const { turn } = connection.link;
     if (!canServe(resource)) turn?.hurry();
     const isLate = scheduler.now() - since >= (isHere || turn !== undefined ? RESYNC_WAIT : CONNECT_WAIT);
-    if (isPrimary && !isLate && !(isHere && canServe(resource)))
+    if (isPrimary && !isLate && !(isHere && canServe(resource) && !isCatchingUp(connection)))
       return void scheduler.after(LOOK, { onTimer: look });
     peers.delete(connection);
     if (peers.size === 0) failAsConfigured(resource, connection);
@@ -87,7 +109,7 @@ function failAsConfigured(resource: Resource, connection: Connection): void {
   if (configured === undefined) return;
   resource.options = configured;
   if (resource.unregistered || canServe(resource)) return;
-  logLine(connection, 'info', 'Has not returned as after a restart of its daemon');
+  logLine(connection, 'info', 'Has not returned as after a restart of its daemon or a short resync');
   changeState(resource, { tag: 'restart', hard: true, forceRecalc: true }, () => {
     if (configured.onNoDataAccessible === 'io-error') resource.next.suspNoData = false;
   });

@@ -2,14 +2,19 @@
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isBlindVoter } from '../facts/blind-voter';
+import { servesData } from '../facts/node-data';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
-import { type Device, type Resource, wantsBitmap } from '../model/objects';
+import { sameUuid } from '../model/lineage';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { QUORUM_OFF } from '../options';
 import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion } from '../roles/after-role-change';
 import { noteWhyPrimary } from '../roles/set-role';
+import { sendUuids } from '../send/announce';
 import { recallExposedUuid } from '../state/exposed-uuid';
+import { countAsVoter } from '../state/members';
 import { raiseDisk } from '../state/raise-disk';
-import { afterDeferred, changeState } from '../state/transaction';
+import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
 import { keepVote } from '../twopc/keep-votes';
 import { noteDetached } from '../uuid/note-node-data';
 import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
@@ -25,6 +30,21 @@ function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): 
         next.pdsk = DiskState.Outdated;
     }
   }
+}
+
+/**
+ * The peers that were left for the reload are Outdated, but not by their operator's wish: `quorum-minimum-redundancy` goes on counting
+ * their disks, or this node would write alone if they did not return.
+ */
+function recallCopies(resource: Resource, record: ResourceRecord): void {
+  const { quorum, quorumMinimumRedundancy } = resource.options;
+  if (quorum === QUORUM_OFF || quorumMinimumRedundancy === QUORUM_OFF) return;
+  for (const { peerNodeId, peerDevices } of record.snapshot.connections)
+    for (const { volume, info } of peerDevices) {
+      const peer = resource.volume(volume)?.peerDeviceOf(peerNodeId);
+      if (peer !== undefined && info.disk === DiskState.UpToDate) countAsVoter(peer);
+    }
+  refreshDerivedState(resource, 'reload');
 }
 
 function recallExposedUuids(devices: readonly Device[], record: ResourceRecord): void {
@@ -51,13 +71,31 @@ export function recallLostDisks({ devices }: Resource, record: ResourceRecord): 
 export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): void {
   const primaries = resource.connections.filter(({ peerNodeId }) => record.primaries?.includes(peerNodeId));
   for (const connection of primaries) noteFormerConnection(connection, Role.Primary);
-  for (const connection of resource.connections)
-    keepVote(connection, record.votes?.includes(connection.peerNodeId) === true);
   if (primaries.length > 0)
     recallExposedUuids(
       resource.devices.filter(({ options }) => options.intentionalDiskless),
       record,
     );
+}
+
+export function recallVotes({ connections }: Resource, { votes }: ResourceRecord): void {
+  for (const connection of connections) keepVote(connection, votes?.includes(connection.peerNodeId) === true);
+}
+
+/**
+ * A diskless Primary that has crashed may have exposed a UUID that no disk got, so it names the recorded one only when a disk has it.
+ * That disk needs to hear it before it counts on this node's vote again.
+ */
+export function recallSharedUuids({ devices }: Resource, record: ResourceRecord): void {
+  for (const device of devices) {
+    const recorded = volumeOf(record, device.minor)?.exposedUuid;
+    if (recorded === undefined || !device.options.intentionalDiskless || device.exposedUuid !== 0n) continue;
+    const servers = device.peerDevices.filter(servesData);
+    const hasIt = ({ uuids }: PeerDevice): boolean => sameUuid(uuids?.currentUuid ?? 0n, fromHex64(recorded));
+    if (servers.length === 0 || !servers.every(hasIt)) continue;
+    recallExposedUuid(device, fromHex64(recorded));
+    for (const server of servers) sendUuids(server, 0n);
+  }
 }
 
 /**
@@ -69,6 +107,7 @@ export function recallRole(resource: Resource, record: ResourceRecord, done: () 
     resource.devices.filter(({ backing }) => backing === undefined),
     record,
   );
+  recallCopies(resource, record);
   changeState(resource, { tag: 'reload', verbose: true, isIoHeld: true }, () => {
     recallOutdatedPeers(resource, record);
     resource.next.role = Role.Primary;

@@ -42,7 +42,7 @@ const volumeRecord = ({ minor, exposedUuid, backing }: Device): VolumeRecord => 
   disks: backing === undefined ? [] : diskRecords(backing),
 });
 
-const isOrWasPrimary = ({ now, reconnect, lastPeerRole }: Connection): boolean =>
+export const isOrWasPrimary = ({ now, reconnect, lastPeerRole }: Connection): boolean =>
   (now.peerRole === Role.Unknown && reconnect ? lastPeerRole : now.peerRole) === Role.Primary;
 
 const hasOurVote = (connection: Connection): boolean =>

@@ -1,6 +1,7 @@
 /** One resource on its way back after a restart of the daemon. Its users wait until it is as it was, or cannot be. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
+import { isConnected } from '../facts/derived';
 import { type Host } from '../host';
 import { type Connection, type Device, type Resource } from '../model/objects';
 import { QUORUM_OFF } from '../options';
@@ -10,7 +11,9 @@ import {
   recallLostDisks,
   recallPrimaryPeers,
   recallRole,
+  recallSharedUuids,
   recallUpToDate,
+  recallVotes,
   regainTiebreaker,
 } from './recall-state';
 import { isInUse, isOpen, type ResourceRecord } from './resource-record';
@@ -99,6 +102,7 @@ export class Resumption {
     this.hasLostDisk = resource !== undefined && data.doWithoutFailedDisks(resource);
     if (resource === undefined) return done();
     recallLostDisks(resource, this.record);
+    recallVotes(resource, this.record);
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
     if (!this.wasPrimary || data.doubt !== undefined) return done();
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);
@@ -159,6 +163,7 @@ export class Resumption {
   private decide(): void {
     const { stage, resource, data } = this;
     if (stage.kind !== 'waiting') return;
+    if (resource !== undefined && this.wasPrimary) recallSharedUuids(resource, this.record);
     this.look();
     const missing = data.missingPeers(resource, ConnectionState.Connected);
     if (resource !== undefined && this.record.snapshot.devices.every(({ info }) => info.hasQuorum))
@@ -223,6 +228,16 @@ export class Resumption {
     this.timer?.cancel();
     this.unsubscribe();
     this.look();
+    // They may be about to connect, and be needed by then.
+    for (const { peerNodeId, info } of this.record.snapshot.connections) {
+      const connection = this.resource?.connectionTo(peerNodeId);
+      if (
+        info.connection === ConnectionState.Connected &&
+        connection !== undefined &&
+        !isConnected(connection)
+      )
+        this.host.settings.onPeerAway?.(connection);
+    }
     done(failure);
   }
 }

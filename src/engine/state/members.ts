@@ -1,10 +1,10 @@
 /** The partition this node was last part of (engine.md 7.6). */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
-import { DeviceFlag } from '../../metadata/superblock-flags';
+import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
-import { type Device, ownNode, type Resource } from '../model/objects';
+import { type Device, ownNode, type PeerDevice, type Resource } from '../model/objects';
 import { type DeviceChange, type StateChange } from '../model/state-change';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 
@@ -62,6 +62,13 @@ export function adoptMembers(resource: Resource, reachable: NodeMask): void {
   );
   if (quorate || quorateNeighbour) setMembers(resource, reachable);
   resource.reachedByOthers = reachable & complement(resource.members);
+}
+
+/** Whatever the meta-data say of how that peer left. */
+export function countAsVoter({ device, resource, peerNodeId }: PeerDevice): void {
+  const slot = device.backing?.superblock.peers[peerNodeId];
+  if (slot !== undefined) slot.flags = (slot.flags & ~PeerFlag.OUTDATED) >>> 0;
+  setMembers(resource, resource.members | nodeBit(peerNodeId));
 }
 
 /** A disk that was the only member, UpToDate and with quorum, has quorum again when it is attached. */

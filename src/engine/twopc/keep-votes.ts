@@ -1,12 +1,21 @@
 /** The only writer of `Resource.keepsVoteFor` (facts/tiebreaker-vote.ts). */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
-import { type Connection, type Resource, wantsBitmap } from '../model/objects';
+import { type Connection, type Resource } from '../model/objects';
 import { NO_NODES, nodeBit } from '../node-mask';
 
-/** Before its session ends. */
+/** Of a peer that is connecting we know only what it has said in the handshake. */
+const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
+  peerDevices.some(
+    ({ now, reportedDisk }) => now.pdsk > DiskState.Outdated && reportedDisk > DiskState.Failed,
+  );
+
+/** Before its session ends. A disconnect is a two-phase commit, after which the disks that stay no longer count this one. */
 export function keepVoteForLostPeer(connection: Connection): void {
-  keepVote(connection, hasQuorumWithUs(connection));
+  const stays = (other: Connection): boolean =>
+    other !== connection && other.now.cstate === ConnectionState.Connected && hasGoodDisk(other);
+  const isGiven = connection.leftInOrder && connection.resource.connections.some(stays);
+  keepVote(connection, hasQuorumWithUs(connection) && !isGiven);
 }
 
 export function keepVote({ resource, peerNodeId }: Connection, isKept: boolean): void {
@@ -22,8 +31,6 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
   const present = resource.connections.filter(
     (connection) => connection === joining || connection.now.cstate === ConnectionState.Connected,
   );
-  const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
-    peerDevices.some((peer) => wantsBitmap(peer) && peer.now.pdsk > DiskState.Outdated);
   const before = resource.keepsVoteFor;
   if (before === NO_NODES || !present.some(hasGoodDisk)) return;
   for (const connection of resource.connections)

@@ -44,6 +44,7 @@ function disksThatCount(
   if (isDetached(now.disk) && disks.some((peer) => peer.now.pdsk === DiskState.DUnknown))
     return own + disks.length;
   const stays = ({ now: { repl }, connection, peerNodeId }: PeerDevice): boolean =>
-    repl !== ReplicationState.Off || (hasNode(resource.members, peerNodeId) && !connection.leftInOrder);
+    repl !== ReplicationState.Off ||
+    ((connection.reconnect || hasNode(resource.members, peerNodeId)) && !connection.leftInOrder);
   return own + disks.filter((peer) => peer !== leaving && stays(peer)).length;
 }

@@ -141,8 +141,8 @@ function isUndecided({ io, resource }: Device, block: number): boolean {
 }
 
 export const engineSpeaking =
-  (protocolMax: number | undefined, onPeerClosed?: Host['settings']['onPeerClosed']): EngineFactory =>
+  (protocolMax: number | undefined, onPeerAway?: Host['settings']['onPeerAway']): EngineFactory =>
   (ports, nodeName, exportListener, onPeerFault) =>
-    new DrbdEngine(createHost(ports, { nodeName, protocolMax, exportListener, onPeerFault, onPeerClosed }));
+    new DrbdEngine(createHost(ports, { nodeName, protocolMax, exportListener, onPeerFault, onPeerAway }));
 
 export const drbdEngine = engineSpeaking(undefined);

@@ -27,7 +27,7 @@ export class TestHost {
   protocolMax: number | undefined;
   /** Of its bitmap. */
   sharedMemory: Uint32Array | undefined;
-  onPeerClosed: Host['settings']['onPeerClosed'];
+  onPeerAway: Host['settings']['onPeerAway'];
 
   constructor(
     private readonly world: World,
@@ -70,7 +70,7 @@ export class TestHost {
           nodeName: this.name,
           protocolMax: this.protocolMax,
           onPeerFault: ({ kind, text }) => void this.peerFaults.push(`${kind}: ${text}`),
-          onPeerClosed: (connection) => this.onPeerClosed?.(connection),
+          onPeerAway: (connection) => this.onPeerAway?.(connection),
           exportListener: {
             onDeviceAppeared: (device) => (this.device = device),
             onDeviceResized: () => undefined,

@@ -90,7 +90,7 @@ export class RestartingCluster extends QuorumCluster {
 
   constructor(...layout: ConstructorParameters<typeof QuorumCluster>) {
     super(...layout);
-    for (const host of this.hosts) host.onPeerClosed = awaitPeer;
+    for (const host of this.hosts) host.onPeerAway = awaitPeer;
   }
   startWriting(host: TestHost): Application {
     const application = new Application(this, host);
