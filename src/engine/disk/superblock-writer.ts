@@ -41,8 +41,8 @@ export function distrustful(superblock: Superblock09): Superblock09 {
 export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private dirty = false;
   private timer: TimerHandle | undefined;
-  /** The flags that are on stable storage. */
-  durableFlags: number;
+  /** What is on stable storage. */
+  durable: Pick<Superblock09, 'flags' | 'currentUuid'>;
   /** A write without the flag is on its way: the flag on stable storage can no longer be relied on. */
   private clearingPrimaryFlag = false;
   /** Waiting for the write that starts next. */
@@ -61,13 +61,13 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     private readonly guard: PrimaryFlagGuard,
   ) {
     super(target);
-    this.durableFlags = superblock.flags;
+    this.durable = { flags: superblock.flags, currentUuid: superblock.currentUuid };
     this.bases = takeBases(superblock);
   }
 
   /** PRIMARY_IND is on stable storage, and stays there. */
   get hasPrimaryFlag(): boolean {
-    return (this.durableFlags & DeviceFlag.PRIMARY_IND) !== 0 && !this.clearingPrimaryFlag;
+    return (this.durable.flags & DeviceFlag.PRIMARY_IND) !== 0 && !this.clearingPrimaryFlag;
   }
   protected get hasWork(): boolean {
     return this.waiters.length > 0;
@@ -113,13 +113,13 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   }
   /** The superblock as it would be written now, but that a mark of being in use stays. */
   imageWithPrimaryFlag(): Superblock09 {
-    const mark = this.durableFlags & DeviceFlag.PRIMARY_IND;
+    const mark = this.durable.flags & DeviceFlag.PRIMARY_IND;
     const superblock = withBases(this.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | mark }) };
   }
-  /** Whoever holds the writer has written this. */
+  /** The writer, or whoever holds it, has written this. */
   wrote(image: Superblock09): void {
-    this.durableFlags = image.flags;
+    this.durable = { flags: image.flags, currentUuid: image.currentUuid };
   }
 
   protected work(): void {
@@ -134,7 +134,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.timer = undefined;
     this.beginWrite();
     const clearsPrimaryFlag =
-      (this.durableFlags & ~this.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
+      (this.durable.flags & ~this.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
       !this.guard.logIsNeeded();
     const isBitmapFirst = clearsPrimaryFlag || this.waitsForBitmap;
     this.waitsForBitmap = false;
@@ -151,7 +151,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private write(waiters: readonly DiskWaiter[]): void {
     const { superblock } = this;
     let { flags } = superblock;
-    if (this.durableFlags & DeviceFlag.PRIMARY_IND && this.guard.logIsNeeded()) {
+    if (this.durable.flags & DeviceFlag.PRIMARY_IND && this.guard.logIsNeeded()) {
       flags |= DeviceFlag.PRIMARY_IND;
       if (flags !== superblock.flags) this.markDirty();
     }
@@ -161,7 +161,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.clearingPrimaryFlag = (image.flags & DeviceFlag.PRIMARY_IND) === 0;
     const finish = (error: ErrnoCode): void => {
       this.clearingPrimaryFlag = false;
-      if (error === 0) this.durableFlags = image.flags;
+      if (error === 0) this.wrote(image);
       this.finish(waiters, error);
     };
     flushBefore(this.target, (error) => {

@@ -17,6 +17,8 @@ export interface DiskRecord {
 export interface VolumeRecord {
   readonly minor: number;
   readonly exposedUuid: Hex64;
+  /** The current UUID on stable storage: a new one may still be on its way there. Missing in the records of earlier releases. */
+  readonly storedUuid?: Hex64;
   readonly disks: readonly DiskRecord[];
 }
 export interface ResourceRecord {
@@ -39,6 +41,7 @@ function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): 
 const volumeRecord = ({ minor, exposedUuid, backing }: Device): VolumeRecord => ({
   minor,
   exposedUuid: toHex64(exposedUuid),
+  ...(backing && { storedUuid: toHex64(backing.superblockWriter.durable.currentUuid) }),
   disks: backing === undefined ? [] : diskRecords(backing),
 });
 

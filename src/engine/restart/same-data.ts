@@ -12,13 +12,20 @@ import { lineageOf, remembers, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
 
-/** The record may be a little older than the crash: a Primary creates a new current UUID when it loses a peer. */
-function isDiskOf({ disk, statistics }: DeviceSnapshot, { dataDisk, superblock }: BackingDevice): boolean {
+/** A Primary creates a new current UUID when it loses a peer: the disk may have it and the record not, or the other way round. */
+function isDiskOf(
+  record: ResourceRecord,
+  { minor, disk, statistics }: DeviceSnapshot,
+  { dataDisk, superblock }: BackingDevice,
+): boolean {
   if (statistics === undefined || dataDisk.path !== disk?.backingDevice) return false;
   const recorded = fromHex64(statistics.currentUuid);
   if (sameUuid(recorded, superblock.currentUuid)) return true;
   const wasPrimaryLast = (superblock.flags & DeviceFlag.CRASHED_PRIMARY) !== 0;
-  return wasPrimaryLast && remembers(lineageOf(superblock), recorded);
+  const stored = fromHex64(volumeOf(record, minor)?.storedUuid ?? statistics.currentUuid);
+  return (
+    wasPrimaryLast && (sameUuid(stored, superblock.currentUuid) || remembers(lineageOf(superblock), recorded))
+  );
 }
 
 /** A diskless node takes its first UUID only with quorum. */
@@ -88,7 +95,7 @@ export class SameData {
 
     const uuid = backing.superblock.currentUuid;
     const writtenByUsers = io.writtenSectors - io.resyncWrittenSectors;
-    const isTheSame = first !== undefined || isDiskOf(before, backing);
+    const isTheSame = first !== undefined || isDiskOf(this.before, before, backing);
     if (first === undefined && isTheSame) this.attached.set(minor, { uuid, written: writtenByUsers });
     if (now.disk < DiskState.Consistent && !this.getsOwnWritesBack(device)) return 'a peer has newer data';
     if (first === undefined) return isTheSame ? undefined : `the disk of minor ${minor} has different data`;
