@@ -17,7 +17,7 @@ import { clearByReport } from './clear-bits';
 import { verifiedPosition } from './dagtag-dependency';
 import { writeBitmapLazily } from './lazy-bitmap';
 import { MOST_SECTORS } from './set-bits';
-import { stillTrue } from './third-node-reports';
+import { stillTrue, takesUsForDifferent } from './third-node-reports';
 
 const ACTIVE = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite;
 
@@ -31,7 +31,8 @@ function isComparable(peerDevice: PeerDevice): boolean {
   if (device.now.disk !== DiskState.UpToDate) return false;
   return now.repl === Established && now.pdsk === DiskState.UpToDate && !isElsewhere(peerDevice);
 }
-const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.data.tookOtherData || isAhead(peerDevice);
+const isElsewhere = (peerDevice: PeerDevice): boolean =>
+  peerDevice.data.tookOtherData || isAhead(peerDevice) || takesUsForDifferent(peerDevice);
 
 /**
  * It left with our current UUID, which `about` has too. Whatever one of us has and another lacks is out of sync on the

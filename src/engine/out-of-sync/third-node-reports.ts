@@ -75,4 +75,4 @@ const hasOwnWrites = ({ device, uuids }: PeerDevice): boolean =>
   ((uuids?.flags ?? 0n) & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM)) !== 0n;
 
 /** It has out-of-sync bits for us, for blocks that it took from others: we need not have what it shares with a third node. */
-const takesUsForDifferent = ({ uuids }: PeerDevice): boolean => (uuids?.dirtyBits ?? 0) > 0;
+export const takesUsForDifferent = ({ uuids }: PeerDevice): boolean => (uuids?.dirtyBits ?? 0) > 0;
