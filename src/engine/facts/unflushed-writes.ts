@@ -10,7 +10,8 @@ import { isConnected } from './derived';
 export function hasUnflushed({ connection, device }: PeerDevice, isResent = true): boolean {
   const bit = bitOf(connection.peerNodeId);
   const comesAgain = (request: WriteRequest): boolean =>
-    isResent ? !request.completed || request.keeps : request.keeps && !isElsewhere(device, connection);
+    request.stage === 'postponed' ||
+    (isResent ? !request.completed || request.keeps : request.keeps && !isElsewhere(device, connection));
   return connection.io.sentWrites
     .all()
     .some(
