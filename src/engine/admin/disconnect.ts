@@ -66,7 +66,7 @@ function tryDisconnect(
   done: ChangeDone,
 ): void {
   const { resource } = connection;
-  const who = outdated(connection, options);
+  let who: ReturnType<typeof outdated> = 'nobody';
   changeClusterWide(
     resource,
     {
@@ -74,7 +74,9 @@ function tryDisconnect(
       options: { tag: options.tag, verbose: true, ignOutdFail: true, isIoHeld: options.forReload === true },
       volume: NO_VOLUME,
       target: connection,
-      edit: (_phase, outcome) => {
+      edit: (phase, outcome) => {
+        // Roles may have changed while this waited for its turn.
+        if (phase === 'prepare') who = outdated(connection, options);
         connection.next.cstate = ConnectionState.Disconnecting;
         if (connection.now.cstate !== ConnectionState.Connected) return;
         // A node that leaves a Primary will have old data. Quorum keeps one that has no data from going on without this disk.
