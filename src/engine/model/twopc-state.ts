@@ -110,6 +110,8 @@ export interface ClusterChange {
   edit(phase: ChangePhase, outcome: ClusterOutcome | undefined): void;
   /** Looked at after the edit, while `next` is valid. */
   word(): ChangeWord;
+  /** All have agreed: why this node would have no quorum afterwards all the same. */
+  readonly whyNoQuorum?: (outcome: ClusterOutcome) => string | undefined;
   /** A change to WFBitMapS or WFBitMapT is to be agreed (7.1). */
   readonly bitmapClusterWide?: boolean;
   /** Timeouts and collisions are the caller's to retry. */

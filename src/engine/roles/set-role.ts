@@ -13,6 +13,7 @@ import { afterDemotion } from '../state/force-secondary';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
+import { tooFewCopiesInReach } from '../twopc/needed-copies';
 import { afterPromotion, tellPeers } from './after-role-change';
 import { fenceAll } from './fencing';
 import { createUuidIfNeeded } from './uuid-before-leaving';
@@ -88,6 +89,10 @@ class RoleChange {
         volume: NO_VOLUME,
         target: undefined,
         edit: (phase, outcome) => this.edit(phase, outcome),
+        whyNoQuorum: (outcome) =>
+          this.role === Role.Primary && !this.options.force
+            ? tooFewCopiesInReach(this.resource, outcome)
+            : undefined,
         word: () =>
           changeWord({
             role: this.role,

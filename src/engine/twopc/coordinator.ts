@@ -363,8 +363,14 @@ class Coordinator implements LocalTransaction {
         outcome.targetReachable = outcome.reachable;
       }
     }
-    if (promoting || change.kind === 'connect') return checkPrimaries(resource, change, outcome);
-    return StateCode.ClusterWideSuccess;
+    const code =
+      promoting || change.kind === 'connect'
+        ? checkPrimaries(resource, change, outcome)
+        : StateCode.ClusterWideSuccess;
+    const refusal = code < StateCode.Success ? undefined : change.whyNoQuorum?.(outcome);
+    if (refusal === undefined) return code;
+    this.infoTexts.push(refusal);
+    return StateCode.NoQuorum;
   }
   private wordRole(): number | undefined {
     return changedField(this.word, 'role');

@@ -7,8 +7,8 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { isDetached } from '../facts/data-trust';
 import { votesNeeded } from '../facts/quorum';
 import { changedField } from '../model/change-words';
-import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
-import { type RemoteEdit } from '../model/twopc-state';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { type ClusterOutcome, type RemoteEdit } from '../model/twopc-state';
 import { hasNode } from '../node-mask';
 import { QUORUM_OFF } from '../options';
 import { foreseenTarget, waitsForResyncOfPeers } from './remote-edit';
@@ -29,6 +29,25 @@ export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
   return (
     changedField(word, 'peerDisk') === DiskState.Detaching && isNeeded(affected.peerDevice(packet.volume))
   );
+}
+
+/** A node without a disk has quorum by a peer, which may count a disk that this node does not reach. A promotion outdates that disk. */
+export function tooFewCopiesInReach(
+  { options, devices }: Resource,
+  { reachable }: ClusterOutcome,
+): string | undefined {
+  if (options.quorum === QUORUM_OFF) return undefined;
+  for (const device of devices.filter(({ now }) => isDetached(now.disk))) {
+    const disks = device.peerDevices.filter(
+      (peer) => wantsBitmap(peer) && hasNode(reachable, peer.peerNodeId),
+    );
+    const voters = disks.length + Number(!device.options.intentionalDiskless);
+    const copies = disks.filter(({ now }) => now.pdsk === DiskState.UpToDate).length;
+    const needed = votesNeeded(options.quorumMinimumRedundancy, voters);
+    if (copies < needed && disks.some(({ now }) => now.repl === ReplicationState.Off))
+      return `${copies} of ${voters} nodes up_to_date and connected, need ${needed} for quorum-minimum-redundancy`;
+  }
+  return undefined;
 }
 
 const copiesBesides = (copy: PeerDevice): number =>
