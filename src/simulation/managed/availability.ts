@@ -54,6 +54,9 @@ export class Availability {
   /** Nodes that were shut down or reloaded, and have not been in sync since. */
   private readonly left = new Set<ManagedNode>();
 
+  /** Nodes that were stopped or had a link cut, and have not been in sync since. */
+  private readonly lost = new Set<ManagedNode>();
+
   constructor(private readonly cluster: ManagedCluster) {}
 
   /** A fault may be unnoticed yet. */
@@ -67,7 +70,8 @@ export class Availability {
     const primary = this.support?.primary;
     if (primary?.application.isServing === false) this.check(primary, 'does not serve');
     const server = this.cluster.nodes.find(({ application }) => application.isServing);
-    for (const node of this.left) if (node === server || server?.seesInSync(node)) this.left.delete(node);
+    for (const gone of [this.left, this.lost])
+      for (const node of gone) if (node === server || server?.seesInSync(node)) gone.delete(node);
     if (server === undefined) this.support = undefined;
     else this.renew(server, 'operations');
   }
@@ -82,6 +86,13 @@ export class Availability {
     const { support, cluster } = this;
     const node = cluster.nodes.find(({ letter }) => letter === step.words[0]);
     if (node !== undefined && LEAVES.includes(step.verb) && step.verb !== 'crash') this.left.add(node);
+    for (const one of cluster.nodes)
+      if (
+        !one.alive ||
+        (one === node && step.verb === 'crash') ||
+        one.peers.some((peer) => cluster.isCut(one, peer))
+      )
+        this.lost.add(one);
     if (support === undefined) return;
     const isPrimary = node === support.primary;
     if (step.verb === 'crash' && isPrimary) support.cause = 'crash of the Primary';
@@ -112,13 +123,23 @@ export class Availability {
       cluster.report('unavailable', `${node.letter} ${what} because of an operation`);
   }
 
-  /** What `udrbd init` says of `quorum-minimum-redundancy`: a flushed write is on so many disks, not counting nodes that left. */
+  /**
+   * What `udrbd init` says of `quorum-minimum-redundancy`: a flushed write is on so many disks, not counting nodes that left. Nor do
+   * lost nodes count, as long as two disks remain.
+   */
   checkCopies(primary: ManagedNode, { id, offset, bytes }: Write): void {
     const { nodes, layout } = this.cluster;
-    const needed = disksNeeded(
-      primary,
-      nodes.filter((node) => node === primary || !this.left.has(node)),
+    const counted = nodes.filter((node) => node === primary || !this.left.has(node));
+    const needed = Math.max(
+      disksNeeded(
+        primary,
+        counted.filter((node) => node === primary || !this.lost.has(node)),
+      ),
+      Math.min(2, disksNeeded(primary, counted)),
     );
+    // For the two disks that a removal has left, `init` writes no such option.
+    const isPair = nodes.filter((node) => !node.layout.diskless && node.absence !== 'removed').length < 3;
+    if (isPair && primary.layout.resource['quorum-minimum-redundancy'] === 'majority') return;
     if (needed < 2 || layout.promisesAvailability !== true) return;
     const copies = nodes.filter(
       ({ disk }) => Buffer.compare(disk.medium.readNow(offset, bytes.length), bytes) === 0,

@@ -30,6 +30,9 @@ function resourceOptions(cluster: Cluster): string[] {
           '# A node whose disk has failed still votes. A write must reach most of the disks, too,',
           '# not counting those of nodes that have left: after the others were shut down, the last',
           '# node goes on with one copy. With a number here, such as 2, I/O stops instead.',
+          ...(diskfulNodes(cluster).length > 3
+            ? ['# A node that all others have lost does not count either, as long as two disks remain.']
+            : []),
           'quorum-minimum-redundancy majority;',
         ]),
     isManaged
