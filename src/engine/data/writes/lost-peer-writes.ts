@@ -37,9 +37,24 @@ export function connectionLost(connection: Connection): void {
   const areRetained = resource.isSuspended && connection.options.protocol !== 'A';
   forgetSentTo(connection, areRetained);
   noteUnflushed(connection, areRetained);
+  doubtIncomplete(connection);
   if (!areRetained) return loseRequests(connection);
   setUnflushedBits(connection);
   io.sentWrites.closeEpoch();
+}
+
+/**
+ * Without a disk of our own, no write may complete because a lost peer has made it durable: before that peer returns, a resync from a disk
+ * that lacks the write may replace it.
+ */
+function doubtIncomplete({ resource, peerNodeId }: Connection): void {
+  const bit = bitOf(peerNodeId);
+  for (let request = resource.io.logHead; request; request = request.next) {
+    const isDurable = (request.okMask & ~request.barrierMask & bit) !== 0;
+    if (request.completed || !isDurable || request.device.now.disk === DiskState.UpToDate) continue;
+    request.doubt(bit);
+    if (isOnNoDisk(request)) request.enter('restarts');
+  }
 }
 
 /** Bits of every write that the peer has not made durable, before the bitmap is sent to it (engine.md 2.7 4e). */
