@@ -1,8 +1,8 @@
 /** P_PEERS_IN_SYNC: telling nodes which areas are the same everywhere (wire-protocol.md 10.6). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/extents';
-import { isConnected, isSync } from '../facts/derived';
+import { isConnected, isSync, peerSays } from '../facts/derived';
 import { APP_WRITES, IntervalKind } from '../model/interval-set';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -32,7 +32,10 @@ function isComparable(peerDevice: PeerDevice): boolean {
   return now.repl === Established && now.pdsk === DiskState.UpToDate && !isElsewhere(peerDevice);
 }
 const isElsewhere = (peerDevice: PeerDevice): boolean =>
-  peerDevice.data.tookOtherData || isAhead(peerDevice) || takesUsForDifferent(peerDevice);
+  peerDevice.data.tookOtherData || isAhead(peerDevice) || keepsBitsForUs(peerDevice);
+/** A kernel module clears them when the UUIDs are equal. */
+const keepsBitsForUs = (peerDevice: PeerDevice): boolean =>
+  takesUsForDifferent(peerDevice) && peerSays(peerDevice, OWN_UUID_FLAGS);
 
 /**
  * It left with our current UUID, which `about` has too. Whatever one of us has and another lacks is out of sync on the
