@@ -7,6 +7,7 @@ import { setSlot, superblockOf, unusedBitmapIndex } from '../model/meta-data';
 import { type Device } from '../model/objects';
 import { forgetBasis } from '../out-of-sync/bitmap-basis';
 import { copySlot } from '../out-of-sync/clear-bits';
+import { pushHistory } from './stored-uuids';
 
 /** The entry of the highest node id that is nobody's, or undefined if all have been somebody's. */
 function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undefined {
@@ -30,6 +31,9 @@ export function freeSlot(device: Device, slot: PeerSlot09): void {
   if (other >= 0) copySlot(device, other, slot.bitmapIndex);
   else setSlot(device, slot.bitmapIndex);
   forgetBasis(device, superblockOf(device).peers.indexOf(slot));
+  const former = slot.bitmapUuid;
   slot.bitmapIndex = -1;
   countFromDayZero(device, slot);
+  // An absent node may have that UUID, and nothing else may name it.
+  pushHistory(device, former);
 }
