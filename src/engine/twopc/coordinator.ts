@@ -1,6 +1,6 @@
 /** The side of a two-phase commit that wants the change (engine.md 7.2). */
 import { ErrorCode, StateCode } from '../../control/contract/codes';
-import { ConnectionState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { TWOPC_FLAG } from '../../wire/twopc';
 import { lostSincePrepare } from '../facts/far-primaries';
 import { changedField, type ChangeWord, describeChange, EMPTY_CHANGE } from '../model/change-words';
@@ -88,7 +88,9 @@ class Coordinator implements LocalTransaction {
     if (this.change.kind !== 'disconnect' && this.resource.connections.some(isComparing84))
       return this.waitForHandshake();
     if (this.change.resize !== undefined) {
-      if (twopc.remote !== undefined) this.waitForRemote();
+      // The disk may have failed while this waited: without any disk there is no limit to the size.
+      if (this.change.resize.device.now.disk < DiskState.Inconsistent) this.finish(ErrorCode.NoDisk);
+      else if (twopc.remote !== undefined) this.waitForRemote();
       else this.prepare();
       return;
     }
