@@ -1,6 +1,6 @@
 /**
- * A diskless Primary outdates the disks that it leaves, and raises them when it returns. If it returns as a Secondary, as after a reload
- * that lost its links, no disk would ever be UpToDate again.
+ * A Primary without a disk outdates the disks that it leaves, and raises them when it returns. If it returns as a Secondary, as after a
+ * reload that lost its links or its power, no disk would ever be UpToDate again.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
@@ -16,23 +16,27 @@ export function raiseNewestData(device: Device): void {
   changeState(device.resource, { tag: 'newest-data' }, () => void raiseDisk(device, 'diskless-primary'));
 }
 
-/** All nodes are here, all disks are equal, and the former Primary has exposed no other UUID. */
-const hasNewestData = ({ now, resource, peerDevices }: Device): boolean =>
-  now.disk === DiskState.Outdated &&
-  now.haveQuorum &&
-  resource.options.quorum !== QUORUM_OFF &&
-  resource.now.role === Role.Secondary &&
-  peerDevices.every(agrees) &&
-  peerDevices.some((peer) => !wantsBitmap(peer) && peer.connection.lastPeerRole === Role.Primary);
+/** All nodes are here, the Primary that has left among them, and all disks are equal. */
+function hasNewestData({ now, resource, peerDevices }: Device): boolean {
+  if (now.disk !== DiskState.Outdated || resource.now.role !== Role.Secondary) return false;
+  if (resource.options.quorum === QUORUM_OFF || !peerDevices.every(agrees)) return false;
+  // A blank disk may have replaced the only one with newer data. Then only a diskless Primary's memory tells.
+  const hasFilledDisk = peerDevices.some(({ decision }) => decision?.peerDisk === DiskState.Inconsistent);
+  return peerDevices.some(
+    (peer) => hasLeftAsPrimary(peer) && (!hasFilledDisk || (!wantsBitmap(peer) && hasOurUuid(peer))),
+  );
+}
+
+const hasLeftAsPrimary = ({ connection }: PeerDevice): boolean =>
+  connection.lastPeerRole === Role.Primary && connection.leftInOrder;
+
+const hasOurUuid = ({ uuids, device }: PeerDevice): boolean =>
+  sameUuid(uuids?.currentUuid ?? 0n, currentUuidOf(device));
 
 function agrees(peer: PeerDevice): boolean {
-  const { now, uuids, connection, device } = peer;
-  return (
-    now.repl === ReplicationState.Established &&
-    now.pdsk === (wantsBitmap(peer) ? DiskState.Outdated : DiskState.Diskless) &&
-    connection.now.peerRole === Role.Secondary &&
-    uuids !== undefined &&
-    sameUuid(uuids.currentUuid, currentUuidOf(device)) &&
-    outOfSyncBits(peer) === 0
-  );
+  const { now, uuids, connection } = peer;
+  if (now.repl !== ReplicationState.Established || connection.now.peerRole !== Role.Secondary) return false;
+  if (wantsBitmap(peer))
+    return now.pdsk === DiskState.Outdated && hasOurUuid(peer) && outOfSyncBits(peer) === 0;
+  return hasOurUuid(peer) || uuids?.currentUuid === 0n;
 }
