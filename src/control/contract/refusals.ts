@@ -27,6 +27,8 @@ export const connectionRefusals = {
   /** This node has no good disk, and the peer's is not of the data generation that it has exposed. */
   'not-exposed-data': { volume: 'number' },
   'peer-lacks-writes': { volume: 'number' },
+  /** This node has voted for a Primary that is lost, and the peer lacks what that one wrote. */
+  'behind-lost-primary': { volume: 'number' },
   'two-primaries': {},
   /** A program reads the device on this Secondary, and the other side has a Primary. */
   'held-open': {},

@@ -80,6 +80,7 @@ function stepsAfter(
       ];
     case 'not-exposed-data':
     case 'peer-lacks-writes':
+    case 'behind-lost-primary':
     case 'two-primaries':
       return [askCluster(subject)];
     default:

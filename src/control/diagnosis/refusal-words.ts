@@ -129,6 +129,10 @@ function dataRefusalWords(
       return {
         words: `this host has no UpToDate disk, and the disk of ${peer} does not hold the data generation that this host last used`,
       };
+    case 'behind-lost-primary':
+      return {
+        words: `the last Primary is missing, and neither this host nor ${peer} has its latest writes: bring it back, or give those up with 'drbdadm primary --force' on ${peer}`,
+      };
     case 'peer-lacks-writes':
       return {
         words: `${peer} was restarted and may lack writes that only the detached disk of this host has`,

@@ -14,9 +14,11 @@ import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { finishResyncAsSource } from '../data/resync/resync-end';
 import { verifyTargetOf } from '../data/verify/verify-run';
+import { isBehindLostPrimary } from '../facts/behind-lost-primary';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed } from '../facts/data-trust';
 import { isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
+import { expectBitmap } from '../handshake/expect-bitmap';
 import { afterAbortedHandshake, type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
@@ -217,6 +219,11 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     if (hasNewerUuidThan(peerDevice, device.exposedUuid)) yieldToNewerData(peerDevice);
     return 'retry';
   }
+  if (connecting && isBehindLostPrimary(peerDevice, state.disk)) {
+    logLine(peerDevice, 'warning', 'Peer lacks the writes of the lost Primary, connecting again later.');
+    noteVolumeRefusal(peerDevice, 'behind-lost-primary');
+    return 'retry';
+  }
   if (bothHaveDisks && wantsHandshake(peerDevice, announced, connecting)) {
     const attach =
       !connecting &&
@@ -316,6 +323,8 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
     wakeStateWaiters(resource);
     if (peerDevice.now.repl === ReplicationState.Behind) return followFromBehind(peerDevice, announced.conn);
     tellPeerOfResync(peerDevice, announced);
+    if (attaching && peerDevice.now.repl === ReplicationState.WFBitMapT)
+      expectBitmap(connection, [peerDevice]);
     return 'ok';
   }
   noteRefusal(connection, { kind: 'state-refused', code });

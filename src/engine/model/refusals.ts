@@ -12,7 +12,12 @@ export function noteRefusal(connection: Connection, refusal: ConnectionRefusal):
 
 export function noteVolumeRefusal(
   { connection, device }: PeerDevice,
-  kind: 'client-has-disk' | 'primary-is-older' | 'not-exposed-data' | 'peer-lacks-writes',
+  kind:
+    | 'client-has-disk'
+    | 'primary-is-older'
+    | 'not-exposed-data'
+    | 'peer-lacks-writes'
+    | 'behind-lost-primary',
 ): void {
   noteRefusal(connection, { kind, volume: device.vnr });
 }

@@ -37,6 +37,7 @@ function stillHolds(resource: Resource, refusal: ConnectionRefusal): boolean {
     case 'held-open':
       return resource.devices.some(({ openCount, writable }) => openCount > 0 && !writable);
     case 'not-exposed-data':
+    case 'behind-lost-primary':
       return resource.volume(refusal.volume)?.now.disk !== DiskState.UpToDate;
     default:
       return true;

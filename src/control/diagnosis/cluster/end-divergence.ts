@@ -27,6 +27,7 @@ const ABOUT_DATA: readonly string[] = [
   'two-primaries',
   'refused-by-peer',
   'not-exposed-data',
+  'behind-lost-primary',
 ];
 
 /**
