@@ -173,19 +173,21 @@ export class Resumption {
     if (isOpen(this.record.snapshot)) for (const { link } of resource?.connections ?? []) link.turn?.hurry();
     if (now >= stage.peersUntil && resource?.connections.some(isHeldUp))
       stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HANG));
+    // When quorum returns, the promotion takes a moment more.
+    if (this.waitsForQuorum(resource)) stage.deadline = Math.max(stage.deadline, now + PEER_WAIT);
     if (!isInUse(this.record.snapshot)) {
       // Until its peers are back, an open here could promote it beside a Primary.
       if (missing.length === 0 || now >= stage.peersUntil) this.end(stage, undefined);
     } else if (data.doubt !== undefined) this.end(stage, data.doubt);
     else if (resource !== undefined && data.isVerified(resource)) this.decideInUse(stage, resource, missing);
-    else if (now >= stage.deadline && !this.waitsForQuorum(resource))
+    else if (now >= stage.deadline)
       this.end(stage, data.areDisksAttached ? lateness(missing) : 'its disks were not attached in time');
   }
   private decideInUse(stage: Waiting, resource: Resource, missing: readonly string[]): void {
     const now = this.host.ports.scheduler.now();
     const isPrimary = resource.now.role === Role.Primary;
     const isSafe = missing.length === 0 || isPrimary || hasMajority(resource);
-    const isLate = now >= stage.deadline && !this.waitsForQuorum(resource);
+    const isLate = now >= stage.deadline;
     if (isSafe && (isPrimary || !this.wasPrimary)) {
       const isWhole = missing.length === 0 && !this.awaitsResync(resource);
       const isReady = resource.devices.every(canServe) && (isWhole || now >= stage.peersUntil);

@@ -18,6 +18,9 @@ export class ManagedNode extends Node {
   /** Its daemon, its disk or one of its links was gone, and the cluster has not been healthy since. */
   wasAway = false;
 
+  /** Its daemon was restarted and takes commands, and the application still waits. */
+  isResuming = false;
+
   /** Its bitmap in shared memory, which outlives the daemon. */
   sharedMemory: Uint32Array | undefined;
 
@@ -63,6 +66,7 @@ export class ManagedNode extends Node {
   protected override stopped(): void {
     this.application = new ManagedApplication(this);
     this.sharedMemory = undefined;
+    this.isResuming = false;
     this.cluster.observe();
   }
 
@@ -75,7 +79,7 @@ export class ManagedNode extends Node {
   attachSoon(delay = 1): void {
     const isLeaving = this.diskState === DiskState.Failed || this.diskState === DiskState.Detaching;
     if (isLeaving) this.later(delay, () => this.attachSoon(Math.min(2 * delay, 1000)));
-    else if (this.isIdle) this.attach();
+    else if (this.isIdle || (this.alive && this.isResuming)) this.attach();
   }
 
   override ask(request: ControlRequest, done?: Done): void {

@@ -32,6 +32,7 @@ function restart(node: ManagedNode, record: ResourceRecord, after: 'reload' | 'c
   node.boot();
   node.pending++;
   const resume = (resumption: Resumption, failure: string | undefined): void => {
+    node.isResuming = false;
     node.cluster.world.trace.line(() => `${node.name} after the ${after}: ${failure ?? 'resumed'}`);
     const settle = (): void =>
       machine.input(() => resumption.settleRole(failure !== undefined, () => node.pending--));
@@ -41,9 +42,10 @@ function restart(node: ManagedNode, record: ResourceRecord, after: 'reload' | 'c
     if (host === undefined) return;
     const resumption = new Resumption(host, obstacle === undefined ? record : withoutUsers(record), after);
     resumption.createObjects(() =>
-      resumption.attachAndConnect(new Map(former && [[0, former]]), () =>
-        resumption.whenReady(PATIENCE, (failure) => resume(resumption, obstacle ?? failure)),
-      ),
+      resumption.attachAndConnect(new Map(former && [[0, former]]), () => {
+        node.isResuming = true;
+        resumption.whenReady(PATIENCE, (failure) => resume(resumption, obstacle ?? failure));
+      }),
     );
   };
   node.later(START, () => machine.input(setUp));
