@@ -3,7 +3,7 @@ import { ConnectionState, ReplicationState, replicationStateName } from '../../.
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { WhenDone } from '../../disk/disk-batch';
 import { isSyncTarget, peerSays } from '../../facts/derived';
-import { sameUuid } from '../../model/lineage';
+import { relationTo, sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { noteRefusal } from '../../model/refusals';
@@ -108,7 +108,7 @@ function wasOvertaken({ device, uuids, io }: PeerDevice): boolean {
   const superblock = device.backing?.superblock;
   if (superblock === undefined || uuids === undefined) return false;
   const { currentUuid } = superblock;
-  return !sameUuid(currentUuid, io.handshakeUuid) && !sameUuid(currentUuid, uuids.currentUuid);
+  return !sameUuid(currentUuid, io.handshakeUuid) && relationTo(uuids, currentUuid) === 'unknown';
 }
 
 const hasOldWork = (peerDevice: PeerDevice): boolean =>
