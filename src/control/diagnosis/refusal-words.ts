@@ -131,7 +131,7 @@ function dataRefusalWords(
       };
     case 'behind-lost-primary':
       return {
-        words: `the last Primary is missing, and neither this host nor ${peer} has its latest writes: bring it back, or give those up with 'drbdadm primary --force' on ${peer}`,
+        words: `the last Primary is missing, and neither this host nor ${peer} has its latest writes`,
       };
     case 'peer-lacks-writes':
       return {
