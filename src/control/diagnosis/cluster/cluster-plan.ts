@@ -13,7 +13,7 @@ import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluste
 import { bringUpApart, endDivergence, losersTo, testHandshakes } from './end-divergence';
 import { hangingSteps } from './hanging-steps';
 import { closeReaders, harmlessSteps, networkRemedy } from './harmless-steps';
-import { initializeDisks, isCopying, lastResorts } from './last-resorts';
+import { acceptOlderData, initializeDisks, isCopying, lastResorts } from './last-resorts';
 import { restartSteps } from '../engine-defect';
 import { afterScrub, afterVerify } from './after-verify';
 
@@ -114,6 +114,8 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   if (harmless.length > 0 || !isComplete) return only(harmless);
   const blank = initializeDisks(view);
   if (blank.length > 0) return only(blank);
+  const older = acceptOlderData(view, wishes.gone);
+  if (older.length > 0) return only(older);
   const network = networkSteps(view);
   if (network.length > 0) return only(network);
   if (isCopying(view)) return { notes: ['A resync or verify is under way, and ends by itself.'], steps: [] };

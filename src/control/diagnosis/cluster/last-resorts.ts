@@ -14,6 +14,7 @@ import {
   isPrimary,
   isSuspended,
   type PlanStep,
+  refusalBetween,
 } from './cluster-view';
 import { blankVolumes, demote } from './harmless-steps';
 
@@ -74,6 +75,14 @@ function force(view: ClusterView, source: HostState, gone: readonly string[]): r
       ...saveHosts(...others.map(caseOf)),
     },
   ];
+}
+
+/** A sync target refuses a disk that its Primary had left behind, and that Primary is gone for good. */
+export function acceptOlderData(view: ClusterView, gone: readonly string[]): readonly PlanStep[] {
+  const older = view.hosts.find((host) =>
+    view.others(host).some((target) => refusalBetween(target, host)?.kind === 'behind-lost-primary'),
+  );
+  return gone.length === 0 || older === undefined ? [] : force(view, older, gone);
 }
 
 const hasUpToDateDisks = (view: ClusterView): boolean =>
