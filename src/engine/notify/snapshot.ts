@@ -23,7 +23,7 @@ import {
   givenResourceOptions,
 } from '../apply-options';
 import { resyncProgress } from '../data/resync/resync-progress';
-import { combinedDependency } from '../facts/derived';
+import { combinedDependency, isSync } from '../facts/derived';
 import { differingBlocks } from '../facts/verify-choice';
 import { outOfSyncBits } from '../model/meta-data';
 import {
@@ -142,7 +142,8 @@ const NO_PROGRESS = {
 export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatistics {
   const { device, io, uuids } = peerDevice;
   const slot = device.backing?.superblock.peers[peerDevice.peerNodeId];
-  const blocks = outOfSyncBits(peerDevice) + differingBlocks(peerDevice);
+  // The tools compute the progress of a resync from this number, so it is then only what the resync has left to copy.
+  const blocks = outOfSyncBits(peerDevice) + (isSync(peerDevice.now.repl) ? 0 : differingBlocks(peerDevice));
   const outOfSync = Math.min(blocks, device.backing?.bitmap.bits ?? 0);
   const isNew = device.backing?.superblock.currentUuid === UUID_JUST_CREATED;
   return {

@@ -147,3 +147,36 @@ test('of more ranges than the meta-data have room for, none is forgotten', () =>
   settle();
   expect(Buffer.compare(a.contents(), b.contents())).toBe(0);
 });
+
+describe('a resync shows as out of sync what it has to copy', () => {
+  /** Blocks out of sync and in all, in the first event of a resync. */
+  function firstShown({ events }: TestHost): number[] | undefined {
+    const { SyncSource, SyncTarget } = ReplicationState;
+    for (const event of events) {
+      if (event.kind !== 'peer-device' || event.action === 'destroy') continue;
+      const { info, statistics: { outOfSync: sectors = 0, rsTotal = 0 } = {} } = event;
+      if (info.replication === SyncSource || info.replication === SyncTarget)
+        return [sectors / 8, rsTotal / 8];
+    }
+    return undefined;
+  }
+
+  test('the blocks that a verify has found count once', () => {
+    const { a, all, settle } = verified(2);
+    for (const host of all) host.events.length = 0;
+    a.must({ command: 'invalidate', minor: 0, resetBitmap: false });
+    settle();
+    for (const host of all) expect(firstShown(host)).toEqual([3, 3]);
+  });
+
+  test('those that it leaves alone count again when it has ended', () => {
+    const { a, b, leave, join, counts } = verified(3);
+    a.primary();
+    leave(b);
+    writeOn(a);
+    a.events.length = 0;
+    join(b);
+    expect(firstShown(a)).toEqual([1, 1]);
+    expect(counts()).toEqual([3, 3, 3, 3]);
+  });
+});
