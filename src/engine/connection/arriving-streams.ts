@@ -69,6 +69,10 @@ export class ArrivingStreams {
     this.silent.set(held, this.scheduler.after(this.patience, { onTimer: () => this.drop(held) }));
     held.awaitFirstPacket((first) => this.onFirstBytes(held, first));
   }
+  /** Among those to take. */
+  get hasOpenStream(): boolean {
+    return this.arrived.some(({ held }) => !held.closed);
+  }
   take(): ArrivedStream | undefined {
     return this.arrived.shift();
   }

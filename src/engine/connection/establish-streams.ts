@@ -174,7 +174,9 @@ export class EstablishStreams implements ConnectWaiter {
         this.waiter.onEstablished({ data, control, path: data.path });
         return;
       }
-      this.tryConnect();
+      // Through a forwarded port every connect succeeds, also when the peer has both streams and listens no more.
+      if (this.arriving.hasOpenStream) this.waitForIncoming();
+      else this.tryConnect();
     });
   }
   private waitForIncoming(): void {
