@@ -114,7 +114,8 @@ test.each([
     alpha.stopPrograms();
     must(cluster, alpha, 'drbdadm secondary r0');
     must(cluster, cluster.node(disks === 2 ? 'gamma' : 'delta'), 'drbdadm primary r0');
-    must(cluster, alpha, 'drbdadm pause-sync r0');
+    for (const node of cluster.nodes.filter(({ hasDisk }) => hasDisk))
+      must(cluster, node, 'drbdadm pause-sync r0');
     for (const node of others.filter(({ hasDisk }) => hasDisk)) must(cluster, node, 'drbdadm invalidate r0');
     expect(cluster.type(alpha, 'drbdadm down r0')).not.toBe(0);
     expect(overview(alpha)).not.toMatch(/missing/);
