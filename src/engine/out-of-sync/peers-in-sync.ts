@@ -33,9 +33,12 @@ function isComparable(peerDevice: PeerDevice): boolean {
 }
 const isElsewhere = (peerDevice: PeerDevice): boolean =>
   peerDevice.data.tookOtherData || isAhead(peerDevice) || keepsBitsForUs(peerDevice);
-/** A kernel module clears them when the UUIDs are equal. */
+
+/** A kernel module clears them when the UUIDs are equal. Those of a disk before its initial sync are gone without a word if that is skipped. */
 const keepsBitsForUs = (peerDevice: PeerDevice): boolean =>
-  takesUsForDifferent(peerDevice) && peerSays(peerDevice, OWN_UUID_FLAGS);
+  takesUsForDifferent(peerDevice) &&
+  peerSays(peerDevice, OWN_UUID_FLAGS) &&
+  !peerSays(peerDevice, UUID_FLAG.INCONSISTENT | UUID_FLAG.SKIP_INITIAL_SYNC);
 
 /**
  * It left with our current UUID, which `about` has too. Whatever one of us has and another lacks is out of sync on the
