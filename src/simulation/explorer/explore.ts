@@ -58,7 +58,7 @@ interface Exploration extends ExploreOptions {
 }
 
 /** A disk fails in two ways: it takes the writes all the same, or it takes none and loses its cache. */
-const withPulledDisks = (faults: Steps): Step[] =>
+export const withPulledDisks = (faults: Steps): Step[] =>
   faults.flatMap((step) => (step.verb === 'fail' ? [step, { ...step, verb: 'pull' }] : step));
 
 const UNFLUSHED: Step = { ...stepOf('write'), pause: 0 };

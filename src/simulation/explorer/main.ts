@@ -6,6 +6,7 @@ import { type History, parseHistory, printStep } from '../history/parse-history'
 import { playHistory } from '../history/play-history';
 import { explore, type Failure, PLACEMENTS } from './explore';
 import { layouts, promisedLayouts, withoutDetails } from './layouts';
+import { walkAtRandom } from './random-walks';
 
 const usage = `usage: explore [--layout NAME]... [--faults N] [--operations N] [--steps N] [OPTION]...
        explore --layout NAME --play 'STEP; STEP; ...' [--trace]
@@ -22,12 +23,13 @@ const usage = `usage: explore [--layout NAME]... [--faults N] [--operations N] [
   --after STEPS   begin each history with these steps, which do not count
   --histories N   stop after so many for each layout, shortest first, and say how many were left
   --seed N        play histories of one length in a random order
+  --walks N       instead of all histories, so many random ones (--seed) with steps at any moment
   --all           print progress, and every failure when it is found, not only the shortest of each sort
   --play STEPS    one history; --trace prints all that happens`;
 
 function readCommand() {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
-  const limits = { faults: text, operations: text, steps: text, histories: text, seed: text };
+  const limits = { faults: text, operations: text, steps: text, histories: text, walks: text, seed: text };
   const { values } = parseArgs({
     options: {
       ...limits,
@@ -52,9 +54,15 @@ function readCommand() {
     steps: numberOf(values.steps, 0),
     without: values.without?.split(','),
     histories: numberOf(values.histories, 1),
+    walks: numberOf(values.walks, 1),
     seed: numberOf(values.seed, 0),
     placement: choiceOf(values.placement ?? 'involved', PLACEMENTS),
   };
+  if (
+    options.walks !== undefined &&
+    (values.steps ?? values.without ?? values.histories ?? values.placement) !== undefined
+  )
+    throw new Error('--walks cannot be combined with --steps, --without, --histories or --placement');
   return { ...values, chosen, options };
 }
 
@@ -74,7 +82,36 @@ function printFailures(name: string, failures: readonly Failure[]): void {
   }
 }
 
-function main({ chosen, options, play, all, trace }: ReturnType<typeof readCommand>): boolean {
+type Command = ReturnType<typeof readCommand>;
+
+function search(
+  name: string,
+  history: History,
+  { options, all }: Command,
+): { counts: string; failures: Failure[] } {
+  const layout = history.managed ?? layoutOf(history.settings);
+  const onFailure = (failure: Failure): unknown => all && printFailures(name, [failure]);
+  const { walks, seed = 1 } = options;
+  if (walks !== undefined)
+    return {
+      counts: `${walks} random histories`,
+      failures: walkAtRandom(layout, { ...options, walks, seed, after: history.steps, onFailure }),
+    };
+  const { runs, states, left, failures } = explore(layout, {
+    ...options,
+    after: history.steps,
+    onFailure,
+    onPlayed: (played, found) =>
+      all && played % 1000 === 0 && print(`${name}: ${played} of ${found} histories found so far are played`),
+  });
+  return {
+    counts: `${runs} histories${left > 0 ? ` (${left} more not played)` : ''}, ${states} states`,
+    failures,
+  };
+}
+
+function main(command: Command): boolean {
+  const { chosen, options, play, all, trace } = command;
   const passes = ([name, history]: [string, History]): boolean => {
     if (play !== undefined) {
       const failure = playHistory(history, trace ? print : undefined);
@@ -82,19 +119,12 @@ function main({ chosen, options, play, all, trace }: ReturnType<typeof readComma
       return failure === undefined;
     }
     const began = performance.now();
-    const { runs, states, left, failures } = explore(history.managed ?? layoutOf(history.settings), {
-      ...options,
-      after: history.steps,
-      onFailure: (failure) => all && printFailures(name, [failure]),
-      onPlayed: (played, found) =>
-        all &&
-        played % 1000 === 0 &&
-        print(`${name}: ${played} of ${found} histories found so far are played`),
-    });
+    const { counts, failures } = search(name, history, command);
     if (!all) printFailures(name, failures);
     const scope = `up to ${options.faults} faults and ${options.operations} operations${options.steps ? `, ${options.steps} in all` : ''}`;
-    const counts = `${runs} histories${left > 0 ? ` (${left} more not played)` : ''}, ${states} states, ${failures.length} failed`;
-    print(`${name}: ${scope}: ${counts}, ${Math.round((performance.now() - began) / 1000)} s`);
+    print(
+      `${name}: ${scope}: ${counts}, ${failures.length} failed, ${Math.round((performance.now() - began) / 1000)} s`,
+    );
     return failures.length === 0;
   };
   return chosen.map(passes).every(Boolean);
