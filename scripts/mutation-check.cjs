@@ -80,8 +80,8 @@ const mutations = [
   {
     name: 'announce-what-is-not-known',
     file: 'out-of-sync/peers-in-sync.ts',
-    find: 'const isElsewhere = (peerDevice: PeerDevice): boolean => peerDevice.data.tookOtherData || isAhead(peerDevice);',
-    replace: 'const isElsewhere = (_: PeerDevice): boolean => false;',
+    find: 'peerDevice.data.tookOtherData || isAhead(peerDevice) || keepsBitsForUs(peerDevice);',
+    replace: 'false;',
     history: history('out-of-sync/target-follows-all-ones'),
   },
   {
