@@ -72,7 +72,7 @@ function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: Pe
 const YIELDED: QuorumDecision = {
   have: false,
   byTiebreaker: false,
-  byOwnCount: false,
+  byUpToDateDisks: false,
   countedDisks: 0,
   text: 'another Primary goes on without this one',
 };

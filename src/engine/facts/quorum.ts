@@ -39,8 +39,8 @@ export interface QuorumDecision {
   readonly have: boolean;
   /** We need the tiebreaker's vote, and have it. It stays ours while copies are missing, as when a disk is Consistent for a moment. */
   readonly byTiebreaker: boolean;
-  /** We see enough disks ourselves, and rely neither on a tiebreaker nor on a peer's report. */
-  readonly byOwnCount: boolean;
+  /** We see enough UpToDate disks ourselves, and rely on no other vote, nor on a peer's report. */
+  readonly byUpToDateDisks: boolean;
   /** Of how many disks `quorum-minimum-redundancy` asks for a majority, or all. */
   readonly countedDisks: number;
   /** Why not: the info text of a refused promotion (V15). */
@@ -186,7 +186,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   const hasCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, disksBeside);
   return {
     have: have || (byTiebreaker && hasCopies),
-    byOwnCount,
+    byUpToDateDisks: byOwnCount && counts.upToDate >= quorumAt,
     byTiebreaker,
     countedDisks: byTiebreaker ? disksBeside : countedDisks,
     text: refusalText(input, counts.upToDate, visible, voters, quorumAt, minimumAt),

@@ -248,9 +248,10 @@ function wasPassedBy({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
 function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): void {
   const { device } = node;
   if (!device.newUuid.isNeeded) return;
+  // A disk that fails may not have stored that it was Outdated.
   const peerFailed =
-    peer.old.pdsk === DiskState.UpToDate &&
-    (peer.new.pdsk === DiskState.Failed || peer.new.pdsk === DiskState.Inconsistent);
+    (peer.old.pdsk >= DiskState.Outdated && peer.new.pdsk === DiskState.Failed) ||
+    (peer.old.pdsk === DiskState.UpToDate && peer.new.pdsk === DiskState.Inconsistent);
   const ownFailed =
     node.old.disk > DiskState.Failed &&
     node.new.disk === DiskState.Failed &&

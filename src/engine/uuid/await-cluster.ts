@@ -1,7 +1,7 @@
 /**
  * A majority of disks that stores a new current UUID keeps any other majority from writing without it. A Primary whose
- * quorum rests on a tiebreaker or on a peer's report has no such majority, and the lost peer may still be running: it
- * asks the cluster before it writes again.
+ * quorum rests on a tiebreaker, on a peer that is not UpToDate or on a peer's report has no such majority, and the lost
+ * peer may still be running: it asks the cluster before it writes again.
  */
 import { awaitsPrecedence } from '../facts/far-primaries';
 import { computeQuorum } from '../facts/quorum-view';
@@ -14,7 +14,7 @@ import { askCluster } from '../twopc/ask-cluster';
 const lacksMajority = (device: Device): boolean =>
   device.resource.options.quorum !== QUORUM_OFF &&
   device.now.haveQuorum &&
-  !computeQuorum(committedDevice(device), 'new').byOwnCount;
+  !computeQuorum(committedDevice(device), 'new').byUpToDateDisks;
 
 /**
  * Before the UUID is created, possibly at once: the two-phase commit after the loss brings the peers' reports up to date, outdates the lost
