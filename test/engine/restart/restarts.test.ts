@@ -1,5 +1,6 @@
 /** A reload fails no request anywhere; after a crash I/O goes on unless another node may have written. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { dueResyncs } from '../../../src/engine/reconcile/due-resyncs';
 import { type TestHost } from '../hosts/two-hosts';
 import { type Restart, RestartingCluster } from './restarting-cluster';
 
@@ -35,6 +36,13 @@ const resyncs = (host: TestHost): number[] =>
     Number(kib),
   );
 
+const isSettled = ({ engine }: TestHost): boolean =>
+  [...engine.minors.values()].every(
+    (device) =>
+      dueResyncs(device).length === 0 &&
+      device.peerDevices.every(({ now }) => now.repl === ReplicationState.Established),
+  );
+
 const cases = Object.entries(layouts).flatMap(([name, layout]) => [
   [name, layout, 'first'] as const,
   ...('clients' in layout ? [[`${name}, diskless Primary`, layout, 'last'] as const] : []),
@@ -48,6 +56,11 @@ describe.each(cases)('%s', (_, layout, primary) => {
       cluster.expectResumed(cluster.reload(host));
       expect(cluster.world.now() - began).toBeLessThan(1000);
       cluster.world.run(1500);
+      // Under a diskless Primary resyncs can follow each other until the writes pause (docs/known-issues.md), and refuse the next reload.
+      cluster.application?.hold(true);
+      cluster.until(() => cluster.hosts.every(isSettled));
+      cluster.application?.hold(false);
+      cluster.expectWrites();
     }
     cluster.expectAllWritten();
     expect(cluster.logs()).not.toContain(' fence-peer');
