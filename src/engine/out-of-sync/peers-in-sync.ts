@@ -7,7 +7,7 @@ import { APP_WRITES, IntervalKind } from '../model/interval-set';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { shortPosition } from '../model/recent-writes';
-import { type SectorRange } from '../model/sector-range';
+import { type SectorRange, without } from '../model/sector-range';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { announceClearedSlots } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
@@ -131,11 +131,11 @@ function announceRange(about: PeerDevice, sector: number, sectors: number): void
   }
 }
 /** Nobody writes there, and nothing is out of sync for anybody: one report covers all of it. */
-function isQuiescent({ backing, io, peerDevices }: Device, sector: number, sectors: number): boolean {
+function isQuiescent(device: Device, sector: number, sectors: number): boolean {
+  const { backing, peerDevices } = device;
   return (
     backing !== undefined &&
-    !backing.activityLog.inUse(sector, sectors) &&
-    !io.intervals.find(sector, sectors, ACTIVE) &&
+    !isWrittenTo(device, sector, sectors) &&
     !peerDevices.some(
       ({ bitmapSlot }) => bitmapSlot >= 0 && backing.bitmap.anyInRange(bitmapSlot, sector, sectors),
     )
@@ -148,17 +148,17 @@ function announceExtent(about: PeerDevice, sector: number, sectors: number): voi
   if (backing === undefined || bitmapSlot < 0) return;
   if (isConnected(about.connection) && !about.connection.capabilities.knowsThirdNodes) return;
   if (about.now.repl === ReplicationState.Established && isElsewhere(about)) return;
-  const { bitmap, activityLog } = backing;
-  // Who has a write in flight, and which slots its bits go to, is known when its extent is released.
-  if (activityLog.inUse(sector, sectors) || device.io.intervals.find(sector, sectors, ACTIVE)) {
-    postpone(about, extentOfSector(sector));
-    return;
-  }
+  const { bitmap } = backing;
+  const isBusy = isWrittenTo(device, sector, sectors);
+  if (isBusy) postpone(about, extentOfSector(sector));
   if (bitmap.anyInRange(bitmapSlot, sector, sectors)) return;
   const others = device.peerDevices.filter(
     (peer) => peer !== about && isComparable(peer) && !bitmap.anyInRange(peer.bitmapSlot, sector, sectors),
   );
-  const told = isConnected(about.connection) ? [about, ...others] : others;
+  // A kernel module would also clear the bits of writes that are newer than the report.
+  const told = [about, ...others].filter(
+    (peer) => isConnected(peer.connection) && (!isBusy || peerSays(peer, OWN_UUID_FLAGS)),
+  );
   const parted = device.peerDevices.filter(
     (peer) => hasParted(peer, about) && !bitmap.anyInRange(peer.bitmapSlot, sector, sectors),
   );
@@ -168,15 +168,31 @@ function announceExtent(about: PeerDevice, sector: number, sectors: number): voi
   );
   // A peer ack that is put off would set again what is cleared now.
   flushPeerAck(device.resource);
-  for (const peer of told)
-    peer.connection.link.sendControl({
-      type: 'P_PEERS_IN_SYNC',
-      volume: device.vnr,
-      sector,
-      size: sectors * 512,
-      mask,
-      asOf: shortPosition(verifiedPosition(peer).dagtag),
-    });
+  for (const part of isBusy ? withoutWrites(device, { sector, sectors }) : [{ sector, sectors }])
+    for (const peer of told)
+      peer.connection.link.sendControl({
+        type: 'P_PEERS_IN_SYNC',
+        volume: device.vnr,
+        sector: part.sector,
+        size: part.sectors * 512,
+        mask,
+        asOf: shortPosition(verifiedPosition(peer).dagtag),
+      });
+}
+
+const isWrittenTo = ({ backing, io }: Device, sector: number, sectors: number): boolean =>
+  backing?.activityLog.inUse(sector, sectors) === true ||
+  io.intervals.find(sector, sectors, ACTIVE) !== undefined;
+
+/**
+ * Who has a write in flight is known only from its peer ack. The rest of its extent does not wait, since a journal may keep that busy
+ * for ever, and the disks would resync each other in turns. A Primary with a disk needs no report.
+ */
+function withoutWrites({ resource, io }: Device, range: SectorRange): SectorRange[] {
+  if (resource.io.logHead !== undefined) return [];
+  const writes: SectorRange[] = resource.connections.flatMap((connection) => connection.io.unacked.all());
+  io.intervals.forEach(range.sector, range.sectors, ACTIVE, (interval) => writes.push(interval));
+  return without(range, writes);
 }
 
 function postpone(about: PeerDevice, extent: number): void {

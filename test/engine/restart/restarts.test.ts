@@ -48,6 +48,19 @@ const cases = Object.entries(layouts).flatMap(([name, layout]) => [
   ...('clients' in layout ? [[`${name}, diskless Primary`, layout, 'last'] as const] : []),
 ]);
 
+test.each([14, 70, 98, 140])(
+  'the resyncs after a reload at %i ms end although a diskless Primary never pauses',
+  (moment) => {
+    const [cluster] = writing(layouts['three disks and a client that fail I/O'], 'last');
+    cluster.world.run(moment);
+    cluster.expectResumed(cluster.reload(cluster.hosts[(moment / 7) % 3] as TestHost));
+    cluster.world.run(4000);
+    expect(cluster.hosts.every(isSettled)).toBe(true);
+    expect(cluster.hosts.flatMap(resyncs).length).toBeLessThan(5);
+    cluster.expectAllWritten();
+  },
+);
+
 describe.each(cases)('%s', (_, layout, primary) => {
   test('each host is reloaded in turn, within a second', () => {
     const [cluster] = writing(layout, primary);
@@ -56,11 +69,7 @@ describe.each(cases)('%s', (_, layout, primary) => {
       cluster.expectResumed(cluster.reload(host));
       expect(cluster.world.now() - began).toBeLessThan(1000);
       cluster.world.run(1500);
-      // Under a diskless Primary resyncs can follow each other until the writes pause (docs/known-issues.md), and refuse the next reload.
-      cluster.application?.hold(true);
       cluster.until(() => cluster.hosts.every(isSettled));
-      cluster.application?.hold(false);
-      cluster.expectWrites();
     }
     cluster.expectAllWritten();
     expect(cluster.logs()).not.toContain(' fence-peer');
