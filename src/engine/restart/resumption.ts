@@ -58,7 +58,6 @@ export class Resumption {
   /** Who has made it Primary again. */
   private promoter: 'nobody' | 'us' = 'nobody';
   private timer: TimerHandle | undefined;
-  private hasLostDisk = false;
 
   /** From now on the resource is watched, whoever sets it up. */
   constructor(
@@ -99,8 +98,8 @@ export class Resumption {
   private recall(done: () => void): void {
     const { resource, data } = this;
     this.look();
-    this.hasLostDisk = resource !== undefined && data.doWithoutFailedDisks(resource);
     if (resource === undefined) return done();
+    for (const device of resource.devices) if (device.backing === undefined) data.doWithout(device);
     recallLostDisks(resource, this.record);
     recallVotes(resource, this.record);
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
@@ -116,7 +115,7 @@ export class Resumption {
    * waits only for quorum, and only if I/O is to be suspended without that.
    */
   whenReady(left: number, done: (failure: string | undefined) => void): void {
-    const patience = this.hasLostDisk ? Math.max(left, AFTER_HANG) : left;
+    const patience = this.data.hasLostDisk ? Math.max(left, AFTER_HANG) : left;
     const now = this.host.ports.scheduler.now();
     this.stage = {
       kind: 'waiting',

@@ -8,6 +8,7 @@ import { DeviceFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
 import { isOrBecomesSyncTarget } from '../facts/derived';
+import { servesData } from '../facts/node-data';
 import { lineageOf, remembers, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
@@ -28,8 +29,12 @@ function isDiskOf(
   );
 }
 
-/** A diskless node takes its first UUID only with quorum. */
-const exposesPeersData = ({ hasData, exposedUuid }: Device): boolean => hasData && exposedUuid !== 0n;
+/** A diskless node takes its first UUID only with quorum. A disk that was about to be resynced attaches with its former one. */
+const exposesPeersData = ({ peerDevices, exposedUuid }: Device): boolean =>
+  exposedUuid !== 0n && peerDevices.some(servesData);
+
+const upToDateIn = ({ snapshot }: ResourceRecord): DeviceSnapshot[] =>
+  snapshot.devices.filter(({ info }) => info.disk === DiskState.UpToDate);
 
 export class SameData {
   /** Why the data may be others. */
@@ -40,9 +45,12 @@ export class SameData {
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
-    this.onOwnDisk = before.snapshot.devices.filter(({ info }) => info.disk === DiskState.UpToDate);
+    this.onOwnDisk = upToDateIn(before);
   }
 
+  get hasLostDisk(): boolean {
+    return this.onOwnDisk.length < upToDateIn(this.before).length;
+  }
   get areDisksAttached(): boolean {
     return this.seen !== undefined && this.attached.size === this.onOwnDisk.length;
   }
@@ -55,19 +63,14 @@ export class SameData {
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
-  /**
-   * Disks that could not be attached have failed, and are done without if a peer has every completed write: its UUID then has to be
-   * the one that was exposed. Returns whether there was such a disk.
-   */
-  doWithoutFailedDisks({ devices, connections }: Resource): boolean {
-    const hasFailed = ({ minor, volume }: DeviceSnapshot): boolean =>
-      !this.attached.has(minor) &&
-      devices.some((device) => device.minor === minor && device.backing === undefined) &&
-      hadUpToDatePeer(this.before, volume) &&
-      connections.every(({ options }) => options.protocol === 'C');
-    const count = this.onOwnDisk.length;
-    this.onOwnDisk = this.onOwnDisk.filter((device) => !hasFailed(device));
-    return this.onOwnDisk.length < count;
+  /** A disk that has failed is done without if a peer has every completed write: its UUID then has to be the one that was exposed. */
+  doWithout(device: Device): boolean {
+    const isSynchronous = device.resource.connections.every(({ options }) => options.protocol === 'C');
+    if (!this.isOnOwnDisk(device) || !hadUpToDatePeer(this.before, device.vnr) || !isSynchronous)
+      return false;
+    this.onOwnDisk = this.onOwnDisk.filter(({ minor }) => minor !== device.minor);
+    this.attached.delete(device.minor);
+    return true;
   }
 
   giveUp(reason: string): void {
@@ -91,7 +94,7 @@ export class SameData {
     const { minor, now, backing, io, resource } = device;
     const first = this.attached.get(minor);
     if (backing === undefined || now.disk <= DiskState.Negotiating)
-      return first && `minor ${minor} has lost its disk`;
+      return first === undefined || this.doWithout(device) ? undefined : `minor ${minor} has lost its disk`;
 
     const uuid = backing.superblock.currentUuid;
     const writtenByUsers = io.writtenSectors - io.resyncWrittenSectors;
