@@ -79,6 +79,7 @@ function start(due: DueResync, done: () => void): void {
     if (code === StateCode.RefusedByPeer && kind !== 'catch-up' && isDue()) noteResyncRefused(peer);
     done();
   };
+  if (kind === 'bits-as-source') peer.resource.host.settings.onPeerAway?.(peer.connection);
   const repl = kind === 'bits-as-source' ? ReplicationState.WFBitMapS : ReplicationState.WFBitMapT;
   agreeOnResync(peer, repl, kind === 'catch-up' ? kind : 'pass-on', answered, isDue);
 }
