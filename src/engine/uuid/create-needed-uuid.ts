@@ -33,14 +33,14 @@ export function createNeededUuids({ devices }: Resource, done: Done): void {
   );
 }
 
+/** Whether that peer stays behind is seen when it has told. */
+export const isPeerAttaching = ({ peerDevices }: Device): boolean =>
+  peerDevices.some(({ session, now }) => session.peerAttaching || now.pdsk === DiskState.Negotiating);
+
 function create(device: Device): void {
   whenClusterHasAnswered(device, () => {
     device.newUuid.takeReasons();
-    // A peer that attaches stays behind or not: that is seen when it has told.
-    const isUndecided = device.peerDevices.some(
-      ({ session, now }) => session.peerAttaching || now.pdsk === DiskState.Negotiating,
-    );
-    if (isUndecided || !device.now.haveQuorum || !device.hasData) return end(device, false);
+    if (isPeerAttaching(device) || !device.now.haveQuorum || !device.hasData) return end(device, false);
     const former = currentUuidOf(device);
     newCurrentUuid(device, false, (isSettled) => {
       if (!isSettled) return end(device, false);

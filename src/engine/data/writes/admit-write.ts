@@ -6,7 +6,7 @@ import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { type WriteFlow, type WriteRequest } from '../../model/write-request';
 import { Errno, type ErrnoCode } from '../../ports';
-import { createNeededUuidAfterPing } from '../../uuid/create-needed-uuid';
+import { createNeededUuidAfterPing, isPeerAttaching } from '../../uuid/create-needed-uuid';
 import { noteWriteAdmitted } from '../../uuid/last-writes';
 import { wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
@@ -65,7 +65,7 @@ function letIn(request: WriteRequest): void {
   tryPastConflicts(request);
 }
 export function askForNewUuid(device: Device): void {
-  if (!device.newUuid.isBeingCreated) createNeededUuidAfterPing(device);
+  if (!device.newUuid.isBeingCreated && !isPeerAttaching(device)) createNeededUuidAfterPing(device);
 }
 
 const MINDS = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
