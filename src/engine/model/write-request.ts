@@ -54,7 +54,6 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
   repeats = false;
 
   // the transfer log
-  inLog = false;
   next: WriteRequest | undefined;
 
   constructor(

@@ -21,7 +21,6 @@ export function appendToLog(resource: Resource, request: WriteRequest): void {
   resource.dagtag += request.sectors;
   request.dagtag = resource.dagtag;
   request.epoch = io.epoch;
-  request.inLog = true;
   io.writes.add(request);
   if (io.logTail) io.logTail.next = request;
   else io.logHead = request;
@@ -111,7 +110,6 @@ export function retireRequests(resource: Resource, finish: FinishWrite): void {
     io.logHead = request.next;
     if (io.logHead === undefined) io.logTail = undefined;
     request.next = undefined;
-    request.inLog = false;
     io.logLength--;
     io.writes.remove(request);
     finish(request);

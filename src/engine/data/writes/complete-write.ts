@@ -47,7 +47,8 @@ const isStoringUuid = ({ newUuid, now }: Device): boolean =>
 export function settle(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
-  if (!request.inLog || request.localPending) return;
+  const isInLog = request.next !== undefined || resource.io.logTail === request;
+  if (!isInLog || request.localPending) return;
   if (!request.completed) {
     if (isAwaited(request)) return;
     if (request.stage === 'open') {
