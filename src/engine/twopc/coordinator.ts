@@ -266,7 +266,7 @@ class Coordinator implements LocalTransaction {
     else this.votes.delete(connection);
     this.evaluate();
   }
-  /** A node with a lower id wants a change too: it goes first (engine.md 7.3). */
+  /** A node with a lower id wants a change too, and goes first (engine.md 7.3). Or a vote is out of date. */
   yieldTo(): void {
     if (this.preparing) this.conclude(StateCode.ConcurrentStateChange);
   }

@@ -113,6 +113,8 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   const follows =
     device.backing === undefined ? ownPrimary : device.now.disk === DiskState.UpToDate && begins;
   if (primary && follows && peerDevice.now.repl >= ReplicationState.Established) {
+    // It has just lost its disk, and may have agreed to do without ours before.
+    if (peerDevice.now.pdsk === DiskState.UpToDate) device.resource.twopc.local?.yieldTo();
     if (before === undefined) notePeerUuids(peerDevice, uuidsOfCurrent(uuid, weakNodes));
     receiveNewCurrent(peerDevice, uuid, weakNodes | nodeBit(peerDevice.peerNodeId));
     waitForSuperblock(peerDevice);
