@@ -3,15 +3,18 @@
  * cut off before its peers have heard of it takes it back. Else nobody would know it, and that looks like a split brain.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
+import { weakNodes } from '../facts/derived';
+import { follows } from '../facts/node-data';
 import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
 import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
-import { type DeviceChange } from '../model/state-change';
+import { committedDevice, type DeviceChange } from '../model/state-change';
 import { nodeBit } from '../node-mask';
-import { sendCurrentUuid } from '../send/announce';
+import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 
@@ -99,7 +102,7 @@ export function beginToUse(device: Device, stored: () => void): boolean {
   return true;
 }
 
-/** Back to the predecessor. The out-of-sync bits stay. */
+/** Back to the predecessor, together with the connected peers that have followed. The out-of-sync bits stay. */
 export function takeBackOnDisk(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
@@ -116,6 +119,9 @@ export function takeBackOnDisk(device: Device): void {
   setCurrentUuid(device, predecessor);
   pushHistory(device, currentUuid);
   syncMetadata(device);
+  for (const peer of device.peerDevices)
+    if (follows(peer) && sameUuid(peer.uuids?.currentUuid ?? 0n, currentUuid))
+      sendUuids(peer, UUID_FLAG.NEW_DATAGEN, weakNodes(committedDevice(device), 'new'));
 }
 
 /**
