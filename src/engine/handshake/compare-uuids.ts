@@ -115,11 +115,10 @@ function compareDifferent(comparison: Comparison): Decision {
   const knownToMe = inHistory(theirs, self.history);
   if (knownToPeer && !knownToMe) return decide('history-peer', target(resyncOfAncestor(peersForMe, self)));
   if (knownToMe && !knownToPeer) return decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
+  if (mineForPeer !== 0n && same(mineForPeer, peersForMe))
+    return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
   if (isStillBlank(self, peer)) return decide('just-created-self', target('set-bitmap'));
   if (isStillBlank(peer, self)) return decide('just-created-peer', source('set-bitmap'));
-  if (mineForPeer !== 0n && same(mineForPeer, peersForMe)) {
-    return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
-  }
   const common = upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history)));
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
 }

@@ -1,7 +1,7 @@
 /** What we tell a peer of ourselves: parameters, sizes, UUIDs, state (wire-protocol.md 7.4-7.8). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
-import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
+import { DeviceFlag } from '../../metadata/superblock-flags';
 import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
@@ -18,7 +18,7 @@ import { hasUnsent } from '../facts/unflushed-writes';
 import { lacksOurWrites } from '../facts/unshared-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { chosenAtConnect } from '../facts/verify-choice';
-import { sameUuid } from '../model/lineage';
+import { isAnnounced, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
@@ -139,7 +139,7 @@ function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
   const uuids = new Map<number, bigint>();
   if (superblock === undefined) return uuids;
   superblock.peers.forEach((slot, node) => {
-    if ((slot.flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) return;
+    if (!isAnnounced(slot)) return;
     if (node === device.resource.nodeId) return void uuids.set(node, 0n);
     const peer = device.peerDeviceOf(node);
     const pulling =

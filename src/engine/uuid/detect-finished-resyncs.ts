@@ -4,7 +4,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { hasThirdNode } from '../facts/equal-uuids';
 import { resolvedCurrent } from '../facts/own-uuids';
-import { sameUuid } from '../model/lineage';
+import { isAnnounced, sameUuid } from '../model/lineage';
 import {
   isPartialSlot,
   markDirty,
@@ -95,7 +95,7 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
   for (let node = 0; node < MAX_NODES; node++) {
     if (node === device.resource.nodeId) continue;
     const slot = slotOf(superblock, node);
-    if ((slot.flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) continue;
+    if (!isAnnounced(slot)) continue;
     const other = device.peerDeviceOf(node);
     if (other !== undefined && other !== peerDevice && other.now.repl > ReplicationState.Established)
       continue;

@@ -4,7 +4,7 @@ import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isStable, isSyncTarget } from '../facts/derived';
 import { skippedUuids } from '../facts/unused-uuid';
-import { sameUuid } from '../model/lineage';
+import { isAnnounced, sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -101,7 +101,7 @@ function learnNodes(device: Device, received: PeerUuids): void {
   const { peers } = superblockOf(device);
   for (const node of nodesIn(received.knownNodes)) {
     const slot = peers[node];
-    if (slot === undefined || (slot.flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) !== 0) continue;
+    if (slot === undefined || isAnnounced(slot)) continue;
     slot.flags = (slot.flags | PeerFlag.NODE_EXISTS) >>> 0;
     markDirty(device);
   }

@@ -1,9 +1,9 @@
 /** UUIDs at the start and the end of a resync (engine.md 4.7). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, hasNewerUuidThan } from '../facts/data-trust';
 import { peerMayLackWrites } from '../facts/equal-uuids';
-import { lineageOf, relationTo, remembers, sameUuid } from '../model/lineage';
+import { isAnnounced, lineageOf, relationTo, remembers, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
@@ -65,8 +65,8 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   let behind = NO_NODES;
   for (let node = 0; node < MAX_NODES; node++) {
     if (node === device.resource.nodeId) continue;
-    const { flags, bitmapUuid } = slotOf(superblock, node);
-    if ((flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) continue;
+    if (!isAnnounced(slotOf(superblock, node))) continue;
+    const { bitmapUuid } = slotOf(superblock, node);
     const atSource = node === peerDevice.peerNodeId ? 'in-sync' : readBitmapUuid(uuids.bitmapUuids[node]);
     // The node has the source's UUID or a later one, apart from out-of-sync blocks.
     const differs = atSource === 'differs' && bitmapUuid !== 0n;
@@ -129,9 +129,12 @@ function isOnCurrent(peerDevice: PeerDevice, node: number): boolean {
 /** The source descends from it and none of our bitmap UUIDs names it: a third node that still has it would look like a split brain. */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const { device } = source;
-  const mayHaveIt = ({ peerNodeId, now, options }: PeerDevice): boolean =>
+  const mayHaveIt = ({ peerNodeId, now, options, uuids }: PeerDevice): boolean =>
     slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n ||
-    (options.bitmap && (now.repl === ReplicationState.Off || now.pdsk < DiskState.Inconsistent));
+    (options.bitmap &&
+      (now.repl === ReplicationState.Off ||
+        now.pdsk < DiskState.Inconsistent ||
+        sameUuid(uuids?.currentUuid ?? 0n, uuid)));
   const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
   if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;

@@ -5,7 +5,7 @@
 import { Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { isAnnounced, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type Device } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
@@ -61,7 +61,9 @@ export function pushHistory(device: Device, uuid: bigint): void {
     historyUuids[0] = value;
     return;
   }
-  if (remembers(lineageOf(superblock), value)) return;
+  // The entries of unused node ids are not sent. A third node that still has such a UUID would find unrelated data.
+  const peers = device.peerDevices.length > 1 ? superblock.peers.filter(isAnnounced) : superblock.peers;
+  if (remembers({ historyUuids, bitmapUuids: peers.map(({ bitmapUuid }) => bitmapUuid) }, value)) return;
   historyUuids.pop();
   historyUuids.unshift(value);
 }
