@@ -35,6 +35,7 @@ const RELEASE_ONLY = [
   'test/slow/online-grow-cuts',
   'test/slow/proxy-surroundings',
   'test/slow/rehearsed-layouts',
+  'test/slow/upgrade',
   'test/stock-kernels/linux-',
 ];
 

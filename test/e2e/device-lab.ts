@@ -7,7 +7,7 @@ import { whatIsMissing } from '../../src/daemon/block-device/block-device-settin
 import { findProgram } from '../../src/daemon/block-device/run-program';
 import { until } from '../until';
 
-const bin = path.join(__dirname, '../../bin');
+export const bin = path.join(__dirname, '../../bin');
 /** `on` is `udrbd lab exec` without the start of another Node. */
 const FUNCTIONS = `
 lab() { udrbd lab "$@"; }
@@ -39,7 +39,7 @@ export interface Outcome {
 export class DeviceLab {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-dev-'));
 
-  /** `options`: of `udrbd lab up`. `variables`: for the daemons. */
+  /** `options`: of `udrbd lab up`. `variables`: for the daemons; `PROGRAMS` is another release's `bin`. */
   static async run(options: string, use: (lab: DeviceLab) => Promise<void>, variables = {}): Promise<void> {
     const lab = new DeviceLab(variables);
     try {
@@ -64,7 +64,12 @@ export class DeviceLab {
   attempt(script: string): Promise<Outcome> {
     const device = (host: string): string => `${this.folder}/lab/${host}/dev/drbd0`;
     const own = { A: device('alpha'), B: device('beta'), UDRBD_LAB: `${this.folder}/lab` };
-    const env = { ...process.env, ...this.variables, ...own, PATH: `${bin}:${process.env.PATH}` };
+    const env = {
+      ...process.env,
+      ...this.variables,
+      ...own,
+      PATH: `${this.variables.PROGRAMS ?? bin}:${process.env.PATH}`,
+    };
     return new Promise((resolve) =>
       execFile(
         'bash',
