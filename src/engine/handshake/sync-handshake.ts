@@ -91,9 +91,12 @@ function decideConnected(view: View, byDisks: boolean): Strategy {
   const decision = compare(view);
   const disks = { own: view.ownDisk, peer: view.peerDisk };
   const { agreedProtocol } = view.peerDevice.connection;
-  const demanded = byDisks
-    ? overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol)
-    : undefined;
+  // A resync from an Outdated disk would leave neither UpToDate.
+  const areRanked = [DiskState.Outdated, DiskState.UpToDate].every(
+    (disk) => disk === disks.own || disk === disks.peer,
+  );
+  const demanded =
+    byDisks || areRanked ? overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol) : undefined;
   return avoidFullSync(view, decision.rule, demanded ?? decision.strategy, true);
 }
 /** What a comparison with this connected peer would lead to; nothing is done about it. */
