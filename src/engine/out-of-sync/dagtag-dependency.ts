@@ -11,13 +11,16 @@ export interface DagtagDependency {
 }
 const NONE: DagtagDependency = { nodeId: 0, dagtag: 0 };
 
+export const usesDagtags = ({ connection }: PeerDevice): boolean =>
+  (connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) !== 0;
+
 /**
  * The Primary whose writes a resync request depends on: node id and position in its stream. A request can name only one; a source has its
  * own writes, and for the rest see `overlapsUnnamedPrimary`.
  */
 function dagtagDependency(source: PeerDevice): DagtagDependency {
   const { connection, resource } = source;
-  if ((connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) === 0) return NONE;
+  if (!usesDagtags(source)) return NONE;
   if (resource.now.role === Role.Primary) return { nodeId: resource.nodeId, dagtag: resource.dagtag };
   const [third] = thirdPrimaries(source);
   if (third !== undefined) return positionIn(third);
@@ -42,8 +45,9 @@ export function overlapsUnnamedPrimary(source: PeerDevice, sector: number, secto
 }
 
 /** Where the one who verifies, or answers, stands in the stream of the Primary, if there is only one. */
-export function verifiedPosition({ resource, connection }: PeerDevice): DagtagDependency {
-  if ((connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) === 0) return NONE;
+export function verifiedPosition(peerDevice: PeerDevice): DagtagDependency {
+  const { resource } = peerDevice;
+  if (!usesDagtags(peerDevice)) return NONE;
   if (resource.now.role === Role.Primary) return { nodeId: resource.nodeId, dagtag: resource.dagtag };
   const [primary, second] = resource.connections.filter(isConnectedPrimary);
   return primary !== undefined && second === undefined ? positionIn(primary) : NONE;
@@ -54,7 +58,6 @@ const sentWith = new WeakMap<ResyncRequest, DagtagDependency>();
 /** The request is sent now: what its source is to wait for. */
 export function noteDependency(request: ResyncRequest): DagtagDependency {
   const found = dagtagDependency(request.source);
-
   sentWith.set(request, found);
   return found;
 }
@@ -80,6 +83,3 @@ const openRequests = ({ now, peerDevices }: Connection): ResyncRequest[] =>
 
 const isConnectedPrimary = ({ now }: Connection): boolean =>
   now.cstate === ConnectionState.Connected && now.peerRole === Role.Primary;
-
-/** Feature RESYNC_DAGTAG is agreed. */
-export const usesDagtags = ({ connection }: PeerDevice): boolean => (connection.agreedFeatures & 0x10) !== 0;

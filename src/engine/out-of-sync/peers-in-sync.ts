@@ -12,6 +12,7 @@ import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { announceClearedSlots } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
 import { flushPeerAck } from '../send/transfer-log';
+import { whenAll } from '../when-all';
 import { noteHeldBlocks } from './bitmap-basis';
 import { clearByReport } from './clear-bits';
 import { verifiedPosition } from './dagtag-dependency';
@@ -84,16 +85,14 @@ function isAhead({ device, uuids }: PeerDevice): boolean {
 export function announceInSync(about: PeerDevice, sector: number, sectors: number): void {
   const { device } = about;
   // Between two nodes there is nobody to tell, or to tell of. A kernel module expects it all the same.
-  if (device.peerDevices.length < 2 && ((about.uuids?.flags ?? 0n) & UUID_FLAG.KEEPS_BITS) !== 0n) return;
+  if (device.peerDevices.length < 2 && peerSays(about, UUID_FLAG.KEEPS_BITS)) return;
   // A peer that has crashed since we last heard of it may have lost what we take it to have.
   const others = device.peerDevices.filter((peer) => peer !== about && isComparable(peer));
-  let silent = others.length;
-  for (const { connection } of others) {
-    requestPing(connection, () => {
-      if (--silent === 0) announceRange(about, sector, sectors);
-    });
-  }
-  if (others.length === 0) announceRange(about, sector, sectors);
+  whenAll(
+    others,
+    ({ connection }, answered) => requestPing(connection, answered),
+    () => announceRange(about, sector, sectors),
+  );
 }
 
 /** All of the device, if there is a third node to tell of it. */

@@ -30,10 +30,13 @@ export function announceAllBits(peerDevice: PeerDevice): void {
   if (bitmap === undefined) return;
   for (let bit = bitmap.findNext(bitmapSlot, 0); bit >= 0;) {
     const end = Math.min(bitmap.findNextClear(bitmapSlot, bit), bit + MOST_SECTORS / bitmap.blockSectors);
-    const sector = bitmap.sectorOfBit(bit);
-    sendOutOfSync(peerDevice, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
+    announceBits(peerDevice, bitmap, { from: bit, end });
     bit = bitmap.findNext(bitmapSlot, end);
   }
+}
+function announceBits(peerDevice: PeerDevice, bitmap: DeviceBitmap, { from, end }: BitRange): void {
+  const sector = bitmap.sectorOfBit(from);
+  sendOutOfSync(peerDevice, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
 }
 
 /** The peer has our bitmap, or says itself that it waits to be synced by us: a bit that we set now it would never hear of. */
@@ -78,12 +81,10 @@ function setBitsFor(peerDevice: PeerDevice, sector: number, sectors: number): vo
 export function setAllBitsForOthers(source: PeerDevice, bitmap: DeviceBitmap): number {
   const { bitmapSlot, device } = source;
   for (const other of device.peerDevices) {
-    if (other !== source) other.connection.io.replacements++;
-    if (other === source || !waitsForItsTurn(other)) continue;
-    for (const { from, end } of newlySet(bitmap, bitmapSlot, other.bitmapSlot)) {
-      const sector = bitmap.sectorOfBit(from);
-      sendOutOfSync(other, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
-    }
+    if (other === source) continue;
+    other.connection.io.replacements++;
+    if (waitsForItsTurn(other))
+      for (const bits of newlySet(bitmap, bitmapSlot, other.bitmapSlot)) announceBits(other, bitmap, bits);
   }
   return bitmap.spreadSlot(bitmapSlot);
 }

@@ -6,7 +6,7 @@
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isSync, isSyncTarget } from '../facts/derived';
+import { isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { sourceRunOf } from '../model/resync-run';
@@ -60,8 +60,8 @@ const isForBothToSettle = ({ data, session, now }: PeerDevice): boolean =>
 // --- the reporter need not hold what we hold
 
 /** One of us has only a part of the data of its current UUID, and nobody knows what the rest is. */
-const isHalfSynced = ({ device, uuids }: PeerDevice): boolean =>
-  device.now.disk <= DiskState.Inconsistent || ((uuids?.flags ?? 0n) & UUID_FLAG.INCONSISTENT) !== 0n;
+const isHalfSynced = (reporter: PeerDevice): boolean =>
+  reporter.device.now.disk <= DiskState.Inconsistent || peerSays(reporter, UUID_FLAG.INCONSISTENT);
 
 /** Until its disk has negotiated, it does not say for which nodes it has out-of-sync bits. */
 const isAttaching = ({ now }: PeerDevice): boolean =>
@@ -69,10 +69,10 @@ const isAttaching = ({ now }: PeerDevice): boolean =>
   (now.pdsk === DiskState.Negotiating || now.pdsk === DiskState.Consistent);
 
 /** One of us: the last ones before a crash as Primary, or those that failed for want of quorum. */
-const hasOwnWrites = ({ device, uuids }: PeerDevice): boolean =>
-  device.crashedPrimary ||
-  device.primaryLostQuorum ||
-  ((uuids?.flags ?? 0n) & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM)) !== 0n;
+const hasOwnWrites = (reporter: PeerDevice): boolean =>
+  reporter.device.crashedPrimary ||
+  reporter.device.primaryLostQuorum ||
+  peerSays(reporter, UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM);
 
 /** It has out-of-sync bits for us, for blocks that it took from others: we need not have what it shares with a third node. */
 export const takesUsForDifferent = ({ uuids }: PeerDevice): boolean => (uuids?.dirtyBits ?? 0) > 0;
