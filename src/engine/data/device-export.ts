@@ -18,6 +18,7 @@ import { checkPeers } from '../send/keep-alive';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { changeState } from '../state/transaction';
 import { OpenFile, type OpenFileOwner } from './open-file';
+import { hasUpToDateDisk } from './writes/admit-write';
 import { awaitsLossOfDisk, writesGoOn } from './writes/drain-writes';
 
 const RETRY_MILLISECONDS = 100;
@@ -26,9 +27,6 @@ const MAX_OPENERS_REMEMBERED = 100;
 /** One that excludes other users of the device. */
 const hasPrimaryPeer = ({ connections }: Resource): boolean =>
   connections.some(({ now, options }) => now.peerRole === Role.Primary && !options.allowTwoPrimaries);
-const hasUpToDateDisk = (device: Device): boolean =>
-  device.now.disk === DiskState.UpToDate ||
-  device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
 const mayImproveSoon = ({ connections }: Resource): boolean =>
   connections.some(
     ({ now }) => now.cstate > ConnectionState.Disconnecting && now.cstate < ConnectionState.Connected,
@@ -50,6 +48,8 @@ function readOnlyCondition(device: Device): ErrnoCode {
   if (hasUpToDateDisk(device)) return 0;
   return mayImproveSoon(resource) ? Errno.EAGAIN : Errno.ENODATA;
 }
+const isTemporary = (condition: ErrnoCode): boolean =>
+  condition === Errno.EAGAIN || condition === Errno.EMEDIUMTYPE;
 
 export class DeviceExport implements ExportedDevice, OpenFileOwner {
   constructor(private readonly device: Device) {}
@@ -169,10 +169,10 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     if (!resource.options.autoPromote && !primary) return finish(Errno.EMEDIUMTYPE);
     const condition = readOnlyCondition(device);
     const mayWait = resource.options.autoPromote && !nonBlocking;
-    if (!mayWait || (condition !== Errno.EAGAIN && condition !== Errno.EMEDIUMTYPE)) return finish(condition);
+    if (!mayWait || !isTemporary(condition)) return finish(condition);
     const wait = (): void =>
       this.waitUntil(
-        () => ![Errno.EAGAIN, Errno.EMEDIUMTYPE].some((code) => code === readOnlyCondition(device)),
+        () => !isTemporary(readOnlyCondition(device)),
         () => {
           const last = readOnlyCondition(device);
           done(last === Errno.EAGAIN ? Errno.EMEDIUMTYPE : last);
@@ -184,12 +184,8 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
 
   /** Until the condition holds or auto-promote-timeout is over. */
   private waitUntil(condition: () => boolean, done: (holds: boolean) => void): void {
-    waitForState(
-      this.device.resource,
-      this.device.resource.options.autoPromoteTimeout * 100,
-      condition,
-      done,
-    );
+    const { resource } = this.device;
+    waitForState(resource, resource.options.autoPromoteTimeout * 100, condition, done);
   }
 
   /** The last one to close a device that was written to waits for what was written; who opened it does not matter. */
@@ -212,12 +208,12 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
   }
   private dropCount(): void {
     const { device } = this;
+    const { resource } = device;
     device.openCount--;
     if (device.openCount > 0) return;
-    if (!device.writable) wakeStateWaiters(device.resource);
+    if (!device.writable) wakeStateWaiters(resource);
     device.writable = false;
-    device.resource.host.notices.deviceChanged(device);
-    const { resource } = device;
+    resource.host.notices.deviceChanged(device);
     if (resource.now.failIo && resource.devices.every(({ openCount }) => openCount === 0))
       stopFailingIo(resource);
   }
@@ -321,12 +317,9 @@ class AutoPromotion {
     } else this.fail(code);
   }
   private fail(code: number): void {
-    const { device } = this;
-    if (device.resource.now.role === Role.Primary) {
-      this.done(0);
-      return;
-    }
-    logLine(device.resource, 'info', `Auto-promote failed: ${stateCodeText(code) ?? '?'} (${code})`);
+    const { resource } = this.device;
+    if (resource.now.role === Role.Primary) return this.done(0);
+    logLine(resource, 'info', `Auto-promote failed: ${stateCodeText(code) ?? '?'} (${code})`);
     this.done(Errno.EROFS);
   }
 }

@@ -27,7 +27,7 @@ import { peersInSync } from '../out-of-sync/peers-in-sync';
 import { setBitsByPeer } from '../out-of-sync/set-bits';
 import { ackFlagsOf, integrityDigest, sendBlockAck } from '../send/packet-sender';
 import { readAnswered } from './reads/ask-peer';
-import { type ReadPurpose, type RequestedBlock, serveRead } from './reads/peer-read';
+import { type ReadPurpose, serveRead } from './reads/peer-read';
 import { readRefused } from './reads/read-request';
 import { receiveBitmapPiece } from './resync/bitmap-exchange';
 import {
@@ -57,19 +57,16 @@ const badNumber = (on: PeerDevice, name: PacketName): PeerFault =>
 
 // --- data with a digest before it
 
-/** The data without its digest, or that the digest is wrong or missing. */
-function checkedData(
-  peerDevice: PeerDevice,
-  tail: Uint8Array,
-  wrong: (bytes: number) => string,
-): Uint8Array | PeerFault {
+/** The data without its digest, or that the digest is wrong or missing. `sector` is for the log, which names none for a read. */
+function checkedData(peerDevice: PeerDevice, tail: Uint8Array, sector?: number): Uint8Array | PeerFault {
   const hash = integrityDigest(peerDevice.connection);
   if (hash === undefined) return tail;
   const data = tail.subarray(hash.size);
   if (tail.length < hash.size) return peerFault(peerDevice, 'malformed', 'Invalid data reply size');
   const own = hash.digest(data);
   if (own.every((byte, i) => byte === tail[i])) return data;
-  return peerFault(peerDevice, 'wrong-digest', wrong(data.length));
+  const detail = sector === undefined ? '. Broken NICs?' : `: ${sector}s +${data.length}`;
+  return peerFault(peerDevice, 'wrong-digest', `Digest integrity check FAILED${detail}`);
 }
 const isFault = (data: Uint8Array | PeerFault): data is PeerFault => !(data instanceof Uint8Array);
 
@@ -83,11 +80,7 @@ const handleData: VolumeRow = [
     const { capabilities, options } = peerDevice.connection;
     const flags = capabilities.asksForAcks ? head.flags : head.flags | ackFlagsOf(options.protocol);
     if (!(sector >= 0)) return badNumber(peerDevice, 'P_DATA');
-    const data = checkedData(
-      peerDevice,
-      reader.payload(DATA_HEAD_BYTES),
-      (bytes) => `Digest integrity check FAILED: ${sector}s +${bytes}`,
-    );
+    const data = checkedData(peerDevice, reader.payload(DATA_HEAD_BYTES), sector);
     if (isFault(data)) return data;
     const sectors = data.length / 512;
     return receiveWrite(peerDevice, { operation: 'write', sector, sectors, data, idHigh, idLow, flags });
@@ -103,11 +96,7 @@ const handleZeroes = onVolume('P_ZEROES', (peerDevice, packet) =>
 /** One block for a whole range. We announce that we cannot do that, but DRBD 8.4 forgets it when its disk options change. */
 const handleWriteSame = onVolume('P_WSAME', (peerDevice, packet) => {
   const { sector, size } = packet;
-  const block = checkedData(
-    peerDevice,
-    packet.data,
-    (bytes) => `Digest integrity check FAILED: ${sector}s +${bytes}`,
-  );
+  const block = checkedData(peerDevice, packet.data, sector);
   if (isFault(block)) return block;
   if (size > LIMIT.MAX_DISCARD || size % block.length !== 0)
     return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
@@ -121,7 +110,7 @@ const handleWriteSame = onVolume('P_WSAME', (peerDevice, packet) => {
 
 const handleDataReply = onVolume('P_DATA_REPLY', (peerDevice, packet) => {
   const { sector, idHigh, idLow } = packet;
-  const data = checkedData(peerDevice, packet.data, () => 'Digest integrity check FAILED. Broken NICs?');
+  const data = checkedData(peerDevice, packet.data);
   if (isFault(data)) return data;
   if (readAnswered(peerDevice, idHigh, idLow, sector, data)) return 'ok';
   return unknownRequest(peerDevice, `failed to find request, sector ${sector}s`);
@@ -134,13 +123,15 @@ interface BlockFields {
   readonly idHigh: number;
   readonly idLow: number;
   readonly size: number;
+}
+interface RequestFields extends BlockFields {
   readonly dagtag?: number;
   readonly dagtagNodeId?: number;
   readonly digest?: Uint8Array;
 }
 function serve(
   peerDevice: PeerDevice,
-  packet: BlockFields,
+  packet: RequestFields,
   purpose: ReadPurpose,
   thin = false,
 ): HandlerResult {
@@ -158,7 +149,7 @@ function serve(
   }
   if (!isValid || isBeyond)
     return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
-  const block: RequestedBlock = {
+  serveRead(peerDevice, {
     purpose,
     sector,
     sectors: size / 512,
@@ -168,8 +159,7 @@ function serve(
     dagtagNodeId: packet.dagtagNodeId ?? 0,
     digest: packet.digest?.slice(),
     thin,
-  };
-  serveRead(peerDevice, block);
+  });
   return 'ok';
 }
 const serveRows: readonly VolumeRow[] = [
@@ -191,11 +181,7 @@ const unexpected = (peerDevice: PeerDevice, sector: number, bytes: number): Peer
 
 const handleResyncData = onVolume('P_RS_DATA_REPLY', (peerDevice, packet) => {
   const { sector, idHigh, idLow } = packet;
-  const data = checkedData(
-    peerDevice,
-    packet.data,
-    (bytes) => `Digest integrity check FAILED: ${sector}s +${bytes}`,
-  );
+  const data = checkedData(peerDevice, packet.data, sector);
   if (isFault(data)) return data;
   const request = findRequest(peerDevice, sector, data.length, idHigh, idLow);
   if (request === undefined) return unexpected(peerDevice, sector, data.length);
@@ -252,13 +238,7 @@ const verdictOf = (result: number, different: number, same: number): VerifyResul
 
 // --- acknowledgements
 
-interface AckFields {
-  readonly sector: number;
-  readonly idHigh: number;
-  readonly idLow: number;
-  readonly size: number;
-}
-function writeAck(peerDevice: PeerDevice, packet: AckFields, verdict: PeerVerdict): HandlerResult {
+function writeAck(peerDevice: PeerDevice, packet: BlockFields, verdict: PeerVerdict): HandlerResult {
   const { sector, size, idHigh, idLow } = packet;
   const request = peerDevice.resource.io.writes.find(idHigh, idLow);
   if (request?.device === peerDevice.device && request.sector === sector) {
@@ -281,9 +261,9 @@ const writeAckRow = (name: PacketName, verdict: PeerVerdict): VolumeRow => [
     return ack.sector >= 0 ? writeAck(peerDevice, ack, verdict) : badNumber(peerDevice, name);
   },
 ];
-const isSyncer = ({ idHigh, idLow }: AckFields): boolean =>
+const isSyncer = ({ idHigh, idLow }: BlockFields): boolean =>
   idHigh === ID_SYNCER_HALF && idLow === ID_SYNCER_HALF;
-const resyncAck = (peerDevice: PeerDevice, packet: AckFields, ok: boolean): HandlerResult =>
+const resyncAck = (peerDevice: PeerDevice, packet: BlockFields, ok: boolean): HandlerResult =>
   resyncAcked(peerDevice, packet.sector, packet.size, ok)
     ? 'ok'
     : unexpected(peerDevice, packet.sector, packet.size);
@@ -343,8 +323,8 @@ const volumeRows: readonly VolumeRow[] = [
       result === OV_RESULT.CLOSER ? 'closer' : verdictOf(result, OV_RESULT.OUT_OF_SYNC, OV_RESULT.IN_SYNC),
     ),
   ),
-  onVolume('P_BITMAP', (peerDevice, packet) => receiveBitmapPiece(peerDevice, packet)),
-  onVolume('P_COMPRESSED_BITMAP', (peerDevice, packet) => receiveBitmapPiece(peerDevice, packet)),
+  onVolume('P_BITMAP', receiveBitmapPiece),
+  onVolume('P_COMPRESSED_BITMAP', receiveBitmapPiece),
   onVolume('P_OUT_OF_SYNC', (peerDevice, { sector, size }) => {
     setBitsByPeer(peerDevice, sector, size / 512);
     return 'ok';

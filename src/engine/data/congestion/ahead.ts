@@ -1,7 +1,7 @@
 /** The congested side of pull-ahead, from entering Ahead until it becomes SyncSource (engine.md 10.9, wire-protocol.md 8.7). */
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { isSyncSource, resyncSuspended } from '../../facts/derived';
+import { isSyncSource, peerSays, resyncSuspended } from '../../facts/derived';
 import { type Connection, type PeerDevice, type Resource, type ResyncDecision } from '../../model/objects';
 import { noteReplicationStopped, renewDecision } from '../../out-of-sync/peer-data';
 import { announceAllBits } from '../../out-of-sync/set-bits';
@@ -81,19 +81,21 @@ class AheadWatch implements TimerWaiter {
   }
 }
 
+export const isCommitting = ({ twopc }: Resource): boolean => twopc.local !== undefined || twopc.remoteActive;
+
 function isReady(peerDevice: PeerDevice): boolean {
   const { io, now, device, connection, resource } = peerDevice;
   if (io.repliesOut.size > 0 || io.unacked > 0 || !hasFollowed(peerDevice)) return false;
-  if (resource.twopc.local !== undefined || resource.twopc.remoteActive || device.newUuid.isBeingCreated)
-    return false;
+  if (isCommitting(resource) || device.newUuid.isBeingCreated) return false;
   // A paused resync would make the peer Inconsistent for nothing. One that was promoted waits for it with its I/O.
   const wouldPause = resyncSuspended(now, device.now) || exceedsResyncLimit(device);
   return !wouldPause || connection.now.peerRole === Role.Primary;
 }
 
 /** What it said before it was Behind has all arrived. A kernel module that was Inconsistent already does not tell. */
-const hasFollowed = ({ session: { lastReplState }, uuids }: PeerDevice): boolean =>
-  lastReplState === ReplicationState.Behind || ((uuids?.flags ?? 0n) & UUID_FLAG.KNOWS_HOLES) === 0n;
+const hasFollowed = (peerDevice: PeerDevice): boolean =>
+  peerDevice.session.lastReplState === ReplicationState.Behind ||
+  !peerSays(peerDevice, UUID_FLAG.KNOWS_HOLES);
 
 /** No bitmaps are exchanged: the peer has been told of every block. */
 function catchUp(peerDevice: PeerDevice, isIdle: boolean): void {

@@ -5,10 +5,10 @@ import { isConnected, isSyncSource, isVerify, shouldReplicate } from '../../fact
 import { isQueueFull } from '../../facts/may-write';
 import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
-import { type Connection, type Device, type PeerDevice, type Resource } from '../../model/objects';
+import { type Connection, type Device, type PeerDevice } from '../../model/objects';
 import { noteRefusal } from '../../model/refusals';
 import { changeState } from '../../state/transaction';
-import { pullAhead } from './ahead';
+import { isCommitting, pullAhead } from './ahead';
 
 /** A write was sent to this peer, or has to wait for room. The state changes in a task, since a commit may be what let the write go on. */
 export function watchCongestion({ connection, device }: PeerDevice): void {
@@ -54,8 +54,6 @@ function handleCongestion(connection: Connection, device: Device): void {
   changeState(resource, { hard: true, verbose: true, tag: 'congestion' }, edit);
 }
 
-const isCommitting = ({ twopc }: Resource): boolean => twopc.local !== undefined || twopc.remoteActive;
-
 const hasOwnCopy = ({ device, now }: PeerDevice): boolean =>
   device.now.disk === DiskState.UpToDate && shouldReplicate(now);
 
@@ -67,7 +65,5 @@ function mayGoAhead(peerDevice: PeerDevice): boolean {
 }
 
 /** All that the target lacks is on its way. One more round trip gives it a consistent disk, so that is waited for. */
-function isAboutToFinish(peerDevice: PeerDevice): boolean {
-  const { connection } = peerDevice;
-  return outOfSyncBits(peerDevice) * 8 <= connection.resyncInFlight;
-}
+const isAboutToFinish = (peerDevice: PeerDevice): boolean =>
+  outOfSyncBits(peerDevice) * 8 <= peerDevice.connection.resyncInFlight;

@@ -5,6 +5,7 @@
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { LIMIT } from '../../../wire/features';
+import { type BlockAckName } from '../../../wire/packets';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
 import { isZero } from '../../disk/keep-holes';
@@ -54,7 +55,6 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private readonly life: number;
   /** As of the request: a scrub asks for digests, too, and they are not owed to a verify that begins meanwhile. */
   private readonly verify: VerifyTarget | undefined;
-  private finished = false;
   /** Undefined: the block has data. Else it is zeros, and so many blocks behind it are a hole. */
   private holeBehind: number | undefined;
 
@@ -99,39 +99,27 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   /** The dagtag has been reached, or nobody will ever reach it. */
   begin(): void {
     const { device, connection } = this.peerDevice;
-    if (this.life !== connection.io.life) {
-      this.end();
-      return;
-    }
+    if (this.life !== connection.io.life) return this.end();
     const { backing } = device;
     const enough = this.block.purpose === 'application' ? DiskState.UpToDate : DiskState.Outdated;
     if (backing === undefined || device.now.disk < enough) {
       this.refuse();
-      return;
+      return this.end();
     }
     this.backing = backing;
     connection.io.beginDiskIo();
     device.io.intervals.insert(this);
     this.retryAfterConflict();
   }
-  retryAfterConflict(): boolean {
+  retryAfterConflict(): void {
     const { device, connection } = this.peerDevice;
     const { backing } = this;
     // Nobody waits for the answer any more; the write ahead may itself wait until this connection is wound up.
-    if (this.life !== connection.io.life) {
-      this.conclude(true);
-      return true;
-    }
-    if (this.serial !== 0 && device.io.intervals.mustWait(this, MINDS)) {
-      device.io.conflicts.push(this);
-      return false;
-    }
-    if (backing === undefined) return true;
+    if (this.life !== connection.io.life) return this.conclude(true);
+    if (device.io.intervals.mustWait(this, MINDS)) return void device.io.conflicts.push(this);
+    if (backing === undefined) return;
     // The disk went while this waited for a write.
-    if (device.backing !== backing || backing.closed) {
-      this.conclude(true);
-      return true;
-    }
+    if (device.backing !== backing || backing.closed) return this.conclude(true);
     backing.hold();
     if (this.isForHole) this.lookForHole(backing);
     else {
@@ -139,7 +127,6 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
       device.io.countRead(this.sectors);
       backing.dataDisk.read(this.sector * 512, this.data, this);
     }
-    return true;
   }
   private get isForHole(): boolean {
     return this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
@@ -163,13 +150,12 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
   private finishRead(error: number): void {
     const { device } = this.peerDevice;
-    const failed = error !== 0 || this.backing?.aborted === true;
     const { backing } = this;
-    this.conclude(
-      failed,
-      failed && backing && handleReadError(device, backing, this, 'drbd_endio_read_sec_final'),
-    );
-    this.backing?.release();
+    const failed = error !== 0 || backing?.aborted === true;
+    const isBeingRepaired =
+      failed && backing && handleReadError(device, backing, this, 'drbd_endio_read_sec_final');
+    this.conclude(failed, isBeingRepaired);
+    backing?.release();
   }
   private conclude(failed: boolean, isBeingRepaired = false): void {
     const { connection } = this.peerDevice;
@@ -196,25 +182,18 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     giveBack(this.data);
   }
   private end(): void {
-    if (this.finished) return;
-    this.finished = true;
     this.peerDevice.io.countUnacked(-1);
   }
 
-  private ack(name: 'P_NEG_DREPLY' | 'P_NEG_RS_DREPLY' | 'P_RS_CANCEL' | 'P_RS_IS_IN_SYNC'): void {
-    const { sector, sectors, idHigh, idLow } = this.block;
-    sendBlockAck(this.peerDevice, name, sector, idHigh, idLow, sectors * 512);
-  }
   private refuse(isBeingRepaired = false): void {
-    const { peerDevice } = this;
-    const { purpose } = this.block;
+    const { peerDevice, block } = this;
+    const { purpose } = block;
     const paused = peerDevice.now.repl === ReplicationState.PausedSyncS;
     if (purpose === 'application') {
       logLine(peerDevice, 'error', "Can not satisfy peer's read request, no local data.");
-      this.ack('P_NEG_DREPLY');
-    } else if (purpose === 'verify' || paused || isBeingRepaired) this.ack('P_RS_CANCEL');
-    else this.ack('P_NEG_RS_DREPLY');
-    this.end();
+      sendAck(peerDevice, block, 'P_NEG_DREPLY');
+    } else if (purpose === 'verify' || paused || isBeingRepaired) sendAck(peerDevice, block, 'P_RS_CANCEL');
+    else sendAck(peerDevice, block, 'P_NEG_RS_DREPLY');
   }
   private reply(): void {
     const { peerDevice, block, data } = this;
@@ -228,12 +207,12 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
         return;
       case 'resync':
         // It has been written to since the hint: the target asks again, in pieces.
-        if (this.isForHole && this.holeBehind === undefined) return this.ack('P_RS_CANCEL');
+        if (this.isForHole && this.holeBehind === undefined) return sendAck(peerDevice, block, 'P_RS_CANCEL');
         if (this.isInSync()) {
           clearHeldByTarget(peerDevice, block);
           noteResynced(peerDevice.device, peerDevice.bitmapSlot, block);
           peerDevice.io.resync?.noteEqual(sectors);
-          this.ack('P_RS_IS_IN_SYNC');
+          sendAck(peerDevice, block, 'P_RS_IS_IN_SYNC');
           return;
         }
         peerDevice.io.repliesOut.add(this);
@@ -260,10 +239,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { connection, device } = peerDevice;
     const { sector, sectors, idHigh, idLow } = block;
     const hash = device.resource.host.ports.digests.hash(connection.options.verifyAlg);
-    if (hash === undefined) {
-      this.refuse();
-      return;
-    }
+    if (hash === undefined) return this.refuse();
     const digest = hash.digest(this.data);
     giveBack(this.data);
     this.verify?.peerAsked();
@@ -273,6 +249,10 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
       connection.link.sendData({ type: 'P_OV_DAGTAG_REPLY', ...common, dagtagNodeId: nodeId, dagtag });
     else connection.link.sendData({ type: 'P_OV_REPLY', ...common });
   }
+}
+
+function sendAck(peerDevice: PeerDevice, block: RequestedBlock, name: BlockAckName): void {
+  sendBlockAck(peerDevice, name, block.sector, block.idHigh, block.idLow, block.sectors * 512);
 }
 
 function sendDeallocated(peerDevice: PeerDevice, block: RequestedBlock, holeBehind: number): void {
@@ -304,20 +284,10 @@ export function forgetReadsFor(lost: Connection, waiters: PeerRead[]): void {
 /** A request of the peer for data: checks its state before anything is read. */
 export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
   const { repl } = peerDevice.now;
-  const { sector, sectors, idHigh, idLow, purpose } = block;
-  if (
-    purpose === 'resync' &&
-    (repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS)
-  )
-    sendBlockAck(peerDevice, 'P_RS_CANCEL', sector, idHigh, idLow, sectors * 512);
-  else if (purpose !== 'application' && repl === ReplicationState.Ahead)
-    sendBlockAck(
-      peerDevice,
-      peerDevice.connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD',
-      sector,
-      idHigh,
-      idLow,
-      sectors * 512,
-    );
+  const { connection } = peerDevice;
+  const isPreparing = repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS;
+  if (block.purpose === 'resync' && isPreparing) sendAck(peerDevice, block, 'P_RS_CANCEL');
+  else if (block.purpose !== 'application' && repl === ReplicationState.Ahead)
+    sendAck(peerDevice, block, connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD');
   else new ServedRead(peerDevice, block).start();
 }

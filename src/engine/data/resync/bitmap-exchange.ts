@@ -65,8 +65,9 @@ function logStatistics(
   s: Readonly<BitmapStatistics>,
 ): void {
   const total = s.plainBytes + s.rleBytes;
-  const packets = Math.ceil((slotView(peerDevice)?.bits ?? 0) / 64 / 510) + 1;
-  const plain = packets * 16 + ((slotView(peerDevice)?.bits ?? 0) + 7) / 8;
+  const bits = slotView(peerDevice)?.bits ?? 0;
+  const packets = Math.ceil(bits / 64 / 510) + 1;
+  const plain = packets * 16 + (bits + 7) / 8;
   const saved = total < plain ? Math.max(0, Math.floor(1000 - (1000 * total) / plain)) : 0;
   logLine(
     peerDevice,

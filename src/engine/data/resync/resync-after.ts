@@ -1,6 +1,6 @@
 /** resync-after: a device waits until another one has finished its resyncs (engine.md 12.7). */
 import { ReplicationState } from '../../../control/contract/states';
-import { type Device, type Resource } from '../../model/objects';
+import { type Device } from '../../model/objects';
 import { changeState } from '../../state/transaction';
 import { reconsiderResyncLimit } from './parallel-resyncs';
 
@@ -32,13 +32,13 @@ export function reconsiderResyncAfter({ resource: { host } }: Device): void {
     if (device.diskOptions === undefined) continue;
     const waits = mustWait(device);
     if (device.peerDevices.every(({ now }) => now.resyncSuspDependency === waits)) continue;
-    host.ports.scheduler.soon({ run: () => setDependency(device.resource, device) });
+    host.ports.scheduler.soon({ run: () => setDependency(device) });
   }
   reconsiderResyncLimit(host);
 }
-function setDependency(resource: Resource, device: Device): void {
+function setDependency(device: Device): void {
   const waits = mustWait(device);
-  changeState(resource, { hard: true, tag: 'resync-after' }, () => {
+  changeState(device.resource, { hard: true, tag: 'resync-after' }, () => {
     for (const peerDevice of device.peerDevices) peerDevice.next.resyncSuspDependency = waits;
   });
 }

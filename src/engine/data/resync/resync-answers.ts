@@ -150,34 +150,28 @@ class ResyncWrite extends ResyncInterval {
     return this.request.setAgain;
   }
   start(): void {
-    this.run.peerDevice.connection.io.beginDiskIo();
+    this.source.connection.io.beginDiskIo();
     this.device.io.intervals.insert(this);
     this.retryAfterConflict();
   }
-  retryAfterConflict(): boolean {
+  retryAfterConflict(): void {
     const { intervals } = this.device.io;
     const { sector, sectors } = this;
-    if (this.life !== this.run.peerDevice.connection.io.life) {
-      this.finish(true, false);
-      return true;
-    }
+    if (this.life !== this.source.connection.io.life) return this.finish(true, false);
     const kinds = ACTIVE_WRITES | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
     if (intervals.mustWait(this, kinds)) {
       // Those writes are newer than this data, or it has them already; what the source sent before it is older.
       intervals.forEach(sector, sectors, ACTIVE_WRITES, (write) => {
-        if (!('peerDevice' in write) || write.peerDevice !== this.run.peerDevice)
+        if (!('peerDevice' in write) || write.peerDevice !== this.source)
           this.request.overwritten.push({ sector: write.sector, sectors: write.sectors });
       });
       this.device.io.conflicts.push(this);
-      return false;
+      return;
     }
-    if (this.backing.closed) {
-      // The disk went while the data was on its way, or waited for a write.
-      this.finish(false, false);
-      return true;
-    }
+    // The disk went while the data was on its way, or waited for a write.
+    if (this.backing.closed) return this.finish(false, false);
     const parts = without({ sector, sectors }, this.request.overwritten);
-    if (parts.length > 0) setBitsForOthers(this.run.peerDevice, this.backing, sector, sectors);
+    if (parts.length > 0) setBitsForOthers(this.source, this.backing, sector, sectors);
     this.backing.hold();
     const batch = new DiskBatch((error) => this.written(error));
     for (const part of parts) {
@@ -185,7 +179,6 @@ class ResyncWrite extends ResyncInterval {
       this.write(part, batch);
     }
     batch.started();
-    return true;
   }
   private write(part: SectorRange, batch: DiskBatch): void {
     const { data, backing, run } = this;

@@ -4,11 +4,12 @@ import { UUID_FLAG } from '../../../wire/uuids110';
 import { WhenDone } from '../../disk/disk-batch';
 import { flushBefore } from '../../disk/meta-data-target';
 import { hasNewerUuidThan } from '../../facts/data-trust';
-import { isSync, isSyncTarget } from '../../facts/derived';
+import { isSync, isSyncTarget, peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { missesOnePrimary } from '../../facts/far-primaries';
 import { syncAgain } from '../../handshake/resync-after-unstable';
 import { lineageOf, remembers, sameUuid } from '../../model/lineage';
+import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { readBitmapUuid } from '../../model/peer-uuids';
@@ -60,11 +61,10 @@ export function passEnded(run: TargetRun, again: () => void): void {
 
 function finishAsTarget(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
-  const { device, bitmapSlot } = peerDevice;
+  const { device } = peerDevice;
   if (peerDevice.io.resync !== run || peerDevice.now.repl !== ReplicationState.SyncTarget)
     return void run.enter('asking');
-  const left = device.backing?.bitmap.count(bitmapSlot) ?? 0;
-  if (left > 0 && run.failed === 0) {
+  if (outOfSyncBits(peerDevice) > 0 && run.failed === 0) {
     run.enter('asking');
     run.scanFrom(0);
     return again();
@@ -139,8 +139,8 @@ const differsInNewStorage = ({ device, bitmapSlot }: PeerDevice): boolean =>
   bitmapSlot >= 0 && device.backing?.bitmap.anyInNewStorage(bitmapSlot) === true;
 
 /** It crashed as Primary, or had no quorum then: it may have writes that nobody else has, although the UUIDs are equal. */
-const mayHaveOwnWrites = ({ uuids }: PeerDevice): boolean =>
-  uuids !== undefined && (uuids.flags & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM)) !== 0n;
+const mayHaveOwnWrites = (peerDevice: PeerDevice): boolean =>
+  peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM);
 
 const hasUuidOf = (source: PeerDevice, { uuids }: PeerDevice): boolean =>
   uuids !== undefined && source.uuids !== undefined && sameUuid(uuids.currentUuid, source.uuids.currentUuid);

@@ -1,6 +1,7 @@
 /** What is shown of a running resync or verify (engine.md 12.8). */
 import { type PeerDeviceStatistics } from '../../../control/contract/snapshot';
 import { isSync, isVerify } from '../../facts/derived';
+import { outOfSyncBits } from '../../model/meta-data';
 import { type PeerDevice } from '../../model/objects';
 import { type ProgressSamples } from '../../model/resync-run';
 import { verifyOf } from '../verify/verify-run';
@@ -29,15 +30,14 @@ function rates(samples: ProgressSamples, now: number, left: number) {
 
 /** Counts in sectors, times in milliseconds, rate in KiB/s. */
 export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefined {
-  const { io, now, device, bitmapSlot } = peerDevice;
+  const { io, now, device } = peerDevice;
   const time = device.resource.host.ports.scheduler.now();
   if (isSync(now.repl) && io.resync) {
     const run = io.resync;
-    const bits = bitmapSlot >= 0 ? (device.backing?.bitmap.count(bitmapSlot) ?? 0) : 0;
     const pausing = run.pausedSince === undefined ? 0 : time - run.pausedSince;
     return {
       ...NONE,
-      ...rates(run.samples, time, bits - run.failed),
+      ...rates(run.samples, time, outOfSyncBits(peerDevice) - run.failed),
       rsTotal: run.total * 8,
       resyncFailed: run.failed * 8,
       rsSameCsum: run.sameChecksum * 8,

@@ -4,6 +4,7 @@ import { UUID_FLAG } from '../../../wire/uuids110';
 import { WhenDone } from '../../disk/disk-batch';
 import { isSyncTarget, peerSays } from '../../facts/derived';
 import { relationTo, sameUuid } from '../../model/lineage';
+import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { noteRefusal } from '../../model/refusals';
@@ -46,7 +47,7 @@ export function runBeforeResyncHelper(
   const helper = side === 'target' ? 'before-resync-target' : 'before-resync-source';
   runHelper(helper, peerDevice, (exitCode) => {
     if (!stands()) return overtaken?.();
-    if (exitCode > 0 && side === 'source' && exitCode === 3)
+    if (side === 'source' && exitCode === 3)
       logLine(peerDevice, 'info', `${helper} handler returned ${exitCode}, ignoring. Old userland tools?`);
     else if (exitCode > 0) {
       logLine(peerDevice, 'info', `${helper} handler returned ${exitCode}, dropping connection.`);
@@ -95,7 +96,6 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   const done = peerDevice.decision?.endedAs;
   if (side === 'source' && done !== undefined) {
     // The target was through before our helper was (engine.md 5.6 step 3), be it that this resync is paused now.
-
     afterDeferred(resource, () => finishResyncAsSource(peerDevice, done));
   }
 }
@@ -116,12 +116,11 @@ const hasOldWork = (peerDevice: PeerDevice): boolean =>
 
 /** *In commit.* Fresh counters; the bits are counted now. */
 export function initialiseResync(peerDevice: PeerDevice): void {
-  const { device, bitmapSlot, io } = peerDevice;
+  const { device, io } = peerDevice;
   targetRunOf(peerDevice)?.enter('stopped');
   abandonRequests(peerDevice);
-  const bits = bitmapSlot >= 0 ? (device.backing?.bitmap.count(bitmapSlot) ?? 0) : 0;
   const Run = isSyncTarget(peerDevice.next.repl) ? TargetRun : SourceRun;
-  io.resync = new Run(peerDevice, bits, wantsChecksums(peerDevice));
+  io.resync = new Run(peerDevice, outOfSyncBits(peerDevice), wantsChecksums(peerDevice));
   if (peerDevice.connection.capabilities.usesSyncUuid && io.resync.side === 'source')
     device.resource.host.actions.drbd84.sendSyncUuid(peerDevice);
 }

@@ -116,12 +116,8 @@ function requestBlocks(run: TargetRun, backing: BackingDevice, budget: number): 
     if (bit === end && left < blocks) return;
     const sector = bitmap.sectorOfBit(bit);
     const setBits = bitmap.findNextClear(peerDevice.bitmapSlot, bit) - bit;
-    blocks = requestSize(
-      bit,
-      Math.min(setBits, maxBioSize(peerDevice.connection.agreedProtocol) / 4096),
-      left,
-      thin,
-    );
+    const mostBlocks = maxBioSize(peerDevice.connection.agreedProtocol) / 4096;
+    blocks = requestSize(bit, Math.min(setBits, mostBlocks), left, thin);
     const sectors = Math.min(blocks * 8, bitmap.sectors - sector);
     end = bit + blocks;
     run.scanFrom(end);
@@ -190,7 +186,6 @@ function sendRequest(run: TargetRun, sector: number, sectors: number, thin: bool
   peerDevice.io.resyncRequests.add(request);
   run.noteAsked(request);
   peerDevice.device.io.intervals.insert(request);
-
   peerDevice.io.countPending(1);
   if (run.useChecksums && !request.isForHole) readForChecksum(run, request);
   else transmit(run, request, undefined);
@@ -222,10 +217,7 @@ function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   const { device, connection } = run.peerDevice;
   const { backing } = device;
   const hash = device.resource.host.ports.digests.hash(connection.options.csumsAlg);
-  if (backing === undefined || hash === undefined) {
-    transmit(run, request, undefined);
-    return;
-  }
+  if (backing === undefined || hash === undefined) return transmit(run, request, undefined);
   const data = new Uint8Array(request.sectors * 512);
   const { life } = connection.io;
   run.countWork(1);

@@ -5,6 +5,7 @@
  */
 import { FEATURE } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
+import { peerSays } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
 
 /** The largest request for a hole: 128 MiB, in blocks of 4 KiB. */
@@ -14,10 +15,10 @@ export const MOST_HOLE_REQUESTS = 16;
 /** A resync of up to 2 GiB keeps to its rate also where the disk is empty: tests slow such resyncs down to watch them. */
 const LEAST_BLOCKS = 524288;
 
-export const knowsHoles = ({ connection, uuids }: PeerDevice): boolean =>
-  connection.capabilities.hasBlockIds &&
-  (connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0 &&
-  ((uuids?.flags ?? 0n) & UUID_FLAG.KNOWS_HOLES) !== 0n;
+export const knowsHoles = (peerDevice: PeerDevice): boolean =>
+  peerDevice.connection.capabilities.hasBlockIds &&
+  (peerDevice.connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0 &&
+  peerSays(peerDevice, UUID_FLAG.KNOWS_HOLES);
 
 export const skipsHoles = (peerDevice: PeerDevice, blocks: number): boolean =>
   blocks > LEAST_BLOCKS && knowsHoles(peerDevice);

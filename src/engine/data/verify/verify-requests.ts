@@ -26,7 +26,7 @@ class VerifyRequests {
   constructor(private readonly connection: Connection) {}
 
   all(): VerifyBlock[] {
-    return [...this.table.all()];
+    return this.table.all();
   }
   add(block: VerifyBlock): void {
     this.table.add(block);

@@ -6,11 +6,12 @@ import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
-import { isConnected } from '../../facts/derived';
+import { isConnected, peerSays } from '../../facts/derived';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { decideRate, emptyPlan, leastRequest, paceOf, type RatePlan } from '../../model/rate-controller';
 import { rateSettings } from '../../model/resync-run';
+import { type SectorRange } from '../../model/sector-range';
 import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependency';
 import { type TimerHandle, type TimerWaiter } from '../../ports';
 import { nextSequence } from '../../send/packet-sender';
@@ -18,7 +19,7 @@ import { changeState } from '../../state/transaction';
 import { wakeConflicts } from '../conflicts';
 import { handleReadError } from '../reads/read-errors';
 import { VerifyBlock, verifyRequestsOf } from './verify-requests';
-import { type Block, BLOCK_SECTORS, isPiece, type VerifyResult, VerifyTally } from './verify-tally';
+import { BLOCK_SECTORS, isPiece, type VerifyResult, VerifyTally } from './verify-tally';
 
 /** 64 KiB: larger ones are read by a thread of their own, which takes longer, and hold up writes. */
 const PIECE_SECTORS = 128;
@@ -37,10 +38,10 @@ const formerResultOf: Readonly<Record<VerifyResult, number>> = {
   // Only who is asked for blocks alone gets these.
   closer: OV_RESULT_ID.SKIP,
 };
-const takesPieces = ({ connection, uuids }: PeerDevice): boolean =>
-  connection.capabilities.hasBlockIds && ((uuids?.flags ?? 0n) & UUID_FLAG.VERIFIES_PIECES) !== 0n;
+const takesPieces = (peerDevice: PeerDevice): boolean =>
+  peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.VERIFIES_PIECES);
 
-const hasWriteUnderWay = ({ io }: Device, { sector, sectors }: Block): boolean =>
+const hasWriteUnderWay = ({ io }: Device, { sector, sectors }: SectorRange): boolean =>
   io.intervals.find(sector, sectors, APP_WRITES | IntervalKind.PeerWrite) !== undefined;
 
 export class VerifySource extends VerifyTally implements TimerWaiter {
@@ -57,7 +58,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   /** Sectors under way after the last tick. */
   private window = 0;
   /** Blocks of pieces, to be asked for one by one. */
-  private readonly closer: Block[] = [];
+  private readonly closer: SectorRange[] = [];
   private timer: TimerHandle | undefined;
   private ended = false;
 
@@ -115,7 +116,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   }
 
   /** Of whole blocks, but for the last one of the device. */
-  private nextPiece(most: number): Block | undefined {
+  private nextPiece(most: number): SectorRange | undefined {
     const { position, stop } = this;
     if (position >= stop) return undefined;
     const blocks = Math.max(
@@ -126,7 +127,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.moveTo(position + sectors);
     return { sector: position, sectors };
   }
-  private request({ sector, sectors }: Block, isCloser: boolean): void {
+  private request({ sector, sectors }: SectorRange, isCloser: boolean): void {
     const { peerDevice } = this;
     const { connection, device } = peerDevice;
     const block = new VerifyBlock(sector, sectors, isCloser);
@@ -169,10 +170,8 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     const { device, connection } = peerDevice;
     const { backing } = device;
     const hash = device.resource.host.ports.digests.hash(connection.options.verifyAlg);
-    if (backing === undefined || hash === undefined || device.now.disk < DiskState.Inconsistent) {
-      this.result(block, 'skip');
-      return;
-    }
+    if (backing === undefined || hash === undefined || device.now.disk < DiskState.Inconsistent)
+      return this.result(block, 'skip');
     // The peer may have read what a write brings that has arrived here and waits for its turn.
     if (hasWriteUnderWay(device, block)) block.skipped = true;
     const data = pooledMemory(block.sectors * 512);
@@ -205,7 +204,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.tell(block, final);
     this.conclude(block, final);
   }
-  private closerLook(block: Block, verdict: VerifyResult): VerifyResult {
+  private closerLook(block: SectorRange, verdict: VerifyResult): VerifyResult {
     if (verdict === 'same' || !isPiece(block)) return verdict;
     const end = block.sector + block.sectors;
     for (let sector = block.sector; sector < end; sector += BLOCK_SECTORS)
@@ -213,7 +212,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     return 'closer';
   }
   /** An eighth of what was under way is back: time for more, so that the peer is at work while we are. */
-  private conclude(block: Block, verdict: VerifyResult): void {
+  private conclude(block: SectorRange, verdict: VerifyResult): void {
     this.count(block, verdict);
     if (this.checkEnd() || this.inFlight * 8 > this.window * 7) return;
     const { scheduler } = this.peerDevice.resource.host.ports;

@@ -2,6 +2,7 @@
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { ProgressSamples } from '../../model/resync-run';
+import { type SectorRange } from '../../model/sector-range';
 import { runHelper } from '../../send/run-helper';
 import { Finding } from './verify-findings';
 
@@ -9,14 +10,9 @@ export const BLOCK_SECTORS = 8;
 
 /** 'closer': the blocks of the piece are asked for one by one. */
 export type VerifyResult = 'skip' | 'same' | 'different' | 'closer';
-/** In sectors. */
-export interface Block {
-  readonly sector: number;
-  readonly sectors: number;
-}
 
-export const isPiece = ({ sectors }: Block): boolean => sectors > BLOCK_SECTORS;
-const blocksOf = ({ sectors }: Block): number => Math.ceil(sectors / BLOCK_SECTORS);
+export const isPiece = ({ sectors }: SectorRange): boolean => sectors > BLOCK_SECTORS;
+const blocksOf = ({ sectors }: SectorRange): number => Math.ceil(sectors / BLOCK_SECTORS);
 
 export abstract class VerifyTally {
   position: number;
@@ -49,7 +45,7 @@ export abstract class VerifyTally {
   protected moveTo(sector: number): void {
     this.position = sector;
   }
-  protected count(block: Block, verdict: VerifyResult): void {
+  protected count(block: SectorRange, verdict: VerifyResult): void {
     const { peerDevice } = this;
     const { peerNodeId } = peerDevice;
     const { backing } = peerDevice.device;

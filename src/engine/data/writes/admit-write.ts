@@ -15,12 +15,9 @@ import { giveUpRetained } from './retained-data';
 import { localDone, submit } from './submit-write';
 
 /** The data is UpToDate on some disk: what a write needs. */
-function hasUpToDateDisk(device: Device): boolean {
-  return (
-    device.now.disk === DiskState.UpToDate ||
-    device.peerDevices.some((peer) => peer.now.pdsk === DiskState.UpToDate)
-  );
-}
+export const hasUpToDateDisk = (device: Device): boolean =>
+  device.now.disk === DiskState.UpToDate ||
+  device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
 
 /** Begins a request, or tries again to. In every case it completes in a later task. */
 export function startWrite(request: WriteRequest): void {
@@ -84,11 +81,8 @@ function tryPastConflicts(request: WriteRequest): void {
 function takeExtents(request: WriteRequest): void {
   const backing = writableBacking(request.device);
   request.backing = backing;
-  if (backing === undefined) {
+  if (backing === undefined || backing.activityLog.begin(request.sector, request.sectors, request))
     submit(request);
-    return;
-  }
-  if (backing.activityLog.begin(request.sector, request.sectors, request)) submit(request);
 }
 
 function extentsActive(request: WriteRequest, error: ErrnoCode): void {

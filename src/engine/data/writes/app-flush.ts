@@ -7,7 +7,7 @@ import { DiskState, Role } from '../../../control/contract/states';
 import { type IoWaiter } from '../../application-io';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';
-import { isBlocked } from '../../facts/may-write';
+import { isBlocked, writableBacking } from '../../facts/may-write';
 import { hasLeftUnflushed, hasYetToConfirmUuid } from '../../facts/unflushed-writes';
 import { type WaitingFlush } from '../../model/io-state';
 import { type Device, type PeerDevice } from '../../model/objects';
@@ -62,7 +62,7 @@ export class AppFlush implements WaitingFlush, Task {
     if (device.admission === 'fails') return Errno.EIO;
     if (isBlocked(device) || this.awaitsNewUuid()) return undefined;
     if (device.io.failsNextFlush) return Errno.EIO;
-    const backing = device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;
+    const backing = writableBacking(device);
     if (backing !== undefined) {
       if (this.local?.backing !== backing) this.local = new LocalFlush(device, backing, this);
       const { error } = this.local;

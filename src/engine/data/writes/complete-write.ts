@@ -169,10 +169,7 @@ function complete(request: WriteRequest): void {
   device.io.intervals.remove(request);
   if (request.epoch === resource.io.epoch) startNewEpochSoon(resource);
   wakeConflicts(device);
-  if (!ok && request.repeats) {
-    retainForResend(request);
-    return;
-  }
+  if (!ok && request.repeats) return retainForResend(request);
   if (ok && awaitsQuorum(device)) return completeWithQuorum(request);
   if (ok) retainData(request);
   if (request.stage === 'completed') answer(request, ok && device.admission !== 'fails' ? 0 : Errno.EIO);
@@ -227,7 +224,7 @@ function finishWrite(request: WriteRequest): void {
     return;
   }
   if (request.leftMask !== 0) request.doubt(request.leftMask & ~connectedNodes(device.resource));
-  if (request.backing) applyBits(request);
+  applyBits(request);
   releaseExtents(request);
   notePeerAck(request);
 }

@@ -15,6 +15,8 @@ import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 
 const takesPart = (connection: Connection): boolean =>
   isConnected(connection) && connection.capabilities.flushesRequests;
+const isPrimaryToAsk = (connection: Connection): boolean =>
+  takesPart(connection) && connection.now.peerRole === Role.Primary;
 
 // --- the target of a resync
 
@@ -39,9 +41,7 @@ const FIRST_REPEAT_MILLISECONDS = 2000;
 
 function askPrimaries(resource: Resource, patience = FIRST_REPEAT_MILLISECONDS): void {
   const { io } = resource;
-  const primaries = resource.connections.filter(
-    (connection) => takesPart(connection) && connection.now.peerRole === Role.Primary,
-  );
+  const primaries = resource.connections.filter(isPrimaryToAsk);
   io.flushExpected.clear();
   if (primaries.length === 0) return;
   repeatLater(resource, ++io.flushSequence, patience);
@@ -80,7 +80,7 @@ function cancelLost(resource: Resource): void {
   const able = upToDatePeers(resource);
   for (const [node, mask] of flushExpected) {
     const primary = resource.connectionTo(node);
-    const isPrimary = primary !== undefined && takesPart(primary) && primary.now.peerRole === Role.Primary;
+    const isPrimary = primary !== undefined && isPrimaryToAsk(primary);
     settle(resource, node, isPrimary ? mask & (able | bitOf(node)) : 0);
   }
 }
@@ -122,24 +122,20 @@ export function completeFlushes(resource: Resource): void {
     if (oldest !== undefined && oldest.dagtag <= next.dagtag) return;
     io.flushRequests.shift();
     flushPeerAck(resource);
-    answer(next);
+    acknowledge(next);
   }
 }
-function answer({ connection, sequence }: FlushRequest): void {
-  const { resource, peerNodeId } = connection;
+function acknowledge({ connection, sequence: flushSequence }: FlushRequest): void {
+  const { resource, peerNodeId: initiatorNodeId } = connection;
   if (!takesPart(connection)) return;
-  const flushSequence = sequence;
-  connection.link.sendData({
-    type: 'P_FLUSH_REQUESTS_ACK',
-    volume: NO_VOLUME,
-    flushSequence,
-    primaryNodeId: resource.nodeId,
-  });
+  sendAck(connection, flushSequence, resource.nodeId);
   for (const other of resource.connections) {
     if (other === connection || !takesPart(other)) continue;
-    const initiatorNodeId = peerNodeId;
     other.link.sendControl({ type: 'P_FLUSH_FORWARD', volume: NO_VOLUME, flushSequence, initiatorNodeId });
   }
+}
+function sendAck({ link }: Connection, flushSequence: number, primaryNodeId: number): void {
+  link.sendData({ type: 'P_FLUSH_REQUESTS_ACK', volume: NO_VOLUME, flushSequence, primaryNodeId });
 }
 
 // --- the others
@@ -147,11 +143,6 @@ function answer({ connection, sequence }: FlushRequest): void {
 /** P_FLUSH_FORWARD: the peer acks before it were acted on, and what followed from them is on its way. */
 export function flushForwarded(primary: Connection, flushSequence: number, initiator: number): void {
   const connection = primary.resource.connectionTo(initiator);
-  if (connection === undefined || !takesPart(connection)) return;
-  connection.link.sendData({
-    type: 'P_FLUSH_REQUESTS_ACK',
-    volume: NO_VOLUME,
-    flushSequence,
-    primaryNodeId: primary.peerNodeId,
-  });
+  if (connection !== undefined && takesPart(connection))
+    sendAck(connection, flushSequence, primary.peerNodeId);
 }

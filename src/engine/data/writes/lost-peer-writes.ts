@@ -12,15 +12,15 @@ import { lookAtFlushes } from './waiting-flushes';
 /** The peer's part of every write that is not durable there has failed. */
 export function loseRequests(connection: Connection): void {
   const { resource, io } = connection;
-  const bit = bitOf(connection.peerNodeId);
   io.sentWrites.closeEpoch();
   const lost = io.sentWrites.takeAll();
-  for (const request of lost) losePart(connection, request, bit);
+  for (const request of lost) losePart(connection, request);
   for (const request of lost) settle(request);
   retire(resource);
   lookAtFlushes(resource);
 }
-export function losePart(connection: Connection, request: WriteRequest, bit: number): void {
+export function losePart(connection: Connection, request: WriteRequest): void {
+  const bit = bitOf(connection.peerNodeId);
   if (request.completed && (request.barrierMask & bit) !== 0 && !isElsewhere(request.device, connection))
     retainForResend(request);
   if (request.stopAwaitingAck(bit)) request.device.peerDeviceOf(connection.peerNodeId)?.io.countPending(-1);

@@ -60,9 +60,10 @@ export function stableConfirmed(
 ): boolean {
   const { io } = connection;
   if (oldest === undefined || youngest === undefined || io.sentWrites.first() !== oldest) return false;
-  const count = io.sentWrites.all().indexOf(youngest) + 1;
+  const sent = io.sentWrites.all();
+  const count = sent.indexOf(youngest) + 1;
   if (count !== setSize) return false;
-  for (const request of io.sentWrites.all().slice(0, count)) {
+  for (const request of sent.slice(0, count)) {
     io.sentWrites.confirm(request);
     stableOnPeer(connection, request);
   }
@@ -73,12 +74,7 @@ export function stableConfirmed(
 export function stableOnPeer(connection: Connection, request: WriteRequest): void {
   const bit = bitOf(connection.peerNodeId);
   request.noteDurable(bit);
-  if (request.pendingMask & bit) {
-    const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
-    if (peerDevice) {
-      peerAnswered(peerDevice, request, 'written');
-      return;
-    }
-  }
-  settle(request);
+  const awaited = request.pendingMask & bit ? request.device.peerDeviceOf(connection.peerNodeId) : undefined;
+  if (awaited) peerAnswered(awaited, request, 'written');
+  else settle(request);
 }

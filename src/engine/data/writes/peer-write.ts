@@ -147,22 +147,15 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   release(): void {
     this.retryAfterConflict();
   }
-  retryAfterConflict(): boolean {
+  retryAfterConflict(): void {
     const { device } = this.peerDevice;
-    if (!this.alive) {
-      this.cancel();
-      return true;
-    }
-    if (device.io.intervals.mustWait(this, MINDS)) {
-      device.io.conflicts.push(this);
-      return false;
-    }
+    if (!this.alive) return this.cancel();
+    if (device.io.intervals.mustWait(this, MINDS)) return void device.io.conflicts.push(this);
     noteOverwritten(device, this, this.peerDevice);
     this.rememberForDisklessSender();
     device.io.countWritten(this.sectors);
     this.acknowledgeReceipt();
     writeLocally(device, this.backing, this, this);
-    return true;
   }
   /** Protocol B, and not before now: a write that still waits for its turn is given up with the connection. */
   private acknowledgeReceipt(): void {
@@ -322,8 +315,6 @@ export function setUnackedBits(connection: Connection): void {
 
 /** The activity log is full of writes that wait for their peer ack: let go of what is written, with bits set. */
 export function releaseWrittenExtents(connection: Connection): void {
-  for (const write of connection.io.unacked.all()) {
-    if (!write.finished || !write.holdsExtents) continue;
-    write.applyPeerAck(0);
-  }
+  for (const write of connection.io.unacked.all())
+    if (write.finished && write.holdsExtents) write.applyPeerAck(0);
 }

@@ -9,9 +9,6 @@ import { QUORUM_OFF } from '../../options';
 import { sendBarrierAck } from '../../send/packet-sender';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 
-export type WriteOrdering = 'none' | 'drain' | 'flush' | 'barrier';
-const ORDER: readonly WriteOrdering[] = ['none', 'drain', 'flush', 'barrier'];
-
 interface AttachedDisk {
   readonly device: Device;
   readonly backing: BackingDevice;
@@ -25,17 +22,13 @@ function attached(resource: Resource): AttachedDisk[] {
   return disks;
 }
 
-/** The strongest method that all attached disks allow. */
-function allowedOrdering(resource: Resource): WriteOrdering {
-  let best = ORDER.indexOf('barrier');
-  for (const { diskOptions, backing } of resource.devices) {
-    if (backing === undefined || diskOptions === undefined) continue;
-    const { diskBarrier, diskFlushes, diskDrain } = diskOptions;
-    const own = diskBarrier ? 'barrier' : diskFlushes ? 'flush' : diskDrain ? 'drain' : 'none';
-    best = Math.min(best, ORDER.indexOf(own));
-  }
-  // Barriers within the stream of writes are no more; flushes do the same.
-  return ORDER[Math.min(best, ORDER.indexOf('flush'))] ?? 'flush';
+/** The strongest method that all attached disks allow. Barriers within the stream of writes are no more; flushes do the same. */
+function allowedOrdering({ devices }: Resource): 'none' | 'drain' | 'flush' {
+  const withoutFlush = devices
+    .flatMap(({ backing, diskOptions }) => (backing && diskOptions ? [diskOptions] : []))
+    .filter(({ diskBarrier, diskFlushes }) => !diskBarrier && !diskFlushes);
+  if (withoutFlush.length === 0) return 'flush';
+  return withoutFlush.every(({ diskDrain }) => diskDrain) ? 'drain' : 'none';
 }
 
 /** Disks or their options changed. */

@@ -182,7 +182,6 @@ export function drainConnection(connection: Connection, done: () => void): void 
   for (const peerDevice of connection.peerDevices) {
     dropRequests(peerDevice);
     forgetVerify(peerDevice);
-
     peerDevice.io.resetTrafficCounters();
   }
   // Writes held back for the order of epochs were never acknowledged: they are not done any more.

@@ -13,20 +13,18 @@ const SHORTEST_PAUSE = 100;
 
 /** A request was submitted. */
 export function watchRequests(resource: Resource): void {
-  const { io } = resource;
-  if (io.requestTimer !== undefined) return;
-  io.requestTimer = resource.host.ports.scheduler.after(FIRST_LOOK, { onTimer: () => look(resource) });
+  if (resource.io.requestTimer === undefined) lookAfter(resource, FIRST_LOOK);
+}
+function lookAfter(resource: Resource, pause: number): void {
+  resource.io.requestTimer = resource.host.ports.scheduler.after(pause, { onTimer: () => look(resource) });
 }
 
 function look(resource: Resource): void {
-  const { io } = resource;
   const now = resource.host.ports.scheduler.now();
-  io.requestTimer = undefined;
+  resource.io.requestTimer = undefined;
   let next = Infinity;
   for (const connection of resource.connections) next = Math.min(next, lookAtPeer(connection, now));
-  if (next === Infinity) return;
-  const pause = Math.max(SHORTEST_PAUSE, next - now);
-  io.requestTimer = resource.host.ports.scheduler.after(pause, { onTimer: () => look(resource) });
+  if (next !== Infinity) lookAfter(resource, Math.max(SHORTEST_PAUSE, next - now));
 }
 
 /** Scheduler time at which to look again. */

@@ -26,10 +26,10 @@ export function resendRequests(connection: Connection): void {
     } else if (detached.includes(peerDevice)) {
       if (request.completed) retainForResend(request);
       else request.enter('restarts');
-      losePart(connection, request, bit);
+      losePart(connection, request);
       settle(request);
     } else if (holdsOtherData(peerDevice)) {
-      losePart(connection, request, bit);
+      losePart(connection, request);
       settle(request);
     } else {
       if (request.stopAwaitingAck(bit)) peerDevice.io.countPending(-1);

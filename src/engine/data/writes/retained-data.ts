@@ -48,12 +48,8 @@ export function becameSafe(request: WriteRequest): void {
   }
   if (request.repeats) {
     request.repeats = false;
-    oneIsSafe(device, 1);
+    if (--device.io.repeating === 0) device.resource.host.actions.requestsMayGoOn(device);
   }
-}
-function oneIsSafe(device: Device, count: number): void {
-  device.io.repeating -= count;
-  if (device.io.repeating === 0) device.resource.host.actions.requestsMayGoOn(device);
 }
 
 /** Sent again to the peer that had it; new requests wait until it is durable. */
