@@ -43,7 +43,7 @@ export interface RequestedBlock {
   readonly thin: boolean;
 }
 
-const MINDS = APP_WRITES | IntervalKind.PeerWrite;
+const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite;
 
 class ServedRead implements PeerRead, Interval, DiskWaiter {
   readonly intervalKind = IntervalKind.ResyncRead;
@@ -116,7 +116,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { backing } = this;
     // Nobody waits for the answer any more; the write ahead may itself wait until this connection is wound up.
     if (this.life !== connection.io.life) return this.conclude(true);
-    if (device.io.intervals.mustWait(this, MINDS)) return void device.io.conflicts.push(this);
+    if (device.io.intervals.mustWait(this, CONFLICTING)) return void device.io.conflicts.push(this);
     if (backing === undefined) return;
     // The disk went while this waited for a write.
     if (device.backing !== backing || backing.closed) return this.conclude(true);

@@ -1,10 +1,9 @@
-/** What both sides of a verify count, remember and report. */
+/** What both sides of a verify count, remember and report (engine.md 12.9). */
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { ProgressSamples } from '../../model/resync-run';
 import { type SectorRange } from '../../model/sector-range';
 import { runHelper } from '../../send/run-helper';
-import { Finding } from './verify-findings';
 
 export const BLOCK_SECTORS = 8;
 
@@ -13,6 +12,34 @@ export type VerifyResult = 'skip' | 'same' | 'different' | 'closer';
 
 export const isPiece = ({ sectors }: SectorRange): boolean => sectors > BLOCK_SECTORS;
 const blocksOf = ({ sectors }: SectorRange): number => Math.ceil(sectors / BLOCK_SECTORS);
+
+/** A run of blocks with the same finding, logged as one line. */
+class Finding {
+  private start = -1;
+  private end = -1;
+  constructor(
+    private readonly peerDevice: PeerDevice,
+    private readonly text: string,
+  ) {}
+  add(sector: number, sectors: number): void {
+    if (this.end !== sector) this.flush();
+    if (this.start < 0) this.start = sector;
+    this.end = sector + sectors;
+  }
+  /** Something else was found at `sector`, which may be far behind unless findings come `inOrder`. */
+  endBefore(sector: number, inOrder: boolean): void {
+    if (inOrder || sector === this.end) this.flush();
+  }
+  flush(): void {
+    if (this.start >= 0)
+      logLine(
+        this.peerDevice,
+        'warning',
+        `${this.text}: start=${this.start}, size=${this.end - this.start} (sectors)`,
+      );
+    this.start = this.end = -1;
+  }
+}
 
 export abstract class VerifyTally {
   position: number;

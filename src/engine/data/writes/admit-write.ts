@@ -37,7 +37,7 @@ export function startWrite(request: WriteRequest): void {
     const { sector, sectors } = request;
     logLine(device, 'error', `IO ERROR: neither local nor remote data, sector ${sector}+${sectors}`);
     answer(request, Errno.EIO);
-  } else letIn(request);
+  } else admit(request);
 }
 /** Milliseconds. A stream tells only when it is nearly empty, and the link would be idle by then. */
 const LOOK_AT_SEND_BUFFER = 2;
@@ -55,7 +55,7 @@ function awaitNetwork(request: WriteRequest): void {
   });
 }
 
-function letIn(request: WriteRequest): void {
+function admit(request: WriteRequest): void {
   const { device } = request;
   noteWriteAdmitted(device);
   device.io.intervals.insert(request);
@@ -65,11 +65,11 @@ export function askForNewUuid(device: Device): void {
   if (!device.newUuid.isBeingCreated && !isPeerAttaching(device)) createNeededUuidAfterPing(device);
 }
 
-const MINDS = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
+const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
 
 function tryPastConflicts(request: WriteRequest): void {
   const { device } = request;
-  if (!device.io.intervals.mustWait(request, MINDS)) return takeExtents(request);
+  if (!device.io.intervals.mustWait(request, CONFLICTING)) return takeExtents(request);
   device.io.conflicts.push({
     retryAfterConflict: () => {
       if (isToStartAgain(request)) startAgain(request);
@@ -115,7 +115,7 @@ export function resendRetained(device: Device): void {
   else {
     const again = io.toResend.splice(0);
     logLine(device, 'info', `sending ${again.length} writes again that were not durable`);
-    for (const request of again) letIn(request);
+    for (const request of again) admit(request);
   }
 }
 

@@ -74,7 +74,7 @@ export function confirmedDevices(resource: Resource): Device[] {
       (!suspendsWithoutQuorum(resource) || (device.now.quorum && hasWithheld(device))) &&
       !resource.isSuspended &&
       hasUpToDateDisk(device) &&
-      !device.peerDevices.some(blocks),
+      !device.peerDevices.some(holdsUpConfirmation),
   );
   for (const device of confirmed) {
     stopAwaitingConfirmation(device);
@@ -94,7 +94,7 @@ const hasUpToDateDisk = ({ now, peerDevices }: Device): boolean =>
   now.disk === DiskState.UpToDate ||
   peerDevices.some((peer) => isConnected(peer.connection) && peer.now.pdsk === DiskState.UpToDate);
 /** Still there, and has not made all of it durable. Lost peers do not count. */
-const blocks = (peer: PeerDevice): boolean =>
+const holdsUpConfirmation = (peer: PeerDevice): boolean =>
   isConnected(peer.connection) &&
   peer.connection.options.protocol === 'C' &&
   peer.now.pdsk === DiskState.UpToDate &&

@@ -49,7 +49,7 @@ export interface ReceivedWrite {
 /** Data of so many bytes are not copied, if the network lets them stay. */
 const LARGE = 64 * 1024;
 
-const MINDS = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
+const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
 
 export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaiter, ExtentWaiter {
   readonly intervalKind = IntervalKind.PeerWrite;
@@ -150,7 +150,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   retryAfterConflict(): void {
     const { device } = this.peerDevice;
     if (!this.alive) return this.cancel();
-    if (device.io.intervals.mustWait(this, MINDS)) return void device.io.conflicts.push(this);
+    if (device.io.intervals.mustWait(this, CONFLICTING)) return void device.io.conflicts.push(this);
     noteOverwritten(device, this, this.peerDevice);
     this.rememberForDisklessSender();
     device.io.countWritten(this.sectors);

@@ -1,12 +1,15 @@
-/** Requests that had to wait go on: after a change of state, or when what they waited for is over. */
+/** Requests that had to wait go on: after a change of state, or when what they waited for is over (engine.md 10.1, 10.2). */
 import { ConnectionState, ReplicationState } from '../../../control/contract/states';
 import { isSuspended, isSyncTarget } from '../../facts/derived';
+import { isBlocked } from '../../facts/may-write';
 import { type Device, type PeerDevice } from '../../model/objects';
+import { ReadRequest } from '../../model/read-request';
+import { Fifo } from '../../model/request-lists';
 import { type LinkChange, type StateChange } from '../../model/state-change';
 import { noteHandshakeUuid } from '../../uuid/resync-uuids';
 import { forgetReadLease } from '../reads/read-lease';
-import { retryWaiting } from '../waiting-requests';
-import { resendRetained } from './admit-write';
+import { startRead } from '../reads/read-request';
+import { resendRetained, startWrite } from './admit-write';
 import { completeConfirmed, completionWithheld } from './complete-write';
 import { noteUuidConfirmed } from './confirm-uuid';
 import { loseRequests } from './lost-peer-writes';
@@ -57,8 +60,14 @@ const getsByResync = (repl: ReplicationState): boolean =>
 
 /** Requests that had to wait are looked at again, those first that the application takes for done. */
 function goOn(device: Device): void {
+  const { io } = device;
   resendRetained(device);
-  retryWaiting(device);
+  if (io.waiting.length === 0 || isBlocked(device)) return;
+  const { waiting } = io;
+  io.waiting = new Fifo();
+  for (const request of waiting.all())
+    if (request instanceof ReadRequest) startRead(request);
+    else startWrite(request);
 }
 export function goOnSoon(device: Device): void {
   const run = (): void => {

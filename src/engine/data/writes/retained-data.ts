@@ -13,7 +13,7 @@ import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { noteCachedWrite, noteDroppedWrite } from './own-cache';
 
 /** Bytes that a resource retains. Further writes complete only when they are durable. */
-const MOST_KEPT = 32 << 20;
+const MOST_RETAINED = 32 << 20;
 
 const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
   localOk && device.now.disk === DiskState.UpToDate;
@@ -22,7 +22,7 @@ const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
 export function awaitsRoom(request: WriteRequest): boolean {
   const { barrierMask, data, repeats, device } = request;
   if (barrierMask === 0 || repeats || isOnOurDisk(request)) return false;
-  return device.resource.io.retainedBytes + data.length > MOST_KEPT;
+  return device.resource.io.retainedBytes + data.length > MOST_RETAINED;
 }
 
 /** The write is about to complete, and the application may then reuse its buffer. */
