@@ -1,5 +1,6 @@
 /**
  * Between the options of requests and snapshots (drbdsetup's names, absent = not given) and the engine's effective ones.
+ * These are `given` over `base` (the present options, or none: the defaults).
  */
 import {
   deviceDefaults,
@@ -14,6 +15,10 @@ import {
   type ResourceOptions as GivenResourceOptions,
 } from '../options/option-values';
 import {
+  effectiveDeviceOptions,
+  effectiveDiskOptions,
+  effectiveNetOptions,
+  effectivePeerDeviceOptions,
   QUORUM_ALL,
   QUORUM_MAJORITY,
   QUORUM_OFF,
@@ -38,7 +43,6 @@ function givenQuorum(setting: QuorumSetting): GivenQuorum {
   return setting === QUORUM_ALL ? 'all' : setting;
 }
 
-/** `given` over `base` (the present options, or none: the defaults). */
 export function resourceOptions(given: GivenResourceOptions, base?: ResourceOptions): ResourceOptions {
   const all = { ...resourceDefaults, ...(base && givenResourceOptions(base)), ...given };
   return {
@@ -78,48 +82,8 @@ export function givenResourceOptions(options: ResourceOptions): GivenResourceOpt
   };
 }
 
-/** `given` over `base` (the present options, or none: the defaults). */
-export function netOptions(given: GivenNetOptions, base?: NetOptions): NetOptions {
-  const all = { ...netDefaults, ...(base && givenNetOptions(base)), ...given };
-  return {
-    transport: all.transport,
-    loadBalancePaths: all['load-balance-paths'],
-    protocol: all.protocol,
-    timeout: all.timeout,
-    maxEpochSize: all['max-epoch-size'],
-    connectInt: all['connect-int'],
-    pingInt: all['ping-int'],
-    sndbufSize: all['sndbuf-size'],
-    rcvbufSize: all['rcvbuf-size'],
-    koCount: all['ko-count'],
-    allowTwoPrimaries: all['allow-two-primaries'],
-    cramHmacAlg: all['cram-hmac-alg'],
-    sharedSecret: all['shared-secret'],
-    afterSb0pri: all['after-sb-0pri'],
-    afterSb1pri: all['after-sb-1pri'],
-    afterSb2pri: all['after-sb-2pri'],
-    alwaysAsbp: all['always-asbp'],
-    rrConflict: all['rr-conflict'],
-    pingTimeout: all['ping-timeout'],
-    dataIntegrityAlg: all['data-integrity-alg'],
-    tcpCork: all['tcp-cork'],
-    onCongestion: all['on-congestion'],
-    congestionFill: all['congestion-fill'],
-    congestionExtents: all['congestion-extents'],
-    csumsAlg: all['csums-alg'],
-    csumsAfterCrashOnly: all['csums-after-crash-only'],
-    verifyAlg: all['verify-alg'],
-    useRle: all['use-rle'],
-    socketCheckTimeout: all['socket-check-timeout'],
-    fencing: all.fencing,
-    maxBuffers: all['max-buffers'],
-    allowRemoteRead: all['allow-remote-read'],
-    tls: all.tls,
-    tlsKeyring: all['tls-keyring'],
-    tlsCertificate: all['tls-certificate'],
-    tlsPrivkey: all['tls-privkey'],
-  };
-}
+export const netOptions = (given: GivenNetOptions, base?: NetOptions): NetOptions =>
+  effectiveNetOptions({ ...netDefaults, ...(base && givenNetOptions(base)), ...given });
 export function givenNetOptions(options: NetOptions): GivenNetOptions {
   return {
     transport: options.transport,
@@ -161,27 +125,8 @@ export function givenNetOptions(options: NetOptions): GivenNetOptions {
   };
 }
 
-/** `given` over `base` (the present options, or none: the defaults). */
-export function diskOptions(given: GivenDiskOptions, base?: DiskOptions): DiskOptions {
-  const all = { ...diskDefaults, ...(base && givenDiskOptions(base)), ...given };
-  return {
-    size: all.size,
-    onIoError: all['on-io-error'],
-    diskBarrier: all['disk-barrier'],
-    diskFlushes: all['disk-flushes'],
-    diskDrain: all['disk-drain'],
-    mdFlushes: all['md-flushes'],
-    resyncAfter: all['resync-after'],
-    alExtents: all['al-extents'],
-    alUpdates: all['al-updates'],
-    discardZeroesIfAligned: all['discard-zeroes-if-aligned'],
-    disableWriteSame: all['disable-write-same'],
-    diskTimeout: all['disk-timeout'],
-    readBalancing: all['read-balancing'],
-    rsDiscardGranularity: all['rs-discard-granularity'],
-    bitmap: all.bitmap,
-  };
-}
+export const diskOptions = (given: GivenDiskOptions, base?: DiskOptions): DiskOptions =>
+  effectiveDiskOptions({ ...diskDefaults, ...(base && givenDiskOptions(base)), ...given });
 export function givenDiskOptions(options: DiskOptions): GivenDiskOptions {
   return {
     size: options.size,
@@ -202,16 +147,8 @@ export function givenDiskOptions(options: DiskOptions): GivenDiskOptions {
   };
 }
 
-/** `given` over `base` (the present options, or none: the defaults). */
-export function deviceOptions(given: GivenDeviceOptions, base?: DeviceOptions): DeviceOptions {
-  const all = { ...deviceDefaults, ...(base && givenDeviceOptions(base)), ...given };
-  return {
-    maxBioSize: all['max-bio-size'],
-    intentionalDiskless: all.diskless,
-    blockSize: all['block-size'],
-    discardGranularity: all['discard-granularity'],
-  };
-}
+export const deviceOptions = (given: GivenDeviceOptions, base?: DeviceOptions): DeviceOptions =>
+  effectiveDeviceOptions({ ...deviceDefaults, ...(base && givenDeviceOptions(base)), ...given });
 export function givenDeviceOptions(options: DeviceOptions): GivenDeviceOptions {
   return {
     'max-bio-size': options.maxBioSize,
@@ -221,24 +158,11 @@ export function givenDeviceOptions(options: DeviceOptions): GivenDeviceOptions {
   };
 }
 
-/** `given` over `base` (the present options, or none: the defaults). */
-export function peerDeviceOptions(
+export const peerDeviceOptions = (
   given: GivenPeerDeviceOptions,
   base?: PeerDeviceOptions,
-): PeerDeviceOptions {
-  const all = { ...peerDeviceDefaults, ...(base && givenPeerDeviceOptions(base)), ...given };
-  return {
-    resyncRate: all['resync-rate'],
-    cPlanAhead: all['c-plan-ahead'],
-    cDelayTarget: all['c-delay-target'],
-    cFillTarget: all['c-fill-target'],
-    cMaxRate: all['c-max-rate'],
-    cMinRate: all['c-min-rate'],
-    bitmap: all.bitmap,
-    resyncWithoutReplication: all['resync-without-replication'],
-    peerTiebreaker: all['peer-tiebreaker'],
-  };
-}
+): PeerDeviceOptions =>
+  effectivePeerDeviceOptions({ ...peerDeviceDefaults, ...(base && givenPeerDeviceOptions(base)), ...given });
 export function givenPeerDeviceOptions(options: PeerDeviceOptions): GivenPeerDeviceOptions {
   return {
     'resync-rate': options.resyncRate,

@@ -3,7 +3,12 @@
  * (time: 0.1 s unless the name says otherwise; sizes: sectors). Built from the values of a request by
  * `apply-options.ts`, where the catalogue supplies the defaults.
  */
-import { type DiskOptions as GivenDiskOptions } from '../options/option-values';
+import {
+  type DeviceOptions as GivenDeviceOptions,
+  type DiskOptions as GivenDiskOptions,
+  type NetOptions as GivenNetOptions,
+  type PeerDeviceOptions as GivenPeerDeviceOptions,
+} from '../options/option-values';
 
 /** `off` 0, `majority` 1024, `all` 1025, else a count (engine.md 3). */
 export type QuorumSetting = number;
@@ -32,108 +37,103 @@ export interface ResourceOptions {
   readonly configured?: ResourceOptions;
 }
 
-export type AfterSplitBrain0 =
-  | 'disconnect'
-  | 'discard-younger-primary'
-  | 'discard-older-primary'
-  | 'discard-zero-changes'
-  | 'discard-least-changes'
-  | 'discard-local'
-  | 'discard-remote';
-export type AfterSplitBrain1 =
-  | 'disconnect'
-  | 'consensus'
-  | 'discard-secondary'
-  | 'call-pri-lost-after-sb'
-  | 'violently-as0p';
-export type AfterSplitBrain2 = 'disconnect' | 'call-pri-lost-after-sb' | 'violently-as0p';
-
-export interface NetOptions {
-  readonly transport: string;
-  readonly loadBalancePaths: boolean;
-  readonly protocol: 'A' | 'B' | 'C';
-  readonly timeout: number;
-  readonly maxEpochSize: number;
+export const effectiveNetOptions = (all: Required<GivenNetOptions>) => ({
+  transport: all.transport,
+  loadBalancePaths: all['load-balance-paths'],
+  protocol: all.protocol,
+  timeout: all.timeout,
+  maxEpochSize: all['max-epoch-size'],
   /** Seconds. */
-  readonly connectInt: number;
+  connectInt: all['connect-int'],
   /** Seconds. */
-  readonly pingInt: number;
-  readonly sndbufSize: number;
-  readonly rcvbufSize: number;
-  readonly koCount: number;
-  readonly allowTwoPrimaries: boolean;
-  readonly cramHmacAlg: string;
-  readonly sharedSecret: string;
-  readonly afterSb0pri: AfterSplitBrain0;
-  readonly afterSb1pri: AfterSplitBrain1;
-  readonly afterSb2pri: AfterSplitBrain2;
-  readonly alwaysAsbp: boolean;
-  readonly rrConflict: 'disconnect' | 'call-pri-lost' | 'violently' | 'retry-connect' | 'auto-discard';
-  readonly pingTimeout: number;
-  readonly dataIntegrityAlg: string;
-  readonly tcpCork: boolean;
-  readonly onCongestion: 'block' | 'pull-ahead' | 'disconnect';
+  pingInt: all['ping-int'],
+  sndbufSize: all['sndbuf-size'],
+  rcvbufSize: all['rcvbuf-size'],
+  koCount: all['ko-count'],
+  allowTwoPrimaries: all['allow-two-primaries'],
+  cramHmacAlg: all['cram-hmac-alg'],
+  sharedSecret: all['shared-secret'],
+  afterSb0pri: all['after-sb-0pri'],
+  afterSb1pri: all['after-sb-1pri'],
+  afterSb2pri: all['after-sb-2pri'],
+  alwaysAsbp: all['always-asbp'],
+  rrConflict: all['rr-conflict'],
+  pingTimeout: all['ping-timeout'],
+  dataIntegrityAlg: all['data-integrity-alg'],
+  tcpCork: all['tcp-cork'],
+  onCongestion: all['on-congestion'],
   /** Sectors. */
-  readonly congestionFill: number;
-  readonly congestionExtents: number;
-  readonly csumsAlg: string;
-  readonly csumsAfterCrashOnly: boolean;
-  readonly verifyAlg: string;
-  readonly useRle: boolean;
-  readonly socketCheckTimeout: number;
-  readonly fencing: 'dont-care' | 'resource-only' | 'resource-and-stonith';
+  congestionFill: all['congestion-fill'],
+  congestionExtents: all['congestion-extents'],
+  csumsAlg: all['csums-alg'],
+  csumsAfterCrashOnly: all['csums-after-crash-only'],
+  verifyAlg: all['verify-alg'],
+  useRle: all['use-rle'],
+  socketCheckTimeout: all['socket-check-timeout'],
+  fencing: all.fencing,
   /** Pages of 4 KiB. */
-  readonly maxBuffers: number;
-  readonly allowRemoteRead: boolean;
-  readonly tls: boolean;
+  maxBuffers: all['max-buffers'],
+  allowRemoteRead: all['allow-remote-read'],
+  tls: all.tls,
   /** Names of PEM files: trusted authorities, own certificate, its key. */
-  readonly tlsKeyring: string;
-  readonly tlsCertificate: string;
-  readonly tlsPrivkey: string;
-}
+  tlsKeyring: all['tls-keyring'],
+  tlsCertificate: all['tls-certificate'],
+  tlsPrivkey: all['tls-privkey'],
+});
 
-export interface DiskOptions {
+export type NetOptions = Readonly<ReturnType<typeof effectiveNetOptions>>;
+export type AfterSplitBrain0 = NetOptions['afterSb0pri'];
+export type AfterSplitBrain1 = NetOptions['afterSb1pri'];
+export type AfterSplitBrain2 = NetOptions['afterSb2pri'];
+
+export const effectiveDiskOptions = (all: Required<GivenDiskOptions>) => ({
   /** Sectors; 0 = whole device. */
-  readonly size: number;
-  readonly onIoError: 'pass_on' | 'call-local-io-error' | 'detach';
-  readonly diskBarrier: boolean;
-  readonly diskFlushes: boolean;
-  readonly diskDrain: boolean;
-  readonly mdFlushes: boolean;
+  size: all.size,
+  onIoError: all['on-io-error'],
+  diskBarrier: all['disk-barrier'],
+  diskFlushes: all['disk-flushes'],
+  diskDrain: all['disk-drain'],
+  mdFlushes: all['md-flushes'],
   /** Minor, -1 = none. */
-  readonly resyncAfter: number;
-  readonly alExtents: number;
-  readonly alUpdates: boolean;
-  readonly discardZeroesIfAligned: boolean;
-  readonly disableWriteSame: boolean;
-  readonly diskTimeout: number;
-  readonly readBalancing: NonNullable<GivenDiskOptions['read-balancing']>;
+  resyncAfter: all['resync-after'],
+  alExtents: all['al-extents'],
+  alUpdates: all['al-updates'],
+  discardZeroesIfAligned: all['discard-zeroes-if-aligned'],
+  disableWriteSame: all['disable-write-same'],
+  diskTimeout: all['disk-timeout'],
+  readBalancing: all['read-balancing'],
   /** Bytes. */
-  readonly rsDiscardGranularity: number;
-  readonly bitmap: boolean;
-}
+  rsDiscardGranularity: all['rs-discard-granularity'],
+  bitmap: all.bitmap,
+});
 
-export interface DeviceOptions {
+export type DiskOptions = Readonly<ReturnType<typeof effectiveDiskOptions>>;
+
+export const effectiveDeviceOptions = (all: Required<GivenDeviceOptions>) => ({
   /** Bytes. */
-  readonly maxBioSize: number;
-  readonly intentionalDiskless: boolean;
+  maxBioSize: all['max-bio-size'],
+  intentionalDiskless: all.diskless,
   /** Bytes: 512, 1024, 2048, 4096. */
-  readonly blockSize: number;
-  readonly discardGranularity: number;
-}
+  blockSize: all['block-size'],
+  discardGranularity: all['discard-granularity'],
+});
 
-export interface PeerDeviceOptions {
+export type DeviceOptions = Readonly<ReturnType<typeof effectiveDeviceOptions>>;
+
+export const effectivePeerDeviceOptions = (all: Required<GivenPeerDeviceOptions>) => ({
   /** KiB/s. */
-  readonly resyncRate: number;
-  readonly cPlanAhead: number;
-  readonly cDelayTarget: number;
+  resyncRate: all['resync-rate'],
+  cPlanAhead: all['c-plan-ahead'],
+  cDelayTarget: all['c-delay-target'],
   /** Sectors. */
-  readonly cFillTarget: number;
+  cFillTarget: all['c-fill-target'],
   /** KiB/s. */
-  readonly cMaxRate: number;
+  cMaxRate: all['c-max-rate'],
   /** KiB/s. */
-  readonly cMinRate: number;
-  readonly bitmap: boolean;
-  readonly resyncWithoutReplication: boolean;
-  readonly peerTiebreaker: boolean;
-}
+  cMinRate: all['c-min-rate'],
+  bitmap: all.bitmap,
+  resyncWithoutReplication: all['resync-without-replication'],
+  peerTiebreaker: all['peer-tiebreaker'],
+});
+
+export type PeerDeviceOptions = Readonly<ReturnType<typeof effectivePeerDeviceOptions>>;
