@@ -15,6 +15,14 @@ export type Answer = (reply: ControlReply) => void;
 export const OK: ControlReply = { code: ErrorCode.NoError, infoTexts: [] };
 export const refuse = (code: number, ...infoTexts: string[]): ControlReply => ({ code, infoTexts });
 
+export interface Refusal {
+  readonly code: number;
+  readonly info?: string | undefined;
+}
+
+export const refuseWith = ({ code, info }: Refusal): ControlReply =>
+  info === undefined ? refuse(code) : refuse(code, info);
+
 type Handler<On, Request> = (on: On, request: Request, answer: Answer) => void;
 type ForPeer = { readonly resource: string; readonly peerNodeId: number };
 

@@ -10,7 +10,6 @@ import { drainWrites } from '../data/writes/drain-writes';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
 import { type BackingDevice } from '../disk/backing-device';
 import { WhenDone } from '../disk/disk-batch';
-import { type AttachFailure } from '../disk/open-backing';
 import { holdsOlderData } from '../facts/data-trust';
 import { determineSize, sizeOfPeers } from '../facts/device-size';
 import { holdsAllCompleted } from '../facts/node-data';
@@ -18,8 +17,8 @@ import { changeWord } from '../model/change-words';
 import { adoptDisk, beginAttach, endAttach, noteDiskClosed } from '../model/device-disk';
 import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { outOfSyncBits, setAllSlots, setSlot } from '../model/meta-data';
-import { logLine } from '../model/object-log';
-import { type Device, type Resource } from '../model/objects';
+import { hex16, logLine } from '../model/object-log';
+import { type Device } from '../model/objects';
 import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
@@ -35,7 +34,7 @@ import { loadLastWrites, reviewCrash } from '../uuid/last-writes';
 import { noteAttached } from '../uuid/note-node-data';
 import { pushHistory, setCurrentUuid } from '../uuid/stored-uuids';
 import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
-import { type Answer, OK, refuse } from './answer';
+import { type Answer, OK, type Refusal, refuse, refuseWith } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { tellUnusedDisk } from './unused-disk';
 
@@ -51,12 +50,8 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
     tell(reply);
   };
   beginAttach(device, diskOptions(request.options));
-  const fail = (failure: AttachFailure): void => {
-    endAttach(device, 'failed');
-    answer(refuse(failure.code, ...(failure.info === undefined ? [] : [failure.info])));
-  };
   openBackingFor(device, request, {
-    onAttachFailed: fail,
+    onAttachFailed: (failure) => fail(device, failure, answer),
     onBackingOpened: (backing) => {
       // What is under way without this disk is to be known to the peers when they compare.
       const goOn = drainWrites(device, () =>
@@ -69,17 +64,13 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
   });
 }
 
-function abandon(
-  device: Device,
-  backing: BackingDevice,
-  code: number,
-  info: string | undefined,
-  answer: Answer,
-): void {
-  const done = (): void => {
-    endAttach(device, 'failed');
-    answer(refuse(code, ...(info === undefined ? [] : [info])));
-  };
+function fail(device: Device, refusal: Refusal, answer: Answer): void {
+  endAttach(device, 'failed');
+  answer(refuseWith(refusal));
+}
+
+function abandon(device: Device, backing: BackingDevice, refusal: Refusal, answer: Answer): void {
+  const done = (): void => fail(device, refusal, answer);
   // The meta-data could not be written either, and the disk is detaching already.
   if (backing.leaving) return whenState(device.resource, () => device.backing === undefined, done);
   changeState(device.resource, { hard: true }, () => {
@@ -98,22 +89,17 @@ function abandon(
 
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
+  const giveUp = (code: number, info?: string): void => abandon(device, backing, { code, info }, answer);
   // We have agreed to that size without this disk.
   if (resource.twopc.remote?.resize?.volume === device.vnr || backing.maxSectors < device.size)
-    return abandon(
-      device,
-      backing,
-      StateCode.InTransientState,
-      'The device is being resized: attach again.',
-      answer,
-    );
+    return giveUp(StateCode.InTransientState, 'The device is being resized: attach again.');
   const code = changeState(resource, { tag: 'attach', verbose: true }, () => {
     device.next.disk = DiskState.Attaching;
   });
-  if (!isSuccess(code)) return abandon(device, backing, code, undefined, answer);
+  if (!isSuccess(code)) return giveUp(code);
   adoptDisk(device, backing);
   const refusal = adoptMetadata(device, backing);
-  if (refusal !== undefined) return abandon(device, backing, refusal.code, refusal.info, answer);
+  if (refusal !== undefined) return giveUp(refusal.code, refusal.info);
   logLine(device, 'info', `Maximum number of peer devices = ${backing.superblock.bmMaxPeers}`);
   recomputeWriteOrdering(resource);
   const size = determineSize(device, false, sizeOfPeers(device));
@@ -122,23 +108,22 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
     const info =
       `To-be-attached device has last effective > current size, and is consistent\n` +
       `(${stored} > ${size} sectors). Refusing to attach.`;
-    return abandon(device, backing, ErrorCode.ImplicitShrink, info, answer);
+    return giveUp(ErrorCode.ImplicitShrink, info);
   }
   takeBackOnAttach(device);
   takeBackCurrentDisk(device, backing);
   if (holdsOlderData(committedDevice(device), 'new')) {
-    const uuid = device.exposedUuid.toString(16).toUpperCase().padStart(16, '0');
-    logLine(device, 'error', `Can only attach to data with current UUID=${uuid}`);
-    return abandon(device, backing, ErrorCode.DataNotCurrent, undefined, answer);
+    logLine(device, 'error', `Can only attach to data with current UUID=${hex16(device.exposedUuid)}`);
+    return giveUp(ErrorCode.DataNotCurrent);
   }
   // Meta-data that were created for a device of this size, with its UUID, need no bits for the part that is the same.
   const known = stored > 0 ? stored : device.size;
   const loaded = new WhenDone((error) => {
-    if (error !== 0 || backing.leaving) return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
+    if (error !== 0 || backing.leaving) return giveUp(ErrorCode.MetaIo);
     growBitmap(device, backing, known, size);
     if (setSize(device, size)) resource.host.deviceResized(device);
     afterRecovery(device, backing, (failed) => {
-      if (failed || backing.leaving) return abandon(device, backing, ErrorCode.MetaIo, undefined, answer);
+      if (failed || backing.leaving) return giveUp(ErrorCode.MetaIo);
       doubtUnsyncedBlocks(device, backing);
       negotiate(device, tellUnusedDisk(device, backing, answer));
     });
@@ -193,7 +178,7 @@ function followRole(superblock: Superblock09, primary: boolean): void {
 }
 
 /** Flags, member set, dagtag and bitmap slots from the superblock. */
-function adoptMetadata(device: Device, backing: BackingDevice): AttachFailure | undefined {
+function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefined {
   const { resource } = device;
   const { superblock } = backing;
   if (superblock.nodeId === -1) {
@@ -323,10 +308,10 @@ function negotiate(device: Device, answer: Answer): void {
           code === StateCode.RefusedByPeer
             ? 'Probably this node is marked as intentional diskless on a peer'
             : infoTexts[0];
-        return abandon(device, backing, code, info, answer);
+        return abandon(device, backing, { code, info }, answer);
       }
       if (wasPrimary && backing !== undefined) reviewCrash(device, backing);
-      whenNegotiated(device, resource, answer);
+      whenNegotiated(device, answer);
     },
   );
 }
@@ -336,7 +321,8 @@ const isPeerNegotiating = ({ peerDevices, now }: Device): boolean =>
 const isUndecided = (disk: DiskState): boolean =>
   disk === DiskState.Attaching || disk === DiskState.Negotiating || disk === DiskState.Detaching;
 
-function whenNegotiated(device: Device, resource: Resource, answer: Answer): void {
+function whenNegotiated(device: Device, answer: Answer): void {
+  const { resource } = device;
   whenState(
     resource,
     () => !isUndecided(device.now.disk),

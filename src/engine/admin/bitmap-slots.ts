@@ -1,15 +1,15 @@
 /** Slots of the bitmap for the configured peers (engine.md 9.1, 9.7). */
 import { ErrorCode } from '../../control/contract/codes';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { type AttachFailure } from '../disk/open-backing';
 import { lookUpBitmapSlot } from '../model/device-disk';
 import { unusedBitmapIndex } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { countFromDayZero } from '../uuid/day-zero';
+import { type Refusal } from './answer';
 
 /** Every configured peer that wants a bitmap gets a slot, kept or new; or only `one` of them. */
-export function allocateBitmapSlots(device: Device, one?: PeerDevice): AttachFailure | undefined {
+export function allocateBitmapSlots(device: Device, one?: PeerDevice): Refusal | undefined {
   const { backing } = device;
   if (backing === undefined) return undefined;
   const { superblock } = backing;
@@ -17,11 +17,11 @@ export function allocateBitmapSlots(device: Device, one?: PeerDevice): AttachFai
   if (own !== undefined && own.bitmapIndex >= 0) {
     return {
       code: ErrorCode.InvalidRequest,
-      info: 'There is a bitmap for my own node id' + ` (${device.resource.nodeId})`,
+      info: `There is a bitmap for my own node id (${device.resource.nodeId})`,
     };
   }
   const used = new Set(superblock.peers.map((slot) => slot.bitmapIndex).filter((index) => index >= 0));
-  const wanting = (one ? [one] : device.peerDevices).filter((peer) => wantsBitmap(peer)).reverse();
+  const wanting = (one ? [one] : device.peerDevices).filter(wantsBitmap).reverse();
   const missing = wanting.filter((peer) => (superblock.peers[peer.peerNodeId]?.bitmapIndex ?? -1) < 0);
   const available = superblock.bmMaxPeers - used.size;
   if (missing.length > available) {

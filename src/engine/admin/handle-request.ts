@@ -30,8 +30,8 @@ import {
   down,
   newResource,
   renameResource,
+  setRoleRequest,
 } from './resource-requests';
-import { setRoleRequest } from './role-requests';
 import { suspendIo } from './suspend-io';
 
 /** `answer` is called exactly once, possibly much later. */

@@ -115,22 +115,19 @@ export function invalidate(device: Device, request: Invalidate, answer: Answer):
     .filter((connection) => wanted < 0 || connection.peerNodeId === wanted)
     .map((connection) => connection.peerDevice(device.vnr))
     .filter((peerDevice) => peerDevice !== undefined);
-  tryInvalidate(device, candidates, 0, request.resetBitmap !== false, answer);
+  tryInvalidate(device, candidates, request.resetBitmap !== false, answer);
 }
 function tryInvalidate(
   device: Device,
-  candidates: readonly PeerDevice[],
-  index: number,
+  [peerDevice, ...others]: readonly PeerDevice[],
   resetBitmap: boolean,
   answer: Answer,
 ): void {
-  const peerDevice = candidates[index];
   if (peerDevice === undefined) return invalidateAlone(device, answer);
   const repl = resetBitmap ? ReplicationState.StartingSyncT : ReplicationState.WFBitMapT;
   agreeOnResync(peerDevice, repl, 'invalidate', (code, infoTexts) => {
     if (isSuccess(code) && !resetBitmap) resyncDifferingBlocks(peerDevice);
-    if (code === StateCode.NeedConnection)
-      return tryInvalidate(device, candidates, index + 1, resetBitmap, answer);
+    if (code === StateCode.NeedConnection) return tryInvalidate(device, others, resetBitmap, answer);
     answer(refuse(code, ...infoTexts));
   });
 }

@@ -12,6 +12,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
 import { trySuspendActivityLog } from '../data/disk/attach-disk';
 import { setVerifyRange } from '../data/verify/verify-run';
+import { isPausedSync } from '../facts/derived';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeWord } from '../model/change-words';
 import { lookUpBitmapSlot } from '../model/device-disk';
@@ -25,7 +26,7 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, OK, refuse } from './answer';
+import { type Answer, OK, type Refusal, refuse, refuseWith } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 
 export function changePeerDeviceOptions(
@@ -36,7 +37,7 @@ export function changePeerDeviceOptions(
   const base = request.setDefaults ? undefined : peerDevice.options;
   const options = peerDeviceOptions(request.options, base);
   const refusal = changeBitmap(peerDevice, options);
-  if (refusal !== undefined) return answer(refuse(refusal.code, refusal.info));
+  if (refusal !== undefined) return answer(refuseWith(refusal));
   peerDevice.options = options;
 
   // DRBD 8.4 takes the rates over.
@@ -75,10 +76,6 @@ function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): Refus
   return undefined;
 }
 const BOTH_HAVE_DISKS = 'Can not drop the bitmap when both sides have a disk';
-interface Refusal {
-  readonly code: number;
-  readonly info: string;
-}
 const invalid = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, info });
 
 export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemote, answer: Answer): void {
@@ -106,7 +103,7 @@ export function pauseOrResumeSync(peerDevice: PeerDevice, request: PauseOrResume
   const pause = request.command === 'pause-sync';
   if (pause && now.resyncSuspUser) return answer(refuse(ErrorCode.PauseIsSet));
   if (!pause && !now.resyncSuspUser) {
-    const paused = now.repl === ReplicationState.PausedSyncS || now.repl === ReplicationState.PausedSyncT;
+    const paused = isPausedSync(now.repl);
     if (paused && now.resyncSuspDependency) return answer(refuse(ErrorCode.PausedByDependency));
     if (paused && now.resyncSuspPeer) return answer(refuse(ErrorCode.PausedByPeer));
     return answer(refuse(ErrorCode.PauseIsClear));

@@ -11,32 +11,27 @@ import {
   type RemovePeer,
 } from '../../control/contract/requests';
 import { type SocketAddress } from '../../control/contract/snapshot';
-import { ConnectionState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, Role } from '../../control/contract/states';
 import { type NetOptions as GivenNetOptions } from '../../options/option-values';
 import { givenNetOptions, netOptions } from '../apply-options';
 import { sendProtocol } from '../connection/agree';
 import { tuneStreams } from '../connection/tune-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
+import { isRunningSync, isVerify } from '../facts/derived';
 import { takeConnectOptions } from '../model/connect-options';
 import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
 import { type Connection, type HostState, type Resource } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';
+import { MAX_NODES } from '../node-mask';
 import { type NetOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { afterDeferred, changeState } from '../state/transaction';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, OK, peerNodeIdRefusal, refuse } from './answer';
+import { type Answer, OK, peerNodeIdRefusal, type Refusal, refuse, refuseWith } from './answer';
 import { goesWithoutBitmap } from './bitmap-option';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { disconnect } from './disconnect';
 import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
-
-interface Refusal {
-  readonly code: number;
-  readonly info?: string;
-}
-const refusal = (why: Refusal): ReturnType<typeof refuse> =>
-  refuse(why.code, ...(why.info === undefined ? [] : [why.info]));
 
 function checkName(resource: Resource, name: string): Refusal | undefined {
   const invalid = connectionNameRefusal(name);
@@ -93,7 +88,7 @@ export function newPeer(resource: Resource, request: NewPeer, answer: Answer): v
   const name = request.options._name ?? '';
   const options = netOptions(request.options);
   const wrong = checkName(resource, name) ?? checkNetOptions(host, options);
-  if (wrong !== undefined) return answer(refusal(wrong));
+  if (wrong !== undefined) return answer(refuseWith(wrong));
   createConnection(resource, peerNodeId, name, options);
   answer(OK);
 }
@@ -108,7 +103,7 @@ export function changeNetOptions(connection: Connection, request: ChangeNetOptio
   };
   const options = netOptions(given, base);
   const wrong = checkNetOptions(host, options, connection) ?? checkRunning(connection, options);
-  if (wrong !== undefined) return answer(refusal(wrong));
+  if (wrong !== undefined) return answer(refuseWith(wrong));
   connection.options = options;
   tuneStreams(connection);
   if (connection.now.cstate >= ConnectionState.Connected) {
@@ -123,32 +118,22 @@ function checkRunning(connection: Connection, options: NetOptions): Refusal | un
   if (isFixed && agreed.some((name) => options[name] !== connection.options[name]))
     return { code: ErrorCode.NeedProtocol100 };
   const repls = connection.peerDevices.map((peerDevice) => peerDevice.now.repl);
-  const resyncing = repls.some(
-    (repl) => repl === ReplicationState.SyncSource || repl === ReplicationState.SyncTarget,
-  );
-  if (resyncing && options.csumsAlg !== connection.options.csumsAlg) {
+  if (repls.some(isRunningSync) && options.csumsAlg !== connection.options.csumsAlg)
     return { code: ErrorCode.CsumsResyncRunning };
-  }
-  const verifying = repls.some(
-    (repl) => repl === ReplicationState.VerifyS || repl === ReplicationState.VerifyT,
-  );
-  if (verifying && options.verifyAlg !== connection.options.verifyAlg)
+  if (repls.some(isVerify) && options.verifyAlg !== connection.options.verifyAlg)
     return { code: ErrorCode.VerifyRunning };
   return undefined;
 }
 
 export function removePeer(connection: Connection, request: RemovePeer, answer: Answer): void {
   const deleting = request.command === 'del-peer';
-  const finish = (): void => {
-    if (deleting) destroyConnection(connection);
-    answer(OK);
-  };
   disconnect(connection, { force: request.force, tag: request.command }, (code, infoTexts) => {
     if (!isSuccess(code)) return answer(refuse(code, ...infoTexts));
     if (deleting && connection.now.cstate !== ConnectionState.StandAlone) {
       return answer(refuse(StateCode.InTransientState));
     }
-    finish();
+    if (deleting) destroyConnection(connection);
+    answer(OK);
   });
 }
 
@@ -175,7 +160,7 @@ export function changePath(connection: Connection, request: ChangePath, answer: 
     return answer(OK);
   }
   const wrong = checkPath(host, connection, local, remote);
-  if (wrong !== undefined) return answer(refusal(wrong));
+  if (wrong !== undefined) return answer(refuseWith(wrong));
   createPath(connection, { local, remote, established: false });
   connection.link.balanced?.followPaths();
   answer(OK);
@@ -210,7 +195,7 @@ export function connect(connection: Connection, request: Connect, answer: Answer
   for (const peerDevice of connection.peerDevices) {
     // Peers that came after the disk have no slot yet.
     const failure = allocateBitmapSlots(peerDevice.device, peerDevice);
-    if (failure !== undefined) return answer(refusal(failure));
+    if (failure !== undefined) return answer(refuseWith(failure));
   }
   forgetRefusalOnConnect(connection);
   takeConnectOptions(connection, request);
@@ -222,7 +207,8 @@ export function connect(connection: Connection, request: Connect, answer: Answer
 
 export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
-  if (request.peerNodeId < 0 || request.peerNodeId >= 32) return answer(refuse(ErrorCode.InvalidPeerNodeId));
+  if (request.peerNodeId < 0 || request.peerNodeId >= MAX_NODES)
+    return answer(refuse(ErrorCode.InvalidPeerNodeId));
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
     if (slot === undefined || (slot.bitmapIndex < 0 && slot.flags === 0)) continue;

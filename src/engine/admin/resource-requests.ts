@@ -1,4 +1,4 @@
-/** new-resource, del-resource, resource-options, rename-resource, down (engine.md 9.7). */
+/** new-resource, del-resource, resource-options, rename-resource, primary, secondary, down (engine.md 8.1, 9.7). */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { resourceNameRefusal } from '../../control/contract/option-refusals';
 import {
@@ -7,6 +7,7 @@ import {
   type Down,
   type NewResource,
   type RenameResource,
+  type SetRole,
 } from '../../control/contract/requests';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { resourceOptions } from '../apply-options';
@@ -14,7 +15,8 @@ import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
 import { isDetached } from '../facts/data-trust';
 import { openerTexts } from '../facts/opener-texts';
 import { type Connection, type HostState, type Resource } from '../model/objects';
-import { setRole } from '../roles/set-role';
+import { MAX_NODES } from '../node-mask';
+import { noteWhyPrimary, setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, OK, refuse } from './answer';
 import { detach } from './detach';
@@ -25,7 +27,7 @@ export function newResource(host: HostState, request: NewResource, answer: Answe
   const { resource: name, nodeId } = request;
   const refused = resourceNameRefusal(name);
   if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
-  if (nodeId === null || nodeId < 0 || nodeId >= 32) {
+  if (nodeId === null || nodeId < 0 || nodeId >= MAX_NODES) {
     answer(refuse(ErrorCode.InvalidRequest, 'node id out of range'));
     return;
   }
@@ -67,6 +69,18 @@ export function renameResource(resource: Resource, request: RenameResource, answ
   resource.name = newName;
   host.resources.set(newName, resource);
   answer(OK);
+}
+
+export function setRoleRequest(resource: Resource, request: SetRole, answer: Answer): void {
+  const { force, command } = request;
+  const role = command === 'primary' ? Role.Primary : Role.Secondary;
+  noteWhyPrimary(resource, role === Role.Primary ? 'command' : 'openers');
+  setRole(resource, role, { force, tag: command, awaitsPeers: !force }, (code, infoTexts) => {
+    if (resource.now.role !== Role.Primary) noteWhyPrimary(resource, 'openers');
+    if (isSuccess(code)) return answer({ code, infoTexts: [] });
+    const openers = code === StateCode.DeviceInUse ? openerTexts(resource, code) : [];
+    answer(refuse(code, ...infoTexts, ...openers));
+  });
 }
 
 /** Demote, disconnect and delete every peer, detach and delete every minor, delete the resource. */

@@ -27,8 +27,7 @@ export function suspendIo(device: Device, _request: SuspendIo, answer: Answer): 
 
 /** Waits until every admitted write has completed or lacks only a lost peer's ack, or until the suspension ends. */
 function whenDrained(resource: Resource, done: () => void): void {
-  const drained = (): boolean => !resource.now.suspUser || !hasIncompleteWrites(resource);
-  if (drained()) return done();
+  if (!resource.now.suspUser || !hasIncompleteWrites(resource)) return done();
   resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, done) });
 }
 

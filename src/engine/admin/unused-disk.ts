@@ -1,12 +1,12 @@
 /** A meta-disk without room for the bitmap of its whole disk: the device is smaller than both suggest. */
 import { isSuccess } from '../../control/contract/codes';
+import { SECTOR } from '../../metadata/layout';
 import { type BackingDevice } from '../disk/backing-device';
 import { sizeText } from '../facts/device-size';
 import { logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { type Answer } from './answer';
 
-const SECTOR = 512;
 const MIB = 1024 * 1024;
 /** Internal meta-data take up to a thousandth of the disk, and what does not fill a unit of the bitmap is lost. */
 const USUAL_LOSS = 1 / 64;
