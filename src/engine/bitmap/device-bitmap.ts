@@ -296,7 +296,7 @@ export class DeviceBitmap {
   }
   /** PAGE_SET | PAGE_CLEARED, 0 for a clean page. */
   pageChanges(page: number): number {
-    return this.dirty.marksOf(page);
+    return this.dirty.changesOf(page);
   }
   /** The first dirty page at or after `from`, -1 if there is none. */
   nextDirtyPage(from: number): number {

@@ -36,7 +36,7 @@ export class DirtyPages {
     this.count = 0;
   }
   /** PAGE_SET | PAGE_CLEARED, 0 for a clean page. */
-  marksOf(page: number): number {
+  changesOf(page: number): number {
     return this.changes[page] ?? 0;
   }
   clean(page: number): void {

@@ -127,7 +127,7 @@ export class BackingDevice implements MetaDataTarget {
     );
   }
   /**
-   * The superblock says on disk that there is a Primary, if there is one: without that mark apply-al ignores the log
+   * The superblock says on disk that there is a Primary, if there is one: without that flag apply-al ignores the log
    * after a crash (metadata.md 6.4).
    */
   isPrimaryFlagStored(): boolean {

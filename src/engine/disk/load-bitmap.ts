@@ -10,47 +10,27 @@ const WINDOW = 8;
 
 /** `bitmap` has at least one page; its first is at byte `from`. */
 export function loadBitmap(disk: WatchedDisk, from: number, bitmap: DeviceBitmap, waiter: DiskWaiter): void {
-  new Loader(disk, from, bitmap, waiter).start();
-}
-
-class Loader {
-  private nextPage = 0;
-  private underWay = 0;
-  private error: ErrnoCode = 0;
-  private readonly step: number;
-
-  constructor(
-    private readonly disk: WatchedDisk,
-    private readonly from: number,
-    private readonly bitmap: DeviceBitmap,
-    private readonly waiter: DiskWaiter,
-  ) {
-    const { pagesTogether } = bitmap;
-    this.step = Math.floor(PIECE_PAGES / pagesTogether) * pagesTogether;
-  }
-
-  start(): void {
-    for (let i = 0; i < WINDOW && this.nextPage < this.bitmap.pages; i++)
-      this.read(new Uint8Array(Math.min(this.step, this.bitmap.pages - this.nextPage) * BITMAP_PAGE_BYTES));
-  }
-  private read(buffer: Uint8Array): void {
-    const page = this.nextPage;
-    const pages = Math.min(this.step, this.bitmap.pages - page);
-    const bytes = buffer.subarray(0, pages * BITMAP_PAGE_BYTES);
-    this.nextPage += pages;
-    this.underWay++;
-    this.disk.read(this.from + page * BITMAP_PAGE_BYTES, bytes, {
+  const step = Math.floor(PIECE_PAGES / bitmap.pagesTogether) * bitmap.pagesTogether;
+  let nextPage = 0;
+  let underWay = 0;
+  let failure: ErrnoCode = 0;
+  const nextBytes = (): number => Math.min(step, bitmap.pages - nextPage) * BITMAP_PAGE_BYTES;
+  const read = (buffer: Uint8Array): void => {
+    const page = nextPage;
+    const bytes = buffer.subarray(0, nextBytes());
+    nextPage += bytes.length / BITMAP_PAGE_BYTES;
+    underWay++;
+    disk.read(from + page * BITMAP_PAGE_BYTES, bytes, {
       onDiskDone: (error) => {
-        this.underWay--;
-        if (error === 0) this.bitmap.loadPages(page, bytes);
-        else this.error = error;
-        if (this.error === 0 && this.nextPage < this.bitmap.pages) this.read(buffer);
-        else if (this.underWay === 0) this.end();
+        underWay--;
+        if (error === 0) bitmap.loadPages(page, bytes);
+        else failure = error;
+        if (failure === 0 && nextPage < bitmap.pages) return read(buffer);
+        if (underWay > 0) return;
+        if (failure === 0) bitmap.loaded();
+        waiter.onDiskDone(failure);
       },
     });
-  }
-  private end(): void {
-    if (this.error === 0) this.bitmap.loaded();
-    this.waiter.onDiskDone(this.error);
-  }
+  };
+  for (let i = 0; i < WINDOW && nextPage < bitmap.pages; i++) read(new Uint8Array(nextBytes()));
 }

@@ -27,7 +27,7 @@ import {
 import { type DiskOpenFailure, type Disks } from '../ports';
 import { BackingDevice, type BackingOwner } from './backing-device';
 import { WhenDone } from './disk-batch';
-import { DiskWatch, type WatchedDisk, type WatchedOpenWaiter } from './disk-watch';
+import { DiskWatch, type WatchedDisk } from './disk-watch';
 
 export interface AttachRequest {
   readonly dataPath: string;
@@ -67,8 +67,8 @@ export function openBacking(
 }
 
 class BackingOpener {
-  private dataDisk: WatchedDisk | undefined;
-  private metaDisk: WatchedDisk | undefined;
+  /** To be closed after a failure, the last one first. */
+  private readonly opened: WatchedDisk[] = [];
   readonly watch: DiskWatch;
 
   constructor(
@@ -82,57 +82,47 @@ class BackingOpener {
 
   start(): void {
     const { dataPath, minor } = this.request;
-    this.watch.open(
-      this.disks,
-      dataPath,
-      `minor ${minor}`,
-      this.opened(openCodes.data, (disk) => this.haveData(disk)),
-    );
+    this.open(dataPath, `minor ${minor}`, openCodes.data, (dataDisk) => this.openMeta(dataDisk));
   }
-  private opened(codes: OpenCodes, next: (disk: WatchedDisk) => void): WatchedOpenWaiter {
-    return {
-      onDiskOpened: next,
+
+  private open(path: string, claim: string, codes: OpenCodes, next: (disk: WatchedDisk) => void): void {
+    this.watch.open(this.disks, path, claim, {
+      onDiskOpened: (disk) => {
+        this.opened.push(disk);
+        next(disk);
+      },
       onDiskOpenFailed: (failure) => this.fail({ code: codes[failure.kind] }),
-    };
+    });
   }
-  private haveData(disk: WatchedDisk): void {
+
+  private openMeta(dataDisk: WatchedDisk): void {
     const { metaPath, metaIndex, minor, dataPath } = this.request;
-    this.dataDisk = disk;
-    if (metaIndex === INDEX_INTERNAL || metaIndex === INDEX_V07_INTERNAL) {
-      if (metaPath !== dataPath) this.fail({ code: ErrorCode.MetaIndexInvalid });
-      else this.haveMeta(disk);
-    } else if (metaPath === dataPath) this.fail({ code: ErrorCode.MetaIndexInvalid });
-    else {
-      const claim = metaIndex >= 0 ? 'indexed meta-data' : `minor ${minor}`;
-      this.watch.open(
-        this.disks,
-        metaPath,
-        claim,
-        this.opened(openCodes.meta, (meta) => this.haveMeta(meta)),
-      );
-    }
+    const isInternal = metaIndex === INDEX_INTERNAL || metaIndex === INDEX_V07_INTERNAL;
+    if (isInternal !== (metaPath === dataPath)) return this.fail({ code: ErrorCode.MetaIndexInvalid });
+    if (isInternal) return this.readSuperblock(dataDisk, dataDisk);
+    const claim = metaIndex >= 0 ? 'indexed meta-data' : `minor ${minor}`;
+    this.open(metaPath, claim, openCodes.meta, (metaDisk) => this.readSuperblock(dataDisk, metaDisk));
   }
-  private haveMeta(disk: WatchedDisk): void {
-    this.metaDisk = disk;
-    const at = superblockByte(disk.size, this.request.metaIndex);
-    if (at < 0 || at + SUPERBLOCK_BYTES > disk.size) {
+
+  private readSuperblock(dataDisk: WatchedDisk, metaDisk: WatchedDisk): void {
+    const at = superblockByte(metaDisk.size, this.request.metaIndex);
+    if (at < 0 || at + SUPERBLOCK_BYTES > metaDisk.size) {
       this.fail({ code: ErrorCode.MetaDeviceTooSmall });
       return;
     }
     const bytes = new Uint8Array(SUPERBLOCK_BYTES);
-    disk.read(
+    metaDisk.read(
       at,
       bytes,
       new WhenDone((error) => {
         if (error !== 0) this.fail({ code: ErrorCode.MetaIo });
-        else this.check(decodeSuperblock09(bytes), at);
+        else this.check(dataDisk, metaDisk, decodeSuperblock09(bytes), at);
       }),
     );
   }
 
-  private check(superblock: Superblock09, at: number): void {
-    const { dataDisk, metaDisk, request } = this;
-    if (dataDisk === undefined || metaDisk === undefined) return;
+  private check(dataDisk: WatchedDisk, metaDisk: WatchedDisk, superblock: Superblock09, at: number): void {
+    const { request } = this;
     if (superblock.alStripes === 0 && superblock.alStripeSize4k === 0) {
       superblock.alStripes = 1;
       superblock.alStripeSize4k = 8;
@@ -172,14 +162,9 @@ class BackingOpener {
   }
 
   private fail(failure: AttachFailure): void {
-    const open = [this.dataDisk, this.metaDisk === this.dataDisk ? undefined : this.metaDisk];
-    const close = (): void => {
-      const disk = open.pop();
-      if (disk) disk.close(new WhenDone(close));
-      else if (open.length > 0) close();
-      else this.waiter.onAttachFailed(failure);
-    };
-    close();
+    const disk = this.opened.pop();
+    if (disk === undefined) this.waiter.onAttachFailed(failure);
+    else disk.close(new WhenDone(() => this.fail(failure)));
   }
 }
 

@@ -111,11 +111,11 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.contentsLost = true;
     this.markDirty();
   }
-  /** The superblock as it would be written now, but that a mark of being in use stays. */
+  /** The superblock as it would be written now, except that a stored PRIMARY_IND stays. */
   imageWithPrimaryFlag(): Superblock09 {
-    const mark = this.durable.flags & DeviceFlag.PRIMARY_IND;
+    const primaryFlag = this.durable.flags & DeviceFlag.PRIMARY_IND;
     const superblock = withBases(this.superblock, this.bases);
-    return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | mark }) };
+    return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | primaryFlag }) };
   }
   /** The writer, or whoever holds it, has written this. */
   wrote(image: Superblock09): void {
