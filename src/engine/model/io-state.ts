@@ -114,7 +114,6 @@ export class ConnectionIo {
 
 /** A continuation that waits for intervals to go away. */
 export interface ConflictWaiter {
-  /** True if it went on. */
   retryAfterConflict(): void;
 }
 

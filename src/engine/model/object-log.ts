@@ -2,7 +2,9 @@
 import { type LogLevel } from '../ports';
 import { Connection, Device, PeerDevice, type Resource } from './objects';
 
-export type LoggedObject = Resource | Connection | Device | PeerDevice;
+/** What a helper can be called for. */
+export type HelperObject = Connection | Device | PeerDevice;
+export type LoggedObject = Resource | HelperObject;
 
 const resourceName = (resource: Resource): string =>
   resource.unregistered ? `/unregistered/${resource.name}` : resource.name;
@@ -21,6 +23,15 @@ export function resourceOf(object: LoggedObject): Resource {
   if (object instanceof PeerDevice) return object.device.resource;
   if (object instanceof Device || object instanceof Connection) return object.resource;
   return object;
+}
+
+/** The connection and the volume that an object stands for. */
+export function partsOf(object: HelperObject): {
+  readonly connection?: Connection;
+  readonly device?: Device;
+} {
+  if (object instanceof PeerDevice) return object;
+  return object instanceof Connection ? { connection: object } : { device: object };
 }
 
 export function logLine(object: LoggedObject, level: LogLevel, text: string): void {

@@ -109,8 +109,18 @@ export interface PeerDeviceState {
 }
 
 export class Resource {
-  readonly now: ResourceState;
-  readonly next: ResourceState;
+  readonly now: ResourceState = {
+    role: Role.Secondary,
+    suspUser: false,
+    suspNoData: false,
+    awaitsOutdating: false,
+    suspQuorum: false,
+    suspUuid: false,
+    failIo: false,
+    yieldsTo: NO_NODES,
+    farPrimaries: NO_NODES,
+  };
+  readonly next: ResourceState = { ...this.now };
   /** In creation order: the order of output and of tie decisions (engine.md 1.1). */
   readonly connections: Connection[] = [];
   /** Ascending volume numbers. */
@@ -146,19 +156,6 @@ export class Resource {
     /** Owned by data/. */
     readonly io: ResourceIo,
   ) {
-    const state: ResourceState = {
-      role: Role.Secondary,
-      suspUser: false,
-      suspNoData: false,
-      awaitsOutdating: false,
-      suspQuorum: false,
-      suspUuid: false,
-      failIo: false,
-      yieldsTo: NO_NODES,
-      farPrimaries: NO_NODES,
-    };
-    this.now = state;
-    this.next = { ...state };
     this.members = nodeBit(nodeId);
   }
 
@@ -477,7 +474,7 @@ export const wantsBitmap = (peerDevice: PeerDevice): boolean => peerDevice.optio
 export const ownNode = (resource: Resource): NodeMask => nodeBit(resource.nodeId);
 /** Self and every directly connected peer. */
 export function directlyConnected(resource: Resource): NodeMask {
-  let mask: NodeMask = NO_NODES | ownNode(resource);
+  let mask = ownNode(resource);
   for (const connection of resource.connections) {
     if (connection.now.cstate === ConnectionState.Connected) mask |= nodeBit(connection.peerNodeId);
   }

@@ -1,3 +1,4 @@
+import { type PacketOf } from '../../wire/packets';
 import { unallocatedNode, UUID_NOT_IN_SYNC, uuidLists } from '../../wire/uuids110';
 import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 
@@ -16,17 +17,8 @@ export interface PeerUuids {
   readonly knownNodes: NodeMask;
 }
 
-interface UuidsPacket {
-  readonly current: bigint;
-  readonly dirtyBits: number;
-  readonly flags: bigint;
-  readonly nodeMask: bigint;
-  readonly bitmapUuidsMask: bigint;
-  readonly otherUuids: readonly bigint[];
-}
-
 /** The contents of a P_UUIDS110. */
-export function uuidsOfPacket(packet: UuidsPacket): PeerUuids {
+export function uuidsOfPacket(packet: Omit<PacketOf<'P_UUIDS110'>, 'type' | 'volume'>): PeerUuids {
   const { bitmap, history } = uuidLists(packet);
   const node = unallocatedNode(packet.flags);
   const unallocated = node === null ? NO_NODES : nodeBit(node);

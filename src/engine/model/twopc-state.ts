@@ -60,15 +60,18 @@ export class ResourceTwopc {
   }
   /** We have lost a peer and not yet heard from the cluster what became of it (engine.md 6.4). */
   get asksAboutLostPeer(): boolean {
-    return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === 'empty');
+    return this.hasLocal('empty');
   }
+
   /** The same, or whether a suspended Primary may go on. */
   get asksCluster(): boolean {
-    return (
-      this.asksAboutLostPeer ||
-      [this.local, ...this.queue].some((transaction) => transaction?.change.kind === 'primary-resume')
-    );
+    return this.asksAboutLostPeer || this.hasLocal('primary-resume');
   }
+
+  private hasLocal(kind: ClusterChange['kind']): boolean {
+    return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === kind);
+  }
+
   /** `remote`: another node coordinates it. */
   notePrepared(among: NodeMask, remote?: RemoteTransaction): void {
     this.preparedAmong = among;
@@ -122,7 +125,7 @@ export type ChangeDone = (code: number, infoTexts: readonly string[]) => void;
 
 export interface RemoteEdit {
   readonly resource: Resource;
-  readonly packet: PacketOf<'P_TWOPC_PREPARE'>;
+  readonly packet: Prepare;
   /** In our view. */
   readonly word: ChangeWord;
   readonly affected: Connection | undefined;
@@ -146,7 +149,7 @@ export class RemoteTransaction {
   readonly outcome: ClusterOutcome;
   readonly word: ChangeWord;
   timer: TimerHandle | undefined;
-  /** Our own answer to the change; undefined while it is being found. */
+  /** Our own answer to the change. */
   own: Vote = 'pending';
   answered: ReplyType | undefined;
   readonly edit: RemoteEdit;

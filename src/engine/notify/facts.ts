@@ -13,6 +13,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { awaitedSince } from '../data/writes/request-timer';
 import { logicalBlockSize } from '../facts/device-limits';
 import { differingBlocks } from '../facts/verify-choice';
+import { sameUuid } from '../model/lineage';
 import { type Connection, type Device, type Resource } from '../model/objects';
 import { dueResyncs } from '../reconcile/due-resyncs';
 
@@ -22,7 +23,7 @@ function hasDataOf(device: Device | undefined, uuid: bigint): boolean {
   const superblock = device?.backing?.superblock;
   if (superblock === undefined) return false;
   const known = [superblock.currentUuid, ...superblock.peers.map(({ bitmapUuid }) => bitmapUuid)];
-  return known.some((one) => one >> 1n === uuid >> 1n);
+  return known.some((one) => sameUuid(one, uuid));
 }
 
 function stillHolds(resource: Resource, refusal: ConnectionRefusal): boolean {

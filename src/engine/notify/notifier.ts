@@ -3,10 +3,17 @@
  * together by `continues`, is part of the interface (engine.md 1.6, drbdsetup.md 8.4).
  */
 import { type ControlEvent } from '../../control/contract/events';
-import { combinedDependency } from '../facts/derived';
 import { type Notices } from '../model/actions';
-import { resourceOf } from '../model/object-log';
-import { Connection, type Device, PeerDevice, type Resource } from '../model/objects';
+import { type HelperObject, partsOf, resourceOf } from '../model/object-log';
+import {
+  type Connection,
+  type Device,
+  type DeviceState,
+  type LinkState,
+  type PeerDevice,
+  type PeerDeviceState,
+  type Resource,
+} from '../model/objects';
 import {
   type DeviceChange,
   type LinkChange,
@@ -108,21 +115,15 @@ export class Notifier implements Notices {
     this.emit([peerDeviceEvent(peerDevice, 'change')]);
   }
 
-  helperCalled(command: string, on: Connection | Device | PeerDevice): void {
+  helperCalled(command: string, on: HelperObject): void {
     this.helper(command, on, 'call', 0);
   }
-  helperReturned(command: string, on: Connection | Device | PeerDevice, rawStatus: number): void {
+  helperReturned(command: string, on: HelperObject, rawStatus: number): void {
     this.helper(command, on, 'response', rawStatus);
   }
-  private helper(
-    helper: string,
-    on: Connection | Device | PeerDevice,
-    action: 'call' | 'response',
-    status: number,
-  ): void {
+  private helper(helper: string, on: HelperObject, action: 'call' | 'response', status: number): void {
     const resource = resourceOf(on).name;
-    const connection = on instanceof PeerDevice ? on.connection : on instanceof Connection ? on : undefined;
-    const device = on instanceof PeerDevice ? on.device : on instanceof Connection ? undefined : on;
+    const { connection, device } = partsOf(on);
     this.emit([
       {
         kind: 'helper',
@@ -140,10 +141,13 @@ export class Notifier implements Notices {
     if (!this.hasSubscribers) return;
     const drafts: Draft[] = [];
     if (resourceDiffers(change)) drafts.push(changedResource(change));
-    for (const node of change.links) if (linkDiffers(node)) drafts.push(changedLink(node));
-    for (const node of change.devices) if (deviceDiffers(node)) drafts.push(changedDevice(node));
+    for (const node of change.links)
+      if (linkDiffers(node)) drafts.push(connectionEvent(node.connection, 'change', node.new));
+    for (const node of change.devices)
+      if (deviceDiffers(node)) drafts.push(deviceEvent(node.device, 'change', node.new));
     for (const node of change.devices) {
-      for (const peer of node.peers) if (peerDiffers(peer)) drafts.push(changedPeer(node, peer));
+      for (const peer of node.peers)
+        if (peerDiffers(peer)) drafts.push(peerDeviceEvent(peer.peerDevice, 'change', peer.new, node.new));
     }
     this.emit(drafts);
   }
@@ -169,30 +173,35 @@ const resourceEvent = (resource: Resource, action: Action): Draft => ({
   info: resourceInfo(resource),
   statistics: resourceStatistics(resource),
 });
-const deviceEvent = (device: Device, action: Action): Draft => ({
+const deviceEvent = (device: Device, action: Action, state?: DeviceState): Draft => ({
   kind: 'device',
   resource: device.resource.name,
   volume: device.vnr,
   minor: device.minor,
   action,
-  info: deviceInfo(device),
+  info: deviceInfo(device, state),
   statistics: deviceStatistics(device),
 });
-const connectionEvent = (connection: Connection, action: Action): Draft => ({
+const connectionEvent = (connection: Connection, action: Action, state?: LinkState): Draft => ({
   kind: 'connection',
   resource: connection.resource.name,
   ...link(connection),
   action,
-  info: connectionInfo(connection),
+  info: connectionInfo(connection, state),
   statistics: connectionStatistics(connection),
 });
-const peerDeviceEvent = (peerDevice: PeerDevice, action: Action): Draft => ({
+const peerDeviceEvent = (
+  peerDevice: PeerDevice,
+  action: Action,
+  state?: PeerDeviceState,
+  device?: DeviceState,
+): Draft => ({
   kind: 'peer-device',
   resource: peerDevice.resource.name,
   ...link(peerDevice.connection),
   volume: peerDevice.device.vnr,
   action,
-  info: peerDeviceInfo(peerDevice),
+  info: peerDeviceInfo(peerDevice, state, device),
   statistics: peerDeviceStatistics(peerDevice),
 });
 const peerDeviceGone = (peerDevice: PeerDevice): Draft => ({
@@ -244,32 +253,3 @@ function changedResource(change: StateChange): Draft {
     statistics: resourceStatistics(resource),
   };
 }
-const changedLink = ({ connection, new: state }: LinkChange): Draft => ({
-  kind: 'connection',
-  resource: connection.resource.name,
-  ...link(connection),
-  action: 'change',
-  info: connectionInfo(connection, state),
-  statistics: connectionStatistics(connection),
-});
-const changedDevice = ({ device, new: state }: DeviceChange): Draft => ({
-  kind: 'device',
-  resource: device.resource.name,
-  volume: device.vnr,
-  minor: device.minor,
-  action: 'change',
-  info: deviceInfo(device, state),
-  statistics: deviceStatistics(device),
-});
-const changedPeer = (node: DeviceChange, peer: PeerDeviceChange): Draft => ({
-  kind: 'peer-device',
-  resource: node.device.resource.name,
-  ...link(peer.peerDevice.connection),
-  volume: node.device.vnr,
-  action: 'change',
-  info: {
-    ...peerDeviceInfo(peer.peerDevice, peer.new, node.new),
-    resyncSuspDependency: combinedDependency(peer.new, node.new),
-  },
-  statistics: peerDeviceStatistics(peer.peerDevice),
-});

@@ -5,16 +5,14 @@ import { type Connection, type Resource } from '../model/objects';
 import { runHelper } from '../send/run-helper';
 import { changeState } from '../state/transaction';
 
-const highestPeerDisk = (connection: Connection): DiskState =>
-  connection.peerDevices.reduce<DiskState>(
-    (highest, peer) => (peer.now.pdsk > highest ? peer.now.pdsk : highest),
-    DiskState.Diskless,
-  );
-const highestOwnDisk = (connection: Connection): DiskState =>
-  connection.peerDevices.reduce<DiskState>(
-    (highest, peer) => (peer.device.now.disk > highest ? peer.device.now.disk : highest),
-    DiskState.Diskless,
-  );
+const highest = (disks: readonly DiskState[]): DiskState =>
+  disks.reduce((most, disk) => (disk > most ? disk : most), DiskState.Diskless);
+
+const highestPeerDisk = ({ peerDevices }: Connection): DiskState =>
+  highest(peerDevices.map(({ now }) => now.pdsk));
+
+const highestOwnDisk = ({ peerDevices }: Connection): DiskState =>
+  highest(peerDevices.map(({ device }) => device.now.disk));
 
 /** After the loss of a connection: a Primary with a fencing policy has the peer fenced (6.1 step 10). */
 export function evaluateFencing(connection: Connection): void {
@@ -73,7 +71,8 @@ const lowerPeers = (connection: Connection, limit: DiskState): void => {
 /** `wasBack`: the peer has been connected since the helper began, and may be UpToDate again. */
 function applyExitCode(connection: Connection, exitCode: number, tag: string, wasBack: boolean): void {
   const { resource } = connection;
-  const text = exitText(connection, exitCode);
+  const upToDate = highestOwnDisk(connection) === DiskState.UpToDate;
+  const text = exitText(exitCode, upToDate);
   if (text === undefined) {
     logLine(connection, 'error', `fence-peer helper broken, returned ${exitCode}`);
     return;
@@ -83,7 +82,6 @@ function applyExitCode(connection: Connection, exitCode: number, tag: string, wa
     logLine(connection, 'info', 'Ignoring fence-peer exit code');
     return;
   }
-  const upToDate = highestOwnDisk(connection) === DiskState.UpToDate;
   if (exitCode === 6) logLine(connection, 'warning', 'Peer is primary, outdating myself.');
   if (exitCode === 7 && connection.options.fencing !== 'resource-and-stonith') {
     logLine(connection, 'error', 'fence-peer() = 7 && fencing != Stonith !!!');
@@ -100,14 +98,14 @@ function applyExitCode(connection: Connection, exitCode: number, tag: string, wa
   });
 }
 
-function exitText(connection: Connection, exitCode: number): string | undefined {
+function exitText(exitCode: number, upToDate: boolean): string | undefined {
   switch (exitCode) {
     case 3:
       return 'peer is inconsistent or worse';
     case 4:
       return 'peer was fenced';
     case 5:
-      return highestOwnDisk(connection) === DiskState.UpToDate
+      return upToDate
         ? 'peer is unreachable, assumed to be dead'
         : 'peer unreachable, doing nothing since disk != UpToDate';
     case 6:

@@ -1,7 +1,8 @@
 /** Promotion and demotion as a sequence of attempts (engine.md 8.1). */
 import { isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
+import { isSyncTarget } from '../facts/derived';
 import { changeWord } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
@@ -182,11 +183,8 @@ function forceUpToDate(device: Device): void {
   if (disk < DiskState.Inconsistent || disk >= DiskState.UpToDate) return;
   if (device.peerDevices.some((peer) => peer.next.pdsk === DiskState.UpToDate)) return;
   raiseDisk(device, 'operator');
-  for (const peer of device.peerDevices) {
-    const target =
-      peer.now.repl === ReplicationState.SyncTarget || peer.now.repl === ReplicationState.PausedSyncT;
-    if (target) peer.connection.next.cstate = ConnectionState.TearDown;
-  }
+  for (const peer of device.peerDevices)
+    if (isSyncTarget(peer.now.repl)) peer.connection.next.cstate = ConnectionState.TearDown;
 }
 
 function isSettled(resource: Resource): boolean {
@@ -208,9 +206,5 @@ const expectsData = ({ devices, connections }: Resource): boolean =>
       now.disk !== DiskState.UpToDate && peerDevices.every((peer) => peer.now.pdsk !== DiskState.UpToDate),
   );
 /** Milliseconds. */
-function largestPingTimeout(resource: Resource): number {
-  return resource.connections.reduce(
-    (longest, connection) => Math.max(longest, connection.options.pingTimeout * 100),
-    0,
-  );
-}
+const largestPingTimeout = ({ connections }: Resource): number =>
+  Math.max(0, ...connections.map(({ options }) => options.pingTimeout * 100));

@@ -9,8 +9,8 @@ import { createNeededUuidAfterPing } from '../uuid/create-needed-uuid';
 import { whenAll } from '../when-all';
 
 export function createUuidIfNeeded(resource: Resource, done: () => void): void {
-  const keeps = resource.isSuspended && hasWritesInLog(resource);
+  const retains = resource.isSuspended && hasWritesInLog(resource);
   // Without quorum none can be made.
-  const owing = resource.devices.filter(({ newUuid, now }) => keeps && newUuid.isNeeded && now.haveQuorum);
-  whenAll(owing, createNeededUuidAfterPing, done);
+  const inNeed = resource.devices.filter(({ newUuid, now }) => retains && newUuid.isNeeded && now.haveQuorum);
+  whenAll(inNeed, createNeededUuidAfterPing, done);
 }

@@ -1,16 +1,15 @@
 /** Calls of the user-mode helper (engine.md 13.1). */
 import { connectionStateName, DiskState, Role } from '../../control/contract/states';
-import { logLine } from '../model/object-log';
-import { Connection, Device, PeerDevice, type Resource } from '../model/objects';
-
-type HelperObject = Connection | Device | PeerDevice;
+import { type HelperObject, logLine, partsOf, resourceOf } from '../model/object-log';
+import { type Connection, type Resource } from '../model/objects';
+import { bitOf } from '../node-mask';
 
 export function runHelper(
   command: string,
   on: HelperObject,
   done: (exitCode: number) => void = () => undefined,
 ): void {
-  const resource = on instanceof PeerDevice ? on.device.resource : on.resource;
+  const resource = resourceOf(on);
   const { host } = resource;
   const { helpers, scheduler } = host.ports;
   if (helpers.program === 'disabled') {
@@ -36,8 +35,7 @@ function environment(command: string, on: HelperObject, resource: Resource): Rec
     TERM: 'linux',
     PATH: '/sbin:/usr/sbin:/bin:/usr/bin',
   };
-  const connection = on instanceof PeerDevice ? on.connection : on instanceof Connection ? on : undefined;
-  const device = on instanceof PeerDevice ? on.device : on instanceof Device ? on : undefined;
+  const { connection, device } = partsOf(on);
   if (device !== undefined) {
     env['DRBD_MINOR'] = String(device.minor);
     env['DRBD_VOLUME'] = String(device.vnr);
@@ -70,10 +68,10 @@ function upToDateNodes(resource: Resource): string {
   let common = 0xffffffff;
   for (const device of resource.devices) {
     if (device.backing === undefined) continue;
-    let mask = device.now.disk === DiskState.UpToDate ? 1 << resource.nodeId : 0;
+    let mask = device.now.disk === DiskState.UpToDate ? bitOf(resource.nodeId) : 0;
     if (resource.now.role === Role.Primary) {
       for (const peer of device.peerDevices) {
-        if (peer.now.pdsk === DiskState.UpToDate) mask |= 1 << peer.peerNodeId;
+        if (peer.now.pdsk === DiskState.UpToDate) mask |= bitOf(peer.peerNodeId);
       }
     }
     if (mask !== 0) common &= mask;

@@ -72,7 +72,7 @@ export function adoptAgreedSize(
   const resync = (agreed.ddsFlags & DDS.NO_RESYNC) === 0;
   changeOptionsOfDisk(device, { size: agreed.userSize });
   if (agreed.size === device.size) return false;
-  if (backing !== undefined) device.backing?.resizeBitmap(agreed.size, grown && resync);
+  backing?.resizeBitmap(agreed.size, grown && resync);
   setSize(device, agreed.size);
   if (backing !== undefined) {
     logLine(device, 'info', 'Writing the whole bitmap, size changed');
