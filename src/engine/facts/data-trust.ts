@@ -66,22 +66,8 @@ export function hasReconcileHold(device: Device): boolean {
 
 function fencingAccepts(peer: PeerDeviceChange | undefined, side: Side, slotFlags: number): boolean {
   const pdsk = peer ? peer[side].pdsk : DiskState.DUnknown;
-  switch (pdsk) {
-    case DiskState.Inconsistent:
-    case DiskState.Outdated:
-    case DiskState.Consistent:
-    case DiskState.UpToDate:
-      return true;
-    case DiskState.Diskless:
-      if ((slotFlags & PeerFlag.DEVICE_SEEN) === 0) return true;
-      break;
-    case DiskState.Attaching:
-    case DiskState.Detaching:
-    case DiskState.Failed:
-    case DiskState.Negotiating:
-    case DiskState.DUnknown:
-      break;
-  }
+  if (pdsk >= DiskState.Inconsistent && pdsk !== DiskState.DUnknown) return true;
+  if (pdsk === DiskState.Diskless && (slotFlags & PeerFlag.DEVICE_SEEN) === 0) return true;
   return (peer !== undefined && !wantsBitmap(peer.peerDevice)) || (slotFlags & PeerFlag.OUTDATED) !== 0;
 }
 
@@ -152,6 +138,6 @@ export function diskStateFromMetadata(node: DeviceChange, side: Side): DiskState
 }
 
 /** The peer had this UUID once, and has a later one now. */
-export function hasNewerUuidThan({ uuids }: PeerDevice, generation: bigint | undefined): boolean {
-  return uuids !== undefined && generation !== undefined && relationTo(uuids, generation) === 'former';
+export function hasNewerUuidThan({ uuids }: PeerDevice, uuid: bigint | undefined): boolean {
+  return uuids !== undefined && uuid !== undefined && relationTo(uuids, uuid) === 'former';
 }

@@ -1,7 +1,13 @@
 /** Values derived from state (engine.md 1.5). `side` picks the old or the new half of a change. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { sameUuid } from '../model/lineage';
-import { type Connection, type DeviceState, type PeerDevice, type PeerDeviceState } from '../model/objects';
+import {
+  type Connection,
+  type Device,
+  type DeviceState,
+  type PeerDevice,
+  type PeerDeviceState,
+} from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { awaitsPrecedence } from './far-primaries';
@@ -76,8 +82,7 @@ export function isUnstableForIo(node: DeviceChange, side: Side): boolean {
 /** What is reported as `resync-suspended: dependency` and sent as `aftr_isp`. */
 export function combinedDependency(state: Readonly<PeerDeviceState>, device: Readonly<DeviceState>): boolean {
   if (state.resyncSuspDependency || state.resyncSuspOtherConnection) return true;
-  const source = state.repl === ReplicationState.SyncSource || state.repl === ReplicationState.PausedSyncS;
-  return source && device.disk <= DiskState.Inconsistent;
+  return isSyncSource(state.repl) && device.disk <= DiskState.Inconsistent;
 }
 
 export function resyncSuspended(state: Readonly<PeerDeviceState>, device: Readonly<DeviceState>): boolean {
@@ -133,6 +138,8 @@ export const isSyncSource = (repl: ReplicationState): boolean =>
 /** A full sync that was asked for is being prepared. */
 export const isStartingSync = (repl: number): boolean =>
   repl === ReplicationState.StartingSyncS || repl === ReplicationState.StartingSyncT;
+export const isBitmapExchange = (repl: number): boolean =>
+  repl === ReplicationState.WFBitMapS || repl === ReplicationState.WFBitMapT;
 /** The peer has our bitmap, or is getting it: it has to be told of bits that are set from now on. */
 export const isOrBecomesSyncTarget = (repl: ReplicationState): boolean =>
   isSyncTarget(repl) ||
@@ -166,6 +173,8 @@ export function shouldReplicate(state: Readonly<PeerDeviceState>): boolean {
 
 export const isConnected = (connection: Connection): boolean =>
   connection.now.cstate === ConnectionState.Connected && connection.link.up;
+
+export const isOpenReadOnly = ({ openCount, writable }: Device): boolean => openCount > 0 && !writable;
 
 /** A flag of the UUIDs that the peer sent last. */
 export const peerSays = ({ uuids }: PeerDevice, flag: bigint): boolean =>

@@ -6,7 +6,7 @@ import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
 
 /** Smallest of the sizes that are known; 0 = none is. */
-const smallest = (sizes: readonly number[]): number => {
+export const smallest = (sizes: readonly number[]): number => {
   const known = sizes.filter((size) => size > 0);
   return known.length === 0 ? 0 : Math.min(...known);
 };

@@ -5,6 +5,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type OpenPeerDeviceChange } from '../model/state-change';
+import { peerSays } from './derived';
 
 export const hasThirdNode = ({ device }: PeerDevice): boolean =>
   device.peerDevices.length > 1 ||
@@ -12,8 +13,8 @@ export const hasThirdNode = ({ device }: PeerDevice): boolean =>
     .length > 1;
 
 /** The peer says that its disk may lack the last writes under its current UUID (`Device.mayLackWrites`). */
-export const peerMayLackWrites = ({ uuids }: PeerDevice): boolean =>
-  ((uuids?.flags ?? 0n) & UUID_FLAG.MAY_LACK_WRITES) !== 0n;
+export const peerMayLackWrites = (peerDevice: PeerDevice): boolean =>
+  peerSays(peerDevice, UUID_FLAG.MAY_LACK_WRITES);
 
 /** Which of two disks with equal UUIDs may lack the last writes, if only one may. */
 export function whoLacksWrites(peerDevice: PeerDevice): 'we' | 'peer' | undefined {

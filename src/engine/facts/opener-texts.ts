@@ -17,7 +17,7 @@ export function openersOf(device: Device): string[] {
     `/dev/drbd${minor} open_cnt:${openCount}, writable:${Number(writable)}; ` + 'list of openers follows';
   const newestFirst = [...device.io.openFiles].reverse();
   const texts = newestFirst.slice(0, NAMED).map((file) => openedText(minor, file));
-  const oldest = newestFirst[newestFirst.length - 1];
+  const oldest = newestFirst.at(-1);
   if (oldest !== undefined && newestFirst.length > NAMED) {
     const gap = newestFirst.length > NAMED + 1 ? '[...]\n' : '';
     texts.push(gap + openedText(minor, oldest));
@@ -28,7 +28,7 @@ export function openersOf(device: Device): string[] {
 export function openersInShort(device: Device): string {
   const newestFirst = [...device.io.openFiles].reverse();
   const [newest] = newestFirst;
-  const oldest = newestFirst[newestFirst.length - 1];
+  const oldest = newestFirst.at(-1);
   if (newest === undefined || oldest === undefined) return ` open_cnt:${device.openCount}`;
   const one = ({ identity, since }: OpenerRecord): string =>
     `${identity.command}:${identity.pid}:${localTime(since, '_')}`;

@@ -47,29 +47,17 @@ export interface QuorumDecision {
   readonly text: string;
 }
 
-export interface QuorumCounts {
-  upToDate: number;
-  present: number;
-  outdated: number;
-  quorumless: number;
-  unknown: number;
-  diskless: number;
-  missingDiskless: number;
-  quoratePeers: number;
-}
-
-function emptyCounts(): QuorumCounts {
-  return {
-    upToDate: 0,
-    present: 0,
-    outdated: 0,
-    quorumless: 0,
-    unknown: 0,
-    diskless: 0,
-    missingDiskless: 0,
-    quoratePeers: 0,
-  };
-}
+const emptyCounts = () => ({
+  upToDate: 0,
+  present: 0,
+  outdated: 0,
+  quorumless: 0,
+  unknown: 0,
+  diskless: 0,
+  missingDiskless: 0,
+  quoratePeers: 0,
+});
+type QuorumCounts = ReturnType<typeof emptyCounts>;
 
 function countAbsent(counts: QuorumCounts, peer: QuorumPeer): void {
   if (peer.intentionalDiskless) counts.missingDiskless++;
@@ -104,7 +92,7 @@ function votesBlindly({ quorumNow, peers }: QuorumInput, peer: QuorumPeer): bool
 }
 
 /** Engine.md 3.1. */
-export function countVoters(input: QuorumInput): QuorumCounts {
+function countVoters(input: QuorumInput): QuorumCounts {
   const counts = emptyCounts();
   const hasDisk = input.disk > DiskState.Attaching;
   if (input.disk === DiskState.UpToDate) counts.upToDate++;
@@ -179,7 +167,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     voters !== 0 &&
     voters % 2 === 0 &&
     visible === quorumAt - 1 &&
-    counts.diskless >= Math.floor((counts.diskless + counts.missingDiskless) / 2) + 1 &&
+    counts.diskless >= votesNeeded(QUORUM_MAJORITY, counts.diskless + counts.missingDiskless) &&
     (input.quorumNow || input.hadTiebreaker);
   // It replaces a vote, not a copy (stricter than engine.md 3.2).
   const disksBeside = Math.min(countedDisks, visible);

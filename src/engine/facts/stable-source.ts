@@ -17,8 +17,8 @@ function isEstablishedOrSyncs(repl: ReplicationState): boolean {
 /** Looks at `peer` (the unstable one) and at the other peers. */
 export function hasStableSource(node: DeviceChange, peer: PeerDeviceChange, side: Side): boolean {
   const unstable = peer.peerDevice.uuids;
-  const isStable = unstable !== undefined && (unstable.flags & UUID_FLAG.STABLE) !== 0n;
-  const authoritative = unstable !== undefined && !isStable ? unstable.nodeMask : 0n;
+  const authoritative =
+    unstable !== undefined && !peerSays(peer.peerDevice, UUID_FLAG.STABLE) ? unstable.nodeMask : 0n;
   if (hasNode(authoritative, node.device.resource.nodeId)) return true;
   return node.peers.some((other) => {
     if (other === peer || !isEstablishedOrSyncs(other[side].repl)) return false;

@@ -2,6 +2,7 @@
 import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../model/objects';
+import { peerSays } from './derived';
 import { hasThirdNode } from './equal-uuids';
 
 export const differingBlocks = ({ device, peerNodeId }: PeerDevice): number =>
@@ -16,8 +17,8 @@ export function chosenAtConnect(peerDevice: PeerDevice): 'ours' | 'theirs' | und
   return device.backing?.differing.differsFromTwo(peerNodeId) ? undefined : 'ours';
 }
 
-export const peerDiscards = ({ uuids }: PeerDevice): boolean =>
-  ((uuids?.flags ?? 0n) & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
+export const peerDiscards = (peerDevice: PeerDevice): boolean =>
+  peerSays(peerDevice, UUID_FLAG.DISCARD_MY_DATA);
 
 /** A kernel module keeps the findings in its bitmap. Its bits are just these, and it has not chosen a side either. */
 export function peerBitsAwaitChoice(peerDevice: PeerDevice, peerRole: Role): boolean {

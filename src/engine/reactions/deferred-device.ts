@@ -72,10 +72,7 @@ function leaveDisk(node: DeviceChange): void {
   };
   const asksFirst =
     node.new.disk === DiskState.Failed && device.diskOptions?.onIoError === 'call-local-io-error';
-  if (!asksFirst) {
-    leave();
-    return;
-  }
+  if (!asksFirst) return leave();
   // The helper must have run before peers learn of it; nothing else may overtake.
   const release = holdDeferred(device.resource);
   runHelper('local-io-error', device, () => {

@@ -17,6 +17,7 @@ import {
   isAheadOrBehind,
   isRunningSync,
   isStable,
+  isStartingSync,
   isSync,
   isSyncTarget,
   isVerify,
@@ -92,12 +93,12 @@ export function deferPeerDevice(
     sendState(peerDevice);
   }
   const tellsState = sendsState(change, node, peer) || outlook.tellOthers.has(peerDevice);
-  startFullSyncs(peer);
+  if (peer.new.repl !== peer.old.repl && isStartingSync(peer.new.repl)) startFullSync(peerDevice);
   syncPostponedStorage(node, peer);
   followPauses(node, peer);
   tellEndOfSync(node, peer);
-  const generationKnown = node.device.backing !== undefined && peer.new.repl >= Established;
-  if (becameUnstable(change, node) && generationKnown && connected()) sendUuids(peerDevice, 0n);
+  const hasUuidsToTell = node.device.backing !== undefined && peer.new.repl >= Established;
+  if (becameUnstable(change, node) && hasUuidsToTell && connected()) sendUuids(peerDevice, 0n);
   if (tellsState && connected()) sendState(peerDevice);
   if (offersResync(change, node, peer) && connected()) {
     sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
@@ -176,14 +177,6 @@ function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceCha
   return node.old.haveQuorum !== node.new.haveQuorum && node.new.disk >= DiskState.Inconsistent;
 }
 
-/** h, second half. */
-function startFullSyncs(peer: PeerDeviceChange): void {
-  const { StartingSyncS, StartingSyncT } = ReplicationState;
-  const to = peer.new.repl;
-  if (to === peer.old.repl || (to !== StartingSyncS && to !== StartingSyncT)) return;
-  startFullSync(peer.peerDevice);
-}
-
 const anyPause = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
   peer[side].resyncSuspUser || peer[side].resyncSuspPeer || combinedDependency(peer[side], node[side]);
 
@@ -207,7 +200,7 @@ function tellEndOfSync(node: DeviceChange, peer: PeerDeviceChange): void {
   if (ended && node.old.disk < DiskState.UpToDate && from !== ReplicationState.VerifyS) {
     sendStateToAll(node);
   }
-  if ((isSync(from) || isVerify(from)) && (to === Established || to >= ReplicationState.Ahead)) {
+  if ((isSync(from) || isVerify(from)) && (to === Established || isAheadOrBehind(to))) {
     writeBitmapLazily(device);
   }
   if (from === ReplicationState.VerifyS && to === Established) sendStateToAll(node);
@@ -262,8 +255,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
     (peer.old.pdsk === UpToDate || peer.old.pdsk === Detaching) &&
     (peer.new.pdsk === Detaching || peer.new.pdsk === Diskless) &&
     (hasWritesInLog(device.resource) || hasRefusedWrites(peer.peerDevice));
-  const lost = peerFailed || ownFailed || peerLeft;
-  if (lost) createNeededUuid(device);
+  if (peerFailed || ownFailed || peerLeft) createNeededUuid(device);
 }
 
 /** o. */
@@ -272,8 +264,7 @@ function startRunning(peer: PeerDeviceChange): void {
   const from = peer.old.repl;
   const to = peer.new.repl;
   if (to === ReplicationState.VerifyS && from !== to) startVerify(peerDevice);
-  const entered = isSync(to) && !isSync(from);
-  if (entered) {
+  if (isSync(to) && !isSync(from)) {
     settleDifferences(peerDevice);
     beginResync(peerDevice);
   }

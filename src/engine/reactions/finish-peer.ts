@@ -6,6 +6,7 @@ import { initialiseResync } from '../data/resync/resync-start';
 import { initialiseVerify, verifyEnded } from '../data/verify/verify-run';
 import {
   isAheadOrBehind,
+  isBitmapExchange,
   isPausedSync,
   isRunningSync,
   isStartingSync,
@@ -40,18 +41,16 @@ export function finishReplication(peer: PeerDeviceChange, notes: FinishNotes): v
   if (before !== after) notes.newEpoch = true;
   const from = peer.old.repl;
   const to = peer.new.repl;
-  if (from !== to) expectAnswerTo(peerDevice, to);
-  const entersBitmap =
-    from !== to && (to === ReplicationState.WFBitMapS || to === ReplicationState.WFBitMapT);
+  if (from === to) return;
+  expectAnswerTo(peerDevice, to);
   const winner = to === ReplicationState.WFBitMapS ? 'ours' : 'theirs';
-  if (entersBitmap && from === ReplicationState.Off && chosenAtConnect(peerDevice) === winner)
+  if (isBitmapExchange(to) && from === ReplicationState.Off && chosenAtConnect(peerDevice) === winner)
     resyncDifferingBlocks(peerDevice);
-
-  if (entersBitmap || (from !== to && (isStartingSync(to) || isAheadOrBehind(to))))
+  if (isBitmapExchange(to) || isStartingSync(to) || isAheadOrBehind(to))
     noteResyncDecided(peerDevice, peer.new.pdsk);
 }
 
-/** Step 6, without meta-data flags and arming. */
+/** Step 6, without meta-data flags and new current UUIDs. */
 export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, notes: FinishNotes): void {
   const { peerDevice } = peer;
 

@@ -24,23 +24,18 @@ export function updateMetadataFlags(change: StateChange): void {
   for (const node of change.devices) {
     const superblock = node.device.backing?.superblock;
     if (superblock === undefined || node.new.disk === DiskState.Negotiating) continue;
-    const leaves = leavesCluster(node);
     let dirty = false;
     let voterBack = false;
     if (node.new.disk >= DiskState.Detaching) {
-      const flags = withoutQuorum(
-        deviceFlags(change, node, superblock.flags),
-        leaves,
-        DeviceFlag.HAVE_QUORUM,
-      );
+      const flags = deviceFlags(change, node, superblock.flags);
       dirty = flags !== superblock.flags;
       superblock.flags = flags;
     }
     for (const peer of node.peers) {
       const slot = superblock.peers[peer.peerDevice.peerNodeId];
       if (slot === undefined || peer.peerDevice.bitmapSlot < 0) continue;
-      const forgotten = leaves || isForgotten(node, peer);
-      const flags = withoutQuorum(slotFlags(peer, slot.flags), forgotten, PeerFlag.OUTDATED);
+      let flags = slotFlags(peer, slot.flags);
+      if (leavesCluster(node) || isForgotten(node, peer)) flags = withFlag(flags, PeerFlag.OUTDATED, false);
       if (flags === slot.flags) continue;
       if ((slot.flags & ~flags & PeerFlag.OUTDATED) !== 0) voterBack = true;
       slot.flags = flags;
@@ -57,9 +52,6 @@ const isForgotten = ({ device, new: { disk, haveQuorum } }: DeviceChange, peer: 
   disk > DiskState.Negotiating &&
   peer.new.repl === ReplicationState.Off &&
   device.resource.options.quorum !== QUORUM_ALL;
-
-const withoutQuorum = (flags: number, leaves: boolean, flag: number): number =>
-  leaves ? withFlag(flags, flag, false) : flags;
 
 function deviceFlags(change: StateChange, node: DeviceChange, old: number): number {
   const { device } = node;
@@ -82,7 +74,7 @@ function deviceFlags(change: StateChange, node: DeviceChange, old: number): numb
   flags = withFlag(flags, DeviceFlag.AL_CLEAN, false);
   flags = withFlag(flags, DeviceFlag.PRIMARY_LOST_QUORUM, device.primaryLostQuorum);
   flags = withFlag(flags, DeviceFlag.MAY_LACK_WRITES, device.mayLackWrites);
-  return withFlag(flags, DeviceFlag.HAVE_QUORUM, node.new.haveQuorum);
+  return withFlag(flags, DeviceFlag.HAVE_QUORUM, node.new.haveQuorum && !leavesCluster(node));
 }
 
 const hasPrimary = (change: StateChange): boolean =>

@@ -1,10 +1,9 @@
 /** The UUID of the data that a device exposes (engine.md 4.9). */
 import { Role } from '../../control/contract/states';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
-
-const JUST_CREATED = 4n;
 
 /** A diskless node takes its first UUID only with quorum, so the UUID that a tiebreaker names proves who had its vote last. */
 const staysWithoutUuid = ({ exposedUuid, options, now }: Device): boolean =>
@@ -17,7 +16,8 @@ export function recallExposedUuid(device: Device, uuid: bigint): void {
 
 /** Returns whether it changed. The lowest bit tells whether we are Primary. */
 export function setExposedUuid(device: Device, uuid: bigint, log = false): boolean {
-  if (sameUuid(device.exposedUuid, uuid) || uuid === JUST_CREATED || staysWithoutUuid(device)) return false;
+  if (sameUuid(device.exposedUuid, uuid) || uuid === UUID_JUST_CREATED || staysWithoutUuid(device))
+    return false;
   const primary = device.resource.now.role === Role.Primary;
   device.exposedUuid = primary ? uuid | 1n : withoutPrimaryBit(uuid);
   device.resource.host.settings.onRecordChanged?.(device.resource.name);

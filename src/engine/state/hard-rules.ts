@@ -1,6 +1,7 @@
 /** Transitions that no caller may impose (engine.md 2.4). */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
+import { isDisconnectReason } from '../facts/derived';
 import { type StateChange } from '../model/state-change';
 
 function linkRule(from: ConnectionState, to: ConnectionState): StateCode {
@@ -9,7 +10,7 @@ function linkRule(from: ConnectionState, to: ConnectionState): StateCode {
     if (to === ConnectionState.Disconnecting) return StateCode.AlreadyStandAlone;
     return to === ConnectionState.Unconnected ? StateCode.Success : StateCode.NeedConnection;
   }
-  if (from >= ConnectionState.Timeout && from <= ConnectionState.TearDown) {
+  if (isDisconnectReason(from)) {
     return to === ConnectionState.Unconnected || to === ConnectionState.Disconnecting
       ? StateCode.Success
       : StateCode.InTransientState;

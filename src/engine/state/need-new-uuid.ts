@@ -21,7 +21,7 @@ const losesData = (from: DiskState, to: DiskState): boolean =>
 /** The role that counts: a demotion in the same change has written before. */
 const isPrimary = (change: StateChange): boolean => change.new.role === Role.Primary;
 
-function armedByPeer(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
+function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   const from = peer.old.pdsk;
   const to = peer.new.pdsk;
   if (peer.new.repl === ReplicationState.Ahead) {
@@ -41,8 +41,8 @@ function armedByPeer(change: StateChange, node: DeviceChange, peer: PeerDeviceCh
   );
 }
 
-function isArmed(change: StateChange, node: DeviceChange): boolean {
-  if (node.peers.some((peer) => armedByPeer(change, node, peer))) return true;
+function asksForNewUuid(change: StateChange, node: DeviceChange): boolean {
+  if (node.peers.some((peer) => peerMissesNextWrite(change, node, peer))) return true;
   if (isPrimary(change) && hasAccessibleData(node, 'new')) {
     // The disk went while no other one was known to be UpToDate.
     if (!hasAccessibleData(node, 'old') && isLostDiskCurrent(node.device)) return true;
@@ -56,7 +56,7 @@ function isArmed(change: StateChange, node: DeviceChange): boolean {
 
 export function noteNeededUuids(change: StateChange): void {
   if (change.old.suspUuid) return;
-  for (const node of change.devices) if (isArmed(change, node)) node.device.newUuid.need();
+  for (const node of change.devices) if (asksForNewUuid(change, node)) node.device.newUuid.need();
 }
 
 /** Whatever has led there: a peer that was added, say, or a report that has cleared a bitmap UUID. */

@@ -1,7 +1,16 @@
 /** The soft rules of a peer device (engine.md 2.5, V17-V29). */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { isAheadOrBehind, isSyncSource, isSyncTarget, isVerify } from '../facts/derived';
+import {
+  isAheadOrBehind,
+  isBitmapExchange,
+  isOrBecomesSyncTarget,
+  isRunningSync,
+  isStartingSync,
+  isSyncSource,
+  isSyncTarget,
+  isVerify,
+} from '../facts/derived';
 import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
@@ -47,21 +56,8 @@ function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChan
   return outdates && !mayBeOutdated(change, node) ? StateCode.ConnectedOutdates : OK;
 }
 
-function becomesTargetOfSome(node: DeviceChange): boolean {
-  return node.peers.some(({ new: { repl } }) => {
-    switch (repl) {
-      case ReplicationState.WFSyncUUID:
-      case ReplicationState.WFBitMapT:
-      case ReplicationState.StartingSyncT:
-      case ReplicationState.SyncTarget:
-      case ReplicationState.PausedSyncT:
-      case ReplicationState.Behind:
-        return true;
-      default:
-        return false;
-    }
-  });
-}
+const becomesTargetOfSome = ({ peers }: DeviceChange): boolean =>
+  peers.some(({ new: { repl } }) => isOrBecomesSyncTarget(repl) || repl === ReplicationState.WFSyncUUID);
 
 /** Engine.md 2.5, last paragraph. */
 function mayBeOutdated(change: StateChange, node: DeviceChange): boolean {
@@ -97,13 +93,10 @@ function replicationRules(peer: PeerDeviceChange): StateCode {
   }
   if (isSyncSource(from) && to === ReplicationState.WFBitMapS) return StateCode.ResyncRunning;
   if (isSyncTarget(from) && to === WFBitMapT) return StateCode.ResyncRunning;
-  if (isAheadOrBehind(from) && (to === ReplicationState.WFBitMapS || to === WFBitMapT))
-    return StateCode.ResyncRunning;
-  const starts = to === ReplicationState.StartingSyncS || to === ReplicationState.StartingSyncT;
-  if (starts && to !== from && from > Established) return StateCode.ResyncRunning;
+  if (isAheadOrBehind(from) && isBitmapExchange(to)) return StateCode.ResyncRunning;
+  if (isStartingSync(to) && to !== from && from > Established) return StateCode.ResyncRunning;
   if (isVerify(to) && from < Established) return StateCode.NeedConnection;
   if (isVerify(to) && to !== from && from > Established) return StateCode.ResyncRunning;
-  if (starts && from < Established) return StateCode.NeedConnection;
-  const runs = to === ReplicationState.SyncTarget || to === ReplicationState.SyncSource;
-  return runs && from < Off ? StateCode.NeedConnection : OK;
+  if (isStartingSync(to) && from < Established) return StateCode.NeedConnection;
+  return isRunningSync(to) && from < Off ? StateCode.NeedConnection : OK;
 }

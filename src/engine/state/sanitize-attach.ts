@@ -21,22 +21,21 @@ export function stopAwaitingAttachAnswer({ session }: PeerDevice): void {
   if (session.attachAnswer === 'awaited') session.attachAnswer = undefined;
 }
 
+const isPartner = ({ new: { pdsk, repl } }: OpenPeerDeviceChange): boolean =>
+  pdsk >= DiskState.Negotiating && repl !== ReplicationState.Off;
+
 export function settleAttachNegotiation(node: OpenDeviceChange, notes: TransactionNotes): void {
   if (node.new.disk !== DiskState.Negotiating) return;
   const entering = node.old.disk !== DiskState.Negotiating;
   if (entering) {
     notes.atCommit(() => {
-      for (const { peerDevice, new: next } of node.peers) {
-        const isAsked = next.pdsk >= DiskState.Negotiating && next.repl !== ReplicationState.Off;
-        peerDevice.session.attachAnswer = isAsked ? 'awaited' : undefined;
-      }
+      for (const peer of node.peers)
+        peer.peerDevice.session.attachAnswer = isPartner(peer) ? 'awaited' : undefined;
     });
   }
   const resultOf = (peer: OpenPeerDeviceChange): Result =>
     entering ? undefined : attachResult(peer.peerDevice);
-  const partners = node.peers.filter(
-    (peer) => peer.new.pdsk >= DiskState.Negotiating && peer.new.repl !== ReplicationState.Off,
-  );
+  const partners = node.peers.filter(isPartner);
   if (partners.some((peer) => resultOf(peer) === undefined)) return;
   const disk = negotiatedDisk(node, partners, resultOf);
   const evidence = partners.some((peer) => peer.new.pdsk === DiskState.UpToDate) ? 'attach' : 'meta-data';
@@ -45,7 +44,9 @@ export function settleAttachNegotiation(node: OpenDeviceChange, notes: Transacti
   for (const peer of node.peers) {
     const result = resultOf(peer);
     if (result === undefined || peer.new.repl === ReplicationState.Off) continue;
-    applyResult(peer, result);
+    // A future source whose own disk becomes Inconsistent exchanges bitmaps first: S13 pauses it when it enters the resync.
+    // Paused at once, as the kernel module has it, it would leave the peer waiting in WFBitMapT for ever.
+    peer.new.repl = result === 'no-result' ? ReplicationState.Established : result;
   }
 }
 
@@ -72,12 +73,4 @@ function negotiatedDisk(
 /** What the meta-data says, unless this Primary has already written elsewhere what this disk does not hold (9.1). */
 function diskStateWithoutPartner(node: OpenDeviceChange): DiskState {
   return holdsOlderData(node, 'new') ? DiskState.Detaching : diskStateFromMetadata(node, 'new');
-}
-
-/**
- * A future source whose own disk becomes Inconsistent exchanges bitmaps first: S13 pauses it when it enters the resync.
- * Paused at once, as the kernel module has it, it would leave the peer waiting in WFBitMapT for ever.
- */
-function applyResult(peer: OpenPeerDeviceChange, result: ReplicationState | 'no-result'): void {
-  peer.new.repl = result === 'no-result' ? ReplicationState.Established : result;
 }

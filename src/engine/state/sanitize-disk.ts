@@ -9,7 +9,7 @@ import {
   isDetached,
   mayReturnToUpToDate,
 } from '../facts/data-trust';
-import { isOrBecomesSyncTarget } from '../facts/derived';
+import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { waitsForBitmapResync } from '../facts/equal-uuids';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
@@ -23,9 +23,8 @@ import {
 import { adoptDiskState, raiseDisk } from './raise-disk';
 import { type TransactionNotes } from './transaction-notes';
 
-const flagsOf = (peer: OpenPeerDeviceChange): bigint => peer.peerDevice.uuids?.flags ?? 0n;
-const isPeerStable = (peer: OpenPeerDeviceChange): boolean => (flagsOf(peer) & UUID_FLAG.STABLE) !== 0n;
-const hasGotStable = (peer: OpenPeerDeviceChange): boolean => (flagsOf(peer) & UUID_FLAG.GOT_STABLE) !== 0n;
+const isPeerStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevice, UUID_FLAG.STABLE);
+const hasGotStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevice, UUID_FLAG.GOT_STABLE);
 const hasPeersCurrentUuid = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
   peer.peerDevice.uuids !== undefined &&
   sameUuid(peer.peerDevice.uuids.currentUuid, currentUuidOf(node.device));

@@ -1,19 +1,19 @@
 /** Sanitize: the implications of an edit, in the order of engine.md 2.3. Later rules see the effect of earlier ones. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { hasAccessibleData, isDisconnectReason, isSuspended } from '../facts/derived';
-import { settleFarPrimaries } from '../facts/far-primaries';
+import { neighbours, settleFarPrimaries } from '../facts/far-primaries';
 import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
 import { computeQuorum } from '../facts/quorum-view';
 import { type ChangeOptions } from '../model/change-options';
 import { sameUuid } from '../model/lineage';
+import { type Resource } from '../model/objects';
 import {
   type OpenChange,
   type OpenDeviceChange,
   type OpenLinkChange,
   type OpenPeerDeviceChange,
-  type StateChange,
 } from '../model/state-change';
-import { complement, nodeBit } from '../node-mask';
+import { complement, NO_NODES } from '../node-mask';
 import { QUORUM_ALL, QUORUM_OFF } from '../options';
 import { clampByReplication } from './repl-clamp';
 import { settleAttachNegotiation } from './sanitize-attach';
@@ -31,15 +31,14 @@ import { TransactionNotes } from './transaction-notes';
 
 export function sanitize(change: OpenChange, options: ChangeOptions): TransactionNotes {
   const notes = new TransactionNotes();
-  let maybeCrashedPrimary = false;
   for (const link of change.links) {
     // Nobody knows the role of a peer that is away.
     if (link.new.cstate < ConnectionState.Connected) {
       link.new.peerRole = Role.Unknown;
       if (link.old.cstate >= ConnectionState.Connected) replicationOff(change, link);
     }
-    if (isMaybeCrashedPrimary(link, options)) maybeCrashedPrimary = true;
   }
+  const maybeCrashedPrimary = change.links.some((link) => isMaybeCrashedPrimary(link, options));
   settleFarPrimaries(change);
   for (const node of change.devices) {
     sanitizeDevice(change, node, options, notes);
@@ -213,21 +212,15 @@ function isSoleAuthority(node: OpenDeviceChange): boolean {
     (peer) => peer.link.old.peerRole === Role.Primary && peer.link.new.cstate < ConnectionState.Connected,
   );
   return (
-    lost.some((peer) => peer.old.pdsk <= DiskState.Outdated) &&
+    lost.length > 0 &&
     lost.every((peer) => peer.old.pdsk <= DiskState.Outdated) &&
     !node.peers.some((peer) => !lost.includes(peer) && peer.new.pdsk >= DiskState.Consistent)
   );
 }
 
 /** Members that are neither this node nor directly connected: they may have outdated themselves, or not. */
-function hasDistantMembers(change: StateChange): boolean {
-  const { resource } = change;
-  let near = nodeBit(resource.nodeId);
-  for (const link of change.links) {
-    if (link.new.cstate === ConnectionState.Connected) near |= nodeBit(link.connection.peerNodeId);
-  }
-  return (resource.members & complement(near)) !== 0n;
-}
+const hasDistantMembers = (resource: Resource): boolean =>
+  (resource.members & complement(neighbours(resource))) !== NO_NODES;
 
 /** For which reasons I/O is suspended now, S29 to S33. */
 function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
@@ -241,7 +234,7 @@ function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
       state.role === Role.Primary &&
       change.devices.some((node) => lacksData(node, 'old')) &&
       suspendsWithoutData &&
-      hasDistantMembers(change);
+      hasDistantMembers(resource);
     state.suspNoData = state.awaitsOutdating;
   }
   const losesData = change.devices.some((node) => lacksData(node, 'new') && !lacksData(node, 'old'));

@@ -1,7 +1,7 @@
 /** What a requester may not ask for (engine.md 2.5): the first rule that objects decides. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { hasAccessibleData, isSyncTarget } from '../facts/derived';
+import { hasAccessibleData, isOpenReadOnly, isSyncTarget } from '../facts/derived';
 import { computeQuorum } from '../facts/quorum-view';
 import { type ChangeOptions } from '../model/change-options';
 import { type DeviceChange, type LinkChange, type StateChange } from '../model/state-change';
@@ -50,8 +50,8 @@ function resourceRules(change: StateChange): StateCode {
 function linkRules(change: StateChange, link: LinkChange): StateCode {
   const from = link.old.cstate;
   const to = link.new.cstate;
-  if (from !== to && to === ConnectionState.Disconnecting) {
-    if (from === ConnectionState.StandAlone) return StateCode.AlreadyStandAlone;
+  if (to === ConnectionState.Disconnecting && from === ConnectionState.StandAlone) {
+    return StateCode.AlreadyStandAlone;
   }
   if (to === ConnectionState.Connecting && from < ConnectionState.Unconnected) {
     return StateCode.NoNetConfig;
@@ -62,7 +62,7 @@ function linkRules(change: StateChange, link: LinkChange): StateCode {
   const becomesPrimary = link.old.peerRole !== Role.Primary && link.new.peerRole === Role.Primary;
   if (becomesPrimary && !link.connection.options.allowTwoPrimaries) {
     if (change.new.role === Role.Primary) return StateCode.TwoPrimaries;
-    const held = change.devices.some(({ device }) => device.openCount > 0 && !device.writable);
+    const held = change.devices.some(({ device }) => isOpenReadOnly(device));
     if (!change.new.failIo && held) return StateCode.PrimaryReader;
   }
   return OK;
@@ -110,7 +110,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   if (change.new.role === Role.Primary && !hasData && !(change.old.role === Role.Primary && !hadData)) {
     return StateCode.NoUpToDateDisk;
   }
-  if (device.openCount > 0 && !device.writable && hadData && !hasData) return StateCode.NoUpToDateDisk;
+  if (isOpenReadOnly(device) && hadData && !hasData) return StateCode.NoUpToDateDisk;
   if (
     (change.old.role === Role.Secondary ||
       (node.old.haveQuorum && !isCommit(options) && !gainsDisk(node) && !waitsForResync(node))) &&

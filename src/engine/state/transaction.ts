@@ -2,9 +2,10 @@
 import { StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { peerSays } from '../facts/derived';
 import { type ChangeOptions } from '../model/change-options';
 import { queueDeferred } from '../model/deferred-queue';
-import { type PeerDevice, type Resource } from '../model/objects';
+import { type Resource } from '../model/objects';
 import { copyChange, openChange, type OpenChange } from '../model/state-change';
 import { staleDerivedValue, updateAdmission } from './admission';
 import { checkHardRules } from './hard-rules';
@@ -92,12 +93,11 @@ function isEdited(change: OpenChange): boolean {
 
 /** GOT_STABLE or a result of the attach negotiation came in: sanitize has to look at it. */
 function hasPendingResult(change: OpenChange): boolean {
-  const gotStable = ({ uuids }: PeerDevice): boolean =>
-    uuids !== undefined && (uuids.flags & UUID_FLAG.GOT_STABLE) !== 0n;
   return change.devices.some(({ new: { disk }, peers }) =>
     peers.some(
       ({ peerDevice }) =>
-        gotStable(peerDevice) || (disk === DiskState.Negotiating && attachResult(peerDevice) !== undefined),
+        peerSays(peerDevice, UUID_FLAG.GOT_STABLE) ||
+        (disk === DiskState.Negotiating && attachResult(peerDevice) !== undefined),
     ),
   );
 }
