@@ -1,13 +1,13 @@
 /** May the cluster have the Primaries that it would have after a promotion or a connect (engine.md 7.2)? */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
+import { isOpenReadOnly } from '../facts/derived';
 import { type Resource } from '../model/objects';
 import { type ClusterChange, type ClusterOutcome } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, nodesIn } from '../node-mask';
 
 export function checkPrimaries(resource: Resource, change: ClusterChange, outcome: ClusterOutcome): number {
-  const readOnly = resource.devices.some((device) => device.openCount > 0 && !device.writable);
-  if (change.kind === 'connect' && readOnly) {
+  if (change.kind === 'connect' && resource.devices.some(isOpenReadOnly)) {
     const refused = resource.connections.some(
       (peer) => !peer.options.allowTwoPrimaries && hasNode(outcome.primaryNodes, peer.peerNodeId),
     );

@@ -1,7 +1,7 @@
 /** What a voluntary change is to the coordinator: how to edit the state, and what to tell the peers. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { changedField, type ChangeWord } from '../model/change-words';
-import { type Resource } from '../model/objects';
+import { type Connection, type Device, type Resource } from '../model/objects';
 import { type ClusterChange } from '../model/twopc-state';
 
 /** Is this change, just edited into `next`, one that the cluster must agree to (engine.md 7.1)? */
@@ -9,27 +9,26 @@ export function isClusterWide(resource: Resource, change: ClusterChange): boolea
   if (change.options.hard) return false;
   if (change.kind === 'empty' || change.kind === 'primary-resume') return true;
   if (resource.next.role !== resource.now.role) return true;
-  for (const connection of resource.connections) {
-    const { now, next } = connection;
-    if (now.cstate === next.cstate) continue;
-    if (now.cstate === ConnectionState.Connecting && next.cstate === ConnectionState.Connected) return true;
-    if (now.cstate === ConnectionState.Connected && next.cstate === ConnectionState.Disconnecting)
-      return true;
-  }
-  return resource.devices.some((device) => {
-    const { now, next } = device;
-    if (now.disk === DiskState.Attaching && next.disk === DiskState.Negotiating) {
-      const diskfulPeer = device.peerDevices.some(
-        (peer) =>
-          peer.connection.now.cstate === ConnectionState.Connected && peer.now.pdsk > DiskState.Diskless,
-      );
-      if (diskfulPeer) return true;
-    }
-    if (now.disk !== DiskState.Detaching && next.disk === DiskState.Detaching) {
-      if (device.peerDevices.some((peer) => peer.now.repl >= ReplicationState.Established)) return true;
-    }
-    return device.peerDevices.some((peer) => isReplicationClusterWide(peer.now.repl, peer.next.repl, change));
-  });
+  if (resource.connections.some(connectsOrDisconnects)) return true;
+  return resource.devices.some(
+    (device) =>
+      isDiskClusterWide(device) ||
+      device.peerDevices.some((peer) => isReplicationClusterWide(peer.now.repl, peer.next.repl, change)),
+  );
+}
+
+const connectsOrDisconnects = ({ now, next }: Connection): boolean =>
+  (now.cstate === ConnectionState.Connecting && next.cstate === ConnectionState.Connected) ||
+  (now.cstate === ConnectionState.Connected && next.cstate === ConnectionState.Disconnecting);
+
+function isDiskClusterWide({ now, next, peerDevices }: Device): boolean {
+  if (now.disk === DiskState.Attaching && next.disk === DiskState.Negotiating)
+    return peerDevices.some(
+      (peer) =>
+        peer.connection.now.cstate === ConnectionState.Connected && peer.now.pdsk > DiskState.Diskless,
+    );
+  const detaches = now.disk !== DiskState.Detaching && next.disk === DiskState.Detaching;
+  return detaches && peerDevices.some((peer) => peer.now.repl >= ReplicationState.Established);
 }
 
 function isReplicationClusterWide(

@@ -12,7 +12,6 @@ import {
   arePrimariesIncapable,
   type ChangeDone,
   type ClusterChange,
-  type ClusterOutcome,
   emptyOutcome,
   type LocalTransaction,
   type Reply,
@@ -29,7 +28,7 @@ import { changeState } from '../state/transaction';
 import { checkPrimaries } from './check-primaries';
 import { isClusterWide, localLast } from './cluster-change';
 import { ownTurn, restAfterConnect } from './connect-turns';
-import { beginHandshake, endSession } from './exchange';
+import { beginHandshake, endSession, isComparing84 } from './exchange';
 import { noteVoteGiven } from './keep-votes';
 import { largestSize } from './largest-size';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
@@ -38,9 +37,8 @@ const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
 /** Queues a voluntary change; `done` comes when it was made, refused or found impossible. */
 export function changeClusterWide(resource: Resource, change: ClusterChange, done: ChangeDone): void {
-  const { twopc } = resource;
-  twopc.queue.push(new Coordinator(resource, change, done));
-  if (twopc.local === undefined) startNext(resource);
+  resource.twopc.queue.push(new Coordinator(resource, change, done));
+  startNext(resource);
 }
 
 function startNext(resource: Resource): void {
@@ -54,16 +52,12 @@ function startNext(resource: Resource): void {
   resource.host.ports.scheduler.soon({ run: () => next.begin() });
 }
 
-/** No transaction covers the handshake with DRBD 8.4, and what it was told must hold until that is over. */
-const isComparing84 = ({ capabilities, peerDevices }: Connection): boolean =>
-  capabilities.speaks84 && peerDevices.some(({ inHandshake }) => inHandshake);
-
 class Coordinator implements LocalTransaction {
   tid = 0;
   /** The PREPAREs are out and no verdict has been given. */
   preparing = false;
   private readonly votes: Votes = new Map();
-  private outcome: ClusterOutcome;
+  private outcome = emptyOutcome(NO_NODES);
   private word: ChangeWord = EMPTY_CHANGE;
   private timer: TimerHandle | undefined;
   private startedAt = 0;
@@ -74,9 +68,7 @@ class Coordinator implements LocalTransaction {
     readonly resource: Resource,
     readonly change: ClusterChange,
     private readonly done: ChangeDone,
-  ) {
-    this.outcome = emptyOutcome(NO_NODES);
-  }
+  ) {}
 
   private get finished(): boolean {
     return this.resource.twopc.local !== this;
@@ -163,9 +155,8 @@ class Coordinator implements LocalTransaction {
     }
     do this.tid = ports.random.below(0x1_0000_0000);
     while (this.tid === 0);
-    let reach = directlyConnected(resource);
-    resource.twopc.notePrepared(reach);
-    if (change.kind === 'connect' && target !== undefined) reach |= nodeBit(target.peerNodeId);
+    resource.twopc.notePrepared(directlyConnected(resource));
+    const reach = this.reachImmediately();
     this.startedAt = ports.scheduler.now();
     this.votes.clear();
     this.outcome = emptyOutcome(reach);
@@ -214,14 +205,7 @@ class Coordinator implements LocalTransaction {
       peer.link.sendData({ type: 'P_TWOPC_PREP_RSZ', ...request, userSize, ddsFlags });
     }
   }
-  private request(nodesToReach: NodeMask): {
-    volume: number;
-    tid: number;
-    flags: number;
-    initiatorNodeId: number;
-    targetNodeId: number;
-    nodesToReach: NodeMask;
-  } {
+  private request(nodesToReach: NodeMask) {
     return {
       volume: this.change.volume,
       tid: this.tid,
@@ -268,11 +252,11 @@ class Coordinator implements LocalTransaction {
   }
   /** A node with a lower id wants a change too, and goes first (engine.md 7.3). Or a vote is out of date. */
   yieldTo(): void {
-    if (this.preparing) this.conclude(StateCode.ConcurrentStateChange);
+    this.conclude(StateCode.ConcurrentStateChange);
   }
   /** The per-volume handshake of a connect made progress. */
   onHandshakeProgress(): void {
-    if (this.preparing) this.evaluate();
+    this.evaluate();
   }
 
   private evaluate(): void {
@@ -303,9 +287,9 @@ class Coordinator implements LocalTransaction {
     if (code === StateCode.ClusterWideSuccess) code = this.checkOutcome();
     if (code < StateCode.Success) {
       this.sendVerdict('P_TWOPC_ABORT');
-      this.logAbort(code);
-      this.retryOrFinish(code, true);
-      return;
+      const text = `Aborting cluster-wide state change ${this.tid} (${this.elapsed()}ms) rv = ${code}`;
+      logLine(this.resource, 'info', text);
+      return this.retryOrFinish(code, true);
     }
     this.commitCluster();
   }
@@ -335,17 +319,13 @@ class Coordinator implements LocalTransaction {
   private elapsed(): number {
     return Math.round(this.resource.host.ports.scheduler.now() - this.startedAt);
   }
-  private logAbort(code: number): void {
-    const text = `Aborting cluster-wide state change ${this.tid} (${this.elapsed()}ms) rv = ${code}`;
-    logLine(this.resource, 'info', text);
-  }
 
   /** Own contribution and local vetoes (engine.md 7.2 step 8). */
   private checkOutcome(): number {
     const { resource, outcome, change } = this;
     // Its vote is stale: a commit would outdate every disk for a Primary that may be dead.
     if (lostSincePrepare(resource, outcome.primaryNodes) !== NO_NODES) return StateCode.ConcurrentStateChange;
-    const roleChange = this.wordRole();
+    const roleChange = changedField(this.word, 'role');
     const promoting = roleChange === Role.Primary && change.kind !== 'connect';
     const staysPrimary =
       resource.now.role === Role.Primary && (roleChange === undefined || change.kind === 'connect');
@@ -374,9 +354,6 @@ class Coordinator implements LocalTransaction {
     this.infoTexts.push(refusal);
     return StateCode.NoQuorum;
   }
-  private wordRole(): number | undefined {
-    return changedField(this.word, 'role');
-  }
   private reachImmediately(): NodeMask {
     const mask = directlyConnected(this.resource);
     const { change } = this;
@@ -404,10 +381,9 @@ class Coordinator implements LocalTransaction {
   }
   private sendVerdict(type: 'P_TWOPC_COMMIT' | 'P_TWOPC_ABORT'): void {
     const { outcome } = this;
-    const capable = !arePrimariesIncapable(outcome);
     const request = this.request(complement(this.reachImmediately()));
-    const { resize } = this.change;
-    const flags = capable || resize ? request.flags : request.flags | TWOPC_FLAG.PRI_INCAPABLE;
+    const isIncapable = this.change.resize === undefined && arePrimariesIncapable(outcome);
+    const flags = isIncapable ? request.flags | TWOPC_FLAG.PRI_INCAPABLE : request.flags;
     for (const [peer, vote] of this.votes) {
       if (vote === 'pending' && !peer.link.up) continue;
       const toTarget = this.change.kind === 'disconnect' && peer === this.change.target;

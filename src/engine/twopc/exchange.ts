@@ -22,6 +22,10 @@ export function noteHandshakeResult(
     session.handshake = result;
 }
 
+/** No transaction covers the handshake with DRBD 8.4, and what it was told must hold until that is over. */
+export const isComparing84 = ({ capabilities, peerDevices }: Connection): boolean =>
+  capabilities.speaks84 && peerDevices.some(({ inHandshake }) => inHandshake);
+
 /** The connect was committed. */
 export function endHandshake({ peerDevices }: Connection): void {
   for (const { session } of peerDevices) session.handshake = undefined;

@@ -30,6 +30,13 @@ import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 
+const REPLY_OF: Record<Vote, ReplyType | undefined> = {
+  pending: undefined,
+  yes: 'P_TWOPC_YES',
+  no: 'P_TWOPC_NO',
+  retry: 'P_TWOPC_RETRY',
+};
+
 const keyOf = (packet: { initiatorNodeId: number; tid: number }): string =>
   `${packet.initiatorNodeId}/${packet.tid}`;
 
@@ -111,15 +118,11 @@ function onDuplicate(running: RemoteTransaction, from: Connection): void {
   logLine(from, 'info', `Duplicate prepare for remote state change ${running.packet.tid}`);
   if (!running.parents.includes(from)) running.parents.push(from);
   const isTarget = running.isConnect && running.affected !== undefined;
-  const answer = running.answered ?? (isTarget ? undefined : answerOf(running.own));
+  const answer = running.answered ?? (isTarget ? undefined : REPLY_OF[running.own]);
   if (answer !== undefined) reply(from, running.packet, answer, running.outcome);
   if (running.answered !== undefined) return;
   running.votes.set(from, 'yes');
   answerIfReady(running);
-}
-function answerOf(vote: Vote): ReplyType | undefined {
-  if (vote === 'pending') return undefined;
-  return vote === 'yes' ? 'P_TWOPC_YES' : vote === 'no' ? 'P_TWOPC_NO' : 'P_TWOPC_RETRY';
 }
 
 export function onVerdict(from: Connection, packet: Verdict): void {
@@ -128,7 +131,7 @@ export function onVerdict(from: Connection, packet: Verdict): void {
   if (running === undefined || keyOf(running.packet) !== keyOf(packet)) {
     if (packet.type === 'P_TWOPC_ABORT') {
       rememberAbort(resource, keyOf(packet));
-      forward(resource, packet, from);
+      forward(packet, from);
     } else if (running !== undefined || resource.twopc.local?.preparing) {
       const current = running?.packet.tid ?? resource.twopc.local?.tid ?? 0;
       logLine(
@@ -259,29 +262,29 @@ function checkServers(remote: RemoteTransaction, from: Connection): void {
 }
 
 function forwardPrepare(remote: RemoteTransaction, from: Connection): void {
-  const { resource, packet } = remote;
-  const next = neighboursToReach(resource, packet.nodesToReach).filter((connection) => connection !== from);
-  const rest = restToReach(resource, packet.nodesToReach, next);
+  const { packet } = remote;
+  const { next, rest } = nextHops(from, packet.nodesToReach);
   for (const connection of next) {
     remote.votes.set(connection, 'pending');
     connection.link.sendData({ ...(remote.resize ?? packet), nodesToReach: rest });
     requestPing(connection, () => undefined);
   }
 }
-const neighboursToReach = (resource: Resource, nodesToReach: NodeMask): Connection[] =>
-  resource.connections.filter(
-    (connection) =>
-      connection.now.cstate === ConnectionState.Connected && hasNode(nodesToReach, connection.peerNodeId),
-  );
-function restToReach(resource: Resource, nodesToReach: NodeMask, taken: readonly Connection[]): NodeMask {
-  let rest = nodesToReach & ~ownNode(resource);
-  for (const connection of taken) rest &= ~nodeBit(connection.peerNodeId);
-  return BigInt.asUintN(64, rest);
-}
-function forward(resource: Resource, packet: Verdict, from: Connection): void {
-  const next = neighboursToReach(resource, packet.nodesToReach).filter((connection) => connection !== from);
-  const rest = restToReach(resource, packet.nodesToReach, next);
+function forward(packet: Verdict, from: Connection): void {
+  const { next, rest } = nextHops(from, packet.nodesToReach);
   for (const connection of next) connection.link.sendData({ ...packet, nodesToReach: rest });
+}
+/** The neighbours that a packet is passed on to, and the nodes that are left for them to reach. */
+function nextHops(from: Connection, nodesToReach: NodeMask): { next: Connection[]; rest: NodeMask } {
+  const { resource } = from;
+  const next = resource.connections.filter(
+    (connection) =>
+      connection !== from &&
+      connection.now.cstate === ConnectionState.Connected &&
+      hasNode(nodesToReach, connection.peerNodeId),
+  );
+  const reached = next.reduce((nodes, { peerNodeId }) => nodes | nodeBit(peerNodeId), ownNode(resource));
+  return { next, rest: nodesToReach & complement(reached) };
 }
 
 /** Also called when the handshake of a connect made progress. */
@@ -303,7 +306,7 @@ export function answerIfReady(remote: RemoteTransaction): void {
 function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
   const { resource } = remote;
   if (remote.resize !== undefined) {
-    forward(resource, packet, from);
+    forward(packet, from);
     commitAgreedSize(remote, packet, from);
     return endRemote(remote);
   }
@@ -333,7 +336,7 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   );
   const failed = code < StateCode.Success;
   if (failed) logLine(resource, 'error', `FATAL: Local commit of prepared ${packet.tid} failed! `);
-  forward(resource, packet, from);
+  forward(packet, from);
   endRemote(remote);
   if (!remote.isConnect || remote.affected === undefined) return;
   const { actions } = resource.host;
@@ -343,9 +346,8 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
 }
 
 function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
-  const { resource } = remote;
   logLine(from, 'info', `Aborting remote state change ${packet.tid}`);
-  forward(resource, packet, from);
+  forward(packet, from);
   endRemote(remote);
   remote.affected?.link.noteDisconnect('called-off');
   if (remote.isConnect) endSession(remote.affected);

@@ -79,8 +79,7 @@ function editEmpty(
       }
     }
   }
-  if (phase !== 'commit') return;
-  becomeUpToDate(resource);
+  if (phase === 'commit') becomeUpToDate(resource);
 }
 /** Consistent disks become UpToDate again, unless a diskless Primary or a reconciliation forbids it (engine.md 6.4). */
 export function becomeUpToDate(resource: Resource): void {

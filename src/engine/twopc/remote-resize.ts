@@ -20,10 +20,10 @@ export function lookAtDisks(remote: RemoteTransaction, next: () => void): void {
 export function prepareResize(remote: RemoteTransaction, from: Connection): void {
   const { resource, packet, outcome } = remote;
   const device = resource.volume(packet.volume);
-  const maximum = device === undefined ? undefined : maximumSize(device);
-  outcome.weakNodes = BigInt(maximum ?? 0);
+  const maximum = device === undefined ? 0 : maximumSize(device);
+  outcome.weakNodes = BigInt(maximum);
   outcome.primaryNodes = device && isDiskfulPrimary(device) ? ownNode(resource) : NO_NODES;
-  const text = `Preparing remote state change ${packet.tid} (local_max_size = ${(maximum ?? 0) / 2} KiB)`;
+  const text = `Preparing remote state change ${packet.tid} (local_max_size = ${maximum / 2} KiB)`;
   logLine(from, 'info', text);
 }
 export function voteOnResize(

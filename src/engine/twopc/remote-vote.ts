@@ -4,6 +4,7 @@ import { DiskState, Role } from '../../control/contract/states';
 import { openersInShort } from '../facts/opener-texts';
 import { changedField } from '../model/change-words';
 import { logLine } from '../model/object-log';
+import { type Resource } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { yieldToNewerData } from '../state/force-secondary';
@@ -16,17 +17,7 @@ import { voteOnResize } from './remote-resize';
 export function validate(remote: RemoteTransaction): Vote {
   const { resource, affected } = remote;
   if (remote.resize !== undefined) return voteOnResize(remote, remote.resize);
-  if (affected === undefined && isFarPromotion(remote)) {
-    if (resource.now.role !== Role.Primary) return 'yes';
-    const twoPrimaries = resource.connections.some((connection) => connection.options.allowTwoPrimaries);
-    const diskful = resource.devices.some((device) => device.now.disk > DiskState.Diskless);
-    const code = !twoPrimaries
-      ? StateCode.TwoPrimaries
-      : diskful
-        ? StateCode.WeaklyConnected
-        : StateCode.Success;
-    return vote(remote, code);
-  }
+  if (affected === undefined && isFarPromotion(remote)) return vote(remote, checkFarPromotion(resource));
   if (
     affected !== undefined &&
     (isOfferOfOtherData(remote.edit, affected) || isOfferOfOldData(remote.edit, affected))
@@ -40,13 +31,11 @@ export function validate(remote: RemoteTransaction): Vote {
   );
   if (code === StateCode.NoQuorum && affected === undefined && waitsForResyncOfPeers(remote.edit))
     return 'yes';
-  if (code === StateCode.PrimaryReader && remote.isConnect && affected !== undefined)
-    noteRefusal(affected, { kind: 'held-open' });
+  if (!remote.isConnect || affected === undefined) return vote(remote, code);
+  if (code === StateCode.PrimaryReader) noteRefusal(affected, { kind: 'held-open' });
   // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
   if (
     code === StateCode.TwoPrimaries &&
-    remote.isConnect &&
-    affected !== undefined &&
     resource.now.suspQuorum &&
     resource.now.role === Role.Primary &&
     affected.peerDevices[0] !== undefined
@@ -56,6 +45,13 @@ export function validate(remote: RemoteTransaction): Vote {
 }
 const isFarPromotion = (remote: RemoteTransaction): boolean =>
   changedField(remote.packet, 'role') === Role.Primary && !remote.isConnect;
+
+function checkFarPromotion({ now, connections, devices }: Resource): StateCode {
+  if (now.role !== Role.Primary) return StateCode.Success;
+  if (!connections.some(({ options }) => options.allowTwoPrimaries)) return StateCode.TwoPrimaries;
+  const diskful = devices.some((device) => device.now.disk > DiskState.Diskless);
+  return diskful ? StateCode.WeaklyConnected : StateCode.Success;
+}
 
 function vote(remote: RemoteTransaction, code: number): Vote {
   if (code >= StateCode.Success) return 'yes';

@@ -1,5 +1,6 @@
 /** Changes of a peer that are looked at a moment later. Nothing that it sends overtakes them. */
 import { ConnectionState, Role } from '../../control/contract/states';
+import { isOpenReadOnly } from '../facts/derived';
 import { changedField } from '../model/change-words';
 import { type Connection, type Resource } from '../model/objects';
 import { type Prepare } from '../model/twopc-state';
@@ -48,8 +49,7 @@ const leavesPrimary = ({ resource }: Connection, packet: Prepare): boolean =>
   packet.targetNodeId === resource.nodeId &&
   changedField(packet, 'conn') === ConnectionState.Disconnecting;
 
-const hasReaders = ({ devices }: Resource): boolean =>
-  devices.some(({ openCount, writable }) => openCount > 0 && !writable);
+const hasReaders = ({ devices }: Resource): boolean => devices.some(isOpenReadOnly);
 
 /** A peer is to be promoted. Most readers are about to close, as udev, or have closed unnoticed (engine.md 7.3). */
 function isKeptOutByReaders({ resource }: Connection, packet: Prepare): boolean {
