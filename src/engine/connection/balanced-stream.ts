@@ -219,8 +219,10 @@ export class BalancedStream implements ByteStream {
     this.graceTimer?.cancel();
     for (const { held } of this.flows) {
       // What still comes is dropped, so that the end of each socket is seen.
-      if (how === 'end') held.stream.setReceiver(NOBODY);
-      if (how === 'end') held.stream.resumeReading();
+      if (how === 'end') {
+        held.stream.setReceiver(NOBODY);
+        held.stream.resumeReading();
+      }
       held.stream[how]?.();
     }
   }

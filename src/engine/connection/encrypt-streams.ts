@@ -36,13 +36,11 @@ export function encryptStreams(
     };
     resource.host.ports.network.encrypt?.(held.stream, held.release(), encryption, {
       onEncrypted: (stream) => {
-        const encrypted = new HeldStream(stream, path, held.accepted);
-        ready[kind] = encrypted;
+        ready[kind] = new HeldStream(stream, path, held.accepted);
         if (over || !waiter.isWanted()) return stop();
-        const both = { data: ready.data, control: ready.control };
-        if (both.data === undefined || both.control === undefined) return;
+        if (ready.data === undefined || ready.control === undefined) return;
         over = true;
-        waiter.onEncrypted({ data: both.data, control: both.control, path });
+        waiter.onEncrypted({ data: ready.data, control: ready.control, path });
       },
       onNotEncrypted: (reason, lasting) => {
         if (over) return;

@@ -1,19 +1,18 @@
 /** A state from a peer that we are Behind (engine.md 10.9). */
-import { ConnectionState, ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../control/contract/states';
 import { catchUpFromBehind } from '../data/congestion/behind';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { type HandlerResult, pauseReading } from '../model/packet-handler';
+import { reconnect } from './drop-connection';
 
 export function followFromBehind(peerDevice: PeerDevice, peerRepl: number): HandlerResult {
   const { connection, resource } = peerDevice;
-  const { actions } = resource.host;
   const { link } = connection;
   if (peerRepl === ReplicationState.Ahead) return 'ok';
   if (peerRepl !== ReplicationState.SyncSource && peerRepl !== ReplicationState.PausedSyncS) {
     logLine(peerDevice, 'warning', 'The peer has left Ahead without a resync, connecting again.');
-    actions.failConnection(connection, ConnectionState.NetworkFailure);
-    return 'handled-drop';
+    return reconnect(connection);
   }
   const { generation } = link;
   const readOn = pauseReading(connection);

@@ -24,6 +24,7 @@ import { changeState } from '../state/transaction';
 import { onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
 import { onPrepareInTurn } from '../twopc/waiting-prepares';
 import { onProtocol, onProtocolUpdate } from './agree';
+import { giveUp } from './drop-connection';
 import { plainName } from './plain-name';
 import { receiveSizes } from './receive-sizes';
 import { receiveRole, receiveState } from './receive-state';
@@ -38,9 +39,7 @@ const always =
   };
 
 function receiveProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): HandlerResult {
-  if (onProtocol(connection, packet) === 'go-on') return 'ok';
-  connection.resource.host.actions.giveUpConnection(connection);
-  return 'handled-drop';
+  return onProtocol(connection, packet) === 'go-on' ? 'ok' : giveUp(connection);
 }
 
 /** The peer has decided that connecting makes no sense (engine.md 5.4). */
@@ -51,8 +50,7 @@ function receiveDisconnect(connection: Connection): HandlerResult {
   });
   if (code < StateCode.Success)
     return peerFault(connection, 'unexpected-packet', 'Unexpected data packet Disconnect');
-  connection.resource.host.actions.giveUpConnection(connection);
-  return 'handled-drop';
+  return giveUp(connection);
 }
 
 /** Algorithms must match, except for verify, which is only refused when it is asked for (wire-protocol.md 7.4). */
@@ -70,8 +68,7 @@ export function receiveSyncParameters(
       noteRefusal(connection, { kind: 'setting', option: 'csums-alg' });
       const text = `Different csums-alg settings. me="${options.csumsAlg}" peer="${csumsAlg}"`;
       logLine(connection, 'error', text);
-      connection.resource.host.actions.giveUpConnection(connection);
-      return 'handled-drop';
+      return giveUp(connection);
     }
     connection.options = { ...connection.options, csumsAlg };
     logLine(connection, 'info', `using csums-alg: "${csumsAlg}"`);

@@ -4,8 +4,9 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
-import { determineSize, tellsItsSize } from '../facts/device-size';
+import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
 import { hasThirdNode } from '../facts/equal-uuids';
+import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
 import { sameUuid } from '../model/lineage';
 import { logLine } from '../model/object-log';
@@ -16,6 +17,7 @@ import { noteRefusal } from '../model/refusals';
 import { sendSizes } from '../send/announce';
 import { persistSize, setSize } from '../size/persist-size';
 import { noteHandshakeResult } from '../twopc/exchange';
+import { reconnect } from './drop-connection';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
   const { sizes, device } = peerDevice;
@@ -115,8 +117,7 @@ function adoptUserSize({ device, sizes, inHandshake }: PeerDevice): void {
   const { diskOptions } = device;
   if (device.backing === undefined || diskOptions === undefined) return;
   const own = diskOptions.size;
-  const known = [own, sizes.uSize].filter((size) => size > 0);
-  const size = inHandshake ? (known.length > 0 ? Math.min(...known) : 0) : sizes.uSize;
+  const size = inHandshake ? smallest([own, sizes.uSize]) : sizes.uSize;
   // A diskless peer without a size of its own has no say.
   if (size === own || (sizes.uSize === 0 && sizes.dSize === 0)) return;
   changeOptionsOfDisk(device, { size });
@@ -202,12 +203,9 @@ function tellOthers(peerDevice: PeerDevice, known: number): void {
 }
 
 /** The bitmap of one of both is on its way, and as long as the device was. */
-const exchangesBitmaps = ({ now }: PeerDevice): boolean =>
-  now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.WFBitMapT;
 function connectAgain({ connection }: PeerDevice): HandlerResult {
   logLine(connection, 'info', 'The size changed during a bitmap exchange, connecting again.');
-  connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-  return 'handled-drop';
+  return reconnect(connection);
 }
 
 /** Another disk is there that could not hold this much: the peer will have to do with less when those two meet. */
@@ -219,10 +217,8 @@ function hasSmallerPeer(peerDevice: PeerDevice, size: number): boolean {
 
 function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   const { device, sizes, resource } = peerDevice;
-  const known = [sizes.cSize, sizes.uSize, sizes.dSize].filter((size) => size > 0);
-  if (known.length === 0) return 'ok';
-  const size = sizes.cSize > 0 ? sizes.cSize : Math.min(...known);
-  if (size === device.size) return 'ok';
+  const size = sizes.cSize > 0 ? sizes.cSize : smallest([sizes.uSize, sizes.dSize]);
+  if (size === 0 || size === device.size) return 'ok';
   const fromDiskless = sizes.dSize === 0;
   if (device.size > 0 && (fromDiskless || hasSmallerPeer(peerDevice, size))) return 'ok';
   if (device.size > size && resource.now.role === Role.Primary) {
@@ -235,9 +231,8 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
 
 /** The device has another size from now on; new blocks of a disk count as out of sync. */
 export function resize(device: Device, size: number): void {
-  const grown = size > device.size && device.size > 0;
   const { host } = device.resource;
-  if (device.backing !== undefined) device.backing?.resizeBitmap(size, grown || device.size === 0);
+  device.backing?.resizeBitmap(size, size > device.size || device.size === 0);
   setSize(device, size);
   host.deviceResized(device);
   host.notices.deviceChanged(device);

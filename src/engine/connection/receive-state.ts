@@ -16,11 +16,11 @@ import { finishResyncAsSource } from '../data/resync/resync-end';
 import { verifyTargetOf } from '../data/verify/verify-run';
 import { isBehindLostPrimary } from '../facts/behind-lost-primary';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed } from '../facts/data-trust';
-import { isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
+import { isBitmapExchange, isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
 import { expectBitmap } from '../handshake/expect-bitmap';
 import { afterAbortedHandshake, type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
-import { logLine } from '../model/object-log';
+import { hex16, logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { noteRefusal, noteVolumeRefusal } from '../model/refusals';
@@ -35,6 +35,7 @@ import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { answerIfReady } from '../twopc/participant';
 import { asDiskState, asRole } from '../twopc/state-values';
 import { answerNewVolume } from './added-volume';
+import { giveUp, reconnect } from './drop-connection';
 import { followFromBehind } from './follow-from-behind';
 
 /** The peer's announcement, in our names. */
@@ -70,7 +71,7 @@ export function receiveRole(connection: Connection, packet: PacketOf<'P_STATE'>)
 }
 
 export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
-  const { connection, resource } = peerDevice;
+  const { connection } = peerDevice;
   if (packet.volume === NO_VOLUME) return receiveRole(connection, packet);
   const connecting = connection.now.cstate < ConnectionState.Connected;
   const announced = parseState(connection, packet.state);
@@ -78,18 +79,12 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     afterAbortedHandshake(peerDevice, announced.disk, announced.role);
     return 'ok';
   }
-  if (announced.disk > DiskState.Diskless && !peerDevice.options.bitmap) {
-    const name = diskStateName(announced.disk);
-    logLine(peerDevice, 'warning', `The peer is configured to be diskless but presents ${name}`);
-    noteVolumeRefusal(peerDevice, 'client-has-disk');
-    resource.host.actions.giveUpConnection(connection);
-    return 'handled-drop';
-  }
+  if (announced.disk > DiskState.Diskless && !peerDevice.options.bitmap)
+    return refuseClientWithDisk(peerDevice, announced.disk);
   if (contradictsUs(peerDevice, announced)) {
     // The UUIDs that each side compared had crossed on the way: a new handshake looks at the same ones.
     logLine(peerDevice, 'warning', 'Both sides are at the same end of a resync, connecting again.');
-    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-    return 'handled-drop';
+    return reconnect(connection);
   }
   answerNewVolume(peerDevice, announced.conn);
   answerAttach(peerDevice, announced);
@@ -99,13 +94,11 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (!connecting && announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer attaches other data than we work on, connecting again.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
-    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-    return 'handled-drop';
+    return reconnect(connection);
   }
   if (!connecting && attachesEquivalentData(peerDevice, state.disk)) {
     logLine(peerDevice, 'info', 'Peer attaches our data under an earlier UUID, connecting again.');
-    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-    return 'handled-drop';
+    return reconnect(connection);
   }
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
@@ -116,19 +109,18 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   noteStateCompared(peerDevice);
   stopAwaitingAttachAnswer(peerDevice);
   if (connecting) return stage(peerDevice, staged);
-  if (staged === 'retry' || staged === 'disconnect' || staged === 'dry-run') {
-    resource.host.actions.giveUpConnection(connection);
-    return 'handled-drop';
-  }
-  return apply(peerDevice, staged, announced);
+  return typeof staged === 'string' ? giveUp(connection) : apply(peerDevice, staged, announced);
+}
+
+export function refuseClientWithDisk(peerDevice: PeerDevice, disk: DiskState): HandlerResult {
+  logLine(peerDevice, 'warning', `The peer is configured to be diskless but presents ${diskStateName(disk)}`);
+  noteVolumeRefusal(peerDevice, 'client-has-disk');
+  return giveUp(peerDevice.connection);
 }
 
 /** Both wait for the same half of a bitmap exchange, or have taken each other's bitmap for the answer to their own. */
 const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
-  conn === now.repl &&
-  (conn === ReplicationState.WFBitMapT ||
-    conn === ReplicationState.WFBitMapS ||
-    conn === ReplicationState.SyncSource);
+  conn === now.repl && (isBitmapExchange(conn) || conn === ReplicationState.SyncSource);
 
 /** Sent before the peer got our `new-current-uuid --clear-bitmap`, which makes a fresh disk UpToDate. */
 const crossedSkippedSync = (
@@ -167,11 +159,9 @@ export function settleNegotiating(peerDevice: PeerDevice, announced: PeerState):
 function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
   const { now, device } = peerDevice;
   const { lastReplState } = peerDevice.session;
-  const wasTarget =
-    lastReplState === ReplicationState.SyncTarget || lastReplState === ReplicationState.PausedSyncT;
   const incomplete = now.pdsk === DiskState.Inconsistent || now.pdsk === DiskState.Consistent;
   if (
-    wasTarget &&
+    isSyncTarget(lastReplState) &&
     incomplete &&
     now.repl > ReplicationState.Established &&
     device.now.disk >= DiskState.Inconsistent &&
@@ -194,7 +184,8 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
   return [device.now.disk, now.pdsk, state.disk].every((disk) => disk === DiskState.UpToDate);
 }
 
-type Staged = StagedPeerState | 'retry' | 'disconnect' | 'dry-run';
+type Refused = Exclude<HandshakeResult['kind'], 'go-on'>;
+export type Staged = StagedPeerState | Refused;
 
 function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, connecting: boolean): Staged {
   const { now, device } = peerDevice;
@@ -230,7 +221,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
       (peerDevice.session.attachAnswer === 'awaited' ||
         device.now.disk === DiskState.Negotiating ||
         announced.disk === DiskState.Negotiating);
-    const result: HandshakeResult = syncHandshake(peerDevice, state.disk, announced.role, attach);
+    const result = syncHandshake(peerDevice, state.disk, announced.role, attach);
     if (result.kind !== 'go-on') return refusal(peerDevice, announced, result.kind, attach);
     repl = result.repl;
     if (attach && device.now.disk === DiskState.Negotiating) {
@@ -245,7 +236,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     pdsk = DiskState.Outdated;
   } else if (announced.disk === DiskState.Diskless && connecting) {
     const uuid = peerDevice.uuids?.currentUuid ?? 0n;
-    logLine(peerDevice, 'info', `peer's exposed UUID: ${uuid.toString(16).toUpperCase().padStart(16, '0')}`);
+    logLine(peerDevice, 'info', `peer's exposed UUID: ${hex16(uuid)}`);
   }
 
   return { repl, pdsk, resyncSuspPeer: announced.pausesResync, peerRole: announced.role };
@@ -271,20 +262,12 @@ function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting
   return now.pdsk === DiskState.Diskless;
 }
 
-function refusal(
-  peerDevice: PeerDevice,
-  announced: PeerState,
-  kind: 'retry' | 'disconnect' | 'dry-run',
-  attach: boolean,
-): Staged {
+function refusal(peerDevice: PeerDevice, announced: PeerState, kind: Refused, attach: boolean): Staged {
   if (!attach) return kind;
   if (peerDevice.device.now.disk === DiskState.Negotiating) noteAttachAnswer(peerDevice, 'no-result');
-  const { now } = peerDevice;
-  const pdsk = announced.disk === DiskState.Negotiating ? DiskState.Negotiating : announced.disk;
   return {
-    repl: now.repl,
-    pdsk,
-
+    repl: peerDevice.now.repl,
+    pdsk: announced.disk,
     resyncSuspPeer: announced.pausesResync,
     peerRole: announced.role,
   };
@@ -318,18 +301,16 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   const verdict = changeState(resource, { prepare: true, forceRecalc }, edit);
   const hard = verdict === StateCode.NoQuorum || verdict === StateCode.NoUpToDateDisk;
   const code = changeState(resource, { tag: 'peer-state', verbose: true, hard, forceRecalc }, edit);
-  if (isSuccess(code) || code === StateCode.NothingToDo) {
-    refreshDerivedState(resource, 'peer-state');
-    wakeStateWaiters(resource);
-    if (peerDevice.now.repl === ReplicationState.Behind) return followFromBehind(peerDevice, announced.conn);
-    tellPeerOfResync(peerDevice, announced);
-    if (attaching && peerDevice.now.repl === ReplicationState.WFBitMapT)
-      expectBitmap(connection, [peerDevice]);
-    return 'ok';
+  if (!isSuccess(code)) {
+    noteRefusal(connection, { kind: 'state-refused', code });
+    return giveUp(connection);
   }
-  noteRefusal(connection, { kind: 'state-refused', code });
-  resource.host.actions.giveUpConnection(connection);
-  return 'handled-drop';
+  refreshDerivedState(resource, 'peer-state');
+  wakeStateWaiters(resource);
+  if (peerDevice.now.repl === ReplicationState.Behind) return followFromBehind(peerDevice, announced.conn);
+  tellPeerOfResync(peerDevice, announced);
+  if (attaching && peerDevice.now.repl === ReplicationState.WFBitMapT) expectBitmap(connection, [peerDevice]);
+  return 'ok';
 }
 
 /** We want a resync that the peer has not decided on yet: it has to compare as well. */

@@ -5,22 +5,16 @@ import { type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { peerFault } from '../model/peer-fault';
 import { uuidsOfPacket } from '../model/peer-uuids';
-import { MAX_NODES } from '../node-mask';
+import { MAX_NODES, nodesIn } from '../node-mask';
 import { reconcile } from '../reconcile/reconcile';
 import { refreshDerivedState } from '../state/transaction';
 import { receiveCurrentUuid } from '../uuid/receive-new-current';
 import { receiveUuids } from '../uuid/receive-uuids';
 import { adoptPostponedSizes } from './receive-sizes';
 
-function bitsIn(mask: bigint): number {
-  let count = 0;
-  for (let node = 0; node < MAX_NODES; node++) if ((mask >> BigInt(node)) & 1n) count++;
-  return count;
-}
-
 export function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>): HandlerResult {
   const mask = packet.bitmapUuidsMask;
-  if (mask >> BigInt(MAX_NODES) !== 0n || bitsIn(mask) > packet.otherUuids.length)
+  if (mask >> BigInt(MAX_NODES) !== 0n || nodesIn(mask).length > packet.otherUuids.length)
     return peerFault(peerDevice, 'malformed', `Bitmap UUIDs of nodes 0x${mask.toString(16)} missing`);
   const sized = adoptPostponedSizes(peerDevice, packet.current);
   if (sized !== 'ok') return sized;

@@ -27,7 +27,7 @@ import { controlActivity, releasePingWaiters, startKeepAlive } from '../send/kee
 import { runHelper } from '../send/run-helper';
 import { lookAtAllDisks } from '../size/look-at-disks';
 import { afterDeferred, changeState } from '../state/transaction';
-import { endSession } from '../twopc/exchange';
+import { endSession, isComparing84 } from '../twopc/exchange';
 import { twopcConnectionLost } from '../twopc/participant';
 import { createUuidForLostPeer } from '../uuid/create-needed-uuid';
 import {
@@ -77,6 +77,17 @@ function rowsOf(handlers: HandlerTable): ReadonlyMap<number, CommandRow> {
     volume: handlers.volume.get(name),
   });
   return new Map(PACKET_NAMES.map((name) => [packetSpec(name).number, rowOf(name)]));
+}
+
+/** Returns a test of whether the present attempt still waits for its streams. */
+function whileEstablishing({ link }: Connection): () => boolean {
+  const { attempt } = link;
+  return () => link.attempt === attempt && link.phase === 'establishing';
+}
+
+function destroy({ data, control }: EstablishedStreams): void {
+  data.destroy();
+  control.destroy();
 }
 
 export class Receiver {
@@ -144,10 +155,7 @@ export class Receiver {
   cleanUp(connection: Connection): void {
     const { link } = connection;
     if (link.phase === 'cleanup') return;
-    if (link.phase === 'down') {
-      this.afterCleanup(connection);
-      return;
-    }
+    if (link.phase === 'down') return this.afterCleanup(connection);
     const phaseBefore = link.phase;
     link.phase = 'cleanup';
     endDryRun(connection);
@@ -178,10 +186,11 @@ export class Receiver {
       });
     });
   }
-  private closeStreams({ link, now, capabilities, peerDevices }: Connection): void {
+  private closeStreams(connection: Connection): void {
+    const { link, now } = connection;
     if (now.cstate !== ConnectionState.Disconnecting) link.close();
     // DRBD 8.4 is told no reason. It finds the same one in our packets, unless the end of the control stream stops it first.
-    else if (capabilities.speaks84 && peerDevices.some(({ inHandshake }) => inHandshake))
+    else if (isComparing84(connection))
       this.host.ports.scheduler.after(FOR_PEERS_DECISION, { onTimer: link.closeDataFirst() });
     else link.closeGently();
   }
@@ -254,39 +263,28 @@ export class Receiver {
   // --- streams are up
 
   private awaitTurn(connection: Connection, streams: EstablishedStreams): void {
-    const { link } = connection;
-    const { attempt } = link;
-    const turn = this.turns.turnOf(streams.path.remote.host, () => {
-      if (link.attempt === attempt && link.phase === 'establishing')
-        return this.lookAtDisksFirst(connection, streams);
-      streams.data.destroy();
-      streams.control.destroy();
-    });
+    const isWanted = whileEstablishing(connection);
+    const turn = this.turns.turnOf(streams.path.remote.host, () =>
+      isWanted() ? this.lookAtDisksFirst(connection, streams) : destroy(streams),
+    );
     connection.resolveConflicts = streams.control.accepted;
-    link.awaitTurn(turn);
+    connection.link.awaitTurn(turn);
     streams.data.awaitNews(() => turn.begin());
     streams.control.awaitNews(() => turn.begin());
   }
   private lookAtDisksFirst(connection: Connection, streams: EstablishedStreams): void {
     const { link } = connection;
-    const { attempt } = link;
+    const isWanted = whileEstablishing(connection);
     link.establishing = undefined;
     lookAtAllDisks(connection.resource, () => {
-      if (link.attempt === attempt && link.phase === 'establishing') {
-        if (connection.options.tls && link.balanced === undefined) this.encryptFirst(connection, streams);
-        else this.onEstablished(connection, streams);
-        return;
-      }
-      streams.data.destroy();
-      streams.control.destroy();
+      if (!isWanted()) destroy(streams);
+      else if (connection.options.tls && link.balanced === undefined) this.encryptFirst(connection, streams);
+      else this.onEstablished(connection, streams);
     });
   }
   private encryptFirst(connection: Connection, streams: EstablishedStreams): void {
-    const { link } = connection;
-    const { attempt } = link;
-    const isWanted = (): boolean => link.attempt === attempt && link.phase === 'establishing';
     encryptStreams(connection, streams, {
-      isWanted,
+      isWanted: whileEstablishing(connection),
       onEncrypted: (encrypted) => this.onEstablished(connection, encrypted),
       onFailed: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
     });
@@ -334,10 +332,7 @@ export class Receiver {
     else fail();
   }
   private onControlClosed(connection: Connection): void {
-    if (connection.link.phase !== 'running') {
-      this.retry(connection);
-      return;
-    }
+    if (connection.link.phase !== 'running') return this.retry(connection);
     // The verdict on the disconnect is still in the data stream, or its end is.
     if (connection.link.expectsEnd) return;
     logLine(connection, 'warning', 'meta connection shut down by peer.');
@@ -360,10 +355,8 @@ export class Receiver {
       }
       const status = link.dataReader.next();
       if (status === 'more') return;
-      if (status === 'fault') {
-        this.unreadable(connection, link.dataReader, ConnectionState.ProtocolError);
-        return;
-      }
+      if (status === 'fault')
+        return this.unreadable(connection, link.dataReader, ConnectionState.ProtocolError);
       if (link.phase === 'running') this.dispatch(connection, link.dataReader, ConnectionState.ProtocolError);
       else this.agree(connection);
     }
@@ -376,10 +369,8 @@ export class Receiver {
     while (generation === link.generation) {
       const status = link.controlReader.next();
       if (status === 'more') return;
-      if (status === 'fault') {
-        this.unreadable(connection, link.controlReader, ConnectionState.NetworkFailure);
-        return;
-      }
+      if (status === 'fault')
+        return this.unreadable(connection, link.controlReader, ConnectionState.NetworkFailure);
       this.dispatch(connection, link.controlReader, ConnectionState.NetworkFailure);
     }
   }
@@ -411,10 +402,7 @@ export class Receiver {
     else if (step === 'retry') this.retry(connection);
   }
   private afterFeatures(connection: Connection): void {
-    if (connection.options.cramHmacAlg === '') {
-      this.afterAuthentication(connection);
-      return;
-    }
+    if (connection.options.cramHmacAlg === '') return this.afterAuthentication(connection);
     connection.link.phase = 'challenge';
     sendChallenge(connection);
   }

@@ -3,6 +3,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { FEATURE } from '../../wire/features';
 import { packState, STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { currentUuidOf } from '../facts/data-trust';
 import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
@@ -91,7 +92,7 @@ export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   const { device, now, uuids } = peerDevice;
   // It is announced when it is stored.
   if (device.newUuid.isBeingStored) return;
-  const current = device.backing?.superblock.currentUuid ?? 0n;
+  const current = currentUuidOf(device);
   const isKnown =
     sameUuid(volumeOf(peerDevice).told?.current ?? 0n, current) ||
     (now.pdsk >= DiskState.Inconsistent && sameUuid(uuids?.currentUuid ?? 0n, current));

@@ -5,6 +5,7 @@
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { giveUp } from '../connection/drop-connection';
 import { isOrBecomesSyncTarget } from '../facts/derived';
 import { hasOwnData } from '../facts/node-data';
 import { superblockOf } from '../model/meta-data';
@@ -21,7 +22,7 @@ import { isChangingUuid } from '../twopc/resource-view';
 import { setCurrentUuid } from '../uuid/stored-uuids';
 import { createUuidForDisklessPrimary } from './diskless-primary';
 import { resyncLeftoverBits } from './offer-resync';
-import { beginSession, connectAgain, giveUp, pauseUntilTask, peerRoleOf } from './session';
+import { beginSession, connectAgain, pauseUntilTask, peerRoleOf } from './session';
 
 /** Milliseconds between two looks at whether a new current UUID has been stored. */
 const LOOK_AGAIN = 5;

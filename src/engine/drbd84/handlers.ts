@@ -3,6 +3,7 @@ import { ConnectionState, DiskState, ReplicationState } from '../../control/cont
 import { PROTOCOL_84_MAX } from '../../wire/features';
 import { type PacketName, packetSpec } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
+import { giveUp } from '../connection/drop-connection';
 import { receiveSyncParameters } from '../connection/handlers';
 import { plainName } from '../connection/plain-name';
 import { logLine } from '../model/object-log';
@@ -15,7 +16,6 @@ import { receiveState } from './receive-state';
 import { receiveUuids } from './receive-uuids';
 import { receiveReply } from './request-change';
 import { receiveSizes } from './resize';
-import { giveUp } from './session';
 import { receiveSyncUuid } from './sync-uuid';
 
 /** The most that c-plan-ahead may be. */

@@ -78,8 +78,9 @@ export function awaitAttachAnswer(peerDevice: PeerDevice): void {
   };
   scheduler.after(PATIENCE.likelyRefused, {
     onTimer: () => {
-      if (isOpen() && isLikelyRefused(peerDevice)) giveUp();
-      else if (isOpen()) scheduler.after(PATIENCE.otherwise, { onTimer: giveUp });
+      if (!isOpen()) return;
+      if (isLikelyRefused(peerDevice)) giveUp();
+      else scheduler.after(PATIENCE.otherwise, { onTimer: giveUp });
     },
   });
 }

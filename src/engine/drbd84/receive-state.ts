@@ -1,19 +1,19 @@
 /** P_STATE of a DRBD 8.4 peer (engine.md 18.1). */
 import { isSuccess } from '../../control/contract/codes';
-import {
-  ConnectionState,
-  DiskState,
-  diskStateName,
-  ReplicationState,
-  Role,
-} from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
-import { parseState, type PeerState, settleNegotiating } from '../connection/receive-state';
+import { giveUp } from '../connection/drop-connection';
+import {
+  parseState,
+  type PeerState,
+  refuseClientWithDisk,
+  settleNegotiating,
+  type Staged,
+} from '../connection/receive-state';
 import { verifyTargetOf } from '../data/verify/verify-run';
 import { isOtherThanExposed } from '../facts/data-trust';
-import { isSyncSource } from '../facts/derived';
+import { isBitmapExchange, isSyncSource } from '../facts/derived';
 import { disklessHandshake } from '../handshake/diskless';
-import { type HandshakeResult } from '../handshake/sync-handshake';
 import { syncMetadata } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
@@ -28,26 +28,17 @@ import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { sendFirstState, sendInitialParameters, sendState, sendUuids } from './announce';
 import { applyVolume, commitConnect, noteAcceptedByDisklessPrimary } from './connect';
 import { createUuidForDisklessPrimary } from './diskless-primary';
-import { connectAgain, giveUp, notePeerRole, pauseUntilTask, peerRoleOf, volumeOf } from './session';
+import { connectAgain, notePeerRole, pauseUntilTask, peerRoleOf, volumeOf } from './session';
 import { syncHandshake } from './sync-handshake';
 import { targetReportedEnd } from './sync-uuid';
 
-const { Off, Established, WFBitMapS, WFBitMapT } = ReplicationState;
-
-type Outcome = StagedPeerState | Exclude<HandshakeResult['kind'], 'go-on'>;
+const { Off, Established } = ReplicationState;
 
 export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
   const { connection, device } = peerDevice;
   const state = parseState(connection, packet.state);
-  if (state.disk > DiskState.Diskless && !peerDevice.options.bitmap) {
-    logLine(
-      peerDevice,
-      'warning',
-      `The peer is configured to be diskless but presents ${diskStateName(state.disk)}`,
-    );
-    noteVolumeRefusal(peerDevice, 'client-has-disk');
-    return giveUp(connection);
-  }
+  if (state.disk > DiskState.Diskless && !peerDevice.options.bitmap)
+    return refuseClientWithDisk(peerDevice, state.disk);
   if (connection.now.cstate < ConnectionState.Connected) {
     if (stagedState(peerDevice.session) === undefined) return firstState(peerDevice, state);
     // A second state of a volume comes after the first of all that the peer has.
@@ -85,7 +76,7 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const volume = volumeOf(peerDevice);
   notePeerRole(peerDevice, state.role);
   noteReportedReplication(peerDevice, state.conn);
-  if (state.conn === now.repl && (now.repl === WFBitMapS || now.repl === WFBitMapT))
+  if (state.conn === now.repl && isBitmapExchange(now.repl))
     return connectAgain(connection, 'Both sides are at the same end of a resync');
   const isEnd = state.conn === Established && state.disk >= DiskState.Inconsistent;
   if (isEnd && isSyncSource(now.repl)) targetReportedEnd(peerDevice, state.disk);
@@ -120,11 +111,10 @@ function wantsComparison(
 ): boolean {
   if (now.repl > Established) return false;
   const getsDisk = now.pdsk < DiskState.Inconsistent && disk >= DiskState.Negotiating;
-  const awaitsBitmap = conn === WFBitMapS || conn === WFBitMapT;
-  return now.repl === Off || considerResync || getsDisk || awaitsBitmap;
+  return now.repl === Off || considerResync || getsDisk || isBitmapExchange(conn);
 }
 
-function decide(peerDevice: PeerDevice, state: PeerState, compares: boolean): Outcome {
+function decide(peerDevice: PeerDevice, state: PeerState, compares: boolean): Staged {
   const { device, now } = peerDevice;
   const { disk } = settleNegotiating(peerDevice, state);
   let repl: ReplicationState = now.repl === Off ? Established : now.repl;

@@ -6,7 +6,7 @@ import { adoptPostponedSizes } from '../connection/receive-sizes';
 import { isDetached } from '../facts/data-trust';
 import { servesData } from '../facts/node-data';
 import { sameUuid } from '../model/lineage';
-import { type PeerDevice } from '../model/objects';
+import { type Device, type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { uuidsOfCurrent } from '../model/peer-uuids';
 import { wakeStateWaiters } from '../model/waiters';
@@ -54,17 +54,16 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   return 'ok';
 }
 
+/** We have no disk, and the peer's bitmap UUID is the one that we expose. */
+const isSuccessorOfExposed = ({ now, exposedUuid }: Device, bitmap: bigint): boolean =>
+  isDetached(now.disk) && bitmap !== 0n && sameUuid(bitmap, exposedUuid);
+
 /** We lost our disk before we believed the end of its resync (sync-uuid.ts). Only an UpToDate disk creates a UUID that follows ours. */
 const hasFinishedUnnoticed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>
-  isDetached(device.now.disk) &&
+  isSuccessorOfExposed(device, bitmap) &&
   now.repl === ReplicationState.Established &&
-  now.pdsk === DiskState.Inconsistent &&
-  bitmap !== 0n &&
-  sameUuid(bitmap, device.exposedUuid);
+  now.pdsk === DiskState.Inconsistent;
 
 /** A peer that has just connected counts as Consistent until its next state, which may come after the UUID that it creates for us. */
 const followsExposed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>
-  isDetached(device.now.disk) &&
-  now.pdsk === DiskState.Consistent &&
-  bitmap !== 0n &&
-  sameUuid(bitmap, device.exposedUuid);
+  isSuccessorOfExposed(device, bitmap) && now.pdsk === DiskState.Consistent;

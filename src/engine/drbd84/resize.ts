@@ -5,6 +5,7 @@
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
+import { giveUp } from '../connection/drop-connection';
 import { receiveSizes as receiveFirstSizes } from '../connection/receive-sizes';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
@@ -17,7 +18,7 @@ import { adoptAgreedSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
 import { changeState } from '../state/transaction';
 import { sendUuids } from './announce';
-import { connectAgain, giveUp, pauseUntilTask, volumeOf } from './session';
+import { connectAgain, pauseUntilTask, volumeOf } from './session';
 import { awaitSyncUuid, storeSyncUuid } from './sync-uuid';
 
 /** A current size of 0 makes the peer answer in any case. */

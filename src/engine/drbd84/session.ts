@@ -1,5 +1,6 @@
 /** What is kept about a DRBD 8.4 peer while its streams are up. */
-import { ConnectionState, Role } from '../../control/contract/states';
+import { Role } from '../../control/contract/states';
+import { reconnect } from '../connection/drop-connection';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult, pauseReading } from '../model/packet-handler';
@@ -61,13 +62,7 @@ export const peerRoleOf = ({ peerDevices }: Connection): Role =>
 export function connectAgain(connection: Connection, reason: string): HandlerResult {
   logLine(connection, 'warning', `${reason}, connecting again.`);
   connection.link.delayNextAttempt();
-  connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-  return 'handled-drop';
-}
-
-export function giveUp(connection: Connection): HandlerResult {
-  connection.resource.host.actions.giveUpConnection(connection);
-  return 'handled-drop';
+  return reconnect(connection);
 }
 
 /** As `pauseReading`, but the next packet is handled in a task of its own. */

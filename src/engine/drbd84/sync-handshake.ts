@@ -4,10 +4,15 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { announcementOutdated, makeView, type View } from '../handshake/handshake-view';
 import { isSplitBrain, type Strategy } from '../handshake/strategy';
 import { conclude, type HandshakeResult } from '../handshake/sync-handshake';
-import { refuseTargetAsPrimary, solveSplitBrain } from '../handshake/sync-policies';
+import {
+  refuseTargetAsPrimary,
+  refuseUnrelatedData,
+  requireProtocol,
+  solveSplitBrain,
+} from '../handshake/sync-policies';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { noteDivergence, noteRefusal } from '../model/refusals';
+import { noteRefusal } from '../model/refusals';
 import { setBitmapUuid } from '../uuid/stored-uuids';
 import { logOwnUuids, uuidFields } from '../uuid/uuid-log';
 import {
@@ -74,17 +79,8 @@ function logSet(peerDevice: PeerDevice, name: string, set: UuidSet): void {
 function applyPolicies(view: View, comparison: Comparison84, compared: Strategy): Strategy {
   const { peerDevice } = view;
   let strategy = byDiskStates(comparison, compared);
-  if (strategy.kind === 'unrelated-data') {
-    logLine(peerDevice, 'alert', 'Unrelated data, aborting!');
-    noteDivergence(peerDevice, 'unrelated-data');
-    return strategy;
-  }
-  if (strategy.kind === 'requires-proto') {
-    const text = `To resolve this both sides have to support at least protocol ${strategy.protocol}`;
-    logLine(peerDevice, 'alert', text);
-    noteRefusal(peerDevice.connection, { kind: 'protocol-version', text });
-    return strategy;
-  }
+  if (strategy.kind === 'unrelated-data') return refuseUnrelatedData(peerDevice);
+  if (strategy.kind === 'requires-proto') return requireProtocol(peerDevice, strategy.protocol);
   if (strategy !== compared)
     logLine(peerDevice, 'info', `Becoming sync ${strategy.kind} due to disk states.`);
   if (isSplitBrain(strategy)) strategy = solveSplitBrain(view, strategy);

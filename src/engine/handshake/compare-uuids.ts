@@ -2,6 +2,7 @@
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
+import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
 import { type Decision, NO_SYNC, type Rule, type Strategy } from './strategy';
 
@@ -25,14 +26,16 @@ export interface Comparison {
   readonly peerMissedEnd: boolean;
 }
 
-const bare = (uuid: bigint): bigint => uuid & ~1n;
-const same = (a: bigint, b: bigint): boolean => bare(a) === bare(b);
-const currentOf = (node: ComparedNode): bigint =>
-  bare(node.current) === 0n ? UUID_JUST_CREATED : bare(node.current);
+const currentOf = ({ current }: ComparedNode): bigint =>
+  sameUuid(current, 0n) ? UUID_JUST_CREATED : withoutPrimaryBit(current);
 const isFresh = (node: ComparedNode): boolean => currentOf(node) === UUID_JUST_CREATED;
 const has = (node: ComparedNode, flag: bigint): boolean => (node.flags & flag) !== 0n;
 const inHistory = (uuid: bigint, history: readonly bigint[]): boolean =>
-  history.some((entry) => entry !== 0n && same(entry, uuid));
+  history.some((entry) => entry !== 0n && sameUuid(entry, uuid));
+
+/** The first node other than `except` with this bitmap UUID, or -1. */
+export const nodeWithBitmapUuid = (bitmap: readonly bigint[], uuid: bigint, except: number): number =>
+  bitmap.findIndex((entry, node) => node !== except && entry !== 0n && sameUuid(entry, uuid));
 
 type SyncHow = 'if-both-failed' | 'use-bitmap' | 'set-bitmap';
 const source = (how: SyncHow): Strategy => ({ kind: 'source', how });
@@ -44,7 +47,7 @@ export function compareUuids(comparison: Comparison): Decision {
   if (isFresh(self) && isFresh(peer)) return decide('just-created-both', NO_SYNC);
   if (isFresh(self)) return decide('just-created-self', target('set-bitmap'));
   if (isFresh(peer)) return decide('just-created-peer', source('set-bitmap'));
-  return same(self.current, peer.current) ? compareEqual(comparison) : compareDifferent(comparison);
+  return sameUuid(self.current, peer.current) ? compareEqual(comparison) : compareDifferent(comparison);
 }
 
 /** What it had as a crashed Primary is gone when it was to be synced from somebody else since. */
@@ -64,21 +67,15 @@ function compareEqual(comparison: Comparison): Decision {
     self: has(self, UUID_FLAG.PRIMARY_LOST_QUORUM),
     peer: has(peer, UUID_FLAG.PRIMARY_LOST_QUORUM),
   };
-  const keptRule: Rule = capabilitiesOf(protocol).resyncsEqualUuids ? 'lost-quorum' : 'reconnected';
-  if (capabilitiesOf(protocol).resyncsEqualUuids && reconnect.self && reconnect.peer)
-    return decide('reconnected', NO_SYNC);
-  if (
-    capabilitiesOf(protocol).prefersCrashedPrimary &&
-    wireProtocol !== 'C' &&
-    crashed.self !== crashed.peer
-  ) {
+  const { resyncsEqualUuids, prefersCrashedPrimary } = capabilitiesOf(protocol);
+  const keptRule: Rule = resyncsEqualUuids ? 'lost-quorum' : 'reconnected';
+  if (resyncsEqualUuids && reconnect.self && reconnect.peer) return decide('reconnected', NO_SYNC);
+  if (prefersCrashedPrimary && wireProtocol !== 'C' && crashed.self !== crashed.peer) {
     return decide('crashed-primary', crashed.self ? source('use-bitmap') : target('use-bitmap'));
   }
   if (lost.self || lost.peer) {
-    if (lost.self && lost.peer) {
-      return decide('lost-quorum', resolveConflicts ? source('if-both-failed') : target('if-both-failed'));
-    }
-    return decide('lost-quorum', lost.self ? source('if-both-failed') : target('if-both-failed'));
+    const isSource = lost.self && lost.peer ? resolveConflicts : lost.self;
+    return decide('lost-quorum', isSource ? source('if-both-failed') : target('if-both-failed'));
   }
   if (reconnect.self && reconnect.peer) return decide('reconnected', NO_SYNC);
   const survived = { self: reconnect.self && crashed.peer, peer: reconnect.peer && crashed.self };
@@ -99,23 +96,19 @@ function compareDifferent(comparison: Comparison): Decision {
   const theirs = currentOf(peer);
   const peersForMe = peer.bitmap[self.nodeId] ?? 0n;
   const mineForPeer = self.bitmap[peer.nodeId] ?? 0n;
-  if (peersForMe !== 0n && same(own, peersForMe)) return decide('bitmap-peer', target('use-bitmap'));
-  const peerSlot = peer.bitmap.findIndex(
-    (uuid, node) => node !== self.nodeId && uuid !== 0n && same(uuid, own),
-  );
+  if (peersForMe !== 0n && sameUuid(own, peersForMe)) return decide('bitmap-peer', target('use-bitmap'));
+  const peerSlot = nodeWithBitmapUuid(peer.bitmap, own, self.nodeId);
   if (peerSlot >= 0)
     return decide('bitmap-peer-other', { kind: 'target', how: 'clear-bitmap', node: peerSlot });
-  if (mineForPeer !== 0n && same(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
-  const ownSlot = self.bitmap.findIndex(
-    (uuid, node) => node !== self.nodeId && uuid !== 0n && same(uuid, theirs),
-  );
+  if (mineForPeer !== 0n && sameUuid(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
+  const ownSlot = nodeWithBitmapUuid(self.bitmap, theirs, self.nodeId);
   if (ownSlot >= 0)
     return decide('bitmap-self-other', { kind: 'source', how: 'copy-other-bitmap', node: ownSlot });
   const knownToPeer = inHistory(own, peer.history);
   const knownToMe = inHistory(theirs, self.history);
   if (knownToPeer && !knownToMe) return decide('history-peer', target(resyncOfAncestor(peersForMe, self)));
   if (knownToMe && !knownToPeer) return decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
-  if (mineForPeer !== 0n && same(mineForPeer, peersForMe))
+  if (mineForPeer !== 0n && sameUuid(mineForPeer, peersForMe))
     return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
   if (isStillBlank(self, peer)) return decide('just-created-self', target('set-bitmap'));
   if (isStillBlank(peer, self)) return decide('just-created-peer', source('set-bitmap'));

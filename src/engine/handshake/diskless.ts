@@ -25,20 +25,20 @@ export function disklessHandshake(
   const peer = uuids?.currentUuid ?? 0n;
   logLine(peerDevice, 'info', `my exposed UUID: ${hex16(exposed)}`);
   logLine(peerDevice, 'info', `peer's current UUID: ${hex16(peer)}`);
-  if (uuids !== undefined && peerDisk > DiskState.Inconsistent && lacksOurs(peerDevice, peer)) {
+  if (uuids === undefined) return peerDisk;
+  if (peerDisk > DiskState.Inconsistent && lacksOurs(peerDevice, peer)) {
     // Stricter than the kernel module: they are on the disk that this Primary has lost, if anywhere.
     logLine(peerDevice, 'error', 'Peer was restarted and may lack writes that it acknowledged.');
     noteVolumeRefusal(peerDevice, 'peer-lacks-writes');
     // An attach or a demotion ends this.
     return 'retry';
   }
-  if (uuids !== undefined && peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
+  if (peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
     if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
     else if (device.hasData) return DiskState.Outdated;
     // The peer has compared with what we exposed before.
     return 'retry';
   }
-  if (uuids === undefined) return peerDisk;
   if (peerDisk !== DiskState.UpToDate) {
     if (isOvertakenBy(peerDevice, peerDisk)) yieldToNewerData(peerDevice);
     return resource.now.role === role ? peerDisk : 'retry';
@@ -61,7 +61,7 @@ export function disklessHandshake(
   }
   if (isAncestor(peerDevice, peer)) {
     logLine(peerDevice, 'warning', "Downgrading joining peer's disk as its data is older");
-    return peerDisk > DiskState.Outdated ? DiskState.Outdated : peerDisk;
+    return DiskState.Outdated;
   }
   // It takes that back when it meets a peer with a disk.
   if ((uuids.flags & UUID_FLAG.UNUSED_CURRENT) !== 0n) return 'retry';

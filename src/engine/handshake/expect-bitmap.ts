@@ -2,15 +2,15 @@
  * A resync that both sides decide on by themselves while they are connected: with what they have told each other last one of them may come to
  * another result, and then no bitmap comes.
  */
-import { ConnectionState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState } from '../../control/contract/states';
+import { isBitmapExchange } from '../facts/derived';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { whenStateChanges } from '../model/waiters';
 
 const PATIENCE_MILLISECONDS = 10_000;
 
-const exchangesBitmaps = ({ now }: PeerDevice): boolean =>
-  now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.WFBitMapT;
+export const exchangesBitmaps = ({ now }: PeerDevice): boolean => isBitmapExchange(now.repl);
 const waits = (peer: PeerDevice): boolean => exchangesBitmaps(peer) && peer.session.peerBitmap.isAwaited;
 
 /** Without one they connect again, which compares everything afresh. */

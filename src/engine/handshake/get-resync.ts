@@ -13,20 +13,12 @@ import { resyncAfterUnstable } from './resync-after-unstable';
 import { type Strategy } from './strategy';
 import { strategyWhileConnected } from './sync-handshake';
 
+const PREFERENCE_AS_TARGET = { 'if-both-failed': 4, 'use-bitmap': 3, 'set-bitmap': 2, 'clear-bitmap': 1 };
+
 /** How good it would be; 0: no help. */
 function preference(strategy: Strategy): number {
   if (strategy.kind === 'no-sync') return 5;
-  if (strategy.kind !== 'target') return 0;
-  switch (strategy.how) {
-    case 'if-both-failed':
-      return 4;
-    case 'use-bitmap':
-      return 3;
-    case 'set-bitmap':
-      return 2;
-    case 'clear-bitmap':
-      return 1;
-  }
+  return strategy.kind === 'target' ? PREFERENCE_AS_TARGET[strategy.how] : 0;
 }
 
 export function tryToGetResync(device: Device): void {

@@ -8,9 +8,10 @@ import { diskStateFromMetadata } from '../facts/data-trust';
 import { resolvedCurrentUuid } from '../facts/own-uuids';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
-import { hex16, logLine } from '../model/object-log';
+import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { committedDevice } from '../model/state-change';
+import { uuidFields } from '../uuid/uuid-log';
 import { type ComparedNode } from './compare-uuids';
 
 /** The two sides of the comparison, and what else the policies look at. */
@@ -47,11 +48,9 @@ export function makeView(
   const { device, uuids } = peerDevice;
   const { superblock } = device.backing ?? {};
   if (superblock === undefined || uuids === undefined) return undefined;
-  const node = committedDevice(device);
   const disk = peerDevice.session.initialStateSent ? peerDevice.announced.disk : device.now.disk;
-  const fromMetadata = diskStateFromMetadata(node, 'old');
+  const fromMetadata = diskStateFromMetadata(committedDevice(device), 'old');
   const negotiating = disk === DiskState.Negotiating;
-  const ownFlags = ownUuidFlags(peerDevice, attach);
   return {
     peerDevice,
     self: {
@@ -59,7 +58,7 @@ export function makeView(
       current: resolvedCurrentUuid(device, peerDevice),
       bitmap: superblock.peers.map((slot) => slot.bitmapUuid),
       history: superblock.historyUuids,
-      flags: ownFlags,
+      flags: ownUuidFlags(peerDevice, attach),
     },
     peer: {
       nodeId: peerDevice.peerNodeId,
@@ -122,9 +121,9 @@ const turnedInconsistent = ({ announced, device }: PeerDevice): boolean =>
 export function logComparison(view: View): void {
   const { peerDevice } = view;
   const line = (name: string, node: ComparedNode, other: number, bits: number): void => {
-    const uuids = [node.current, node.bitmap[other] ?? 0n, node.history[0] ?? 0n, node.history[1] ?? 0n];
-    const text = `${name} ${uuids.map(hex16).join(':')} bits:${bits} flags:${(node.flags & ~OWN_UUID_FLAGS).toString(16).toUpperCase()}`;
-    logLine(peerDevice, 'info', text);
+    const uuids = uuidFields(node.current, node.bitmap[other] ?? 0n, node.history);
+    const flags = (node.flags & ~OWN_UUID_FLAGS).toString(16).toUpperCase();
+    logLine(peerDevice, 'info', `${name} ${uuids} bits:${bits} flags:${flags}`);
   };
   logLine(peerDevice, 'info', 'drbd_sync_handshake:');
   line('self', view.self, view.peer.nodeId, view.selfBits);

@@ -3,7 +3,7 @@ import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
 import { sameUuid } from '../model/lineage';
-import { type ComparedNode } from './compare-uuids';
+import { type ComparedNode, nodeWithBitmapUuid } from './compare-uuids';
 import { type Decision, type Strategy } from './strategy';
 
 export interface DiskView {
@@ -23,7 +23,7 @@ export function overrideByDisks(
   const beSource = capabilitiesOf(protocol).ranksDisks
     ? disks.own > disks.peer
     : disks.own > DiskState.Inconsistent;
-  return beSource ? asSource(self, peer) : asTarget(self, peer);
+  return beSource ? resyncBetween('source', self, peer) : resyncBetween('target', peer, self);
 }
 
 function applies(decision: Decision, { own, peer }: DiskView, protocol: number): boolean {
@@ -41,25 +41,14 @@ function applies(decision: Decision, { own, peer }: DiskView, protocol: number):
   return strategy.kind === 'no-sync' && oneInconsistent;
 }
 
-function asSource(self: ComparedNode, peer: ComparedNode): Strategy {
-  const useBitmap: Strategy = { kind: 'source', how: 'use-bitmap' };
-  if ((peer.flags & UUID_FLAG.SYNC_TARGET) === 0n) return useBitmap;
-  const wanted = peer.bitmap[self.nodeId] ?? 0n;
-  if (sameUuid(wanted, self.current) && sameUuid(wanted, peer.current)) return useBitmap;
-  const node = self.bitmap.findIndex(
-    (uuid, id) => id !== self.nodeId && uuid !== 0n && sameUuid(uuid, wanted),
-  );
-  if (node < 0) return { kind: 'source', how: 'set-bitmap' };
-  return node === peer.nodeId ? useBitmap : { kind: 'source', how: 'copy-other-bitmap', node };
-}
-function asTarget(self: ComparedNode, peer: ComparedNode): Strategy {
-  const useBitmap: Strategy = { kind: 'target', how: 'use-bitmap' };
-  if ((self.flags & UUID_FLAG.SYNC_TARGET) === 0n) return useBitmap;
-  const wanted = self.bitmap[peer.nodeId] ?? 0n;
-  if (sameUuid(wanted, self.current) && sameUuid(wanted, peer.current)) return useBitmap;
-  const node = peer.bitmap.findIndex(
-    (uuid, id) => id !== peer.nodeId && uuid !== 0n && sameUuid(uuid, wanted),
-  );
-  if (node < 0) return { kind: 'target', how: 'set-bitmap' };
-  return node === self.nodeId ? useBitmap : { kind: 'target', how: 'clear-bitmap', node };
+/** `kind`: which of the two we are. */
+function resyncBetween(kind: 'source' | 'target', source: ComparedNode, target: ComparedNode): Strategy {
+  const useBitmap: Strategy = { kind, how: 'use-bitmap' };
+  if ((target.flags & UUID_FLAG.SYNC_TARGET) === 0n) return useBitmap;
+  const wanted = target.bitmap[source.nodeId] ?? 0n;
+  if (sameUuid(wanted, source.current) && sameUuid(wanted, target.current)) return useBitmap;
+  const node = nodeWithBitmapUuid(source.bitmap, wanted, source.nodeId);
+  if (node < 0) return { kind, how: 'set-bitmap' };
+  if (node === target.nodeId) return useBitmap;
+  return kind === 'source' ? { kind, how: 'copy-other-bitmap', node } : { kind, how: 'clear-bitmap', node };
 }

@@ -43,13 +43,11 @@ export function zeroPrimaries(view: SplitBrainView): Side {
     case 'disconnect':
       return 'undecided';
     case 'discard-younger-primary':
-      if (!selfWasPrimary && peerWasPrimary) return 'target';
-      if (selfWasPrimary && !peerWasPrimary) return 'source';
-      return leastChanges(view);
+      if (selfWasPrimary === peerWasPrimary) return leastChanges(view);
+      return selfWasPrimary ? 'source' : 'target';
     case 'discard-older-primary':
-      if (!selfWasPrimary && peerWasPrimary) return 'source';
-      if (selfWasPrimary && !peerWasPrimary) return 'target';
-      return leastChanges(view);
+      if (selfWasPrimary === peerWasPrimary) return leastChanges(view);
+      return selfWasPrimary ? 'target' : 'source';
     case 'discard-zero-changes':
       return zeroChanges(view) ?? 'undecided';
     case 'discard-least-changes':
@@ -61,9 +59,12 @@ export function zeroPrimaries(view: SplitBrainView): Side {
   }
 }
 
-function onePrimary(view: SplitBrainView): SplitBrainDecision {
+function withPrimaries(
+  view: SplitBrainView,
+  policy: AfterSplitBrain1 | AfterSplitBrain2,
+): SplitBrainDecision {
   const byRole: Side = view.selfPrimary ? 'source' : 'target';
-  switch (view.afterSb1) {
+  switch (policy) {
     case 'disconnect':
       return { side: 'undecided' };
     case 'consensus': {
@@ -78,21 +79,11 @@ function onePrimary(view: SplitBrainView): SplitBrainDecision {
       return demoting(view, zeroPrimaries(view));
   }
 }
-function twoPrimaries(view: SplitBrainView): SplitBrainDecision {
-  switch (view.afterSb2) {
-    case 'disconnect':
-      return { side: 'undecided' };
-    case 'violently-as0p':
-      return { side: zeroPrimaries(view) };
-    case 'call-pri-lost-after-sb':
-      return demoting(view, zeroPrimaries(view));
-  }
-}
 const demoting = (view: SplitBrainView, side: Side): SplitBrainDecision =>
   side === 'target' && view.selfPrimary ? { side, demoteFirst: true } : { side };
 
 export function resolveSplitBrain(view: SplitBrainView): SplitBrainDecision {
   const primaries = Number(view.selfPrimary) + Number(view.peerPrimary);
   if (primaries === 0) return { side: zeroPrimaries(view) };
-  return primaries === 1 ? onePrimary(view) : twoPrimaries(view);
+  return withPrimaries(view, primaries === 1 ? view.afterSb1 : view.afterSb2);
 }

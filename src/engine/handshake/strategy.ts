@@ -9,12 +9,13 @@ export type Strategy =
   | { readonly kind: 'split-brain-disconnect' }
   | { readonly kind: 'unrelated-data' }
   | { readonly kind: 'retry-connect' }
-  | { readonly kind: 'requires-proto'; readonly protocol: 91 | 96 | 101 | 124 }
+  | { readonly kind: 'requires-proto'; readonly protocol: RequiredProtocol }
   | { readonly kind: 'sync-target-primary-disconnect' }
   | { readonly kind: 'sync-target-primary-reconnect' };
 
+export type RequiredProtocol = 91 | 96 | 101 | 124;
+
 export type Rule =
-  | 'initial-handshake-changed'
   | 'just-created-both'
   | 'just-created-self'
   | 'just-created-peer'
@@ -31,9 +32,7 @@ export type Rule =
   | 'history-peer'
   | 'history-self'
   | 'bitmap-both'
-  | 'history-both'
-  | 'reconcile-bitmap'
-  | 'reconcile-dagtag';
+  | 'history-both';
 
 export interface Decision {
   readonly strategy: Strategy;
@@ -72,11 +71,4 @@ export function reversed(strategy: Strategy): Strategy | undefined {
     default:
       return undefined;
   }
-}
-/** As a full sync, the direction kept. */
-export function fullSync(strategy: Strategy): Strategy {
-  if ((strategy.kind === 'source' || strategy.kind === 'target') && strategy.how === 'use-bitmap') {
-    return { kind: strategy.kind, how: 'set-bitmap' };
-  }
-  return strategy;
 }

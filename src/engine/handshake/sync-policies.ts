@@ -14,14 +14,14 @@ import { avoidFullSync } from './avoid-full-sync';
 import { type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
-import { resolveSplitBrain } from './split-brain';
+import { resolveSplitBrain, type Side } from './split-brain';
 import {
   type Decision,
-  fullSync,
   isSource,
   isSplitBrain,
   isTarget,
   NO_SYNC,
+  type RequiredProtocol,
   reversed,
   type Strategy,
   strategyName,
@@ -29,15 +29,10 @@ import {
 
 export function applyPolicies(view: View, decision: Decision): Strategy {
   const { peerDevice } = view;
-  let { strategy } = decision;
-  if (strategy.kind === 'unrelated-data') {
-    logLine(peerDevice, 'alert', 'Unrelated data, aborting!');
-    noteDivergence(peerDevice, 'unrelated-data');
-    return strategy;
-  }
+  if (decision.strategy.kind === 'unrelated-data') return refuseUnrelatedData(peerDevice);
   const unsolvable = missedEndWithoutBits(view, decision);
   if (unsolvable !== undefined) return unsolvable;
-  strategy = avoidFullSync(view, decision.rule, asDisksDemand(view, decision));
+  let strategy = avoidFullSync(view, decision.rule, asDisksDemand(view, decision));
   if (view.attach && strategy.kind === 'split-brain-auto-recover')
     strategy = replaceInconsistent(view) ?? strategy;
   const unstable = (view.self.flags & view.peer.flags & UUID_FLAG.STABLE) === 0n;
@@ -84,10 +79,20 @@ function missedEndWithoutBits(view: View, { rule }: Decision): Strategy | undefi
   if (connection.capabilities.repairsMissedEnd || selfBits > 0 || peerBits > 0) return undefined;
   if (rule === 'sync-source-missed-finish') return { kind: 'retry-connect' };
   if (rule !== 'sync-target-peer-missed-finish' || resource.now.role !== Role.Primary) return undefined;
-  const text = 'To resolve this both sides have to support at least protocol 124';
+  return requireProtocol(peerDevice, 124);
+}
+
+export function requireProtocol(peerDevice: PeerDevice, protocol: RequiredProtocol): Strategy {
+  const text = `To resolve this both sides have to support at least protocol ${protocol}`;
   logLine(peerDevice, 'alert', text);
-  noteRefusal(connection, { kind: 'protocol-version', text });
-  return { kind: 'requires-proto', protocol: 124 };
+  noteRefusal(peerDevice.connection, { kind: 'protocol-version', text });
+  return { kind: 'requires-proto', protocol };
+}
+
+export function refuseUnrelatedData(peerDevice: PeerDevice): Strategy {
+  logLine(peerDevice, 'alert', 'Unrelated data, aborting!');
+  noteDivergence(peerDevice, 'unrelated-data');
+  return { kind: 'unrelated-data' };
 }
 
 export function solveSplitBrain(view: View, found: Strategy): Strategy {
@@ -124,7 +129,7 @@ function automatically(view: View, ambiguous: boolean): Strategy | undefined {
   const peerPrimary = view.peerRole === Role.Primary;
   const primaries = Number(selfPrimary) + Number(peerPrimary);
   const quorate = { self: device.now.haveQuorum, peer: peerDevice.session.peerQuorate };
-  let side: 'source' | 'target' | 'undecided';
+  let side: Side;
   if (resource.options.quorum !== QUORUM_OFF && quorate.self !== quorate.peer && !view.attach) {
     side = quorate.self ? 'source' : 'target';
   } else {
@@ -154,7 +159,7 @@ function automatically(view: View, ambiguous: boolean): Strategy | undefined {
     ? 'Doing a full sync since UUIDs were ambiguous.'
     : 'Doing a full sync, since UUIDs where ambiguous.';
   logLine(peerDevice, 'warning', ambiguousText);
-  return fullSync({ kind: side, how: 'use-bitmap' });
+  return { kind: side, how: 'set-bitmap' };
 }
 function giveUpPrimary(peerDevice: PeerDevice, primaries: number): boolean {
   const { resource } = peerDevice;
@@ -176,7 +181,7 @@ function discardMyData(view: View, strategy: Strategy): Strategy {
   const self = peerDevice.connection.discardMyData;
   const peer = (view.peer.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
   const against = (isSource(strategy) && self && !peer) || (isTarget(strategy) && peer && !self);
-  if (!against || isSplitBrain(strategy)) return strategy;
+  if (!against) return strategy;
   const other = reversed(strategy);
   const newSourceDisk = isSource(strategy) ? view.peerDisk : view.ownDisk;
   if (other === undefined || newSourceDisk <= DiskState.Inconsistent) {

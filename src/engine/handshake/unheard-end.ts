@@ -19,8 +19,12 @@ export function afterUnheardEnd(
   const { mayHaveReached } = peerDevice.data;
   if (rule === 'history-self' && mayHaveReached !== 0n && sameUuid(peer.current, mayHaveReached))
     return { kind: 'source', how: 'use-bitmap' };
-  const countsFrom = peer.bitmap[self.nodeId] ?? 0n;
-  if (rule === 'history-peer' && readBitmapUuid(countsFrom) === 'behind' && sameUuid(countsFrom, rsStartUuid))
+  const peersBitmapUuid = peer.bitmap[self.nodeId] ?? 0n;
+  if (
+    rule === 'history-peer' &&
+    readBitmapUuid(peersBitmapUuid) === 'behind' &&
+    sameUuid(peersBitmapUuid, rsStartUuid)
+  )
     return { kind: 'target', how: 'use-bitmap' };
   return undefined;
 }
