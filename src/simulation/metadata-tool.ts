@@ -6,7 +6,6 @@ import {
   computeLayout,
   INDEX_INTERNAL,
   type Layout,
-  type LayoutRequest,
   placeLayout,
   SECTOR,
   superblockByte,
@@ -23,19 +22,14 @@ export interface MetadataPlace {
   /** `INDEX_INTERNAL`, `INDEX_FLEX_EXTERNAL` or an index. */
   readonly index: number;
 }
-const bytesPerBit = DEFAULT_BYTES_PER_BIT;
 
-function layoutOf(place: MetadataPlace, superblock: Superblock09): Layout {
-  const request: LayoutRequest = {
-    deviceBytes: place.medium.size,
-    index: place.index,
-    maxPeers: superblock.bmMaxPeers,
-    bytesPerBit: superblock.bmBytesPerBit,
-    alStripes: superblock.alStripes,
-    alStripeSize4k: superblock.alStripeSize4k,
-  };
-  return computeLayout(request);
+function layoutFor(deviceBytes: number, index: number, superblock: Superblock09): Layout {
+  const { bmMaxPeers: maxPeers, bmBytesPerBit: bytesPerBit, alStripes, alStripeSize4k } = superblock;
+  return computeLayout({ deviceBytes, index, maxPeers, bytesPerBit, alStripes, alStripeSize4k });
 }
+
+const layoutOf = ({ medium, index }: MetadataPlace, superblock: Superblock09): Layout =>
+  layoutFor(medium.size, index, superblock);
 
 /** What `drbdmeta create-md` writes (metadata.md 4). Returns the usable data sectors. */
 export function createMetadata(
@@ -68,7 +62,13 @@ export function followLastKnownSize(place: MetadataPlace, lastKnown: number): bo
   const record = decodeRecord('v09', medium.readNow(at, SUPERBLOCK_BYTES));
   if (findDefect('v09', record, index, lastKnown) !== undefined) return false;
   const old = placeLayout(
-    { ...record, deviceBytes: lastKnown, index, maxPeers: record.bmMaxPeers, bytesPerBit },
+    {
+      ...record,
+      deviceBytes: lastKnown,
+      index,
+      maxPeers: record.bmMaxPeers,
+      bytesPerBit: DEFAULT_BYTES_PER_BIT,
+    },
     record,
     at,
   );
@@ -166,13 +166,7 @@ export function diskSizeFor(dataSectors: number, maxPeers: number): number {
   const fresh = freshSuperblock09(maxPeers);
   let size = dataSectors * SECTOR + SUPERBLOCK_BYTES;
   for (;;) {
-    const layout = computeLayout({
-      ...fresh,
-      deviceBytes: size,
-      index: INDEX_INTERNAL,
-      maxPeers,
-      bytesPerBit,
-    });
+    const layout = layoutFor(size, INDEX_INTERNAL, fresh);
     if (layout.usableSectors >= dataSectors) return size;
     size += (dataSectors - layout.usableSectors) * SECTOR;
   }

@@ -365,7 +365,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
   /** Votes of hosts let each side go on at another time (docs/known-issues.md). That both say so is the least. */
   private wasSolvedByQuorum(one: CheckedNode, two: CheckedNode): boolean {
     const saysSo = ({ machine }: CheckedNode, peer: CheckedNode): boolean =>
-      machine.log.recent.some(({ line }) => line.includes(`${peer.name}: Split-Brain detected, `));
+      machine.log.recent.some((line) => line.includes(`${peer.name}: Split-Brain detected, `));
     return this.settings.quorum && !this.settings.copies && saysSo(one, two) && saysSo(two, one);
   }
   /** A Primary has writes done that nobody else may have. */

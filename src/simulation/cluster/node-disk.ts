@@ -53,7 +53,7 @@ export class NodeDisk implements MetadataPlace {
   }
 
   mend(): void {
-    Object.assign(this.faults, { ...healthyDisk(), losesCache: false });
+    Object.assign(this.faults, healthyDisk());
   }
 
   grow(bytes: number): void {

@@ -44,7 +44,7 @@ function describe(
     // A killed daemon leaves its cache to the machine.
     withFlags && machine.running,
     node.disk.fails,
-    node.disk.faults.losesCache === true && machine.openDisks > 0,
+    node.disk.faults.losesCache && machine.openDisks > 0,
     node.pending,
     node.absence,
     node.mayGetFullSync,

@@ -2,7 +2,7 @@ import { type RandomStream } from './random-stream';
 import { SparseBytes } from './sparse-bytes';
 
 /** A write that is not known to be on stable storage. */
-interface CachedWrite {
+export interface CachedWrite {
   readonly offset: number;
   readonly length: number;
   /** Undefined: zeros. */
@@ -78,13 +78,13 @@ export class DiskMedium {
   losePower(random: RandomStream, inFlight: readonly CachedWrite[]): void {
     this.version++;
     const keepMost = random.fraction();
-    for (const write of [...this.cache, ...inFlight]) {
+    const writes = [...this.cache, ...inFlight];
+    for (const write of writes) {
       if (write.stable) put(this.stable, write.offset, write.length, write.bytes);
       else if (random.chance(0.25)) this.tear(write, random);
       else if (random.chance(keepMost)) put(this.stable, write.offset, write.length, write.bytes);
     }
-    for (const write of this.cache) this.visible.copyRange(this.stable, write.offset, write.length);
-    for (const write of inFlight) this.visible.copyRange(this.stable, write.offset, write.length);
+    for (const write of writes) this.visible.copyRange(this.stable, write.offset, write.length);
     this.cache.length = 0;
     this.entered = 0;
   }
@@ -97,7 +97,7 @@ export class DiskMedium {
     for (const write of lost) this.visible.copyRange(this.stable, write.offset, write.length);
   }
   /** A write of which only some sectors were done: each sector is old or new as a whole. */
-  tear(write: CachedWrite, random: RandomStream): void {
+  private tear(write: CachedWrite, random: RandomStream): void {
     for (let done = 0; done < write.length; done += sector) {
       if (random.chance(0.5)) continue;
       const length = Math.min(sector, write.length - done);

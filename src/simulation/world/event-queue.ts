@@ -36,10 +36,6 @@ export class EventQueue {
   private readonly heap: SimulatedEvent[] = [];
   private scheduled = 0;
 
-  get size(): number {
-    return this.heap.length;
-  }
-
   push(event: SimulatedEvent, time: number): void {
     event.time = time;
     event.order = this.scheduled++;

@@ -1,7 +1,7 @@
 import { type Scheduler, type Task, type TimerHandle, type TimerWaiter } from '../../engine/ports';
-import { type EventQueue } from './event-queue';
 import { HostEvent, type HostLife } from './host-life';
 import { type RandomStream } from './random-stream';
+import { type World } from './world';
 
 class Timer extends HostEvent implements TimerHandle {
   constructor(
@@ -25,23 +25,22 @@ const worldBegan = 1767225600000;
 export class HostClock implements Scheduler {
   constructor(
     private readonly life: HostLife,
-    private readonly events: EventQueue,
+    private readonly world: World,
     private readonly random: RandomStream,
-    private readonly worldNow: () => number,
     /** Milliseconds by which this host's wall clock is wrong. */
     private readonly wallClockError: number,
   ) {}
 
   now(): number {
-    return this.worldNow() - this.life.startedAt;
+    return this.world.now() - this.life.startedAt;
   }
   wallClock(): number {
-    return Math.floor(worldBegan + this.wallClockError + this.worldNow());
+    return Math.floor(worldBegan + this.wallClockError + this.world.now());
   }
   after(delay: number, waiter: TimerWaiter): TimerHandle {
     if (!(delay >= 0)) throw new Error(`a timer of ${delay} milliseconds`);
     const timer = new Timer(this.life, waiter);
-    this.events.push(timer, this.worldNow() + delay + this.random.fraction() * 0.3);
+    this.world.events.push(timer, this.world.now() + delay + this.random.fraction() * 0.3);
     return timer;
   }
   soon(task: Task): void {

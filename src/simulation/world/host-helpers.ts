@@ -1,6 +1,6 @@
-import { type Helpers, type HelperWaiter } from '../../engine/ports';
-import { CallbackEvent, type EventQueue } from './event-queue';
+import { type Helpers } from '../../engine/ports';
 import { type HostLife } from './host-life';
+import { type World } from './world';
 
 /** What a helper program answers: an exit code and how long it takes (milliseconds). */
 export interface HelperAnswer {
@@ -16,29 +16,12 @@ export interface HelperCall {
 export type HelperScript = (call: HelperCall) => HelperAnswer | undefined;
 
 /** Helper programs that follow a script. */
-export class ScriptedHelpers implements Helpers {
-  readonly program = '/sbin/drbdadm';
-  readonly calls: HelperCall[] = [];
-
-  constructor(
-    private readonly life: HostLife,
-    private readonly events: EventQueue,
-    private readonly worldNow: () => number,
-    private readonly script: () => HelperScript,
-  ) {}
-
-  run(
-    command: string,
-    resourceName: string,
-    environment: Readonly<Record<string, string>>,
-    waiter: HelperWaiter,
-  ): void {
-    const call = { command, resourceName, environment };
-    this.calls.push(call);
-    const answer = this.script()(call) ?? { exitCode: 0, takes: 5 };
-    const done = new CallbackEvent(() =>
-      this.life.input(() => waiter.onHelperDone(answer.exitCode, answer.exitCode << 8)),
-    );
-    this.events.push(done, this.worldNow() + answer.takes);
-  }
+export function scriptedHelpers(life: HostLife, world: World, script: HelperScript): Helpers {
+  return {
+    program: '/sbin/drbdadm',
+    run(command, resourceName, environment, waiter) {
+      const { exitCode, takes } = script({ command, resourceName, environment }) ?? { exitCode: 0, takes: 5 };
+      world.later(takes, () => life.input(() => waiter.onHelperDone(exitCode, exitCode << 8)));
+    },
+  };
 }

@@ -15,7 +15,6 @@ export interface TurnEnd {
  */
 export class HostLife {
   alive = true;
-  inputs = 0;
   private busy = false;
   private tasks: Task[] = [];
   private turnEnds: TurnEnd[] = [];
@@ -49,7 +48,6 @@ export class HostLife {
     if (!this.alive) return;
     if (this.busy) throw new Error(`inputs nest on ${this.hostName}`);
     this.busy = true;
-    this.inputs++;
     try {
       action();
       this.drain();

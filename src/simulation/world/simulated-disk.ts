@@ -8,11 +8,10 @@ import {
   type SeekWaiter,
 } from '../../engine/ports';
 import { AsideBuffer } from './aside-buffer';
-import { type DiskMedium } from './disk-medium';
-import { type EventQueue } from './event-queue';
+import { type CachedWrite, type DiskMedium } from './disk-medium';
 import { HostEvent, type HostLife } from './host-life';
 import { type RandomStream } from './random-stream';
-import { type Trace } from './trace';
+import { type World } from './world';
 
 /** What may go wrong with one disk; probabilities per operation. */
 export interface DiskFaults {
@@ -20,20 +19,22 @@ export interface DiskFaults {
   writeError: number;
   flushError: number;
   /** A failed write changes nothing, and any failure loses the cache: as with a disk that has lost its own power. */
-  losesCache?: boolean;
+  losesCache: boolean;
   /** Milliseconds a usual operation takes at most; some take ten times as long. */
   slowest: number;
 }
-export const healthyDisk = (): DiskFaults => ({ readError: 0, writeError: 0, flushError: 0, slowest: 0.4 });
+export const healthyDisk = (): DiskFaults => ({
+  readError: 0,
+  writeError: 0,
+  flushError: 0,
+  losesCache: false,
+  slowest: 0.4,
+});
 
-/** What a disk needs of its surroundings. */
-export interface DiskSurroundings {
-  readonly events: EventQueue;
-  readonly random: RandomStream;
+interface DiskRandom {
+  readonly usual: RandomStream;
   /** For reads that are to change nothing else. */
   readonly aside: RandomStream;
-  readonly trace: Trace;
-  now(): number;
 }
 
 type DiskAction = 'read' | 'write' | 'flush' | 'discard' | 'zero-out' | 'refresh-size' | 'answer' | 'close';
@@ -72,7 +73,8 @@ export class SimulatedDisk implements Disk {
     readonly medium: DiskMedium,
     private readonly faults: DiskFaults,
     private readonly life: HostLife,
-    private readonly world: DiskSurroundings,
+    private readonly world: World,
+    private readonly random: DiskRandom,
     private readonly whenClosed: () => void,
   ) {
     this.size = medium.size;
@@ -143,15 +145,9 @@ export class SimulatedDisk implements Disk {
     if (!this.life.alive) return;
     if (this.closed) throw new Error(`${this.path}: ${action} after it was closed`);
     if (!(bytes instanceof AsideBuffer)) this.life.countCall();
-    const end = offset + length;
-    if (!(
-      offset >= 0 &&
-      offset % this.blockSize === 0 &&
-      length % this.blockSize === 0 &&
-      end <= this.size
-    )) {
+    const isAligned = offset % this.blockSize === 0 && length % this.blockSize === 0;
+    if (!isAligned || offset < 0 || offset + length > this.size)
       throw new Error(`${this.path}: ${action} of ${length} bytes at ${offset} is unaligned or out of range`);
-    }
     const operation = new DiskOperation(this.life, this, action, offset, length, bytes, fua, waiter);
     operation.flushMark = this.medium.flushMark;
     this.inFlight.add(operation);
@@ -162,7 +158,7 @@ export class SimulatedDisk implements Disk {
   }
 
   private randomFor(bytes: Uint8Array | undefined): RandomStream {
-    return bytes instanceof AsideBuffer ? this.world.aside : this.world.random;
+    return bytes instanceof AsideBuffer ? this.random.aside : this.random.usual;
   }
 
   /** The operation takes effect and its waiter is told. */
@@ -195,7 +191,7 @@ export class SimulatedDisk implements Disk {
       case 'zero-out': {
         const fails = faults.writeError > 0 && random.chance(faults.writeError);
         // A failed write may have changed the disk or not.
-        if (fails && (faults.losesCache === true || random.chance(0.5))) return this.failure();
+        if (fails && (faults.losesCache || random.chance(0.5))) return this.failure();
         medium.write(operation.offset, operation.length, operation.bytes, operation.fua && !fails);
         return fails ? Errno.EIO : 0;
       }
@@ -215,35 +211,15 @@ export class SimulatedDisk implements Disk {
   }
 
   private failure(): number {
-    if (this.faults.losesCache === true) this.medium.loseCache();
+    if (this.faults.losesCache) this.medium.loseCache();
     return Errno.EIO;
   }
 
   /** Writes the host had asked for and that had not completed when it stopped, oldest first. */
-  interruptedWrites(): { offset: number; length: number; bytes: Uint8Array | undefined; stable: false }[] {
-    const writes = [];
-    for (const operation of this.inFlight) {
-      if (operation.action !== 'write' && operation.action !== 'zero-out' && operation.action !== 'discard') {
-        continue;
-      }
-      const { offset, length, bytes } = operation;
-      writes.push({ offset, length, bytes: bytes?.slice(), stable: false as const });
-    }
-    return writes;
-  }
-}
-
-class OpenResult extends HostEvent {
-  constructor(
-    life: HostLife,
-    private readonly waiter: DiskOpenWaiter,
-    private readonly result: Disk | DiskOpenFailure,
-  ) {
-    super(life);
-  }
-  protected override handle(): void {
-    if ('kind' in this.result) this.waiter.onDiskOpenFailed(this.result);
-    else this.waiter.onDiskOpened(this.result);
+  interruptedWrites(): CachedWrite[] {
+    return [...this.inFlight]
+      .filter(({ action }) => action === 'write' || action === 'zero-out' || action === 'discard')
+      .map(({ offset, length, bytes }) => ({ offset, length, bytes: bytes?.slice(), stable: false }));
   }
 }
 
@@ -260,14 +236,17 @@ export class SimulatedDisks implements Disks {
   constructor(
     private readonly slots: ReadonlyMap<string, DiskSlot>,
     private readonly life: HostLife,
-    private readonly world: DiskSurroundings,
+    private readonly world: World,
+    private readonly random: DiskRandom,
   ) {}
 
   open(path: string, claim: string, waiter: DiskOpenWaiter): void {
     if (!this.life.alive) return;
     this.life.countCall();
-    const event = new OpenResult(this.life, waiter, this.tryOpen(path, claim));
-    this.world.events.push(event, this.world.now() + 0.05);
+    const result = this.tryOpen(path, claim);
+    const tell = (): void =>
+      'kind' in result ? waiter.onDiskOpenFailed(result) : waiter.onDiskOpened(result);
+    this.world.later(0.05, () => this.life.input(tell));
   }
   private tryOpen(path: string, claim: string): Disk | DiskOpenFailure {
     const slot = this.slots.get(path);
@@ -277,7 +256,7 @@ export class SimulatedDisks implements Disks {
     if (held.claim !== claim || hangs) return { kind: 'claimed' };
     held.opened++;
     this.claims.set(path, held);
-    const disk: SimulatedDisk = new SimulatedDisk(slot.medium, slot.faults, this.life, this.world, () => {
+    const disk = new SimulatedDisk(slot.medium, slot.faults, this.life, this.world, this.random, () => {
       this.opened.delete(disk);
       if (--held.opened === 0) this.claims.delete(path);
     });
@@ -286,7 +265,7 @@ export class SimulatedDisks implements Disks {
   }
   /** The power fails for all of them. */
   losePower(random: RandomStream): void {
-    const interrupted = new Map<DiskMedium, ReturnType<SimulatedDisk['interruptedWrites']>>();
+    const interrupted = new Map<DiskMedium, CachedWrite[]>();
     for (const slot of this.slots.values()) interrupted.set(slot.medium, []);
     for (const disk of this.opened) interrupted.get(disk.medium)?.push(...disk.interruptedWrites());
     for (const [medium, writes] of interrupted) medium.losePower(random, writes);

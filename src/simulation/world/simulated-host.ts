@@ -1,30 +1,21 @@
 import { type EnginePorts } from '../../engine/ports';
 import { DiskMedium } from './disk-medium';
-import { type EventQueue } from './event-queue';
 import { HostClock } from './host-clock';
-import { type HelperScript, ScriptedHelpers } from './host-helpers';
+import { type HelperScript, scriptedHelpers } from './host-helpers';
 import { HostLife } from './host-life';
 import { HostLog } from './host-log';
 import { SimulatedDigests } from './simulated-digests';
 import { type RandomStream } from './random-stream';
 import { type DiskFaults, type DiskSlot, healthyDisk, SimulatedDisks } from './simulated-disk';
-import { HostNetwork, type NetworkMachine, type SimulatedNetwork } from './simulated-network';
-import { type Trace } from './trace';
-
-export interface HostSurroundings {
-  readonly events: EventQueue;
-  readonly random: RandomStream;
-  readonly luck: RandomStream;
-  readonly trace: Trace;
-  readonly network: SimulatedNetwork;
-  now(): number;
-}
+import { HostNetwork } from './simulated-network';
+import { type World } from './world';
 
 /** What happens to a host that stops: the process only, or the whole machine with what its disks' caches held. */
 export type StopKind = 'process-killed' | 'power-lost';
 
 /** A machine: it keeps its disks and its name while its lives come and go. */
-export class SimulatedHost implements NetworkMachine {
+export class SimulatedHost {
+  /** The machine runs: its kernel answers, even if no process does. */
   running = false;
   lives = 0;
   helperScript: HelperScript = () => undefined;
@@ -42,11 +33,11 @@ export class SimulatedHost implements NetworkMachine {
   constructor(
     readonly name: string,
     readonly addresses: readonly string[],
-    private readonly world: HostSurroundings,
+    private readonly world: World,
   ) {
     this.random = world.random.split(`host ${name}`);
     this.luck = world.luck.split(`host ${name}`);
-    this.log = new HostLog(name, world.trace, () => world.now());
+    this.log = new HostLog(name, world.trace);
     world.network.addMachine(this);
   }
 
@@ -83,29 +74,22 @@ export class SimulatedHost implements NetworkMachine {
   start(): EnginePorts {
     if (this.alive) throw new Error(`${this.name} runs already`);
     const { world } = this;
-    const now = (): number => world.now();
     const life = new HostLife(this.name, world.now(), () => this.stop(this.pendingStop));
     this.life = life;
     this.lives++;
     this.running = true;
     const random = this.luck.split(`life ${this.lives}`);
-    const diskWorld = {
-      events: world.events,
-      trace: world.trace,
-      random: random.split('disks'),
-      aside: random.split('reads aside'),
-      now,
-    };
-    this.disks = new SimulatedDisks(this.slots, life, diskWorld);
+    const diskRandom = { usual: random.split('disks'), aside: random.split('reads aside') };
+    this.disks = new SimulatedDisks(this.slots, life, world, diskRandom);
     world.trace.line(() => `${this.name} starts`);
     world.network.retryStalled();
     return {
-      scheduler: new HostClock(life, world.events, random.split('timers'), now, random.below(100)),
+      scheduler: new HostClock(life, world, random.split('timers'), random.below(100)),
       random: this.random.split(`life ${this.lives}`).split('engine'),
       disks: this.disks,
-      network: new HostNetwork(world.network, this, life),
+      network: new HostNetwork(world, this, life),
       digests: new SimulatedDigests(),
-      helpers: new ScriptedHelpers(life, world.events, now, () => this.helperScript),
+      helpers: scriptedHelpers(life, world, (call) => this.helperScript(call)),
       log: this.log,
     };
   }

@@ -8,19 +8,17 @@ import {
   type Listener,
   type Network,
 } from '../../engine/ports';
-import { CallbackEvent, type EventQueue } from './event-queue';
 import { type HostLife } from './host-life';
 import { NetworkLink } from './network-link';
 import { type RandomStream } from './random-stream';
-import { type Pipe, SimulatedStream, type StreamSurroundings } from './simulated-stream';
-import { type Trace } from './trace';
+import { type SimulatedHost } from './simulated-host';
+import { type Pipe, SimulatedStream } from './simulated-stream';
+import { type World } from './world';
 
-/** A machine's place on the network. */
-export interface NetworkMachine {
-  readonly name: string;
-  readonly addresses: readonly string[];
-  /** The machine runs: its kernel answers, even if no process does. */
-  running: boolean;
+interface OpenListener {
+  readonly local: Endpoint;
+  readonly life: HostLife;
+  readonly waiter: IncomingWaiter;
 }
 
 const endpointKey = (endpoint: Endpoint): string => `${endpoint.host} ${endpoint.port}`;
@@ -38,24 +36,22 @@ function isGreater(one: Endpoint, two: Endpoint): boolean {
 }
 
 /** The cables between all hosts. */
-export class SimulatedNetwork implements StreamSurroundings {
-  private readonly machines = new Map<string, NetworkMachine>();
+export class SimulatedNetwork {
+  private readonly machines = new Map<string, SimulatedHost>();
   private readonly links = new Map<string, NetworkLink>();
   private readonly listeners = new Map<string, OpenListener>();
   private readonly streams = new Set<SimulatedStream>();
   private readonly stalled = new Set<Pipe>();
   private created = 0;
-  /** When a link was last cut or mended, or a host started to be away; ms of the world's clock. */
+  /** When a link was last cut or healed, or a host stopped; ms of the world's clock. */
   lastDisturbance = -Infinity;
 
   constructor(
-    readonly events: EventQueue,
+    private readonly world: World,
     readonly random: RandomStream,
-    readonly trace: Trace,
-    readonly now: () => number,
   ) {}
 
-  addMachine(machine: NetworkMachine): void {
+  addMachine(machine: SimulatedHost): void {
     for (const address of machine.addresses) this.machines.set(address, machine);
   }
   link(from: string, to: string): NetworkLink {
@@ -72,31 +68,28 @@ export class SimulatedNetwork implements StreamSurroundings {
 
   /** From now on nothing gets from `from` to `to`; nobody is told. */
   blackhole(from: string, to: string): void {
-    this.trace.line(() => `the link from ${from} to ${to} swallows everything`);
+    this.world.trace.line(() => `the link from ${from} to ${to} swallows everything`);
     this.link(from, to).blackholed = true;
-    this.lastDisturbance = this.now();
+    this.lastDisturbance = this.world.now();
   }
   heal(from: string, to: string): void {
-    this.trace.line(() => `the link from ${from} to ${to} heals`);
+    this.world.trace.line(() => `the link from ${from} to ${to} heals`);
     this.link(from, to).blackholed = false;
-    this.lastDisturbance = this.now();
+    this.lastDisturbance = this.world.now();
     this.retryStalled();
   }
   /** Both ends of every stream between two addresses see a reset. */
   resetStreams(one: string, two: string): void {
-    this.trace.line(() => `streams between ${one} and ${two} are reset`);
-    for (const stream of [...this.streams]) {
+    this.world.trace.line(() => `streams between ${one} and ${two} are reset`);
+    for (const stream of this.streams) {
       const ends = [stream.local.host, stream.remote.host];
-      if (ends.includes(one) && ends.includes(two)) this.later(stream, Errno.ECONNRESET);
+      if (ends.includes(one) && ends.includes(two))
+        this.world.later(this.random.fraction() * 0.2, () => stream.receiveEnd(Errno.ECONNRESET));
     }
   }
   /** What this address has sent and has not arrived yet is lost. */
   dropSentBy(address: string): void {
     for (const stream of this.streams) if (stream.local.host === address) stream.outgoing.discard();
-  }
-  private later(stream: SimulatedStream, error: ErrnoCode): void {
-    const delay = this.random.fraction() * 0.2;
-    this.events.push(new CallbackEvent(() => stream.receiveEnd(error)), this.now() + delay);
   }
   retryStalled(): void {
     const pipes = [...this.stalled];
@@ -105,24 +98,25 @@ export class SimulatedNetwork implements StreamSurroundings {
   }
   /** A host's process ended. What it had open is closed by its kernel if there still is one. */
   lifeEnded(life: HostLife, machineRuns: boolean): void {
-    this.lastDisturbance = this.now();
-    for (const [key, listener] of [...this.listeners]) {
-      if (listener.life === life) this.listeners.delete(key);
-    }
+    this.lastDisturbance = this.world.now();
+    for (const [key, listener] of this.listeners) if (listener.life === life) this.listeners.delete(key);
     for (const stream of [...this.streams]) if (stream.life === life) stream.lifeEnded(machineRuns);
   }
 
-  // --- StreamSurroundings
+  // --- for streams
 
+  /** True if packets for that stream reach a running machine. */
   reaches(pipe: Pipe): boolean {
     return !pipe.link.blackholed && this.machines.get(pipe.link.to)?.running === true;
   }
+  /** The pipe is to be looked at again when a link heals or a machine starts. */
   stall(pipe: Pipe): void {
     this.stalled.add(pipe);
   }
   forget(stream: SimulatedStream): void {
     this.streams.delete(stream);
   }
+
   // --- listening and connecting
 
   addListener(listener: OpenListener): ErrnoCode {
@@ -159,10 +153,9 @@ export class SimulatedNetwork implements StreamSurroundings {
     listener.life.input(() => listener.waiter.onIncoming(server));
   }
   private answer(attempt: OpenAttempt, back: NetworkLink, action: () => void): void {
-    const event = new CallbackEvent(() => {
+    this.world.later(back.delay(0), () => {
       if (!back.blackholed) attempt.life.input(action);
     });
-    this.events.push(event, this.now() + back.delay(0));
   }
   private newStream(
     life: HostLife,
@@ -170,21 +163,9 @@ export class SimulatedNetwork implements StreamSurroundings {
     remote: Endpoint,
     localIsGreater: boolean,
   ): SimulatedStream {
-    const stream = new SimulatedStream(++this.created, life, local, remote, localIsGreater, this);
+    const stream = new SimulatedStream(++this.created, life, local, remote, localIsGreater, this.world);
     this.streams.add(stream);
     return stream;
-  }
-}
-
-class OpenListener implements Listener {
-  constructor(
-    readonly local: Endpoint,
-    readonly life: HostLife,
-    readonly waiter: IncomingWaiter,
-    private readonly network: SimulatedNetwork,
-  ) {}
-  close(): void {
-    this.network.removeListener(this);
   }
 }
 
@@ -213,40 +194,34 @@ class OpenAttempt implements ConnectAttempt {
 /** The network as one life of a host sees it. */
 export class HostNetwork implements Network {
   constructor(
-    private readonly network: SimulatedNetwork,
-    private readonly machine: NetworkMachine,
+    private readonly world: World,
+    private readonly machine: SimulatedHost,
     private readonly life: HostLife,
   ) {}
 
   listen(local: Endpoint, waiter: IncomingWaiter): Listener {
-    const listener = new OpenListener(local, this.life, waiter, this.network);
+    const { world, life } = this;
+    const listener = { local, life, waiter };
     const error = this.machine.addresses.includes(local.host)
-      ? this.network.addListener(listener)
+      ? world.network.addListener(listener)
       : Errno.EADDRNOTAVAIL;
-    if (error !== 0) this.soonInput(() => waiter.onListenFailed(error));
-    return listener;
+    if (error !== 0) world.later(0, () => life.input(() => waiter.onListenFailed(error)));
+    return { close: () => world.network.removeListener(listener) };
   }
   connect(local: Endpoint, remote: Endpoint, timeout: number, waiter: ConnectWaiter): ConnectAttempt {
-    const { network, life } = this;
+    const { world, life } = this;
     const attempt = new OpenAttempt(local, remote, life, waiter);
     life.countCall();
     if (!this.machine.addresses.includes(local.host)) {
-      this.soonInput(() => attempt.failed(Errno.EADDRNOTAVAIL));
+      world.later(0, () => life.input(() => attempt.failed(Errno.EADDRNOTAVAIL)));
       return attempt;
     }
-    const link = network.link(local.host, remote.host);
-    const first = new CallbackEvent(() => {
-      if (life.alive) network.acceptAttempt(attempt);
+    world.later(world.network.link(local.host, remote.host).delay(0), () => {
+      if (life.alive) world.network.acceptAttempt(attempt);
     });
-    network.events.push(first, network.now() + link.delay(0));
-    const late = new CallbackEvent(() => {
+    world.later(timeout, () => {
       if (!attempt.isOver) life.input(() => attempt.failed(Errno.ETIMEDOUT));
     });
-    network.events.push(late, network.now() + timeout);
     return attempt;
-  }
-  private soonInput(action: () => void): void {
-    const { events, now } = this.network;
-    events.push(new CallbackEvent(() => this.life.input(action)), now());
   }
 }

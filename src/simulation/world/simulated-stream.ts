@@ -5,12 +5,11 @@ import {
   type ErrnoCode,
   type StreamReceiver,
 } from '../../engine/ports';
-import { CallbackEvent, type Delivery, SimulatedEvent, type EventQueue } from './event-queue';
+import { type Delivery, SimulatedEvent } from './event-queue';
 import { type HostLife, type TurnEnd } from './host-life';
 import { type NetworkLink } from './network-link';
 import { packetLines } from './packet-lines';
-import { type RandomStream } from './random-stream';
-import { type Trace } from './trace';
+import { type World } from './world';
 
 /** Bytes on the way, or the end of the stream: an orderly one, or a reset. */
 type Content = Uint8Array | 'end' | 'reset';
@@ -21,18 +20,6 @@ interface Segment {
 
 /** `onDrained` comes when the queue has shrunk to this many bytes. */
 const lowMark = 32768;
-
-export interface StreamSurroundings {
-  readonly events: EventQueue;
-  readonly random: RandomStream;
-  readonly trace: Trace;
-  now(): number;
-  /** True if packets for that stream reach a running machine. */
-  reaches(pipe: Pipe): boolean;
-  /** The pipe is to be looked at again when a link heals or a machine starts. */
-  stall(pipe: Pipe): void;
-  forget(stream: SimulatedStream): void;
-}
 
 class Arrival extends SimulatedEvent {
   constructor(private readonly pipe: Pipe) {
@@ -64,9 +51,9 @@ export class Pipe implements TurnEnd {
     readonly source: SimulatedStream,
     readonly target: SimulatedStream,
     readonly link: NetworkLink,
-    private readonly world: StreamSurroundings,
+    private readonly world: World,
   ) {
-    this.capacity = 16384 << world.random.below(5);
+    this.capacity = 16384 << world.network.random.below(5);
   }
 
   write(bytes: Uint8Array): void {
@@ -88,7 +75,7 @@ export class Pipe implements TurnEnd {
     this.queue = [];
     this.queuedBytes = 0;
     if (!keepFlight && this.flight.length > 1) {
-      this.flight.length = this.world.random.between(1, this.flight.length);
+      this.flight.length = this.world.network.random.between(1, this.flight.length);
       this.flightBytes = this.flight.reduce((sum, segment) => sum + contentLength(segment.bytes), 0);
     }
   }
@@ -109,7 +96,7 @@ export class Pipe implements TurnEnd {
   }
 
   /** Hands queued bytes to the network as far as it takes them. */
-  pump(): void {
+  private pump(): void {
     while (this.queue.length > 0 && this.flightBytes < this.capacity + this.link.holds) {
       const bytes = this.takeFromQueue();
       this.queuedBytes -= bytes.length;
@@ -176,14 +163,14 @@ export class Pipe implements TurnEnd {
   get nextDelivery(): Delivery | undefined {
     const bytes = this.flight[0]?.bytes;
     if (typeof bytes !== 'object' || this.target.isGone || !this.target.canTake) return undefined;
-    return this.world.reaches(this) ? { from: this.link.from, to: this.link.to, bytes } : undefined;
+    return this.world.network.reaches(this) ? { from: this.link.from, to: this.link.to, bytes } : undefined;
   }
   arrive(arrival: Arrival): void {
     if (this.arrival !== arrival) return;
     this.arrival = undefined;
     const segment = this.flight[0];
     if (segment === undefined) return;
-    if (!this.world.reaches(this)) return this.world.stall(this);
+    if (!this.world.network.reaches(this)) return this.world.network.stall(this);
     if (this.target.isGone) return this.refuse();
     if (!this.target.canTake) return;
     const bytes = this.shiftSegment(segment);
@@ -196,8 +183,8 @@ export class Pipe implements TurnEnd {
   /** Takes the next piece; now and then only a part of it, as TCP does not keep the borders of writes. */
   private shiftSegment(segment: Segment): Content {
     const { bytes } = segment;
-    if (typeof bytes !== 'string' && bytes.length > 1 && this.world.random.below(16) === 0) {
-      const part = 1 + this.world.random.below(bytes.length - 1);
+    if (typeof bytes !== 'string' && bytes.length > 1 && this.world.network.random.below(16) === 0) {
+      const part = 1 + this.world.network.random.below(bytes.length - 1);
       segment.bytes = bytes.slice(part);
       this.flightBytes -= part;
       return bytes.slice(0, part);
@@ -213,8 +200,7 @@ export class Pipe implements TurnEnd {
     if (atEnd) return;
     const back = this.source.incoming.link;
     if (back.blackholed) return;
-    const reset = new CallbackEvent(() => this.source.receiveEnd(Errno.ECONNRESET));
-    this.world.events.push(reset, this.world.now() + back.delay(0));
+    this.world.later(back.delay(0), () => this.source.receiveEnd(Errno.ECONNRESET));
   }
 }
 /** The first packet of a stream has a header of 8 bytes, and is P_INITIAL_META (0xfff1) or P_INITIAL_DATA. */
@@ -226,8 +212,9 @@ function contentLength(bytes: Content): number {
 /** One end of a simulated TCP connection. */
 export class SimulatedStream implements ByteStream {
   purpose: 'data' | 'control' | undefined;
-  private outgoingPipe: Pipe | undefined;
-  private incomingPipe: Pipe | undefined;
+  /** Both are set by `connect`, before anybody else has the stream. */
+  outgoing!: Pipe;
+  incoming!: Pipe;
   private receiver: StreamReceiver | undefined;
   private paused = false;
   private closed = false;
@@ -238,24 +225,12 @@ export class SimulatedStream implements ByteStream {
     readonly local: Endpoint,
     readonly remote: Endpoint,
     readonly localIsGreater: boolean,
-    private readonly world: StreamSurroundings,
+    private readonly world: World,
   ) {}
 
   static connect(one: SimulatedStream, two: SimulatedStream, there: NetworkLink, back: NetworkLink): void {
-    const toTwo = new Pipe(one, two, there, one.world);
-    const toOne = new Pipe(two, one, back, one.world);
-    one.outgoingPipe = toTwo;
-    one.incomingPipe = toOne;
-    two.outgoingPipe = toOne;
-    two.incomingPipe = toTwo;
-  }
-  get outgoing(): Pipe {
-    if (this.outgoingPipe === undefined) throw new Error('stream is not connected');
-    return this.outgoingPipe;
-  }
-  get incoming(): Pipe {
-    if (this.incomingPipe === undefined) throw new Error('stream is not connected');
-    return this.incomingPipe;
+    one.outgoing = two.incoming = new Pipe(one, two, there, one.world);
+    two.outgoing = one.incoming = new Pipe(two, one, back, one.world);
   }
   get queuedBytes(): number {
     return this.outgoing.queuedBytes;
@@ -295,14 +270,14 @@ export class SimulatedStream implements ByteStream {
     this.life.countCall();
     this.close();
     // Unread data makes the kernel send a reset, which may overtake what is on the way.
-    const orderly = this.world.random.chance(0.7);
+    const orderly = this.world.network.random.chance(0.7);
     this.outgoing.cutShort(orderly);
     this.outgoing.end(orderly ? 'end' : 'reset');
   }
   private close(): void {
     this.closed = true;
     this.receiver = undefined;
-    this.world.forget(this);
+    this.world.network.forget(this);
   }
   /** Its process was killed (`machineRuns`), or the machine stopped. */
   lifeEnded(machineRuns: boolean): void {
@@ -336,9 +311,8 @@ export class SimulatedStream implements ByteStream {
   }
   tellDrained(): void {
     if (this.isGone) return;
-    const event = new CallbackEvent(() => {
+    this.world.later(0, () => {
       if (!this.isGone) this.life.input(() => this.receiver?.onDrained());
     });
-    this.world.events.push(event, this.world.now());
   }
 }

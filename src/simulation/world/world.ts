@@ -12,7 +12,7 @@ export class World {
   readonly random: RandomStream;
   readonly network: SimulatedNetwork;
   readonly trace: Trace;
-  private readonly events = new EventQueue();
+  readonly events = new EventQueue();
   private readonly hosts = new Map<string, SimulatedHost>();
   private time = 0;
   private happened = 0;
@@ -21,18 +21,16 @@ export class World {
 
   /** `traceSink` gets every line of what happens. */
   constructor(
-    readonly seed: number,
+    seed: number,
     traceSink?: (line: string) => void,
     /** Decides delays, and what a crash leaves. Engines draw from `random`. */
     readonly luck = RandomStream.fromSeed(seed),
   ) {
     this.random = RandomStream.fromSeed(seed);
     this.trace = new Trace(
-      traceSink === undefined
-        ? undefined
-        : (line) => traceSink(`${this.time.toFixed(3).padStart(12)} ${line}`),
+      traceSink && ((line) => traceSink(`${this.time.toFixed(3).padStart(12)} ${line}`)),
     );
-    this.network = new SimulatedNetwork(this.events, luck.split('network'), this.trace, () => this.time);
+    this.network = new SimulatedNetwork(this, luck.split('network'));
   }
 
   /** Milliseconds since the world began. */
@@ -44,15 +42,7 @@ export class World {
   }
   /** A new machine, not started. */
   addHost(name: string, addresses: readonly string[]): SimulatedHost {
-    const { events, random, luck, trace, network } = this;
-    const host = new SimulatedHost(name, addresses, {
-      events,
-      random,
-      luck,
-      trace,
-      network,
-      now: () => this.time,
-    });
+    const host = new SimulatedHost(name, addresses, this);
     this.hosts.set(name, host);
     return host;
   }
@@ -64,7 +54,7 @@ export class World {
   crash(name: string, kind: StopKind = 'power-lost'): void {
     this.host(name).stop(kind);
   }
-  /** Something outside of all hosts happens `delay` milliseconds from now. */
+  /** `action` runs `delay` milliseconds from now, outside of any host's input. */
   later(delay: number, action: () => void): void {
     this.events.push(new CallbackEvent(action), this.time + delay);
   }

@@ -61,7 +61,7 @@ function gossip(seed: number): { hash: string; log: readonly string[] } {
   start('10.0.0.3');
   world.network.heal('10.0.0.1', '10.0.0.2');
   world.run(200);
-  return { hash: world.trace.hash, log: world.host('10.0.0.1').log.recent.map((entry) => entry.line) };
+  return { hash: world.trace.hash, log: world.host('10.0.0.1').log.recent };
 }
 
 test('the same seed is the same run bit for bit, another seed is another run', () => {
