@@ -1,22 +1,18 @@
 import { type ErrnoCode } from '../../engine/ports';
-import { type ExportedDevice, type Opener } from '../../engine/application-io';
-import { recognise, sectorBytes, taggedSectors } from '../model/tagged-sectors';
+import { type ExportedDevice, type IoWaiter, type Opener } from '../../engine/application-io';
+import { sectorBytes, taggedSectors } from '../model/tagged-sectors';
 import { type Position, type WriteRecord } from '../model/write-history';
 import { type RandomStream } from '../world/random-stream';
-import { type CheckedCluster } from './checked-cluster';
 import { type CheckedNode } from './checked-node';
-import { SteadyReads } from './steady-reads';
+import { steadyRead } from './steady-reads';
 import { coveredByFlush } from './flushes';
 import { Violation } from '../cluster/violation';
 
 /** How often a flush follows a write: databases and file systems flush all the time. */
 const COMMITS = 0.3;
 
-/** A range of sectors that an operation in flight touches. */
-interface Busy {
-  readonly firstSector: number;
-  readonly sectors: number;
-}
+/** Steady reads of one application in flight at a time. */
+const MOST_STEADY_READS = 4;
 
 /**
  * What runs on top of one node's device during one life of its host: it opens the device, writes recognisable data,
@@ -26,21 +22,18 @@ export class Application {
   private opener: Opener | undefined;
   private opening = false;
   private closing: (() => void) | undefined;
-  private readonly writes = new Map<WriteRecord, Busy>();
+  private readonly writes = new Set<WriteRecord>();
+  /** Flushes and reads in flight, without the steady reads. */
   private others = 0;
+  private steadyReads = 0;
   private stopped = false;
-  private readonly steadyReads: SteadyReads;
   /** With its last acknowledged write. */
   private last: Position | undefined;
   /** Decides when it flushes, and changes no other random choice. */
   private readonly commits: RandomStream;
 
-  constructor(
-    private readonly cluster: CheckedCluster,
-    private readonly node: CheckedNode,
-  ) {
-    this.steadyReads = new SteadyReads(cluster, node);
-    this.commits = cluster.world.luck.split(`commits of ${node.name}, life ${node.machine.lives}`);
+  constructor(private readonly node: CheckedNode) {
+    this.commits = node.cluster.world.luck.split(`commits of ${node.name}, life ${node.machine.lives}`);
   }
 
   get isOpen(): boolean {
@@ -49,12 +42,12 @@ export class Application {
   get isBusy(): boolean {
     return this.writes.size > 0 || this.others > 0 || this.opening || this.closing !== undefined;
   }
-  /** It is to close, and something that was asked for is not answered yet. */
+  /** It is to close, and something that was asked for has not completed yet. */
   get waitsToClose(): boolean {
-    return this.closing !== undefined && this.inFlight + this.steadyReads.underWay > 0;
+    return this.closing !== undefined && this.inFlight + this.steadyReads > 0;
   }
   get isReading(): boolean {
-    return this.steadyReads.underWay > 0;
+    return this.steadyReads > 0;
   }
   get inFlight(): number {
     return this.writes.size + this.others;
@@ -68,12 +61,12 @@ export class Application {
       onOpened: (opener: Opener): void => {
         this.opening = false;
         this.opener = opener;
-        this.cluster.histogram.count('open: done');
+        this.node.cluster.histogram.count('open: done');
         decided();
       },
       onOpenFailed: (error: ErrnoCode): void => {
         this.opening = false;
-        this.cluster.histogram.count(`open: errno ${error}`);
+        this.node.cluster.histogram.count(`open: errno ${error}`);
         decided();
       },
     };
@@ -81,20 +74,16 @@ export class Application {
   }
   /** Closes the device when nothing is in flight any more, then calls `done`. */
   close(done: () => void): void {
-    if (this.opener === undefined) {
-      done();
-      return;
-    }
+    if (this.opener === undefined) return done();
     this.closing = done;
     this.closeIfIdle();
   }
   private closeIfIdle(): void {
     const { closing, opener } = this;
-    if (closing === undefined || opener === undefined || this.inFlight + this.steadyReads.underWay > 0)
-      return;
+    if (closing === undefined || opener === undefined || this.inFlight + this.steadyReads > 0) return;
     this.closing = undefined;
     this.opener = undefined;
-    this.cluster.world.later(0, () => {
+    this.node.cluster.world.later(0, () => {
       if (this.stopped) return;
       this.node.machine.input(() => opener.close());
       // Closing may have been the moment at which the host stopped.
@@ -105,12 +94,12 @@ export class Application {
   hostStopped(): void {
     this.stopped = true;
     this.opener = undefined;
-    for (const record of this.writes.keys()) this.cluster.history.end(record);
+    for (const record of this.writes) this.node.cluster.history.end(record);
     this.writes.clear();
   }
 
   private overlaps(firstSector: number, sectors: number): boolean {
-    for (const busy of this.writes.values()) {
+    for (const busy of this.writes) {
       if (firstSector < busy.firstSector + busy.sectors && busy.firstSector < firstSector + sectors)
         return true;
     }
@@ -120,34 +109,33 @@ export class Application {
   write(firstSector: number, sectors: number, kind: 'write' | 'write-fua' | 'discard' | 'zero-out'): boolean {
     const { opener } = this;
     if (opener === undefined || !this.isOpen || this.overlaps(firstSector, sectors)) return false;
-    const { history, histogram } = this.cluster;
+    const { history, histogram, world } = this.node.cluster;
     const zero = kind === 'discard' || kind === 'zero-out';
     const record = history.issue(firstSector, sectors, zero);
-    this.writes.set(record, { firstSector, sectors });
+    this.writes.add(record);
     histogram.count(kind);
-    const { trace } = this.cluster.world;
-    trace.line(() => `${this.node.name} application: ${kind} ${record.id} to ${firstSector}+${sectors}`);
+    world.trace.line(
+      () => `${this.node.name} application: ${kind} ${record.id} to ${firstSector}+${sectors}`,
+    );
     const bytes = zero ? undefined : taggedSectors(record.id, firstSector, sectors);
-    const lives = this.cluster.livesOfAll();
-    const waiter = {
-      onIoDone: (error: ErrnoCode): void => {
-        if (!this.writes.delete(record)) throw new Violation(`write ${record.id} completed twice`);
-        // The buffer is ours again: an engine that still uses it gets garbage.
-        bytes?.fill(0xee);
-        this.written(record, error, lives);
-      },
+    const lives = this.node.cluster.livesOfAll();
+    const onIoDone = (error: ErrnoCode): void => {
+      if (!this.writes.delete(record)) throw new Violation(`write ${record.id} completed twice`);
+      // The buffer is ours again: an engine that still uses it gets garbage.
+      bytes?.fill(0xee);
+      this.written(record, error, lives);
     };
     const offset = firstSector * sectorBytes;
     const length = sectors * sectorBytes;
     this.node.machine.input(() => {
-      if (bytes !== undefined) opener.write(offset, bytes, kind === 'write-fua', waiter);
-      else if (kind === 'discard') opener.discard(offset, length, waiter);
-      else opener.zeroOut(offset, length, true, waiter);
+      if (bytes !== undefined) opener.write(offset, bytes, kind === 'write-fua', { onIoDone });
+      else if (kind === 'discard') opener.discard(offset, length, { onIoDone });
+      else opener.zeroOut(offset, length, true, { onIoDone });
     });
     return true;
   }
   private written(record: WriteRecord, error: ErrnoCode, lives: readonly number[]): void {
-    const { cluster } = this;
+    const { cluster } = this.node;
     cluster.world.trace.line(() => `${this.node.name} application: write ${record.id} ended, error ${error}`);
     if (error !== 0) {
       cluster.history.end(record);
@@ -161,55 +149,51 @@ export class Application {
   }
 
   flush(): void {
-    const { opener } = this;
+    const { opener, node } = this;
     if (opener === undefined || !this.isOpen) return;
-    const { node, cluster } = this;
     // What had completed before the flush was asked for is covered.
-    const covered = coveredByFlush(cluster, node, this.last);
-    this.others++;
-    cluster.histogram.count('flush');
-    const waiter = {
-      onIoDone: (error: ErrnoCode): void => {
-        this.others--;
-        const position = covered();
-        if (error !== 0) cluster.histogram.count(`flush: errno ${error}`);
-        else if (position !== undefined) cluster.flushAnswered(node, position);
-        this.closeIfIdle();
-      },
-    };
+    const covered = coveredByFlush(node, this.last);
+    const waiter = this.waiterFor('flush', () => {
+      const position = covered();
+      if (position !== undefined) node.cluster.flushCompleted(node, position);
+    });
     node.machine.input(() => opener.flush(waiter));
   }
   read(firstSector: number, sectors: number): void {
-    const { opener } = this;
+    const { opener, node } = this;
     if (opener === undefined || !this.isOpen) return;
-    const { cluster, node } = this;
+    const { history, positions } = node.cluster;
     const bytes = new Uint8Array(sectors * sectorBytes);
-    const source = cluster.dataSource(node);
-    const remains = source === undefined ? undefined : cluster.positions.whatRemainsOf(source);
-    const asOf = cluster.history.now;
-    this.others++;
-    cluster.histogram.count('read');
-    const waiter = {
-      onIoDone: (error: ErrnoCode): void => {
-        this.others--;
-        if (error !== 0) cluster.histogram.count(`read: errno ${error}`);
-        else if (remains !== undefined) this.check(bytes, firstSector, remains(), asOf);
-        this.closeIfIdle();
-      },
-    };
+    const source = node.dataSource;
+    const remains = source && positions.whatRemainsOf(source.name);
+    const asOf = history.now;
+    const waiter = this.waiterFor('read', () => {
+      if (remains === undefined || positions.diverged) return;
+      const wrong = history.contradictionIn(bytes, firstSector, asOf, remains());
+      if (wrong !== undefined) throw new Violation(`a read on ${node.name}: ${wrong}`);
+    });
     node.machine.input(() => opener.read(firstSector * sectorBytes, bytes, waiter));
   }
-  /** Beside all else: nobody waits for it, but who closes the device. */
-  readAside(random: RandomStream): void {
-    if (this.opener !== undefined && this.isOpen)
-      this.steadyReads.read(this.opener, random, () => this.closeIfIdle());
+  /** Counts a request as in flight until it completes. */
+  private waiterFor(kind: 'flush' | 'read', onSuccess: () => void): IoWaiter {
+    const { histogram } = this.node.cluster;
+    this.others++;
+    histogram.count(kind);
+    const onIoDone = (error: ErrnoCode): void => {
+      this.others--;
+      if (error === 0) onSuccess();
+      else histogram.count(`${kind}: errno ${error}`);
+      this.closeIfIdle();
+    };
+    return { onIoDone };
   }
-  private check(bytes: Uint8Array, firstSector: number, position: Position, asOf: number): void {
-    if (this.cluster.positions.diverged) return;
-    for (let i = 0; i * sectorBytes < bytes.length; i++) {
-      const sector = firstSector + i;
-      const wrong = this.cluster.history.contradiction(position, asOf, sector, recognise(bytes, i, sector));
-      if (wrong !== undefined) throw new Violation(`a read on ${this.node.name}: ${wrong}`);
-    }
+  /** Beside all other requests: only `close` waits for it. */
+  readAside(random: RandomStream): void {
+    if (this.opener === undefined || !this.isOpen || this.steadyReads >= MOST_STEADY_READS) return;
+    this.steadyReads++;
+    steadyRead(this.node, this.opener, random, () => {
+      this.steadyReads--;
+      this.closeIfIdle();
+    });
   }
 }

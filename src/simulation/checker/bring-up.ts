@@ -10,10 +10,8 @@ export function bringUp(cluster: CheckedCluster): void {
   cluster.waitFor('all nodes to be up', () =>
     cluster.nodes.every((node) => node.pending === 0 && node.engine?.hasDisk === !node.layout.diskless),
   );
-  if (cluster.settings.quorum || !cluster.settings.garbage)
-    cluster.waitFor('all connections', () =>
-      cluster.nodes.every((node) => node.peers.every((peer) => node.isEstablished(peer))),
-    );
+  if (cluster.usesQuorum || !cluster.settings.garbage)
+    cluster.waitFor('all connections', () => cluster.areAllEstablished);
   if (!cluster.settings.garbage) {
     // All disks read as zeros: there is nothing to sync.
     first.run([clearBitmapRequest]);
@@ -21,16 +19,16 @@ export function bringUp(cluster: CheckedCluster): void {
     return;
   }
   // Nobody is UpToDate yet.
-  if (cluster.settings.copies) requireCopies(cluster, 'off');
+  if (cluster.requiresCopies) requireCopies(cluster, 'off');
   first.run([roleRequest('primary', true)]);
   cluster.waitFor('the first promotion', () => first.isPrimary && first.pending === 0);
   cluster.waitFor('the initial sync', () => cluster.isInSync);
   first.run([roleRequest('secondary')]);
   cluster.waitFor('the first demotion', () => !first.isPrimary && first.pending === 0);
-  if (cluster.settings.copies) requireCopies(cluster, 'majority');
+  if (cluster.requiresCopies) requireCopies(cluster, 'majority');
 }
 function requireCopies(cluster: CheckedCluster, redundancy: 'off' | 'majority'): void {
   const request = resourceOptionsRequest({ 'quorum-minimum-redundancy': redundancy });
   for (const node of cluster.nodes) node.run([request]);
-  cluster.waitFor('the rules of quorum', () => cluster.nodes.every((node) => node.pending === 0));
+  cluster.waitFor('the rules of quorum', () => !cluster.hasPendingCommands);
 }

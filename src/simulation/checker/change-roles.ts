@@ -1,16 +1,15 @@
 /** How a careful operator promotes and demotes. */
-
 import { type CheckedCluster } from './checked-cluster';
 import { type CheckedNode } from './checked-node';
 import { roleRequest } from '../cluster/requests';
 
 export const promotable = (cluster: CheckedCluster): CheckedNode[] =>
-  cluster.settings.quorum ? triedForPromotion(cluster) : fitForPromotion(cluster);
+  cluster.usesQuorum ? triedForPromotion(cluster) : fitForPromotion(cluster);
 
 /** Whom an operator may promote who looks at all nodes, also at those that are down. */
 function fitForPromotion(cluster: CheckedCluster): CheckedNode[] {
   if (cluster.nodes.some((node) => node.isPrimary || node.changingRole || node.application.isBusy)) return [];
-  // The next generation may be on a slow link, and on no disk yet.
+  // A new current UUID may be on a slow link, and on no disk yet.
   if (cluster.nodes.some((node) => node.hearsDisklessPrimary)) return [];
   return cluster.aliveNodes.filter(
     (node) =>
@@ -43,10 +42,10 @@ export function promote(node: CheckedNode): boolean | void {
     if (node.isPrimary) node.application.open(device);
   });
 }
-export function demote(cluster: CheckedCluster, node: CheckedNode): void {
+export function demote(node: CheckedNode): void {
   node.changingRole = true;
   node.application.close(() => {
-    if (cluster.settings.reopens) node.changingRole = false;
+    if (node.cluster.settings.reopens) node.changingRole = false;
     else node.run([roleRequest('secondary')], () => (node.changingRole = false));
   });
 }

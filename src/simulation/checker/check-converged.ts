@@ -4,7 +4,7 @@ import { compareMedia, holdsAll, checkMedium, checkMetadata } from './check-disk
 import { Violation } from '../cluster/violation';
 
 export function checkConverged(cluster: CheckedCluster): void {
-  // Nobody shall overlook how often the checker looked away.
+  // Counted, so that it shows how often contents were not checked against the model.
   if (cluster.positions.diverged)
     cluster.histogram.count('contents only compared: the operator gave data up');
   // Applications never stop reading: counters are looked at between two reads.
@@ -22,15 +22,12 @@ export function checkConverged(cluster: CheckedCluster): void {
   const sizes = new Set(cluster.nodes.map((node) => node.exports[0]?.size));
   if (sizes.size > 1)
     throw new Violation(`sizes of the devices differ after convergence: ${[...sizes].join(', ')}`);
-  const withDisks = cluster.nodes.filter((node) => !node.layout.diskless);
+  const withDisks = cluster.nodesWithDisks;
   for (const node of withDisks) {
     checkMetadata(node, 'after convergence');
-    checkMedium(cluster, node, cluster.positions.current(node.name), 'after convergence');
-    const holds = (promised: Position): boolean => holdsAll(cluster, node, promised);
-    if (
-      !cluster.positions.diverged &&
-      cluster.flushed.isBrokenAt(cluster.positions.current(node.name), holds)
-    )
+    checkMedium(node, node.position, 'after convergence');
+    const holds = (promised: Position): boolean => holdsAll(node, promised);
+    if (!cluster.positions.diverged && cluster.flushed.isBrokenAt(node.position, holds))
       throw new Violation(`${node.name} lacks after convergence what was flushed on two disks`);
     for (const peer of node.peers) {
       const bits = node.outOfSyncBits(peer);
@@ -40,7 +37,6 @@ export function checkConverged(cluster: CheckedCluster): void {
     uuids.add(node.disk.currentUuid ?? `none on ${node.name}`);
   }
   if (uuids.size > 1) throw new Violation(`current UUIDs differ after convergence: ${[...uuids].join(', ')}`);
-  for (const [i, one] of withDisks.entries()) {
-    for (const two of withDisks.slice(i + 1)) compareMedia(cluster, one, two);
-  }
+  for (const [i, one] of withDisks.entries())
+    for (const two of withDisks.slice(i + 1)) compareMedia(one, two);
 }

@@ -1,6 +1,5 @@
 import { recognise, recogniseWords, sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
 import { type Position, type WriteRecord } from '../model/write-history';
-import { type CheckedCluster } from './checked-cluster';
 import { type CheckedNode } from './checked-node';
 import { Violation } from '../cluster/violation';
 
@@ -9,42 +8,33 @@ const blockBytes = new Uint8Array(sectorsPerBlock * sectorBytes);
 const blockWords = new Int32Array(blockBytes.buffer);
 
 /** Every sector that was ever written holds what a disk at `position` may hold. */
-export function checkMedium(
-  cluster: CheckedCluster,
-  node: CheckedNode,
-  position: Position,
-  when: string,
-): void {
-  if (cluster.positions.diverged) return;
-  const wrong = contradiction(cluster, node, position);
+export function checkMedium(node: CheckedNode, position: Position, when: string): void {
+  if (node.cluster.positions.diverged) return;
+  const wrong = contradiction(node, position);
   if (wrong !== undefined) throw new Violation(`the disk of ${node.name} ${when}: ${wrong}`);
 }
-/** A flush was answered: what it covers would survive a loss of power at this moment. */
-export function checkFlushed(cluster: CheckedCluster, node: CheckedNode, position: Position): void {
-  if (cluster.positions.diverged) return;
+/** A flush has completed: what it covers would survive a loss of power at this moment. */
+export function checkFlushed(node: CheckedNode, position: Position): void {
+  if (node.cluster.positions.diverged) return;
   const { medium } = node.disk;
-  const wrong = contradiction(cluster, node, position, (offset, into) => medium.readStable(offset, into));
+  const wrong = contradiction(node, position, (offset, into) => medium.readStable(offset, into));
   if (wrong !== undefined) throw new Violation(`flushed, and not on the disk of ${node.name}: ${wrong}`);
 }
-export const holdsAll = (cluster: CheckedCluster, node: CheckedNode, position: Position): boolean =>
-  contradiction(cluster, node, position) === undefined;
+export const holdsAll = (node: CheckedNode, position: Position): boolean =>
+  contradiction(node, position) === undefined;
 
 function contradiction(
-  { history }: CheckedCluster,
   node: CheckedNode,
   position: Position,
   read = (offset: number, into: Uint8Array): void => node.disk.medium.visible.read(offset, into),
 ): string | undefined {
+  const { history } = node.cluster;
   let held = -1;
   for (const sector of history.sectors()) {
     const index = sector % sectorsPerBlock;
     if (held !== sector - index) read((held = sector - index) * sectorBytes, blockBytes);
-    const wrong = history.contradiction(
-      position,
-      history.now,
-      sector,
-      recogniseWords(blockWords, index, sector),
-    );
+    const content = recogniseWords(blockWords, index, sector);
+    const wrong = history.contradiction(position, history.now, sector, content);
     if (wrong !== undefined) return wrong;
   }
   return undefined;
@@ -75,34 +65,28 @@ export function isOutOfSync(
   return false;
 }
 
-/** The size that all meta-data name. */
-function agreedSectors(cluster: CheckedCluster, nodes: readonly CheckedNode[]): number {
-  const sizes = nodes.map(({ disk: { superblock } }) =>
-    'defect' in superblock ? 0 : superblock.effectiveSize,
-  );
-  const [first = 0] = sizes;
-  if (sizes.some((size) => size !== first) || first < cluster.settings.dataSectors)
-    throw new Violation(`sizes after convergence: ${sizes.join(', ')} sectors`);
-  return first;
+/** The size in the meta-data of both. */
+function agreedSectors(one: CheckedNode, two: CheckedNode): number {
+  const sizeOf = ({ disk: { superblock } }: CheckedNode): number =>
+    'defect' in superblock ? 0 : superblock.effectiveSize;
+  const [size, other] = [sizeOf(one), sizeOf(two)];
+  if (size !== other || size < one.cluster.settings.dataSectors)
+    throw new Violation(`sizes after convergence: ${size}, ${other} sectors`);
+  return size;
 }
 
-function chunksToCompare(
-  cluster: CheckedCluster,
-  one: CheckedNode,
-  two: CheckedNode,
-  length: number,
-): Iterable<number> {
-  const all = cluster.settings.garbage
+function chunksToCompare(one: CheckedNode, two: CheckedNode, length: number): Iterable<number> {
+  const all = one.cluster.settings.garbage
     ? Array.from({ length: Math.ceil(length / chunk) }, (_, index) => index * chunk)
     : one.disk.medium.writtenPages(two.disk.medium).map((byte) => byte - (byte % chunk));
   return new Set(all.filter((offset) => offset < length));
 }
 
 /** The data of two disks is the same to the byte. */
-export function compareMedia(cluster: CheckedCluster, one: CheckedNode, two: CheckedNode): void {
-  const length = agreedSectors(cluster, [one, two]) * sectorBytes;
+export function compareMedia(one: CheckedNode, two: CheckedNode): void {
+  const length = agreedSectors(one, two) * sectorBytes;
   const [left, right] = [new Uint8Array(chunk), new Uint8Array(chunk)];
-  for (const offset of chunksToCompare(cluster, one, two, length)) {
+  for (const offset of chunksToCompare(one, two, length)) {
     const part = Math.min(chunk, length - offset);
     one.disk.medium.visible.read(offset, left.subarray(0, part));
     two.disk.medium.visible.read(offset, right.subarray(0, part));
@@ -118,7 +102,5 @@ export function compareMedia(cluster: CheckedCluster, one: CheckedNode, two: Che
 /** The meta-data on the medium is what any tool would accept at this moment. */
 export function checkMetadata(node: CheckedNode, when: string): void {
   const { superblock } = node.disk;
-  if ('defect' in superblock) {
-    throw new Violation(`meta-data of ${node.name} ${when}: ${superblock.defect}`);
-  }
+  if ('defect' in superblock) throw new Violation(`meta-data of ${node.name} ${when}: ${superblock.defect}`);
 }

@@ -10,9 +10,7 @@ import { type ClusterSettings, layoutOf } from '../cluster/layout';
 import { checkCoverage } from './coverage';
 import { type EngineFactory } from '../cluster/engine-view';
 import { holdersOfFlushed } from './flushes';
-
 import { holdsAll, holdsWrite, checkFlushed, checkMedium, checkMetadata, isOutOfSync } from './check-disks';
-
 import { RivalPrimaries } from './rival-primaries';
 import { Violation } from '../cluster/violation';
 import { sameUuid } from '../../engine/model/lineage';
@@ -23,6 +21,12 @@ const QUIET = 200;
 /** A cluster with the model of what each disk must hold, and the checks after every event. */
 export class CheckedCluster extends Cluster<CheckedNode> {
   readonly nodes: readonly CheckedNode[];
+  /** Quorum decides who may write: the operator promotes whichever node the engine allows. */
+  readonly usesQuorum: boolean;
+  /** `quorum-minimum-redundancy` is set. */
+  readonly requiresCopies: boolean;
+  /** `links`, which is needed after every event. */
+  private readonly pairs: readonly (readonly [CheckedNode, CheckedNode])[];
 
   readonly history = new WriteHistory();
   readonly positions = new DiskPositions(this.history);
@@ -36,10 +40,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
   private wentAhead = false;
   private readonly rivals = new RivalPrimaries();
   /** Who is the target of whom, and in which of its lives. */
-  private readonly syncedBy = new Map<
-    CheckedNode,
-    { readonly source: CheckedNode; readonly lives: number }
-  >();
+  private readonly syncedBy = new Map<CheckedNode, { source: CheckedNode; lives: number }>();
   /** Primaries whose disks failed. */
   private readonly withFailedDisk = new Set<string>();
   /** An operator asked to give up what their disks hold; until they are Inconsistent they hold it. */
@@ -50,18 +51,14 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     readonly settings: ClusterSettings,
     makeEngine: EngineFactory,
   ) {
-    super(world, layoutOf(settings), {
-      makeEngine,
-      dataSectors: settings.dataSectors,
-      garbage: settings.garbage,
-    });
+    const { dataSectors, garbage, resource } = settings;
+    super(world, layoutOf(settings), { makeEngine, dataSectors, garbage });
+    this.usesQuorum = 'quorum' in resource;
+    this.requiresCopies = 'quorum-minimum-redundancy' in resource;
     this.nodes = this.layout.nodes.map((layout, index) => new CheckedNode(this, index, layout));
+    this.pairs = this.links;
     for (const { name } of this.nodes) this.positions.add(name);
     world.observer = () => this.observe();
-  }
-
-  get isInSync(): boolean {
-    return this.nodes.every((node) => node.peers.every((peer) => node.seesInSync(peer)));
   }
 
   livesOfAll(): readonly number[] {
@@ -78,11 +75,6 @@ export class CheckedCluster extends Cluster<CheckedNode> {
   }
   private get changes(): number {
     return this.nodes.reduce((sum, { machine, disk }) => sum + machine.log.count + disk.medium.version, 0);
-  }
-  /** The node whose disk answers reads of `node`: its own, else an UpToDate peer's. */
-  dataSource(node: CheckedNode): string | undefined {
-    if (node.diskIsUpToDate) return node.name;
-    return node.peers.find((peer) => node.seesUpToDate(peer))?.name;
   }
 
   /** An application was told that its write is done: who must have it from now on? Returns how far these have come. */
@@ -105,7 +97,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
       // What it lacks is out of sync, and yet to be resynced: until then it is bound to nothing. So is who may have lost something with its
       // power since it acknowledged this write.
       const whole = holders.every(
-        (holder) => (isSteady(peer) && haveNoBitsSet(holder, peer)) || this.holdTheSame(holder, peer),
+        (holder) => (isSteady(peer) && haveNoBitsSet(holder, peer)) || holdTheSame(holder, peer),
       );
       // A disk that failed meanwhile refused the write: its node is about to say so, or has attached the disk again since.
       const refused = isOutOfSync(node, peer, record) && !holdsWrite(peer, record);
@@ -118,33 +110,30 @@ export class CheckedCluster extends Cluster<CheckedNode> {
       for (const peer of synchronous ? [] : candidates) this.positions.overtaken(node.name, peer.name);
       return undefined;
     }
-    holders.push(...this.answeredBefore(node, record, holders));
-    const wrong = this.positions.acknowledge(
-      record,
-      holders.map(({ name }) => name),
-    );
+    holders.push(...this.detachedHolders(node, record, holders));
+    const wrong = this.positions.acknowledge(record, namesOf(holders));
     if (wrong !== undefined) throw new Violation(`${node.name}: ${wrong}`);
-    return holders[0] && this.positions.current(holders[0].name);
+    return holders[0]?.position;
   }
   /** An application was told that all up to `position` is on stable storage. */
-  flushAnswered(node: CheckedNode, position: Position): void {
+  flushCompleted(node: CheckedNode, position: Position): void {
     this.observe();
-    const holders = holdersOfFlushed(this, node);
+    const holders = holdersOfFlushed(node);
     for (const holder of holders) {
-      checkFlushed(this, holder, position);
+      checkFlushed(holder, position);
       this.positions.promised(holder.name, position);
     }
     if (holders.length > 1) this.flushed.add(position);
     // Who has lost its power since it confirmed them still has them.
     for (const peer of node.peers)
-      if (!peer.alive && node.seesUpToDate(peer) && holdsAll(this, peer, position))
+      if (!peer.alive && node.seesUpToDate(peer) && holdsAll(peer, position))
         this.positions.promised(peer.name, position);
   }
   /**
-   * Without a disk a Primary completes nothing before its generation is confirmed (engine.md 4.5): who has let its disk go
+   * A diskless Primary completes nothing before its current UUID is confirmed (engine.md 4.5): a peer that has detached
    * since has the write nevertheless.
    */
-  private answeredBefore(
+  private detachedHolders(
     primary: CheckedNode,
     record: WriteRecord,
     holders: readonly CheckedNode[],
@@ -152,16 +141,13 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     const [first] = holders;
     if (primary.diskState !== DiskState.Diskless || first === undefined) return [];
     return primary.peers.filter(
-      (peer) => !holders.includes(peer) && this.holdTheSame(first, peer) && holdsWrite(peer, record),
+      (peer) => !holders.includes(peer) && holdTheSame(first, peer) && holdsWrite(peer, record),
     );
-  }
-  private holdTheSame(one: CheckedNode, two: CheckedNode): boolean {
-    return samePosition(this.positions.current(one.name), this.positions.current(two.name));
   }
   /** The tools that ran before an attach have flushed the disk. */
   nodeStarts(node: CheckedNode): void {
     this.unflushed.delete(node.name);
-    this.positions.flushed(node.name, this.positions.current(node.name));
+    this.positions.flushed(node.name, node.position);
   }
   /** A host stopped: is its engine gone with or without its disk's cache? */
   nodeStopped(node: CheckedNode): void {
@@ -179,7 +165,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     if (!node.machine.running) this.positions.powerLost(node.name, wasPrimary || isStillCrashed);
     this.lookForLostCaches();
     if (!node.machine.running && (flags & DeviceFlag.CONSISTENT) !== 0)
-      checkMedium(this, node, this.positions.durable(node.name), 'after it lost power');
+      checkMedium(node, this.positions.durable(node.name), 'after it lost power');
   }
 
   /**
@@ -187,7 +173,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
    * so, and both have set the bits of all active extents: which of them becomes the source is a matter of chance (docs/known-issues.md).
    */
   private lookForLostCaches(): void {
-    const down = this.nodes.filter((node) => !node.alive && !node.layout.diskless);
+    const down = this.nodesWithDisks.filter((node) => !node.alive);
     const holder = down.find(({ name }) => this.positions.isOnlyHolder(name));
     if (holder === undefined || 'defect' in holder.disk.superblock) return;
     if ((holder.disk.superblock.flags & DeviceFlag.CRASHED_PRIMARY) !== 0) return;
@@ -218,12 +204,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
       if (node.diskState === DiskState.Inconsistent) this.positions.inconsistent(node.name);
     }
     this.observeInvalidated();
-    for (let i = 0; i < this.nodes.length; i++) {
-      for (let j = i + 1; j < this.nodes.length; j++) {
-        const [one, two] = [this.nodes[i], this.nodes[j]];
-        if (one !== undefined && two !== undefined) this.observePair(one, two);
-      }
-    }
+    for (const [one, two] of this.pairs) this.observePair(one, two);
     this.observeStable();
   }
   /**
@@ -232,11 +213,10 @@ export class CheckedCluster extends Cluster<CheckedNode> {
    */
   private callThemselvesInSync(one: CheckedNode, two: CheckedNode): boolean {
     if (this.isAhead) return false;
-    if (this.hasAllOf(one, two) || this.hasAllOf(two, one)) return true;
-    if (!seeEachOtherInSync(one, two) || !haveNoBitsSet(one, two) || !haveOneGeneration(one, two))
-      return false;
+    if (hasAllOf(one, two) || hasAllOf(two, one)) return true;
+    if (!seeEachOtherInSync(one, two) || !haveNoBitsSet(one, two) || !haveSameUuid(one, two)) return false;
     if (one.isPrimary || two.isPrimary) return true;
-    if (!this.knowsItsPeers(one) || !this.knowsItsPeers(two)) return false;
+    if (!knowsItsPeers(one) || !knowsItsPeers(two)) return false;
     return this.aliveNodes.every((node) => !node.isPrimary || (writesTo(node, one) && writesTo(node, two)));
   }
   /**
@@ -247,12 +227,11 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     const repl = target.viewOf(source)?.repl;
     if (repl === ReplicationState.WFBitMapT && target.diskState === DiskState.Outdated)
       this.positions.outdatedGivesWay(target.name, source.name);
+    const known = this.syncedBy.get(target);
     if (repl === ReplicationState.SyncTarget) {
-      const known = this.syncedBy.get(target);
       if (known?.source !== source) this.syncedBy.set(target, { source, lives: source.machine.lives });
       return false;
     }
-    const known = this.syncedBy.get(target);
     if (known?.source !== source) return false;
     this.syncedBy.delete(target);
     // What it has written since it was restarted the target has yet to hear of.
@@ -260,28 +239,12 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     if (source.isPrimary && this.isAhead) return false;
     if (source.diskState < DiskState.Inconsistent)
       return target.diskIsUpToDate && target.isEstablished(source);
-    if (this.hasAllOf(target, source) || isSyncedUnnoticed(target, source)) return true;
-    return isSyncedInParting(target, source) && holdsAll(this, target, this.positions.current(source.name));
-  }
-  /**
-   * The source may have got newer blocks from a third host just before, and have set their bits: that travels on another stream than the
-   * answer to the target's last ping. They are brought over at once.
-   */
-  private hasAllOf(target: CheckedNode, source: CheckedNode): boolean {
-    if (!hasCaughtUp(target, source)) return false;
-    const bits = source.outOfSyncBits(target);
-    return bits === 0 || holdsAll(this, target, this.positions.current(source.name));
-  }
-  private knowsItsPeers(node: CheckedNode): boolean {
-    return node.peers.every(
-      (peer) =>
-        node.viewOf(peer)?.cstate !== ConnectionState.Connected ||
-        peer.viewOf(node)?.cstate === ConnectionState.Connected,
-    );
+    if (hasAllOf(target, source) || isSyncedUnnoticed(target, source)) return true;
+    return isSyncedInParting(target, source) && holdsAll(target, source.position);
   }
   private observeCounters(node: CheckedNode): void {
-    for (const peer of this.nodes) {
-      const view = peer === node ? undefined : node.viewOf(peer);
+    for (const peer of node.peers) {
+      const view = node.viewOf(peer);
       if (view?.repl === ReplicationState.Ahead && !this.wentAhead) {
         this.wentAhead = true;
         this.histogram.count('runs in which a node went Ahead');
@@ -310,34 +273,26 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     }
     this.rivals.promoted(node.name, this.history.now);
     const absent = node.peers.filter((peer) => !node.isEstablished(peer));
-    this.positions.promoted(
-      node.name,
-      absent.map(({ name }) => name),
-    );
+    this.positions.promoted(node.name, namesOf(absent));
     this.primaries.add(node.name);
     this.demoted.delete(node.name);
   }
   /** An error of its disk does not wait until the peers have everything, as a plain detach does. */
   private observeFailure(node: CheckedNode): void {
-    const failed = node.isPrimary && node.diskState === DiskState.Failed;
-    if (failed === this.withFailedDisk.has(node.name)) return;
-    if (!failed) {
-      this.withFailedDisk.delete(node.name);
-      return;
+    if (!node.isPrimary || node.diskState !== DiskState.Failed) this.withFailedDisk.delete(node.name);
+    else if (!this.withFailedDisk.has(node.name)) {
+      this.withFailedDisk.add(node.name);
+      this.losesDisk(node);
     }
-    this.withFailedDisk.add(node.name);
-    this.losesDisk(node);
   }
   /**
-   * The disks that the Primary takes for UpToDate go on without this one. So does any that it has lost without beginning a generation: it
+   * The disks that the Primary sees as UpToDate win over this one. So does any that it has lost without creating a new current UUID: it
    * takes those back when they come (engine.md 4.9, 5.12).
    */
   private losesDisk(node: CheckedNode): void {
-    const names = (nodes: readonly CheckedNode[]): readonly string[] => nodes.map(({ name }) => name);
-    const peers = node.peers;
-    const upToDate = peers.filter((peer) => node.seesUpToDate(peer));
-    const lost = peers.filter((peer) => !upToDate.includes(peer) && node.sharesGenerationWith(peer));
-    this.positions.failedUnderPrimary(node.name, names(upToDate), names(lost));
+    const upToDate = node.peers.filter((peer) => node.seesUpToDate(peer));
+    const lost = node.peers.filter((peer) => !upToDate.includes(peer) && node.sharesGenerationWith(peer));
+    this.positions.failedUnderPrimary(node.name, namesOf(upToDate), namesOf(lost));
   }
   private observePair(one: CheckedNode, two: CheckedNode): void {
     if (one.isPrimary && two.isPrimary && seeEachOtherInSync(one, two)) {
@@ -350,8 +305,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     const oneIsThrough = this.endsResync(one, two);
     const ended = this.endsResync(two, one) || oneIsThrough;
     if (!ended && !this.callThemselvesInSync(one, two)) return;
-    const holdBoth = (position: Position): boolean =>
-      [one, two].every((node) => holdsAll(this, node, position));
+    const holdBoth = (position: Position): boolean => [one, two].every((node) => holdsAll(node, position));
     const meeting = this.positions.meet(one.name, two.name, ended, holdBoth, source?.name);
     if (meeting !== 'same')
       this.world.trace.line(() => `${one.name} and ${two.name} hold the same: ${meeting}`);
@@ -366,7 +320,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
   private wasSolvedByQuorum(one: CheckedNode, two: CheckedNode): boolean {
     const saysSo = ({ machine }: CheckedNode, peer: CheckedNode): boolean =>
       machine.log.recent.some((line) => line.includes(`${peer.name}: Split-Brain detected, `));
-    return this.settings.quorum && !this.settings.copies && saysSo(one, two) && saysSo(two, one);
+    return this.usesQuorum && !this.requiresCopies && saysSo(one, two) && saysSo(two, one);
   }
   /** A Primary has writes done that nobody else may have. */
   private get isAhead(): boolean {
@@ -384,15 +338,22 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     if (!this.isConfirmed) return;
     for (const node of this.nodes) {
       if (node.isPrimary || !node.disk.medium.isStable) continue;
-      if (this.unflushed.delete(node.name))
-        this.positions.flushed(node.name, this.positions.current(node.name));
+      if (this.unflushed.delete(node.name)) this.positions.flushed(node.name, node.position);
       if (!node.diskIsUpToDate) continue;
       if (this.nodes.some((primary) => primary.isPrimary && writesTo(primary, node)))
-        this.positions.flushed(node.name, this.positions.current(node.name));
+        this.positions.flushed(node.name, node.position);
     }
   }
 }
 
+const namesOf = (nodes: readonly CheckedNode[]): string[] => nodes.map(({ name }) => name);
+const holdTheSame = (one: CheckedNode, two: CheckedNode): boolean => samePosition(one.position, two.position);
+const knowsItsPeers = (node: CheckedNode): boolean =>
+  node.peers.every(
+    (peer) =>
+      node.viewOf(peer)?.cstate !== ConnectionState.Connected ||
+      peer.viewOf(node)?.cstate === ConnectionState.Connected,
+  );
 const seeEachOtherInSync = (one: CheckedNode, two: CheckedNode): boolean =>
   one.seesInSync(two) && two.seesInSync(one);
 /**
@@ -401,8 +362,8 @@ const seeEachOtherInSync = (one: CheckedNode, two: CheckedNode): boolean =>
  */
 const haveNoBitsSet = (one: CheckedNode, two: CheckedNode): boolean =>
   one.outOfSyncBits(two) === 0 && two.outOfSyncBits(one) === 0;
-/** Else a Primary has gone on with one of them, and the other one has not heard of it yet. */
-const haveOneGeneration = (one: CheckedNode, two: CheckedNode): boolean =>
+/** Else one of them has newer data from a Primary, and the other one has not heard of it yet. */
+const haveSameUuid = (one: CheckedNode, two: CheckedNode): boolean =>
   sameUuid(one.engine?.currentUuid ?? 0n, two.engine?.currentUuid ?? 0n);
 /**
  * A target has the source's data when it says so (engine.md 4.7), whether the source lives to hear of it or not, and also
@@ -415,20 +376,26 @@ const hasCaughtUp = (target: CheckedNode, source: CheckedNode): boolean =>
   target.isEstablished(source) &&
   target.diskState >= DiskState.Outdated &&
   source.diskState >= DiskState.Outdated &&
-  // A Primary may have begun the next generation, and be about to say so.
-  (source.isPrimary || target.isPrimary || haveOneGeneration(source, target));
+  // A Primary may have created a new current UUID, and be about to say so.
+  (source.isPrimary || target.isPrimary || haveSameUuid(source, target));
+/**
+ * The source may have got newer blocks from a third host just before, and have set their bits: that travels on another stream than the
+ * answer to the target's last ping. They are resynced at once.
+ */
+const hasAllOf = (target: CheckedNode, source: CheckedNode): boolean =>
+  hasCaughtUp(target, source) && (source.outOfSyncBits(target) === 0 || holdsAll(target, source.position));
 /** An invalidated disk takes its blocks from any of its peers, and only one of these is asked to be its source. */
 const isSyncedUnnoticed = (target: CheckedNode, source: CheckedNode): boolean =>
   source.viewOf(target)?.repl === ReplicationState.Established &&
   target.diskIsUpToDate &&
   source.diskIsUpToDate &&
-  haveOneGeneration(source, target);
+  haveSameUuid(source, target);
 /** The source has ended the connection when all was sent, and the target has yet to hear of that. */
 const isSyncedInParting = (target: CheckedNode, source: CheckedNode): boolean =>
   (source.viewOf(target)?.repl ?? ReplicationState.Off) === ReplicationState.Off &&
   target.viewOf(source)?.repl === ReplicationState.Established &&
   target.diskIsUpToDate &&
-  haveOneGeneration(source, target);
+  haveSameUuid(source, target);
 /** With a disk of its own or without one (engine.md 10.3, 10.10). */
 const writesTo = (primary: CheckedNode, node: CheckedNode): boolean =>
   seeEachOtherInSync(primary, node) ||

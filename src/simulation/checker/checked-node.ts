@@ -7,6 +7,7 @@ import { DeviceFlag } from '../../metadata/superblock-flags';
 import { type NodeLayout } from '../cluster/layout';
 import { type Done, Node } from '../cluster/node';
 import { Violation } from '../cluster/violation';
+import { type Position } from '../model/write-history';
 import { Application } from './application';
 import { type CheckedCluster } from './checked-cluster';
 
@@ -15,7 +16,7 @@ const QUIET = 30_000;
 
 export class CheckedNode extends Node {
   declare readonly cluster: CheckedCluster;
-  application: Application = new Application(this.cluster, this);
+  application: Application = new Application(this);
   /** The operator is in the middle of changing the role. */
   changingRole = false;
   /** `resume-io` was given in this life: what cannot be served from then on fails. */
@@ -41,7 +42,7 @@ export class CheckedNode extends Node {
   override boot(): void {
     this.cluster.nodeStarts(this);
     super.boot();
-    this.application = new Application(this.cluster, this);
+    this.application = new Application(this);
     this.changingRole = this.askedToResume = false;
   }
 
@@ -83,11 +84,11 @@ export class CheckedNode extends Node {
     return knows(other.currentUuid) && knows(peer.engine?.currentUuid ?? other.currentUuid);
   }
 
-  /** Both disks have one current UUID, and this one has no newer data. */
+  /** Both disks have the same current UUID, and this one has no newer data. */
   sharesGenerationWith(peer: CheckedNode): boolean {
     const { superblock, currentUuid } = this.disk;
     if ('defect' in superblock) return false;
-    // The Primary goes by the UUID before if its disk failed when it was to store this one.
+    // The Primary uses the previous UUID if its disk failed when it was to store this one.
     const unwritten = this.engine?.unannouncedUuid;
     if (unwritten !== undefined && (unwritten.uuid & ~1n) === currentUuid)
       return (unwritten.predecessor & ~1n) === peer.disk.currentUuid;
@@ -105,8 +106,13 @@ export class CheckedNode extends Node {
     });
   }
 
-  /** Its own disk or a peer's is UpToDate. */
-  get hasData(): boolean {
-    return this.diskIsUpToDate || this.peers.some((peer) => this.seesUpToDate(peer));
+  /** The node whose disk serves its reads: itself if it is UpToDate, else an UpToDate peer. */
+  get dataSource(): CheckedNode | undefined {
+    return this.diskIsUpToDate ? this : this.peers.find((peer) => this.seesUpToDate(peer));
+  }
+
+  /** What its disk must hold now, according to the model. */
+  get position(): Position {
+    return this.cluster.positions.current(this.name);
   }
 }

@@ -11,7 +11,7 @@ export const checkedSteps: Steps<CheckedCluster> = {
     read: ({ application }, args) => application.isOpen && application.read(args.number() * block, block),
     flush: ({ application }) => application.isOpen && application.flush(),
     primary: (node, { cluster }) => promotable(cluster).includes(node) && promote(node),
-    secondary: (node, { cluster }) => node.application.isOpen && !node.changingRole && demote(cluster, node),
+    secondary: (node) => node.application.isOpen && !node.changingRole && demote(node),
     down: (node) =>
       node.isIdle &&
       !node.isPrimary &&

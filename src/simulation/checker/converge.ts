@@ -36,7 +36,7 @@ export function converge(cluster: CheckedCluster): void {
   // A Primary may be in the way of a resync (engine.md 5.9 step 9): then the operator gives that up.
   if (!cluster.world.runUntil(hasConverged, 60_000, 5)) {
     cluster.histogram.count('all demoted in order to converge');
-    giveRoom(cluster);
+    growToLargest(cluster);
     demoting = true;
     cluster.world.runUntil(hasConverged, 10_000, 5);
     forceNewest(cluster);
@@ -44,7 +44,7 @@ export function converge(cluster: CheckedCluster): void {
   cluster.waitFor('convergence', hasConverged);
   // Barriers, peer acks and lazy writes of meta-data.
   cluster.world.run(20_000);
-  if (!cluster.settings.quorum || !cluster.nodes.some(({ isPrimary }) => isPrimary) || !hasBitsSet(cluster))
+  if (!cluster.usesQuorum || !cluster.nodes.some(({ isPrimary }) => isPrimary) || !hasBitsSet(cluster))
     return;
   // A sync target does not count for quorum meanwhile: under a Primary that may be refused.
   cluster.histogram.count('demoted so that out-of-sync blocks are resynced');
@@ -55,23 +55,20 @@ export function converge(cluster: CheckedCluster): void {
 const hasBitsSet = (cluster: CheckedCluster): boolean =>
   cluster.nodes.some((node) => node.peers.some((peer) => node.outOfSyncBits(peer) > 0));
 /** A disk that is smaller than what its peers have agreed on without it is not taken back before it has grown, too. */
-function giveRoom({ nodes }: CheckedCluster): void {
-  const sizes = nodes.filter((node) => !node.layout.diskless).map((node) => node.disk.medium.size);
-  const largest = Math.max(...sizes);
-  for (const node of nodes) {
-    const { size } = node.disk.medium;
-    if (!node.layout.diskless && size < largest) node.disk.grow(largest - size);
-  }
+function growToLargest({ nodesWithDisks }: CheckedCluster): void {
+  const largest = Math.max(...nodesWithDisks.map(({ disk }) => disk.medium.size));
+  for (const { disk } of nodesWithDisks)
+    if (disk.medium.size < largest) disk.grow(largest - disk.medium.size);
 }
 /** The operator has time: an attach that fails again and again may come in between. */
 function demote(cluster: CheckedCluster, node: CheckedNode): void {
   if (node.pending > 0) return;
   // Without a disk it waits for the data that it lost last (engine.md 9.1, code 150): with its role these are given up.
-  const { hasData } = node;
+  const hasData = node.dataSource !== undefined;
   if (!hasData) cluster.positions.diverged = true;
   // What a Primary without quorum or data will never get done is failed by force.
   const waitsInVain = !hasData && node.application.waitsToClose;
-  if (waitsInVain || (cluster.settings.quorum && node.application.inFlight > 0)) {
+  if (waitsInVain || (cluster.usesQuorum && node.application.inFlight > 0)) {
     node.run([roleRequest('secondary', true)]);
   } else node.application.close(() => node.run([roleRequest('secondary')]));
 }
@@ -92,9 +89,12 @@ function forceNewest(cluster: CheckedCluster): void {
   const alone = newest.peers.map((peer) => disconnectRequest(peer));
   const forced = [roleRequest('primary', true), roleRequest('secondary')];
   // A number of votes is not to be had alone, not even by force.
-  const { quorum, resource } = cluster.settings;
-  const unbound = quorum
-    ? [resourceOptionsRequest({ quorum: 'off' }), ...forced, resourceOptionsRequest(resource)]
+  const unbound = cluster.usesQuorum
+    ? [
+        resourceOptionsRequest({ quorum: 'off' }),
+        ...forced,
+        resourceOptionsRequest(cluster.settings.resource),
+      ]
     : forced;
   newest.run([...alone, ...unbound]);
 }
@@ -103,7 +103,7 @@ function forceNewest(cluster: CheckedCluster): void {
  * as the next, and what the others hold is given up.
  */
 function anyOfOneGeneration(cluster: CheckedCluster): CheckedNode | undefined {
-  const withDisks = cluster.nodes.filter((node) => !node.layout.diskless);
+  const withDisks = cluster.nodesWithDisks;
   if (new Set(withDisks.map((node) => node.disk.currentUuid ?? node.name)).size !== 1) return undefined;
   const views = withDisks.flatMap((node) =>
     withDisks.filter((peer) => peer !== node).map((peer) => node.viewOf(peer)),
@@ -118,33 +118,22 @@ function anyOfOneGeneration(cluster: CheckedCluster): CheckedNode | undefined {
  */
 function repair(cluster: CheckedCluster, node: CheckedNode, hasWaited: boolean): void {
   if (node.pending > 0 || node.engine === undefined) return;
-  const lacksDisk = !node.engine.hasDisk && !node.layout.diskless;
-  if (lacksDisk && !node.peers.some((peer) => node.standsAlone(peer))) {
+  const paused = node.peers.find((peer) => node.viewOf(peer)?.isPausedByUser === true);
+  const disconnected = node.peers.find((peer) => node.standsAlone(peer));
+  if (!node.engine.hasDisk && !node.layout.diskless && disconnected === undefined) {
     if (hasWaited && isLeftBehind(cluster, node)) giveUpData(cluster, node);
     else node.attach();
-    return;
-  }
-  if (node.engine.suspendedByUser) {
-    node.run([deviceRequest('resume-io')]);
-    return;
-  }
-  for (const peer of node.peers) {
-    if (node.viewOf(peer)?.isPausedByUser !== true) continue;
-    node.run([peerDeviceRequest('resume-sync', peer)]);
-    return;
-  }
-  for (const peer of node.peers) {
-    if (!node.standsAlone(peer)) continue;
-    node.ask(connectRequest(peer, hasWaited && isRefusedWithoutData(cluster, node)));
-    return;
-  }
+  } else if (node.engine.suspendedByUser) node.run([deviceRequest('resume-io')]);
+  else if (paused !== undefined) node.run([peerDeviceRequest('resume-sync', paused)]);
+  else if (disconnected !== undefined)
+    node.ask(connectRequest(disconnected, hasWaited && isRefusedWithoutData(cluster, node)));
 }
 /**
- * DRBD counts the votes of hosts, not of disks: two have gone on without the only disk that had the last writes (docs/known-issues.md).
+ * DRBD counts the votes of hosts, not of disks: two have written without the only disk that had the last writes (docs/known-issues.md).
  * That is a split brain, and one side of it has to go.
  */
-const isLeftBehind = ({ settings }: CheckedCluster, node: CheckedNode): boolean =>
-  settings.quorum && !settings.copies && !node.isPrimary && node.attachAnswer === 150;
+const isLeftBehind = (cluster: CheckedCluster, node: CheckedNode): boolean =>
+  cluster.usesQuorum && !cluster.requiresCopies && !node.isPrimary && node.attachAnswer === 150;
 function giveUpData(cluster: CheckedCluster, node: CheckedNode): void {
   cluster.histogram.count('left behind by a quorum without its disk: given up');
   cluster.positions.diverged = true;

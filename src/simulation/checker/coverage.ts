@@ -1,5 +1,5 @@
 /**
- * What two disks may differ in (engine.md 4, 11.2): if both hosts met now, every block that no resync would bring across
+ * What two disks may differ in (engine.md 4, 11.2): if both hosts met now, every block that no resync would copy
  * must be the same on both. Where that is broken nothing seems wrong for a long time; it ends in two UpToDate disks that
  * differ.
  */
@@ -61,7 +61,7 @@ function hasBeenThroughBasis({ claims }: Side, target: Side): boolean {
   const basis = claims.bases[target.node.nodeId];
   return typeof basis === 'bigint' && relationTo(lineageOf(target.claims.superblock), basis) !== 'unknown';
 }
-/** The source has no slot that counts from where the target is, but for another node (engine.md 5.9 step 12). */
+/** The target's current UUID is the source's bitmap UUID for another node, not for the target (engine.md 5.9 step 12). */
 function slotsThatStandIn({ claims }: Side, target: Side, nodeId: number): readonly Slot[] {
   const { peers } = claims.superblock;
   const generation = peers[nodeId]?.bitmapUuid ?? 0n;

@@ -41,6 +41,22 @@ export abstract class Cluster<N extends Node = Node> {
     return this.nodes.filter((node) => node.alive);
   }
 
+  get nodesWithDisks(): N[] {
+    return this.nodes.filter((node) => !node.layout.diskless);
+  }
+
+  get hasPendingCommands(): boolean {
+    return this.nodes.some((node) => node.pending !== 0);
+  }
+
+  get isInSync(): boolean {
+    return this.nodes.every((node) => node.peers.every((peer) => node.seesInSync(peer)));
+  }
+
+  get areAllEstablished(): boolean {
+    return this.nodes.every((node) => node.peers.every((peer) => node.isEstablished(peer)));
+  }
+
   /** Each pair of nodes with a connection, the lower index first. */
   get links(): (readonly [N, N])[] {
     return this.nodes.flatMap((one) =>

@@ -34,7 +34,7 @@ export interface DiskClaims {
   readonly size: number;
   /** Is the bit of this block of 4 KiB set in this slot of the bitmap? */
   isSet(slot: number, block: number): boolean;
-  /** The slot may tell less than all that has changed since its generation. */
+  /** The slot may lack bits for blocks that have changed since its bitmap UUID. */
   isPartial(slot: number): boolean;
   /** There is a write of which it is not known yet who has it. */
   isUndecided(block: number): boolean;
@@ -54,9 +54,9 @@ export interface EngineView {
   readonly disk: DiskState;
   /** A disk is attached, or on its way in or out. */
   readonly hasDisk: boolean;
-  /** The generation of its disk (`drbdsetup show-gi`), on the medium or on its way there. Undefined: no disk. */
+  /** The current UUID of its disk (`drbdsetup show-gi`), on the medium or on its way there. Undefined: no disk. */
   readonly currentUuid: bigint | undefined;
-  /** One that its disk was to store when it failed: it goes by the predecessor. */
+  /** A UUID that its disk was to store when it failed: the node uses the predecessor. */
   readonly unannouncedUuid: { readonly uuid: bigint; readonly predecessor: bigint } | undefined;
   /** I/O is suspended by `suspend-io`. */
   readonly suspendedByUser: boolean;

@@ -51,10 +51,6 @@ export interface ClusterSettings {
   readonly peerDevice: PeerDeviceOptions;
   /** Node ids of hosts that have no disk on purpose. */
   readonly diskless: ReadonlySet<number>;
-  /** Quorum decides who may write: operators promote whoever the engine lets, without looking. */
-  readonly quorum: boolean;
-  /** A majority of the disks must be UpToDate (quorum-minimum-redundancy). */
-  readonly copies: boolean;
   /** Disks grow, and applications write to what is new. */
   readonly grows: boolean;
   /** Applications promote and demote by opening and closing alone, and are back at once now and then. */

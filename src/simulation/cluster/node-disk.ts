@@ -75,7 +75,7 @@ export class NodeDisk implements MetadataPlace {
     return 'defect' in superblock ? undefined : superblock.currentUuid & ~1n;
   }
 
-  /** What its node remembers of the others' disks, or it does itself while detached. Undefined: not to be told now. */
+  /** What its node remembers of the others' disks, or it does itself while detached. Undefined: unknown at the moment. */
   get claims(): DiskClaims | undefined {
     const { engine, layout, machine } = this.node;
     if (layout.diskless) return undefined;

@@ -44,7 +44,7 @@ export abstract class Node {
   engine: EngineView | undefined;
   /** By volume. */
   exports: (ExportedDevice | undefined)[] = [];
-  /** Commands that have no answer yet. */
+  /** Commands that have not completed yet. */
   pending = 0;
   private knownPeers: readonly this[] | undefined;
 
@@ -96,6 +96,10 @@ export abstract class Node {
     return this.cluster.world.network.link(this.address, peer.address);
   }
 
+  get hasCutLink(): boolean {
+    return this.peers.some((peer) => this.cluster.isCut(this, peer));
+  }
+
   // --- what its engine says of volume 0
 
   get device(): Device | undefined {
@@ -140,7 +144,7 @@ export abstract class Node {
     return this.viewOf(peer)?.pdsk === DiskState.UpToDate;
   }
 
-  /** It takes both disks for healthy, with nothing going on between them. */
+  /** It sees both disks as healthy, and the replication as Established. */
   seesInSync(peer: Node): boolean {
     return (
       this.isEstablished(peer) &&
@@ -157,9 +161,8 @@ export abstract class Node {
       return `${peer.name} ${connectionStateName(view.cstate)}/${replicationStateName(view.repl)}/${diskStateName(view.pdsk)}`;
     });
     const waiting = `${this.pending} commands, ${this.inFlight} requests`;
-    return [this.name, roleName(this.engine.role), diskStateName(this.diskState), ...links, waiting].join(
-      ' ',
-    );
+    const own = [this.name, roleName(this.engine.role), diskStateName(this.diskState)];
+    return [...own, ...links, waiting].join(' ');
   }
 
   // --- its life
@@ -169,13 +172,8 @@ export abstract class Node {
     if (!this.layout.diskless) for (const disk of this.disks) disk.prepare();
     this.boot();
     const attach = this.layout.diskless ? [] : [attachRequest(this.layout.disk)];
-    this.run(
-      this.forAllVolumes([
-        ...this.configuration(),
-        ...attach,
-        ...this.peers.map((peer) => connectRequest(peer)),
-      ]),
-    );
+    const connect = this.peers.map((peer) => connectRequest(peer));
+    this.run(this.forAllVolumes([...this.configuration(), ...attach, ...connect]));
   }
 
   /** The daemon runs, and has no resource. */
@@ -219,15 +217,10 @@ export abstract class Node {
   /** What `drbdadm up` sends before it attaches. */
   configuration(): ControlRequest[] {
     const { nodeId, diskless, resource: options } = this.layout;
+    const resource = resourceName;
     return [
-      { command: 'new-resource', resource: resourceName, nodeId, options },
-      {
-        command: 'new-minor',
-        resource: resourceName,
-        minor: 0,
-        volume: 0,
-        options: diskless ? { diskless } : {},
-      },
+      { command: 'new-resource', resource, nodeId, options },
+      { command: 'new-minor', resource, minor: 0, volume: 0, options: diskless ? { diskless } : {} },
       ...this.peers.flatMap((peer) => this.newPeer(peer)),
     ];
   }

@@ -37,18 +37,14 @@ function describeNode(node: Node, block: number): string {
   const peers = node.peers.map((peer) => describePeer(node, peer, block));
   return `${role} | ${contents(node, block)} | ${generation} (${history.slice(0, 3).join(' ')}) | ${peers.join(' | ')}`;
 }
-/** "1 Established UpToDate 4f0a*": the generation in the slot of the bitmap, and a star if the block's bit is set there. */
+/** "1 Established UpToDate 4f0a*": the peer's bitmap UUID, and a star if the block is out of sync. */
 function describePeer(node: Node, peer: Node, block: number): string {
   const { claims } = node.disk;
   const slot = claims?.superblock.peers[peer.nodeId];
   const isSet = slot !== undefined && slot.bitmapIndex >= 0 && claims?.isSet(slot.bitmapIndex, block);
   const view = node.viewOf(peer);
-  const link =
-    view === undefined
-      ? '-'
-      : view.repl > 0
-        ? `${replicationStateName(view.repl)} ${diskStateName(view.pdsk)}`
-        : `${connectionStateName(view.cstate)} ${diskStateName(view.pdsk)}`;
+  const state = view && (view.repl > 0 ? replicationStateName(view.repl) : connectionStateName(view.cstate));
+  const link = view === undefined ? '-' : `${state} ${diskStateName(view.pdsk)}`;
   return `${peer.nodeId} ${link} ${shortName(slot?.bitmapUuid ?? 0n)}${isSet ? '*' : ''}`;
 }
 export function contents(node: Node, block: number): string {

@@ -3,8 +3,8 @@
  * remain after the enumerator has passed are mostly at such moments.
  */
 import { type Layout } from '../cluster/layout';
-import { type Step } from '../history/parse-history';
-import { possibleFaults, possibleOperations, possibleRepairs } from '../managed/choices';
+import { endsSettled, type Step } from '../history/parse-history';
+import { possibleFaults, possibleOperations, possibleRepairs, stepOf } from '../managed/choices';
 import { worstOf } from '../managed/finding';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { playStep, withCluster } from '../managed/play-managed';
@@ -43,12 +43,11 @@ function walk(cluster: ManagedCluster, random: RandomStream, options: WalkOption
     steps.push({ ...step, pause });
     playStep(cluster, { ...step, pause });
   };
-  const isSettled = (): boolean => (steps.at(-1)?.pause ?? 'settle') === 'settle';
   for (const step of options.after) play(step, step.pause);
   let { faults, operations } = options;
   while (faults + operations > 0) {
     const repairs = possibleRepairs(cluster);
-    if (isSettled() && repairs.length > 0 && random.below(3) === 0) {
+    if (endsSettled(steps) && repairs.length > 0 && random.below(3) === 0) {
       play(random.pick(repairs), pauseOf(random));
       continue;
     }
@@ -59,7 +58,7 @@ function walk(cluster: ManagedCluster, random: RandomStream, options: WalkOption
     if (choices.length > 0)
       play(byVerb(random, choices), faults + operations > 0 ? pauseOf(random) : 'settle');
   }
-  if (!isSettled()) play({ verb: 'wait', words: [], pause: 'settle' }, 'settle');
+  if (!endsSettled(steps)) play(stepOf('wait'), 'settle');
   for (let left = 4 * cluster.nodes.length ** 2; left > 0 && possibleRepairs(cluster).length > 0; left--)
     play(random.pick(possibleRepairs(cluster)), 'settle');
 }

@@ -6,8 +6,6 @@
 import { createHash } from 'node:crypto';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
-import { WRITTEN_AREA } from '../managed/write-ledger';
-
 import { type Superblock09 } from '../../metadata/superblock-09';
 
 /** Which side accepted a socket, and whether it is the first one: these tell equal states apart by chance. */
@@ -26,18 +24,13 @@ interface Described {
   readonly towards: readonly string[];
 }
 
-function describe(
-  cluster: ManagedCluster,
-  node: ManagedNode,
-  symmetryClass: number,
-  withFlags: boolean,
-): Described {
+function describe(node: ManagedNode, symmetryClass: number, withFlags: boolean): Described {
   const stateOf = (object: { readonly now: object }): string =>
     Object.values(object.now).map(Number).join() + (withFlags ? booleansOf(object) : '');
-  const { device, application, machine, layout } = node;
+  const { cluster, device, application, machine, layout } = node;
   const read = layout.diskless ? undefined : node.disk.superblock;
   const superblock = read === undefined || 'defect' in read ? undefined : read;
-  const area = superblock && node.disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length);
+  const area = superblock && node.readWrittenArea();
   const own = [
     symmetryClass,
     node.alive,
@@ -92,7 +85,7 @@ export function stateKey(
 ): string {
   const rank = ({ own, towards }: Described): string => own + [...towards].sort().join();
   const all = cluster.nodes
-    .map((node) => describe(cluster, node, symmetryClasses[node.index] ?? node.index, withFlags))
+    .map((node) => describe(node, symmetryClasses[node.index] ?? node.index, withFlags))
     .sort((one, two) => Number(rank(one) > rank(two)) - Number(rank(one) < rank(two)));
   const nodes = all.map(({ own, towards }) => [own, ...all.map(({ node }) => towards[node.index])].join('|'));
   const text = [cluster.fenceAgent.brokenAnswer, ...nodes, uuidsOf(all)].join('\n');

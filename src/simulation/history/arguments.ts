@@ -1,4 +1,5 @@
 import { type Cluster } from '../cluster/cluster';
+import { letterOf } from '../cluster/layout';
 import { nodeIdOf, type Step } from './parse-history';
 
 /** A mistake of the history, not of the engine. */
@@ -43,4 +44,4 @@ export class Arguments<C extends Cluster = Cluster> {
 
 /** Hosts under the names that a history has for them. */
 export const withLetters = (text: string): string =>
-  text.replace(/node(\d+)/g, (_, id: string) => String.fromCharCode(97 + Number(id)));
+  text.replace(/node(\d+)/g, (_, id: string) => letterOf(Number(id)));

@@ -30,8 +30,6 @@ const plain: ClusterSettings = {
   disk: { 'al-extents': 67 },
   peerDevice: { 'resync-rate': 20000, 'c-min-rate': 0 },
   diskless: new Set(),
-  quorum: false,
-  copies: false,
   grows: false,
   reopens: false,
 };
@@ -45,13 +43,7 @@ function withSetting(settings: ClusterSettings, line: string): ClusterSettings |
   if (name === 'hosts') return { ...settings, hosts: Number(value) };
   if (name === 'diskless') return { ...settings, diskless: new Set([...settings.diskless, nodeIdOf(value)]) };
   const group = OPTION_GROUPS.find((one) => optionValue(one, name, value) !== undefined);
-  if (group === undefined) return undefined;
-  const changed = { ...settings, [group]: { ...settings[group], [name]: optionValue(group, name, value) } };
-  return {
-    ...changed,
-    quorum: 'quorum' in changed.resource,
-    copies: 'quorum-minimum-redundancy' in changed.resource,
-  };
+  return group && { ...settings, [group]: { ...settings[group], [name]: optionValue(group, name, value) } };
 }
 
 export function parseStep(line: string): Step {
@@ -71,6 +63,10 @@ export function printStep({ verb, words, pause }: Step): string {
   if (typeof pause === 'number') return pause === 0 ? `${action},` : `${action}, ${pause} ms`;
   return `${action}, until ${'packet' in pause ? `packet ${pause.packet}` : `${pause.host}: ${pause.text}`}`;
 }
+
+/** The last of these steps, if there is one, lets the cluster settle. */
+export const endsSettled = (steps: readonly Step[]): boolean =>
+  (steps.at(-1)?.pause ?? 'settle') === 'settle';
 
 /** Lines end with a newline or with `;`. */
 export function parseHistory(text: string): History {

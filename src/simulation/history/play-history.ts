@@ -1,5 +1,5 @@
 /**
- * Plays a written history. Its world knows no chance: what happens follows from the steps alone, and stays the same when
+ * Plays a written history. Nothing in its world is random: what happens follows from the steps alone, and stays the same when
  * the engine sends one packet more.
  */
 import { bringUp } from '../checker/bring-up';
@@ -8,7 +8,6 @@ import { CheckedCluster } from '../checker/checked-cluster';
 import { checkedSteps } from '../checker/checked-steps';
 import { converge } from '../checker/converge';
 import { drbdEngine } from '../cluster/drbd-engine';
-
 import { failureOf } from '../cluster/violation';
 import { worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';

@@ -83,7 +83,7 @@ const ofMachines = onHost({
   },
   pull: ({ disk }) => void Object.assign(disk.faults, { ...ALL_FAIL, losesCache: true }),
   'refuse-writes': ({ disk }) => void Object.assign(disk.faults, { writeError: 1, losesCache: true }),
-  // Without chance an operation takes half of the longest time.
+  // Without randomness an operation takes half of the longest time.
   'slow-disk': ({ disk }, args) => void (disk.faults.slowest = 2 * args.number()),
   grow: ({ disk, layout }, args) => !layout.diskless && disk.grow(args.number(GROWTH)),
   mend: ({ disk }) => disk.mend(),

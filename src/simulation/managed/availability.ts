@@ -53,7 +53,6 @@ export class Availability {
   private support: Support | undefined;
   /** Nodes that were shut down or reloaded, and have not been in sync since. */
   private readonly left = new Set<ManagedNode>();
-
   /** Nodes that were stopped or had a link cut, and have not been in sync since. */
   private readonly lost = new Set<ManagedNode>();
 
@@ -87,12 +86,7 @@ export class Availability {
     const node = cluster.nodes.find(({ letter }) => letter === step.words[0]);
     if (node !== undefined && LEAVES.includes(step.verb) && step.verb !== 'crash') this.left.add(node);
     for (const one of cluster.nodes)
-      if (
-        !one.alive ||
-        (one === node && step.verb === 'crash') ||
-        one.peers.some((peer) => cluster.isCut(one, peer))
-      )
-        this.lost.add(one);
+      if (!one.alive || (one === node && step.verb === 'crash') || one.hasCutLink) this.lost.add(one);
     if (support === undefined) return;
     const isPrimary = node === support.primary;
     if (step.verb === 'crash' && isPrimary) support.cause = 'crash of the Primary';
@@ -110,12 +104,10 @@ export class Availability {
     if (support?.primary !== node) return;
     this.support = undefined;
     this.dropBroken(support);
-    if (support.cause === 'crash of the Primary' && node.peers.some(({ isPrimary }) => isPrimary)) return;
+    const hasCrashed = support.cause === 'crash of the Primary';
+    if (hasCrashed && node.peers.some(({ isPrimary }) => isPrimary)) return;
     // While the Primary's daemon was gone, that disk and the tiebreaker were the majority. It has taken quorum with it.
-    if (
-      support.cause === 'crash of the Primary' &&
-      support.disks.some((one) => this.left.has(one) && !one.alive)
-    )
+    if (hasCrashed && support.disks.some((one) => this.left.has(one) && !one.alive))
       support.nodes = support.nodes.filter((one) => one === node || !one.layout.diskless);
     if (isEnough(support))
       cluster.report('unavailable', `${node.letter} ${what} although a majority is well and connected`);
@@ -128,17 +120,12 @@ export class Availability {
    * lost nodes count, as long as two disks remain.
    */
   checkCopies(primary: ManagedNode, { id, offset, bytes }: Write): void {
-    const { nodes, layout } = this.cluster;
+    const { nodes, nodesWithDisks, layout } = this.cluster;
     const counted = nodes.filter((node) => node === primary || !this.left.has(node));
-    const needed = Math.max(
-      disksNeeded(
-        primary,
-        counted.filter((node) => node === primary || !this.lost.has(node)),
-      ),
-      Math.min(2, disksNeeded(primary, counted)),
-    );
+    const present = counted.filter((node) => node === primary || !this.lost.has(node));
+    const needed = Math.max(disksNeeded(primary, present), Math.min(2, disksNeeded(primary, counted)));
     // For the two disks that a removal has left, `init` writes no such option.
-    const isPair = nodes.filter((node) => !node.layout.diskless && node.absence !== 'removed').length < 3;
+    const isPair = nodesWithDisks.filter(({ absence }) => absence !== 'removed').length < 3;
     if (isPair && primary.layout.resource['quorum-minimum-redundancy'] === 'majority') return;
     if (needed < 2 || layout.promisesAvailability !== true) return;
     const copies = nodes.filter(
@@ -158,17 +145,9 @@ export class Availability {
     const disks = members.filter(
       (node) => node.diskIsUpToDate && (node === primary || primary.seesUpToDate(node)),
     );
-    const support = {
-      primary,
-      members,
-      disksNeeded: disksNeeded(primary, members),
-      nodes: members,
-      disks,
-      links,
-      cause,
-    };
-    this.dropBroken(support);
-    this.support = support;
+    const needed = disksNeeded(primary, members);
+    this.support = { primary, members, disksNeeded: needed, nodes: members, disks, links, cause };
+    this.dropBroken(this.support);
   }
 
   private dropBroken(support: Support): void {

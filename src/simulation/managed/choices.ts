@@ -48,15 +48,13 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
 
 export function possibleFaults(cluster: ManagedCluster): Step[] {
   const alive = cluster.aliveNodes;
+  const hasSeveralLinks = (node: ManagedNode): boolean =>
+    node.peers.filter((peer) => !cluster.isCut(node, peer)).length > 1;
   return [
     ...stepsFor('power-off', alive),
     ...stepsFor('kill', alive),
     ...cluster.links.filter((link) => !cluster.isCut(...link)).map((link) => stepOf('unplug', ...link)),
-    ...stepsFor(
-      'isolate',
-      alive,
-      (node) => node.peers.filter((peer) => !cluster.isCut(node, peer)).length > 1,
-    ),
+    ...stepsFor('isolate', alive, hasSeveralLinks),
     ...stepsFor('fail', alive, ({ layout, disk }) => !layout.diskless && !disk.fails),
   ];
 }
@@ -64,21 +62,17 @@ export function possibleFaults(cluster: ManagedCluster): Step[] {
 /** The operator looks at the status first: no command gives up the last good copy, and nodes leave only a healthy cluster. */
 export function possibleOperations(cluster: ManagedCluster): Step[] {
   const idle = cluster.nodes.filter((node) => node.isIdle && node.absence === undefined);
-  const isHealthy =
-    idle.length === cluster.nodes.length &&
-    idle.every((node) => node.peers.every((peer) => node.seesInSync(peer)));
+  const isHealthy = idle.length === cluster.nodes.length && cluster.isInSync;
   const canLeave = (node: ManagedNode): boolean =>
     isHealthy && !node.isPrimary && node.peers.filter(({ layout }) => !layout.diskless).length > 1;
+  const canDetach = (node: ManagedNode): boolean =>
+    node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer));
   const verifiable = cluster.links.filter(
     ([one, two]) => idle.includes(one) && one.diskIsUpToDate && one.seesUpToDate(two),
   );
   return [
     ...['reload', 'crash', 'down', 'adjust'].flatMap((verb) => stepsFor(verb, idle)),
-    ...stepsFor(
-      'detach',
-      idle,
-      (node) => node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer)),
-    ),
+    ...stepsFor('detach', idle, canDetach),
     ...stepsFor('invalidate', idle, canInvalidate),
     ...verifiable.map((link) => stepOf('verify', ...link)),
     ...['resize', 'resize-clean'].flatMap((verb) =>

@@ -4,14 +4,13 @@ import { letterOf } from '../cluster/layout';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { statusOf } from './node-status';
-import { WRITTEN_AREA } from './write-ledger';
 
 /** Without a connection to the Primary a node is Outdated by design. */
-function replicas({ nodes }: ManagedCluster): ManagedNode[] {
+function replicas({ nodes, nodesWithDisks }: ManagedCluster): ManagedNode[] {
   const primary = nodes.find((node) => node.isPrimary);
-  const reached =
-    primary === undefined ? nodes : nodes.filter((node) => node === primary || primary.peers.includes(node));
-  return reached.filter(({ layout }) => !layout.diskless);
+  return nodesWithDisks.filter(
+    (node) => primary === undefined || node === primary || primary.peers.includes(node),
+  );
 }
 
 /** Why the cluster is not healthy, the most telling reason first. */
@@ -47,8 +46,9 @@ export function complaints(cluster: ManagedCluster): string[] {
 /** Of a healthy cluster. */
 export function checkDisks(cluster: ManagedCluster): void {
   let first: { readonly letter: string; readonly area: Uint8Array } | undefined;
-  for (const { disk, letter } of replicas(cluster)) {
-    const area = disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length);
+  for (const node of replicas(cluster)) {
+    const { letter } = node;
+    const area = node.readWrittenArea();
     const [missing] = cluster.ledger.missingIn(area);
     first ??= { letter, area };
     if (missing !== undefined)

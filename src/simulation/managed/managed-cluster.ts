@@ -12,9 +12,7 @@ import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../clus
 import { withLetters } from '../history/arguments';
 import { sectorsPerBlock } from '../model/tagged-sectors';
 import { EvenStream } from '../world/random-stream';
-
 import { World } from '../world/world';
-
 import { Availability } from './availability';
 import { type Finding, type FindingKind } from './finding';
 import { type Layout, longestTimeout } from '../cluster/layout';
@@ -32,9 +30,6 @@ export interface Watcher {
   commitEnded(node: ManagedNode, write: Write, ok: boolean): void;
   logged(node: ManagedNode, line: string): void;
 }
-
-const isAway = (node: ManagedNode): boolean =>
-  node.diskState < DiskState.Inconsistent || node.peers.some((peer) => node.cluster.isCut(node, peer));
 
 export class ManagedCluster extends Cluster<ManagedNode> {
   readonly nodes: readonly ManagedNode[];
@@ -74,15 +69,16 @@ export class ManagedCluster extends Cluster<ManagedNode> {
 
   /** Connected and in sync, with the application on the first Primary. False if it cannot run there. */
   bringUp(): boolean {
-    const { nodes, layout } = this;
-    const disks = nodes.filter((node) => !node.layout.diskless);
+    const { nodes, layout, nodesWithDisks: disks } = this;
     const [source] = disks;
     const first = nodes[layout.firstPrimary];
     if (source === undefined || first === undefined) return false;
-    const idle = (): boolean => nodes.every(({ pending }) => pending === 0);
-    const linked = (node: ManagedNode): boolean => node.peers.every((peer) => node.isEstablished(peer));
     const until = (condition: () => boolean): boolean =>
-      this.world.runUntil(() => idle() && nodes.every(linked) && condition(), 4 * this.patience, 50);
+      this.world.runUntil(
+        () => !this.hasPendingCommands && this.areAllEstablished && condition(),
+        4 * this.patience,
+        50,
+      );
     for (const node of nodes) node.start();
     if (!until(() => disks.every((node) => node.diskState === DiskState.Inconsistent))) return false;
     // The disks are empty: no initial sync is needed, if the source can tell all of them so.
@@ -90,14 +86,10 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       source.ask(clearBitmapRequest);
     else {
       const forced = [roleRequest('primary', true), roleRequest('secondary')];
-      const quorumOff = resourceOptionsRequest({ quorum: 'off' });
-      source.runAll([
-        quorumOff,
-        ...forced,
-        resourceOptionsRequest({ quorum: 'off', ...source.layout.resource }),
-      ]);
+      const restore = resourceOptionsRequest({ quorum: 'off', ...source.layout.resource });
+      source.runAll([resourceOptionsRequest({ quorum: 'off' }), ...forced, restore]);
     }
-    if (!until(() => disks.every((node) => node.diskState === DiskState.UpToDate))) return false;
+    if (!until(() => disks.every((node) => node.diskIsUpToDate))) return false;
     this.world.run(100);
     this.manager.promote(first);
     if (!until(() => first.application.isServing)) return false;
@@ -134,7 +126,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       if (hash === this.hashes[node.index]) continue;
       this.hashes[node.index] = hash;
       this.lastChange = this.world.now();
-      node.wasAway ||= this.manager.isOn && isAway(node);
+      node.wasAway ||= this.manager.isOn && (node.diskState < DiskState.Inconsistent || node.hasCutLink);
       this.watcher?.statusChanged(node);
       this.fenceAgent.liftBans();
       if (!node.alive) continue;

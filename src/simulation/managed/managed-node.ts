@@ -7,6 +7,7 @@ import { connectRequest } from '../cluster/requests';
 import { type StopKind } from '../world/simulated-host';
 import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
+import { WRITTEN_AREA } from './write-ledger';
 
 export class ManagedNode extends Node {
   declare readonly cluster: ManagedCluster;
@@ -29,6 +30,11 @@ export class ManagedNode extends Node {
     return this.needsFullSync || (this.wasAway && this.peers.some(({ needsFullSync }) => needsFullSync));
   }
 
+  /** What its disk holds where the application writes. */
+  readWrittenArea(): Uint8Array {
+    return this.disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length);
+  }
+
   override get inFlight(): number {
     return Number(this.application.isWaiting);
   }
@@ -45,12 +51,10 @@ export class ManagedNode extends Node {
   /** As `drbdadm adjust` does. A disk that fails is left detached, and the node connects all the same. */
   adjust(): void {
     const missing = this.peers.filter((peer) => this.viewOf(peer) === undefined);
+    const newPeers = missing.flatMap((peer) => this.newPeer(peer));
     const connect = (): void =>
       this.runAll(this.peers.filter((peer) => this.standsAlone(peer)).map((peer) => connectRequest(peer)));
-    this.runAll(
-      missing.flatMap((peer) => this.newPeer(peer)),
-      () => this.attach(connect),
-    );
+    this.runAll(newPeers, () => this.attach(connect));
   }
 
   protected override withPorts(ports: EnginePorts): EnginePorts {

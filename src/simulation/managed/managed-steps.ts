@@ -1,4 +1,5 @@
 /** The steps of a history with `manager`. Roles and writes are the manager's business. */
+import { type ControlRequest } from '../../control/contract/requests';
 import { isDone } from '../cluster/node';
 import { detachRequest, downRequest, resourceOptionsRequest, toPeer } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
@@ -19,17 +20,11 @@ function down(node: ManagedNode): void {
 
 /** After an edit of drbd.conf that changes an option of each kind, and nothing that matters after a fault. */
 function adjust(node: ManagedNode): void {
-  const change = { setDefaults: false };
-  const ofDisk = { command: 'disk-options', minor: 0, options: { 'al-extents': 127 }, ...change } as const;
-  const ofPeers = node.peers.flatMap((peer) => [
-    { command: 'net-options', ...toPeer(peer), options: { 'max-buffers': 4096 }, ...change } as const,
-    {
-      command: 'peer-device-options',
-      ...toPeer(peer),
-      volume: 0,
-      options: { 'c-max-rate': 200_000 },
-      ...change,
-    } as const,
+  const setDefaults = false;
+  const ofDisk = { command: 'disk-options', minor: 0, options: { 'al-extents': 127 }, setDefaults } as const;
+  const ofPeers = node.peers.map(toPeer).flatMap((peer): ControlRequest[] => [
+    { command: 'net-options', ...peer, options: { 'max-buffers': 4096 }, setDefaults },
+    { command: 'peer-device-options', ...peer, volume: 0, options: { 'c-max-rate': 200_000 }, setDefaults },
   ]);
   const ofResource = resourceOptionsRequest({ 'peer-ack-delay': 50 });
   node.runAll([ofResource, ...(node.engine?.hasDisk ? [ofDisk] : []), ...ofPeers], () => node.adjust());

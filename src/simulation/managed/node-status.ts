@@ -22,6 +22,8 @@ export interface NodeStatus {
   readonly peers: readonly PeerStatus[];
 }
 
+export const isConnected = ({ link }: PeerStatus): boolean => link !== 'StandAlone' && link !== 'Connecting';
+
 function linkOf({ cstate, repl }: PeerView): string {
   if (repl !== ReplicationState.Off) return replicationStateName(repl);
   return cstate === ConnectionState.StandAlone ? 'StandAlone' : 'Connecting';

@@ -4,6 +4,7 @@ import { failureOf, Violation } from '../cluster/violation';
 import { type Step } from '../history/parse-history';
 import { BadStep } from '../history/arguments';
 import { awaitLine, perform } from '../history/steps';
+import { type Delivery } from '../world/event-queue';
 import { packetCommands } from '../world/packet-lines';
 import { checkDisks, complaints } from './health';
 import { type Layout } from '../cluster/layout';
@@ -51,6 +52,13 @@ export function playStep(cluster: ManagedCluster, step: Step, interruptions?: In
   else awaitLine(cluster, step, pause, ROUNDS * cluster.patience);
 }
 
+function decisivePackets({ nodes }: ManagedCluster, delivery: Delivery): Omit<Moment, 'packet'> | undefined {
+  const commands = packetCommands(delivery.bytes).filter((command) => DECISIVE.has(command));
+  if (commands.length === 0) return undefined;
+  const [from, to] = [delivery.from, delivery.to].map((at) => nodes.find(({ address }) => address === at));
+  return from && to && { from, to, commands };
+}
+
 function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boolean | void): void {
   const { world, nodes, patience } = cluster;
   const began = world.now();
@@ -60,19 +68,8 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
     world.eventCount + (EVENTS_A_SECOND * nodes.length ** 2 * Math.max(patience, 30_000)) / 1000;
   let packet = 0;
   for (let event = world.nextEvent; event !== undefined && event.time <= end(); event = world.nextEvent) {
-    const delivery = endsAt && event.delivery;
-    const commands = delivery && packetCommands(delivery.bytes).filter((command) => DECISIVE.has(command));
-    if (delivery !== undefined && commands?.length) {
-      const [from, to] = [delivery.from, delivery.to].map((at) =>
-        nodes.find(({ address }) => address === at),
-      );
-      if (
-        from !== undefined &&
-        to !== undefined &&
-        endsAt?.({ packet: ++packet, from, to, commands }) === true
-      )
-        return;
-    }
+    const arriving = endsAt && event.delivery && decisivePackets(cluster, event.delivery);
+    if (arriving !== undefined && endsAt?.({ packet: ++packet, ...arriving }) === true) return;
     world.step();
     if (world.eventCount > mostEvents)
       throw new Violation(`the nodes never fall quiet: ${complaints(cluster).slice(0, 2).join(', ')}`);

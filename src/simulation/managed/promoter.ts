@@ -59,16 +59,10 @@ export class Promoter {
   /** Without quorum a node that has booted waits for its peers first, as `drbdadm wait-connect` with a timeout does. */
   private waitsForPeers({ layout, device, machine }: ManagedNode): boolean {
     const { world, patience } = this.cluster;
-    if (
-      (layout.resource.quorum ?? 'off') !== 'off' ||
-      world.now() - machine.currentLife.startedAt > 0.8 * patience
-    )
-      return false;
-    return (
-      device?.resource.connections.some(
-        ({ now, reconnect }) => !reconnect && now.cstate !== ConnectionState.Connected,
-      ) === true
-    );
+    if ((layout.resource.quorum ?? 'off') !== 'off') return false;
+    if (world.now() - machine.currentLife.startedAt > 0.8 * patience) return false;
+    const connections = device?.resource.connections ?? [];
+    return connections.some(({ now, reconnect }) => !reconnect && now.cstate !== ConnectionState.Connected);
   }
 
   /** With auto-promote there is no cluster manager, and nobody mounts elsewhere within seconds of a daemon's restart. */

@@ -22,7 +22,7 @@ interface DiskPosition {
    */
   readonly failedBeside: Map<string, number>;
   /**
-   * These may be behind it and win all the same. It failed under its Primary, which had lost them before and had not begun a generation
+   * These may be behind it and win all the same. It failed under its Primary, which had lost them before and had not created a new current UUID
    * without them: whoever is there first when the Primary takes one back has the data that count. Or both were down at a time.
    */
   readonly givesWayTo: Set<string>;
@@ -107,7 +107,7 @@ export class DiskPositions {
     return `write ${record.id} went to ${first} and ${apart}, which do not hold the same data`;
   }
   /**
-   * A write on `winner` means a generation that the absent disks do not know: its data wins over theirs, also over
+   * A write on `winner` means a current UUID that the absent disks do not know: its data wins over theirs, also over
    * that of a crashed Primary, and if it is a crashed Primary itself over what others saw of it.
    */
   private noteNewBitmapUuid(winnerName: string, present: readonly string[]): void {
@@ -200,7 +200,7 @@ export class DiskPositions {
     if (lostWithPower !== undefined && isAncestor(this.current(holder), lostWithPower))
       this.givesWay(holder, winner);
   }
-  /** It lost writes with its power that `others`, which are away, still have, and goes on without them. */
+  /** It lost writes with its power that `others`, which are away, still have, and is promoted without them. */
   promoted(node: string, others: readonly string[]): void {
     const { current, lostWithPower } = this.disk(node);
     if (lostWithPower === undefined) return;

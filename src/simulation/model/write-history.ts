@@ -1,4 +1,4 @@
-import { describeContent, type SectorContent } from './tagged-sectors';
+import { describeContent, recognise, sectorBytes, type SectorContent } from './tagged-sectors';
 
 /** One write or discard of an application. Moments are numbers of the history's own clock. */
 export interface WriteRecord {
@@ -10,7 +10,7 @@ export interface WriteRecord {
   readonly issued: number;
   /** Acknowledged, failed, or its host stopped. */
   ended: number;
-  acknowledged: boolean;
+  /** Undefined unless it was acknowledged. */
   branch: Branch | undefined;
   index: number;
 }
@@ -52,28 +52,23 @@ export const samePosition = (one: Position, two: Position): boolean =>
 export class WriteHistory {
   readonly root: Position = { branch: new Branch(undefined, 0), length: 0 };
   private readonly bySector = new Map<number, WriteRecord[]>();
-  private readonly records: WriteRecord[] = [];
+  private lastId = 0;
   private clock = 0;
 
   get now(): number {
     return this.clock;
   }
-  get count(): number {
-    return this.records.length;
-  }
   issue(firstSector: number, sectors: number, zero: boolean): WriteRecord {
     const record: WriteRecord = {
-      id: this.records.length + 1,
+      id: ++this.lastId,
       firstSector,
       sectors,
       zero,
       issued: ++this.clock,
       ended: Infinity,
-      acknowledged: false,
       branch: undefined,
       index: 0,
     };
-    this.records.push(record);
     for (let i = 0; i < sectors; i++) {
       const list = this.bySector.get(firstSector + i);
       if (list === undefined) this.bySector.set(firstSector + i, [record]);
@@ -86,7 +81,6 @@ export class WriteHistory {
     let { branch } = position;
     if (position.length !== branch.length) branch = new Branch(branch, position.length);
     record.ended = ++this.clock;
-    record.acknowledged = true;
     record.branch = branch;
     record.index = branch.length++;
     return { branch, length: branch.length };
@@ -114,7 +108,7 @@ export class WriteHistory {
     if (writes === undefined) return undefined;
     let bound: WriteRecord | undefined;
     for (const write of writes) {
-      if (!write.acknowledged || write.ended > asOf || write.branch === undefined) continue;
+      if (write.branch === undefined || write.ended > asOf) continue;
       if (write.index >= lengthOn(write.branch, position)) continue;
       if (bound === undefined || write.issued > bound.issued) bound = write;
     }
@@ -125,6 +119,22 @@ export class WriteHistory {
     }
     const expected = bound === undefined ? 'what it held first' : `write ${bound.id} or a concurrent one`;
     return `sector ${sector} holds ${describeContent(content)} instead of ${expected}`;
+  }
+  /** The first contradiction in `bytes`, which begin at sector `first`. A sector is also right if it fits `alternative`. */
+  contradictionIn(
+    bytes: Uint8Array,
+    first: number,
+    asOf: number,
+    position: Position,
+    alternative = position,
+  ): string | undefined {
+    for (let i = 0; i * sectorBytes < bytes.length; i++) {
+      const content = recognise(bytes, i, first + i);
+      const wrong = this.contradiction(position, asOf, first + i, content);
+      if (wrong !== undefined && this.contradiction(alternative, asOf, first + i, content) !== undefined)
+        return wrong;
+    }
+    return undefined;
   }
 }
 function isWrite(content: SectorContent, id: number): boolean {

@@ -95,7 +95,6 @@ function withFencing(plain: ClusterSettings, random: RandomStream): ClusterSetti
 const withCopies = (settings: ClusterSettings): ClusterSettings => ({
   ...settings,
   resource: { ...settings.resource, 'quorum-minimum-redundancy': 'majority' },
-  copies: true,
 });
 /** Only protocol C promises that what was acknowledged is where the quorum is. */
 function withQuorum(plain: ClusterSettings, random: RandomStream): ClusterSettings {
@@ -113,7 +112,6 @@ function withQuorum(plain: ClusterSettings, random: RandomStream): ClusterSettin
     },
     net: { ...plain.net, protocol: 'C' },
     diskless,
-    quorum: true,
   };
 }
 export function randomNoQuorum(random: RandomStream): Pick<ResourceOptions, 'on-no-quorum'> {
@@ -142,8 +140,6 @@ function plainSettings(random: RandomStream, hosts: number): ClusterSettings {
     disk: { 'al-extents': 67, ...(random.chance(0.2) ? { 'md-flushes': true } : {}) },
     peerDevice: { 'resync-rate': 20000, 'c-min-rate': 0, 'resync-without-replication': false },
     diskless: new Set(),
-    quorum: false,
-    copies: false,
     grows: false,
     reopens: false,
   };

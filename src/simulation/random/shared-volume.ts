@@ -3,7 +3,7 @@ import { type ErrnoCode } from '../../engine/ports';
 import { type Cluster } from '../cluster/cluster';
 import { type Node } from '../cluster/node';
 import { Violation } from '../cluster/violation';
-import { recognise, sectorBytes, sectorsPerBlock as block, taggedSectors } from '../model/tagged-sectors';
+import { sectorBytes, sectorsPerBlock as block, taggedSectors } from '../model/tagged-sectors';
 import { WriteHistory, type WriteRecord } from '../model/write-history';
 
 /**
@@ -76,14 +76,7 @@ export class SharedVolume {
     }
   }
   private check(what: string, bytes: Uint8Array, first: number, asOf: number): void {
-    for (let i = 0; i * sectorBytes < bytes.length; i++) {
-      const wrong = this.history.contradiction(
-        this.position,
-        asOf,
-        first + i,
-        recognise(bytes, i, first + i),
-      );
-      if (wrong !== undefined) throw new Violation(`${what}, volume ${this.number}: ${wrong}`);
-    }
+    const wrong = this.history.contradictionIn(bytes, first, asOf, this.position);
+    if (wrong !== undefined) throw new Violation(`${what}, volume ${this.number}: ${wrong}`);
   }
 }

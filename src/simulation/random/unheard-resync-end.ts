@@ -16,15 +16,13 @@ const LATE_ENDS = 0.8;
 export class UnheardResyncEnds {
   /** Only during the steps of a run, not while the cluster converges. */
   enabled = false;
-  private readonly affected: boolean;
   private readonly targets = new Set<CheckedNode>();
 
   constructor(
     private readonly cluster: CheckedCluster,
     private readonly random: RandomStream,
   ) {
-    this.affected = random.chance(AFFECTED_RUNS);
-    if (!this.affected) return;
+    if (!random.chance(AFFECTED_RUNS)) return;
     const { world } = cluster;
     const before = world.observer;
     world.observer = () => {
@@ -43,7 +41,7 @@ export class UnheardResyncEnds {
     const source = target.peers.find((peer) => peer.viewOf(target)?.repl === ReplicationState.SyncSource);
     if (source === undefined || !this.random.chance(LATE_ENDS)) return;
     const { world, histogram } = this.cluster;
-    const link = world.network.link(target.address, source.address);
+    const link = target.linkTo(source);
     if (link.blackholed) return;
     histogram.count('the end of a resync is not heard');
     world.network.blackhole(link.from, link.to);

@@ -9,7 +9,6 @@ import { type CheckedCluster } from '../checker/checked-cluster';
 import { type CheckedNode } from '../checker/checked-node';
 import { checkedSteps } from '../checker/checked-steps';
 import { resourceOptionsRequest, toPeer } from '../cluster/requests';
-import { parseStep } from '../history/parse-history';
 import { canReplace, perform } from '../history/steps';
 import { sectorBytes, sectorsPerBlock as block } from '../model/tagged-sectors';
 import { type RandomStream } from '../world/random-stream';
@@ -28,24 +27,26 @@ class Draw {
     readonly random: RandomStream,
   ) {}
 
-  any<T>(items: readonly T[]): T | undefined {
-    return items.length === 0 ? undefined : this.random.pick(items);
-  }
-
   step(verb: string, ...words: readonly (CheckedNode | string | number)[]): Outcome {
-    const line = [verb, ...words.map((word) => (typeof word === 'object' ? word.letter : word))].join(' ');
-    return perform(this.cluster, checkedSteps, { ...parseStep(line), pause: 0 }) && verb;
+    const texts = words.map((word) => (typeof word === 'object' ? word.letter : String(word)));
+    return perform(this.cluster, checkedSteps, { verb, words: texts, pause: 0 }) && verb;
   }
 }
 
-/** A choice for one of some nodes. */
-const among =
-  (nodes: (cluster: CheckedCluster) => readonly CheckedNode[]) =>
+/** A choice for the node that `pick` finds, if it finds one. */
+const onNode =
+  (pick: (draw: Draw) => CheckedNode | undefined) =>
   (choice: (node: CheckedNode, draw: Draw) => Outcome): Choice =>
   (draw) => {
-    const node = draw.any(nodes(draw.cluster));
+    const node = pick(draw);
     return node && choice(node, draw);
   };
+
+const among = (candidates: (cluster: CheckedCluster) => readonly CheckedNode[]) =>
+  onNode(({ cluster, random }) => {
+    const nodes = candidates(cluster);
+    return nodes.length === 0 ? undefined : random.pick(nodes);
+  });
 
 const onAny = among(({ nodes }) => nodes);
 const onIdle = among(({ nodes }) => nodes.filter((node) => node.isIdle && !node.changingRole));
@@ -56,17 +57,10 @@ const paired = (verb: string, on = onAny): Choice =>
   onPair((node, peer, draw) => draw.step(verb, node, peer), on);
 
 /** Without quorum only one application has the device open. */
-function user({ cluster, random }: Draw): CheckedNode | undefined {
+const onUser = onNode(({ cluster, random }) => {
   const open = cluster.aliveNodes.filter(({ application }) => application.isOpen);
-  return cluster.settings.quorum && open.length > 0 ? random.pick(open) : open[0];
-}
-
-const onUser =
-  (choice: (node: CheckedNode, draw: Draw) => Outcome): Choice =>
-  (draw) => {
-    const node = user(draw);
-    return node && choice(node, draw);
-  };
+  return cluster.usesQuorum && open.length > 0 ? random.pick(open) : open[0];
+});
 
 const write = onUser(({ application, exports }, { cluster: { settings }, random }) => {
   const dataSectors = settings.grows ? (exports[0]?.size ?? 0) / sectorBytes : settings.dataSectors;
@@ -102,7 +96,7 @@ const primary = among(promotable)((node, { cluster: { settings }, random }) => {
   return opens ? 'open for writing' : 'primary';
 });
 
-const secondary = onUser((node, { cluster }) => !node.changingRole && (demote(cluster, node), 'secondary'));
+const secondary = onUser((node) => !node.changingRole && (demote(node), 'secondary'));
 
 /** The next user comes while the demotion for the last one's sake may be under way. */
 const reopen = onUser((node, { cluster, random }) => {
@@ -133,21 +127,16 @@ const stop =
     return draw.step(verb, random.pick(cluster.aliveNodes), ...(isSudden ? [] : [random.between(1, 40)]));
   };
 
-const up = plain(
-  'up',
-  among(({ nodes }) => nodes.filter(({ alive }) => !alive)),
-);
+const onStopped = among(({ nodes }) => nodes.filter(({ alive }) => !alive));
+const up = plain('up', onStopped);
 
 const heal = onPair((node, peer, { cluster }) => {
   if (![node.linkTo(peer), peer.linkTo(node)].some((link) => link.blackholed || link.loss > 0))
     return undefined;
-  for (const [from, to] of [
-    [node, peer],
-    [peer, node],
-  ] as const) {
-    from.linkTo(to).jitter = 0.3;
-    cluster.heal(from, to);
-  }
+  node.linkTo(peer).jitter = 0.3;
+  cluster.heal(node, peer);
+  peer.linkTo(node).jitter = 0.3;
+  cluster.heal(peer, node);
   return 'heal';
 });
 
@@ -219,14 +208,17 @@ const onBrokenDisk = among(({ nodes }) =>
   ),
 );
 
+const detach = onIdle(
+  (node, draw) => node.diskIsUpToDate && draw.step(draw.random.chance(0.2) ? 'force-detach' : 'detach', node),
+);
+
+const failDisk = onIdle((node, draw) => {
+  const what = draw.random.pick(['reads', 'writes', 'flushes']);
+  return draw.step('fail', node, what, draw.random.pick([0.02, 0.3, 1]));
+});
+
 const RARE: Choices = [
-  [
-    1,
-    onIdle(
-      (node, draw) =>
-        node.diskIsUpToDate && draw.step(draw.random.chance(0.2) ? 'force-detach' : 'detach', node),
-    ),
-  ],
+  [1, detach],
   [4, plain('attach')],
   [0.5, plain('invalidate')],
   [1, onPair((node, peer, draw) => node.seesInSync(peer) && draw.step('verify', node, peer), onIdle)],
@@ -234,43 +226,30 @@ const RARE: Choices = [
   [1.5, paired('resume-sync', onIdle)],
   [0.5, plain('suspend-io')],
   [2, plain('resume-io')],
-  [
-    0.5,
-    onIdle((node, draw) =>
-      draw.step(
-        'fail',
-        node,
-        draw.random.pick(['reads', 'writes', 'flushes']),
-        draw.random.pick([0.02, 0.3, 1]),
-      ),
-    ),
-  ],
+  [0.5, failDisk],
   [2, plain('mend', onBrokenDisk)],
   [0.5, onIdle((node, draw) => draw.step('slow-disk', node, draw.random.pick([2.5, 25])))],
 ];
 
+const invalidatePeer = onIdle((node, draw) => {
+  const target = node.peers.find((peer) => canReplace(node, peer));
+  return target && draw.step('invalidate-remote', node, target);
+});
+
 const WIDER: Choices = [
   [1, changeOptions],
-  [
-    0.5,
-    onIdle((node, draw) => {
-      const target = node.peers.find((peer) => canReplace(node, peer));
-      return target && draw.step('invalidate-remote', node, target);
-    }),
-  ],
+  [0.5, invalidatePeer],
 ];
 
 const growth = (random: RandomStream): number => random.between(1, 64) * 4096;
 
+const resize = onIdle((node, draw) => {
+  if (node.diskState <= DiskState.Failed) return false;
+  return draw.step('resize', node, draw.random.chance(0.6) ? growth(draw.random) : 0);
+});
+
 const GROWING: Choices = [
-  [
-    2,
-    onIdle(
-      (node, draw) =>
-        node.diskState > DiskState.Failed &&
-        draw.step('resize', node, draw.random.chance(0.6) ? growth(draw.random) : 0),
-    ),
-  ],
+  [2, resize],
   [1, onAny((node, draw) => !node.layout.diskless && draw.step('grow', node, growth(draw.random)))],
 ];
 

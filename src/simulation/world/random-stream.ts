@@ -88,7 +88,7 @@ export class RandomStream implements Random {
   }
 }
 
-/** No chance at all: every delay is the middle one, and nothing happens that is not more likely than not. */
+/** No randomness: every delay is the middle one, and nothing happens that is not more likely than not. */
 export class EvenStream extends RandomStream {
   constructor() {
     super(0, 0);

@@ -79,7 +79,7 @@ test('an operator may resolve a split brain by discarding one side', () => {
   expect(model.disks.meet('a', 'b')).toBe('split-brain-resolved');
   expect(model.allows(model.disks.current('b'), holds(kept.id))).toBe(true);
   expect(model.disks.current('b')).toBe(model.disks.current('a'));
-  expect(given.acknowledged).toBe(true);
+  expect(given.branch).toBeDefined();
 });
 
 test('after a loss of power only flushed writes are certain', () => {
