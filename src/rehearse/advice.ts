@@ -37,22 +37,13 @@ function withTiebreaker(layout: Layout): Layout | undefined {
   const { nodes } = layout;
   const [model] = nodes;
   const link = model?.connections[0];
-  if (
-    model === undefined ||
-    link === undefined ||
-    nodes.length % 2 === 1 ||
-    nodes.some(({ diskless }) => diskless)
-  )
-    return undefined;
+  if (model === undefined || link === undefined) return undefined;
+  if (nodes.length % 2 === 1 || nodes.some(({ diskless }) => diskless)) return undefined;
   const toNew = { ...link, peer: nodes.length, peerDevice: { ...link.peerDevice, bitmap: false } };
   const nodeId =
     nodes.map((_, id) => id).find((id) => nodes.every((node) => node.nodeId !== id)) ?? nodes.length;
-  const added = {
-    ...model,
-    nodeId,
-    diskless: true,
-    connections: nodes.map((_, peer) => ({ ...link, peer })),
-  };
+  const connections = nodes.map((_, peer) => ({ ...link, peer }));
+  const added = { ...model, nodeId, diskless: true, connections };
   return {
     ...layout,
     nodes: [...nodes.map((node) => ({ ...node, connections: [...node.connections, toNew] })), added],
@@ -64,11 +55,8 @@ function changed(layout: Layout, change: string): Layout | undefined {
   const base = change.startsWith(TIEBREAKER) ? withTiebreaker(layout) : layout;
   const settings = parseChanges(change.replace(TIEBREAKER, ''));
   const before = JSON.stringify(layout);
-  if (
-    base === undefined ||
-    (DEFAULTS.test(change) && !settings.some(({ name }) => before.includes(`"${name}"`)))
-  )
-    return undefined;
+  if (base === undefined) return undefined;
+  if (DEFAULTS.test(change) && !settings.some(({ name }) => before.includes(`"${name}"`))) return undefined;
   const after = withChanges(base, settings);
   return JSON.stringify(after) === before ? undefined : after;
 }

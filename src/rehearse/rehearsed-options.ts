@@ -1,33 +1,20 @@
 /** The options that decide what a cluster does after a fault. Those for speed, size and encryption are left out. */
-
-import {
-  type DiskOptions,
-  type NetOptions,
-  type PeerDeviceOptions,
-  type ResourceOptions,
-} from '../options/option-values';
 import { checkConfigValue, describeProblem } from '../options/value';
-import { type Layout } from '../simulation/cluster/layout';
-import { optionOf, optionValue } from '../simulation/cluster/option-groups';
+import { type ClusterSettings, type Layout } from '../simulation/cluster/layout';
+import { type OptionGroup, optionOf, optionValue } from '../simulation/cluster/option-groups';
 import { RehearsalError } from './rehearsal-error';
 
-interface Groups {
-  resource: ResourceOptions;
-  net: NetOptions;
-  disk: DiskOptions;
-  peerDevice: PeerDeviceOptions;
-}
 interface Setting {
   readonly name: string;
   readonly value: string;
 }
 
-const groups: {
-  readonly [G in keyof Groups]: {
-    names: readonly (keyof Groups[G] & string)[];
-    fixed: Groups[G];
-  };
-} = {
+interface Rehearsed<Options> {
+  readonly names: readonly (keyof Options & string)[];
+  readonly fixed: Options;
+}
+
+const groups: { readonly [G in OptionGroup]: Rehearsed<ClusterSettings[G]> } = {
   resource: {
     names: [
       'quorum',
@@ -70,10 +57,10 @@ const groups: {
   },
 };
 
-const isRehearsed = (group: keyof Groups, name: string): boolean =>
+const isRehearsed = (group: OptionGroup, name: string): boolean =>
   groups[group].names.some((one) => one === name);
 
-function valuesOf(group: keyof Groups, settings: readonly Setting[]): object {
+function valuesOf(group: OptionGroup, settings: readonly Setting[]): object {
   const entries = settings.flatMap(({ name, value }) => {
     const parsed = isRehearsed(group, name) ? optionValue(group, name, value) : undefined;
     return parsed === undefined ? [] : [[name, parsed] as const];
@@ -82,10 +69,10 @@ function valuesOf(group: keyof Groups, settings: readonly Setting[]): object {
   return Object.fromEntries(entries.sort(([one], [two]) => one.localeCompare(two)));
 }
 
-export const rehearsedOptions = <G extends keyof Groups>(
+export const rehearsedOptions = <G extends OptionGroup>(
   group: G,
   settings: readonly Setting[],
-): Groups[G] => ({
+): ClusterSettings[G] => ({
   ...groups[group].fixed,
   ...valuesOf(group, settings),
 });

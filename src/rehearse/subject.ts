@@ -1,6 +1,6 @@
 /** One volume of a resource in a drbd.conf, as a layout for the simulator. */
 import { loadConfig, type Outcome, resolvePeers, validateResources } from '../config/load';
-import { type Config, type Host, type OptionList, type Resource } from '../config/model';
+import { type Config, type Host, type Resource } from '../config/model';
 import { fromBytes, toBytes } from '../language/characters';
 import { shownText } from '../language/diagnostic';
 import { type FileReader } from '../language/file-reader';
@@ -107,12 +107,11 @@ export class Configuration {
 
 function nodeLayout({ me, hosts, options, connections }: Resource, vnr: number): NodeLayout {
   const volume = me?.volumes.find((one) => one.vnr === vnr);
-  const none: OptionList = [];
   return {
     nodeId: Number(me?.nodeId),
     diskless: me?.kind !== 'stacked' && (volume?.disk === undefined || volume.disk === 'none'),
-    resource: rehearsedOptions('resource', [...options.resource, ...(me?.options ?? none)]),
-    disk: rehearsedOptions('disk', volume?.diskOptions ?? none),
+    resource: rehearsedOptions('resource', [...options.resource, ...(me?.options ?? [])]),
+    disk: rehearsedOptions('disk', volume?.diskOptions ?? []),
     connections: connections.flatMap(({ ignore, peer, netOptions, peerDevices }) =>
       ignore || peer === undefined
         ? []
@@ -121,7 +120,7 @@ function nodeLayout({ me, hosts, options, connections }: Resource, vnr: number):
             net: rehearsedOptions('net', netOptions),
             peerDevice: rehearsedOptions(
               'peerDevice',
-              peerDevices.find((one) => one.vnr === vnr)?.options ?? none,
+              peerDevices.find((one) => one.vnr === vnr)?.options ?? [],
             ),
           },
     ),

@@ -15,9 +15,8 @@ export function groupsOf<T>(items: readonly T[], size: number): T[][] {
 }
 
 /** A network that falls into two groups of several nodes each. */
-function splits(cluster: ManagedCluster, budget: number): Step[] {
-  const { nodes } = cluster;
-  if (nodes.some((one) => one.peers.some((two) => cluster.isCut(one, two)))) return [];
+function splits({ nodes }: ManagedCluster, budget: number): Step[] {
+  if (nodes.some(({ hasCutLink }) => hasCutLink)) return [];
   const sizes = Array.from({ length: Math.min(budget, nodes.length >> 1) + 1 }, (_, size) => size).slice(2);
   return sizes.flatMap((size) => groupsOf(nodes, size)).map((group) => stepOf('isolate', ...group));
 }
@@ -48,9 +47,6 @@ export function withoutSymmetric(
 
 export function nextFaults(cluster: ManagedCluster, past: readonly Step[], budget: number): Step[] {
   const all = [...possibleFaults(cluster), ...splits(cluster, budget), ...fencingFaults(cluster)];
-  return withoutSymmetric(
-    cluster,
-    past,
-    all.filter((step) => faultCount([step]) <= budget),
-  );
+  const affordable = all.filter((step) => faultCount([step]) <= budget);
+  return withoutSymmetric(cluster, past, affordable);
 }

@@ -8,7 +8,7 @@ import { type Outcome, type Stage } from '../outcome';
 import { groupsOf, nextFaults, withoutSymmetric } from './choices';
 import { casesFrom } from './cases';
 import { serversOf } from './recorder';
-import { rehearseRun } from './rehearsed-run';
+import { type RehearsedRun, rehearseRun } from './rehearsed-run';
 
 export interface Replay {
   readonly outcome: Outcome;
@@ -23,14 +23,11 @@ function firstFaults(layout: Layout, budget: number): Step[] | string {
 }
 
 function replay(layout: Layout, steps: readonly Step[]): Replay | undefined {
-  const played = rehearseRun(
-    layout,
-    (run) => {
-      for (const step of steps) run.play(step);
-      run.finish();
-    },
-    true,
-  );
+  const play = (run: RehearsedRun): void => {
+    for (const step of steps) run.play(step);
+    run.finish();
+  };
+  const played = rehearseRun(layout, play, true);
   return played && { outcome: played.outcome, stages: played.stages };
 }
 

@@ -1,11 +1,9 @@
 /** What an operator types when all faults are over and the cluster is not healthy. */
-import { DiskState } from '../../control/contract/states';
 import { connectRequest, disconnectRequest } from '../../simulation/cluster/requests';
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
-import { statusOf } from '../../simulation/managed/node-status';
+import { isConnected, statusOf } from '../../simulation/managed/node-status';
 import { settle } from '../../simulation/managed/play-managed';
-import { WRITTEN_AREA } from '../../simulation/managed/write-ledger';
 import { type OperatorCommand } from '../outcome';
 import { serversOf } from './recorder';
 
@@ -17,28 +15,22 @@ const demotion = (node: ManagedNode): OperatorCommand[] =>
   node.isPrimary ? typed([node], node.application.isWaiting ? 'secondary --force' : 'secondary') : [];
 
 /** The disk that lacks the fewest flushed writes; of equal ones, one that serves. */
-function bestDisk({ nodes, ledger }: ManagedCluster): ManagedNode | undefined {
-  const lack = ({ disk, application }: ManagedNode): number =>
-    ledger.missingIn(disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length)).length -
-    Number(application.isServing) / 2;
-  return nodes.filter(({ layout }) => !layout.diskless).sort((one, two) => lack(one) - lack(two))[0];
+function bestDisk({ nodesWithDisks, ledger }: ManagedCluster): ManagedNode | undefined {
+  const lack = (node: ManagedNode): number =>
+    ledger.missingIn(node.readWrittenArea()).length - Number(node.application.isServing) / 2;
+  return nodesWithDisks.sort((one, two) => lack(one) - lack(two))[0];
 }
 
 function solveSplitBrain(cluster: ManagedCluster, survivor: ManagedNode): OperatorCommand[] {
-  const victims = survivor.peers.filter((peer) =>
-    statusOf(survivor).peers.some(
-      (one) => one.peer === peer.index && ['StandAlone', 'Connecting'].includes(one.link),
-    ),
-  );
+  const apart = statusOf(survivor).peers.filter((one) => !isConnected(one));
+  const victims = survivor.peers.filter(({ index }) => apart.some(({ peer }) => peer === index));
   const withDisks = victims.filter(({ layout }) => !layout.diskless);
+  const others = cluster.nodes.filter((node) => !withDisks.includes(node) && standsAlone(node));
   return [
     ...victims.flatMap(demotion),
     ...typed(withDisks, 'disconnect'),
     ...typed(withDisks, 'connect --discard-my-data'),
-    ...typed(
-      cluster.nodes.filter((node) => !withDisks.includes(node) && standsAlone(node)),
-      'connect',
-    ),
+    ...typed(others, 'connect'),
   ];
 }
 
@@ -49,7 +41,8 @@ export function nextCommands(cluster: ManagedCluster, tried: readonly OperatorCo
   if (best === undefined) return [];
   const alone = nodes.filter(standsAlone);
   const isSplit = alone.length > 0 && findings.some(({ kind }) => kind === 'split-brain');
-  const hasData = nodes.some(({ diskState }) => diskState === DiskState.UpToDate);
+  const hasData = nodes.some(({ diskIsUpToDate }) => diskIsUpToDate);
+  const behind = cluster.nodesWithDisks.filter(({ diskIsUpToDate }) => !diskIsUpToDate);
   const stuck = nodes.filter(({ isPrimary, application }) => isPrimary && !application.isServing);
   const demoted = [...stuck.flatMap(demotion), ...typed(alone, 'connect')];
   const choices = [
@@ -59,18 +52,14 @@ export function nextCommands(cluster: ManagedCluster, tried: readonly OperatorCo
     typed(alone, 'connect'),
     demoted,
     hasData || best.isPrimary ? [] : typed([best], 'primary --force'),
-    typed(
-      nodes.filter(({ diskState, layout }) => !layout.diskless && diskState !== DiskState.UpToDate),
-      'disconnect',
-      'connect',
-    ),
+    typed(behind, 'disconnect', 'connect'),
   ];
   const isNew = ({ node, command }: OperatorCommand): boolean =>
     !tried.some((one) => one.node === node && one.command === command);
   return choices.find((commands) => commands.some(isNew)) ?? [];
 }
 
-export function type(cluster: ManagedCluster, { node: index, command }: OperatorCommand): void {
+export function runCommand(cluster: ManagedCluster, { node: index, command }: OperatorCommand): void {
   const node = cluster.nodes[index];
   if (node === undefined) return;
   if (command === 'primary --force') cluster.manager.promote(node, true);
@@ -83,9 +72,9 @@ export function type(cluster: ManagedCluster, { node: index, command }: Operator
 }
 
 /** The cluster manager is stopped until the nodes have had time to connect. */
-export function typeAll(cluster: ManagedCluster, commands: readonly OperatorCommand[]): void {
+export function runCommands(cluster: ManagedCluster, commands: readonly OperatorCommand[]): void {
   cluster.manager.isOn = false;
-  for (const command of commands) type(cluster, command);
+  for (const command of commands) runCommand(cluster, command);
   cluster.world.run(cluster.patience);
   cluster.manager.isOn = true;
   settle(cluster);

@@ -97,7 +97,7 @@ export class Recorder implements Watcher {
   private noteSplitBrain(node: ManagedNode, line: string): void {
     this.splitBrain = true;
     const peer = node.peers.find(({ name }) => line.includes(` ${name}: `));
-    const net = node.layout.connections.find((one) => one.peer === peer?.index)?.net;
+    const net = peer && node.connectionTo(peer)?.net;
     const primaries = Number(
       /(\d) primar/.exec(line)?.[1] ?? Number(node.isPrimary) + Number(peer?.isPrimary),
     );

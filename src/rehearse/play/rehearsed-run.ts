@@ -1,16 +1,15 @@
 /** One history as it is rehearsed, from a healthy cluster to its outcome. */
-import { type Step } from '../../simulation/history/parse-history';
+import { endsSettled, type Step } from '../../simulation/history/parse-history';
 import { type FindingKind } from '../../simulation/managed/finding';
 import { complaints } from '../../simulation/managed/health';
 import { isAsynchronous, type Layout } from '../../simulation/cluster/layout';
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
-import { statusOf } from '../../simulation/managed/node-status';
+import { isConnected, statusOf } from '../../simulation/managed/node-status';
 import { isFault, possibleRepairs, stepOf } from '../../simulation/managed/choices';
 import { playStep, withCluster } from '../../simulation/managed/play-managed';
-
 import { type OperatorCommand, type Outcome, type Service, type Stage } from '../outcome';
-import { nextCommands, type, typeAll } from './operator';
+import { nextCommands, runCommand, runCommands } from './operator';
 import { Recorder, serversOf } from './recorder';
 
 const OPERATOR_ROUNDS = 5;
@@ -23,21 +22,12 @@ const forceHelps = new Map<string, boolean>();
 function situationOf(node: ManagedNode): string {
   const { role, disk, quorum, peers } = statusOf(node);
   const connected = node.peers.filter(({ index }) =>
-    peers.some((one) => one.peer === index && !['Connecting', 'StandAlone'].includes(one.link)),
+    peers.some((one) => one.peer === index && isConnected(one)),
   );
   const { resource, connections, hasFenceHandler } = node.layout;
-  const options = [
-    resource,
-    hasFenceHandler,
-    connections.map(({ net, peerDevice }) => JSON.stringify([net, peerDevice])).sort(),
-  ];
-  return JSON.stringify([
-    options,
-    role,
-    disk,
-    quorum,
-    connected.map((peer) => [peer.isPrimary, peer.diskState].join()).sort(),
-  ]);
+  const links = connections.map(({ net, peerDevice }) => JSON.stringify([net, peerDevice])).sort();
+  const states = connected.map((peer) => [peer.isPrimary, peer.diskState].join()).sort();
+  return JSON.stringify([resource, hasFenceHandler, links, role, disk, quorum, states]);
 }
 
 export class RehearsedRun {
@@ -61,17 +51,13 @@ export class RehearsedRun {
 
   /** What has happened so far and will show in the outcome. */
   get pastKey(): string {
-    const { cluster, recorder } = this;
-    return [
-      recorder.splitBrain,
-      recorder.synced === 'whole disk',
-      ...cluster.findings.map(({ kind }) => kind),
-    ].join();
+    const { splitBrain, synced } = this.recorder;
+    return [splitBrain, synced === 'whole disk', ...this.cluster.findings.map(({ kind }) => kind)].join();
   }
 
   play(step: Step): void {
     const { cluster, recorder } = this;
-    if (isFault(step) && (this.steps.at(-1)?.pause ?? 'settle') === 'settle')
+    if (isFault(step) && endsSettled(this.steps))
       playStep(cluster, {
         ...stepOf('wait'),
         pause: LEAD[isAsynchronous(cluster.layout) ? 'asynchronous' : 'synchronous'],
@@ -87,16 +73,14 @@ export class RehearsedRun {
     this.lastServers = servers;
   }
   private serviceOf(servers: readonly number[]): () => Service {
-    const { layout, nodes, fenceAgent } = this.cluster;
+    const { layout, aliveNodes, fenceAgent } = this.cluster;
     if (servers.some((node) => this.lastServers.includes(node))) return () => 'at once';
     if (servers.length > 0) return () => 'after primary';
     const steps = [...this.steps];
-    const candidates = nodes
-      .filter(({ alive }) => alive)
-      .map((node) => ({
-        index: node.index,
-        key: [fenceAgent.brokenAnswer, fenceAgent.bans.has(node), situationOf(node)].join(),
-      }));
+    const candidates = aliveNodes.map((node) => ({
+      index: node.index,
+      key: [fenceAgent.brokenAnswer, fenceAgent.bans.has(node), situationOf(node)].join(),
+    }));
     const helps = ({ index, key }: (typeof candidates)[number]): boolean => {
       const known = forceHelps.get(key) ?? servesByForce(layout, steps, index);
       forceHelps.set(key, known);
@@ -116,7 +100,7 @@ export class RehearsedRun {
       const commands = nextCommands(cluster, this.operator);
       if (commands.length === 0) return;
       this.operator.push(...commands);
-      this.recorder.stage(commands, () => typeAll(cluster, commands));
+      this.recorder.stage(commands, () => runCommands(cluster, commands));
     }
   }
 
@@ -157,8 +141,8 @@ function servesByForce(layout: Layout, steps: readonly Step[], node: number): bo
     const { cluster } = run;
     for (const step of steps) run.play(step);
     cluster.manager.isOn = false;
-    if (cluster.nodes[node]?.isPrimary) type(cluster, { node, command: 'secondary --force' });
-    type(cluster, { node, command: 'primary --force' });
+    if (cluster.nodes[node]?.isPrimary) runCommand(cluster, { node, command: 'secondary --force' });
+    runCommand(cluster, { node, command: 'primary --force' });
     cluster.world.run(cluster.patience);
   });
   return played !== undefined && serversOf(played.cluster).length > 0;

@@ -4,18 +4,18 @@
  */
 import { nodeIdOf, type Step } from '../../simulation/history/parse-history';
 import { isAsynchronous } from '../../simulation/cluster/layout';
-import { type NodeStatus } from '../../simulation/managed/node-status';
+import { isConnected, type NodeStatus } from '../../simulation/managed/node-status';
 import { interruptedTarget, labArguments, stepText } from '../lab-words';
 import { type OperatorCommand, type Stage } from '../outcome';
 import { RehearsalError } from '../rehearsal-error';
 import { type Subject } from '../subject';
 import { type ReportedCase } from './report';
 import { scriptFunctions } from './script-functions';
-import { caseRows, caseTitle } from './sentences';
+import { caseRows, caseTitle, printable, table } from './sentences';
 
 const quoted = (word: string): string =>
   /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
-const comment = (text: string): string => `# ${text.replace(/\p{Cc}/gu, '?')}`.trimEnd();
+const comment = (text: string): string => `# ${printable(text)}`.trimEnd();
 const command = (...words: readonly string[]): string => words.map(quoted).join(' ');
 
 class ScriptWriter {
@@ -67,11 +67,9 @@ class ScriptWriter {
       if (stage.frames.some(({ nodes }) => nodes[node]?.role === 'Secondary'))
         this.lines.push(`writer${node}=$writer`);
     }
-    for (const node of indexesOf(
-      after,
-      ({ disk }, one) => before[one]?.disk === 'Diskless' && !['Diskless', 'DUnknown'].includes(disk),
-    ))
-      this.lines.push(this.drbdadm('insist', node, 'attach'));
+    const isAttached = ({ disk }: NodeStatus, node: number): boolean =>
+      before[node]?.disk === 'Diskless' && !['Diskless', 'DUnknown'].includes(disk);
+    for (const node of indexesOf(after, isAttached)) this.lines.push(this.drbdadm('insist', node, 'attach'));
     this.changeRoles(stage, writers, isStep ? [] : action);
     if (target !== undefined) this.lines.push(command('expect', this.condition(target, 'disk=Inconsistent')));
     else {
@@ -172,10 +170,8 @@ class ScriptWriter {
     const { volumes, layout } = this.subject;
     // Other volumes are not written, so they notice no failure.
     const showsDisk = layout.nodes[node]?.diskless === false && (volumes.length === 1 || disk === 'UpToDate');
-    const links = peers.map(({ peer, link }) =>
-      ['Connecting', 'StandAlone'].includes(link)
-        ? `${this.nameOf(peer)}.connection!=Connected`
-        : `${this.nameOf(peer)}.connection=Connected`,
+    const links = peers.map(
+      (one) => `${this.nameOf(one.peer)}.connection${isConnected(one) ? '=' : '!='}Connected`,
     );
     const states = [
       `role=${role}`,
@@ -214,9 +210,7 @@ export function labScript(
   }
   const header = [
     `${subject.resource}, case ${one.number}: ${caseTitle(one)}`,
-    ...caseRows(one).flatMap(([label, lines]) =>
-      lines.map((line, index) => `  ${(index === 0 ? `${label}:` : '').padEnd(18)}${line}`),
-    ),
+    ...table(caseRows(one), 18),
     '',
     'Run it as: udrbd lab run --config FILE -- sh SCRIPT',
     ...(changes.length > 0 ? [`First put this into the file: ${changes.join('; ')};`] : []),

@@ -2,7 +2,14 @@
 import { nodeIdOf } from '../../simulation/history/parse-history';
 import { type Advice } from '../advice';
 import { stepText } from '../lab-words';
-import { type OperatorCommand, type Problem, problemsOf, type Service, type SyncAmount } from '../outcome';
+import {
+  type Case,
+  type OperatorCommand,
+  type Problem,
+  problemsOf,
+  type Service,
+  type SyncAmount,
+} from '../outcome';
 import { type CaseGroup, type Rehearsal, type Verdict } from '../rehearse';
 import { type Subject } from '../subject';
 
@@ -93,6 +100,10 @@ function reportedCase(
   const names = subject.nodes.map(({ name }) => name);
   const nameOf = (node: number): string => names[node] ?? '';
   const { outcome, longestStall } = group;
+  const firstStepText = ({ steps: [first], firstPrimary }: Case): string[] => {
+    const primary = firstPrimary === group.firstPrimary ? '' : ` (${nameOf(firstPrimary)} is Primary)`;
+    return first === undefined ? [] : [stepText(first, names) + primary];
+  };
   return {
     number,
     problems: problemsOf(outcome),
@@ -100,16 +111,7 @@ function reportedCase(
     primary: nameOf(group.firstPrimary),
     history: group.steps.map((step) => stepText(step, names)),
     histories: group.histories,
-    alsoAfter: [
-      ...new Set(
-        group.alike.flatMap(({ steps: [first], firstPrimary }) =>
-          first === undefined
-            ? []
-            : stepText(first, names) +
-              (firstPrimary === group.firstPrimary ? '' : ` (${nameOf(firstPrimary)} is Primary)`),
-        ),
-      ),
-    ],
+    alsoAfter: [...new Set(group.alike.flatMap(firstStepText))],
     serves: outcome.serves,
     servedBy: outcome.servers.map(nameOf),
     stallSeconds: longestStall === undefined ? null : Math.round(longestStall / 100) / 10,

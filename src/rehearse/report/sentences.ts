@@ -1,10 +1,19 @@
-/** The sentences that the text and the page have in common. */
+/** The wording that the text, the page and the script have in common. */
 import { type SyncAmount } from '../outcome';
 import { type Verdict } from '../rehearse';
 import { type Report, type ReportedCase } from './report';
 
 export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${count} ${count === 1 ? one : many}`;
+
+/** Names come from a file: they must not steer the terminal. */
+export const printable = (text: string): string => text.replace(/\p{Cc}/gu, '?');
+
+export function table(rows: readonly (readonly [string, readonly string[]])[], width: number): string[] {
+  return rows.flatMap(([label, lines]) =>
+    lines.map((line, index) => `  ${(index === 0 ? `${label}:` : '').padEnd(width)}${line}`),
+  );
+}
 
 const SYNCED: Readonly<Record<SyncAmount, string>> = {
   nothing: 'nothing',
@@ -25,12 +34,8 @@ export const headline = ({ survivesSingleFaults }: Pick<Report, 'survivesSingleF
 /** With `--try`, each value says what it was before. */
 export function verdictRows({ verdict, tried, cases }: Report): [string, string][] {
   const row = (label: string, text: (one: Verdict) => string, fewest?: number): [string, string] => {
-    const before =
-      tried === null
-        ? ''
-        : text(tried.verdict) === text(verdict)
-          ? ' (as before)'
-          : ` (before: ${text(tried.verdict)})`;
+    const former = tried && text(tried.verdict);
+    const before = former === null ? '' : former === text(verdict) ? ' (as before)' : ` (before: ${former})`;
     const when = fewest === undefined || fewest === Infinity ? '' : `, with ${counted(fewest, 'fault')}`;
     return [label, `${text(verdict)}${when}${before}`];
   };
@@ -64,20 +69,14 @@ function preventionText({ prevention, problems }: ReportedCase): string | undefi
 
 /** Labels, each with its lines; none is empty. */
 export function caseRows(one: ReportedCase): [string, string[]][] {
+  const readsAreStale = one.problems.includes('stale reads');
   const rows: [string, (string | undefined | null)[]][] = [
     ['History', [`(${one.primary} is Primary)`, ...one.history]],
     ['Also caused by', [...one.alsoAfter]],
     ['Who serves', [serviceText(one)]],
     ['I/O stands still', [stallText(one)]],
     ['Writes', [one.lostWrites ? 'acknowledged and flushed writes are lost' : undefined]],
-    [
-      'Reads',
-      [
-        one.problems.includes('stale reads')
-          ? 'the former Primary serves old data until its timeout'
-          : undefined,
-      ],
-    ],
+    ['Reads', [readsAreStale ? 'the former Primary serves old data until its timeout' : undefined]],
     ['Policies', one.decisions.map(({ node, policy, effect }) => `${policy}: ${node} ${effect}`)],
     ['Operator', one.operator.map(({ node, command }) => `on ${node}: ${command}`)],
     ['Still wrong', [one.unresolved]],

@@ -1,11 +1,14 @@
 import { type Report, type ReportedCase } from './report';
-import { caseRows, caseTitle, counted, headline, scopeText, verdictRows } from './sentences';
-
-function table(rows: readonly (readonly [string, readonly string[]])[], width: number): string[] {
-  return rows.flatMap(([label, lines]) =>
-    lines.map((line, index) => `  ${(index === 0 ? `${label}:` : '').padEnd(width)}${line}`),
-  );
-}
+import {
+  caseRows,
+  caseTitle,
+  counted,
+  headline,
+  printable,
+  scopeText,
+  table,
+  verdictRows,
+} from './sentences';
 
 function caseLines(one: ReportedCase): string[] {
   const alike = one.histories > 1 ? `; shortest of ${one.histories} histories` : '';
@@ -34,6 +37,5 @@ export function textReport(report: Report): string {
     'What this cannot know:',
     ...limits.map((limit) => `  - ${limit}`),
   ];
-  // Names come from a file: they must not steer the terminal.
-  return lines.map((line) => line.replace(/\p{Cc}/gu, '?')).join('\n');
+  return lines.map(printable).join('\n');
 }
