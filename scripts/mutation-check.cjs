@@ -31,8 +31,8 @@ const mutations = [
   {
     name: 'ack-before-the-disk',
     file: 'data/writes/complete-write.ts',
-    find: 'if (!request.inLog || request.localPending) return;',
-    replace: 'if (!request.inLog) return;',
+    find: 'if (!isInLog || request.localPending) return;',
+    replace: 'if (!isInLog) return;',
   },
   {
     name: 'forget-a-bit-of-a-lost-peer',
