@@ -109,15 +109,16 @@ export class SameData {
       : 'a peer has newer data';
   }
   /**
-   * A peer that was still writing at the crash has out-of-sync bits of its own, and may become the source. Under protocol C it has every
-   * completed write, and at the same current UUID no other.
+   * A peer that was still writing at the crash, or was resynced since, has out-of-sync bits of its own, and may become the source.
+   * Under protocol C it has every completed write, and at the same current UUID no other.
    */
   private getsOwnWritesBack({ minor, vnr, peerDevices }: Device): boolean {
     const sources = peerDevices.filter(({ now }) => isOrBecomesSyncTarget(now.repl));
-    const hasAll = ({ connection, peerNodeId, uuids }: PeerDevice): boolean => {
+    const hasAll = ({ connection, peerNodeId, uuids, now }: PeerDevice): boolean => {
       const before = this.before.snapshot.connections.find((one) => one.peerNodeId === peerNodeId);
+      const diskBefore = before?.peerDevices.find(({ volume }) => volume === vnr)?.info.disk;
       return (
-        before?.peerDevices.find(({ volume }) => volume === vnr)?.info.disk === DiskState.UpToDate &&
+        (diskBefore === DiskState.UpToDate || now.pdsk === DiskState.UpToDate) &&
         connection.options.protocol === 'C' &&
         uuids !== undefined &&
         (uuids.flags & UUID_FLAG.MAY_LACK_WRITES) === 0n &&
