@@ -9,6 +9,7 @@ import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
+import { QUORUM_OFF } from '../options';
 import { wantPeersBits } from '../out-of-sync/peer-data';
 import { afterDeferred, changeState } from '../state/transaction';
 import { noteHandshakeUuid } from '../uuid/resync-uuids';
@@ -131,12 +132,18 @@ function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision
   return (rule === 'bitmap-peer-other' || rule === 'history-peer') && isUnused(peer);
 }
 
-/** A sync target names its source's current UUID, and gets the source's history only at the end: until then a former UUID looks foreign. */
-function divergesByMissedUuids({ self, peer }: View, { rule }: Decision): boolean {
+/**
+ * A sync target names its source's current UUID, and gets the source's history only at the end: until then a former UUID looks foreign.
+ * And a Secondary may not know where a UUID has branched off, while its Primary does, and resolves that by quorum.
+ */
+function divergesByMissedUuids({ self, peer, peerDevice }: View, { rule, strategy }: Decision): boolean {
   const isSaid = (flag: bigint): boolean => ((self.flags | peer.flags) & flag) !== 0n;
   // A kernel module would not try again.
   if (rule !== 'history-both' || (peer.flags & OWN_UUID_FLAGS) === 0n) return false;
-  return isSaid(UUID_FLAG.SYNC_TARGET) && !isSaid(UUID_FLAG.DISCARD_MY_DATA);
+  const usesQuorum = peerDevice.resource.options.quorum !== QUORUM_OFF;
+  const isLeftToPrimary =
+    usesQuorum && isSplitBrain(strategy) && (self.flags & peer.flags & UUID_FLAG.STABLE) === 0n;
+  return (isSaid(UUID_FLAG.SYNC_TARGET) || isLeftToPrimary) && !isSaid(UUID_FLAG.DISCARD_MY_DATA);
 }
 
 /** The peer has compared first, and its request to retry has overtaken its state: without this we would offer the same UUID for ever. */
