@@ -29,11 +29,17 @@ function absences(cluster: MountedCluster, host: LabHost): OtherFault[] {
     for (const direction of between([host], others)) changeDirection(direction, change);
     await lookAgain(lab.hosts);
   };
-  const adm = (command: string) => () => cluster.must(host, 'drbdadm', command, 'r0');
+  const adjust = (): Promise<string> => cluster.must(host, 'drbdadm', 'adjust', 'r0');
+  // The Primary refuses while it resyncs the other disk, which the last round may have left due.
+  const down = async (): Promise<boolean> => {
+    const { exitCode, stderr } = await cluster.ask(host, 'drbdadm', 'down', 'r0');
+    if (exitCode !== 0) expect(stderr).toContain('refused by peer');
+    return exitCode === 0;
+  };
   return [
     { kind: 'killed', host, spared: host, begin: () => killHost(host), end },
     { kind: 'powered-off', host, spared: host, begin: () => powerOff(lab, [host]), end },
-    { kind: 'taken-down', host, spared: host, begin: adm('down'), end: adm('adjust') },
+    { kind: 'taken-down', host, spared: host, begin: () => until('down', down), end: adjust },
     { kind: 'cut-off', host, begin: () => links(cut), end: () => links(heal) },
   ];
 }
