@@ -1,6 +1,6 @@
 /** What we tell a peer of ourselves: parameters, sizes, UUIDs, state (wire-protocol.md 7.4-7.8). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
+import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
@@ -18,9 +18,9 @@ import { hasUnsent } from '../facts/unflushed-writes';
 import { lacksOurWrites } from '../facts/unshared-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { chosenAtConnect } from '../facts/verify-choice';
-import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { isAnnounced, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotBits } from '../model/meta-data';
-import { type Announced, type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
@@ -133,21 +133,6 @@ function differsByBitsOnly({ device, peerNodeId }: PeerDevice, slot: PeerSlot09,
   return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
 }
 
-/**
- * A connected third node was to take our current UUID, and still reports a former one: that, or 0. A disk that we are about to resync
- * would take it for in sync otherwise, and give it a full sync later.
- */
-function missedBy(third: PeerDevice | undefined, told: PeerDevice, superblock: Superblock09): bigint {
-  const { pdsk } = told.now;
-  const mayBeTarget = wantsBitmap(told) && pdsk >= DiskState.Negotiating && pdsk < DiskState.UpToDate;
-  if (third === undefined || third === told || !mayBeTarget) return 0n;
-  const { now, reportedUuid } = third;
-  const hasDisk = now.repl >= ReplicationState.Established && now.pdsk >= DiskState.Inconsistent;
-  return hasDisk && relationTo(lineageOf(superblock), reportedUuid.uuid) === 'former'
-    ? reportedUuid.uuid
-    : 0n;
-}
-
 function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
   const { device } = peerDevice;
   const { superblock } = device.backing ?? {};
@@ -165,8 +150,7 @@ function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
       !sameUuid(peer.uuids.currentUuid, superblock.currentUuid);
     const differs = slot.bitmapUuid === 0n && differsByBitsOnly(peerDevice, slot, node);
     if (differs) noteAnnouncedOutOfSync(device, node);
-    const bitmapUuid = slot.bitmapUuid || missedBy(peer, peerDevice, superblock);
-    uuids.set(node, bitmapUuid === 0n && (pulling || differs) ? UUID_NOT_IN_SYNC : bitmapUuid);
+    uuids.set(node, slot.bitmapUuid === 0n && (pulling || differs) ? UUID_NOT_IN_SYNC : slot.bitmapUuid);
   });
   return uuids;
 }
