@@ -1,6 +1,6 @@
 /** What we tell a peer of ourselves: parameters, sizes, UUIDs, state (wire-protocol.md 7.4-7.8). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { type PeerSlot09 } from '../../metadata/superblock-09';
+import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
@@ -18,7 +18,7 @@ import { hasUnsent } from '../facts/unflushed-writes';
 import { lacksOurWrites } from '../facts/unshared-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { chosenAtConnect } from '../facts/verify-choice';
-import { isAnnounced, sameUuid } from '../model/lineage';
+import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
@@ -133,6 +133,16 @@ function differsByBitsOnly({ device, peerNodeId }: PeerDevice, slot: PeerSlot09,
   return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
 }
 
+/**
+ * A connected third node was to take our current UUID, has dropped out, and still reports a former one: that, or 0. Others would take it for
+ * in sync, and give it a full sync later. One that is UpToDate is about to confirm.
+ */
+function uuidKeptBy({ now, reportedUuid: { uuid } }: PeerDevice, superblock: Superblock09): bigint {
+  const hasDisk = now.repl >= ReplicationState.Established && now.pdsk >= DiskState.Inconsistent;
+  const isBehind = now.pdsk < DiskState.UpToDate && relationTo(lineageOf(superblock), uuid) === 'former';
+  return hasDisk && isBehind ? uuid : 0n;
+}
+
 function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
   const { device } = peerDevice;
   const { superblock } = device.backing ?? {};
@@ -150,7 +160,9 @@ function bitmapUuids(peerDevice: PeerDevice): Map<number, bigint> {
       !sameUuid(peer.uuids.currentUuid, superblock.currentUuid);
     const differs = slot.bitmapUuid === 0n && differsByBitsOnly(peerDevice, slot, node);
     if (differs) noteAnnouncedOutOfSync(device, node);
-    uuids.set(node, slot.bitmapUuid === 0n && (pulling || differs) ? UUID_NOT_IN_SYNC : slot.bitmapUuid);
+    const isThird = peer !== undefined && peer !== peerDevice;
+    const bitmapUuid = slot.bitmapUuid || (isThird ? uuidKeptBy(peer, superblock) : 0n);
+    uuids.set(node, bitmapUuid === 0n && (pulling || differs) ? UUID_NOT_IN_SYNC : bitmapUuid);
   });
   return uuids;
 }
