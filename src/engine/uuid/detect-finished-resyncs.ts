@@ -103,6 +103,8 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
     const reported = node === peerDevice.peerNodeId ? 0n : uuids.bitmapUuids[node];
     if (reported !== 0n || slot.bitmapUuid === 0n) continue;
     if (equal) {
+      // A kernel module's Inconsistent disk takes a new UUID without a bitmap UUID for those who stay behind.
+      if (node !== peerDevice.peerNodeId && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n) continue;
       clearBitmapUuid(peerDevice, node);
       changed = true;
     } else if (node === peerDevice.peerNodeId && peerIsTarget) {

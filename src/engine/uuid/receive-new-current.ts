@@ -10,7 +10,7 @@ import { type Device, type PeerDevice } from '../model/objects';
 import { pauseReading } from '../model/packet-handler';
 import { type PeerUuids, uuidsOfCurrent } from '../model/peer-uuids';
 import { type CreatedUuid } from '../model/session';
-import { hasNode, MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { hasNode, MAX_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { noteSentNewUuid } from '../out-of-sync/bitmap-basis';
 import { sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
@@ -44,10 +44,7 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
   if (isLeftBehind(peerDevice, weak)) return outdate(device);
   const superblock = superblockOf(device);
   const previous = superblock.currentUuid;
-  const got =
-    device.now.disk === DiskState.UpToDate
-      ? rotateIntoBitmapSlots(device, weak, connection.lastDagtag)
-      : NO_NODES;
+  const got = rotateIntoBitmapSlots(device, weak, connection.lastDagtag);
   for (let node = 0; node < MAX_NODES; node++) {
     if (node === device.resource.nodeId || hasNode(weak, node)) continue;
     const slot = slotOf(superblock, node);
