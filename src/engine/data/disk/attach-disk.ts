@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../../control/contract/codes';
 import { type Attach } from '../../../control/contract/requests';
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { DeviceFlag, PeerFlag } from '../../../metadata/superblock-flags';
+import { DeviceFlag } from '../../../metadata/superblock-flags';
 import { type BackingDevice, type BackingOwner } from '../../disk/backing-device';
 import { WhenDone } from '../../disk/disk-batch';
 import { type AttachWaiter, openBacking } from '../../disk/open-backing';
@@ -86,10 +86,7 @@ function writeLastState(device: Device, backing: BackingDevice): void {
   const { bitmap } = backing;
   backing.bitmapWriter.writeDirty(
     new WhenDone((error) => {
-      // A bitmap that could not be written is replaced by the demand for a full sync.
-      if (error !== 0 && device.crashedPrimary)
-        for (const peer of backing.superblock.peers)
-          if (peer.bitmapIndex >= 0) peer.flags |= PeerFlag.FULL_SYNC;
+      // A bitmap that could not be written needs no full sync: the activity log stays in force, as after a crash.
       if (bitmap !== backing.bitmap || error !== 0 || backing.aborted) backing.markDirty();
       backing.syncSuperblock(new WhenDone(() => closeDisk(device, backing)));
     }),
