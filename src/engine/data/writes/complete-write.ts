@@ -121,21 +121,14 @@ function isOnDisk(request: WriteRequest): boolean {
   );
 }
 
-/** No resync brings a diskless Primary's write to a disk that has returned with the same current UUID while the write was waiting. */
-const missesReturnedDisk = ({ device, backing, sentMask, okMask }: WriteRequest): boolean =>
+/**
+ * An UpToDate disk lacks the write: it has returned meanwhile, or has refused it and is about to say that it has failed. Only the out-of-sync
+ * bits on our own disk would bring it there for certain.
+ */
+const missesSomeDisk = ({ device, backing, okMask }: WriteRequest): boolean =>
   (backing === undefined || backing !== writableBacking(device)) &&
-  hasUpToDatePeerBesides(device, okMask | (sentMask & failingDisks(device)));
-
-/** They have refused a write, and are about to say that they have lost their disk. */
-const failingDisks = ({ peerDevices }: Device): number =>
-  peerDevices.reduce(
-    (nodes, { refusedWrite, peerNodeId }) => (refusedWrite !== undefined ? nodes | bitOf(peerNodeId) : nodes),
-    0,
-  );
-
-const hasUpToDatePeerBesides = ({ peerDevices }: Device, nodes: number): boolean =>
-  peerDevices.some(
-    ({ now, peerNodeId }) => now.pdsk >= DiskState.UpToDate && (nodes & bitOf(peerNodeId)) === 0,
+  device.peerDevices.some(
+    ({ now, peerNodeId }) => now.pdsk >= DiskState.UpToDate && (okMask & bitOf(peerNodeId)) === 0,
   );
 
 /** The last look at a write that has succeeded. False: it starts afresh. */
@@ -143,7 +136,7 @@ function mayComplete(request: WriteRequest): boolean {
   const { device, okMask } = request;
   const { resource } = device;
   if (device.admission === 'fails') return true;
-  if (missesReturnedDisk(request)) return false;
+  if (missesSomeDisk(request)) return false;
   if (!device.now.haveQuorum && !resource.now.suspQuorum)
     reportViolation(resource, 'no write completes without quorum');
   for (const peer of device.peerDevices) {
@@ -195,10 +188,6 @@ function completeWithQuorum(request: WriteRequest): void {
     return true;
   });
 }
-
-/** Only the out-of-sync bits on our own disk would bring it there for certain. */
-const missesSomeDisk = ({ device, backing, okMask }: WriteRequest): boolean =>
-  (backing === undefined || backing !== writableBacking(device)) && hasUpToDatePeerBesides(device, okMask);
 
 function startAfresh(request: WriteRequest): void {
   const { device } = request;
