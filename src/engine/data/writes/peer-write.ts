@@ -207,13 +207,14 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     connection.io.endDiskIo();
     this.backing.release();
   }
-  /** Its epoch was flushed. A disk that has failed or gone by now may have dropped it, so it counts as a failed write after all. */
+  /** The disk that took it has failed since, and may have dropped its cache. It may have been attached again by now. */
+  get isLost(): boolean {
+    const { backing, now } = this.peerDevice.device;
+    return this.backing.aborted || (backing === this.backing && now.disk === DiskState.Failed);
+  }
+  /** Its epoch was flushed. If its disk was not there for that, it counts as a failed write after all. */
   revokeIfLost(): void {
-    const { device } = this.peerDevice;
-    const isLost =
-      device.backing === undefined ||
-      (device.backing === this.backing && device.now.disk === DiskState.Failed);
-    if (!isLost) return;
+    if (!this.isLost && this.peerDevice.device.backing !== undefined) return;
     this.stage = 'failed';
     this.acknowledge();
   }

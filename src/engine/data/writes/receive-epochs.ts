@@ -65,7 +65,8 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
     if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
     if (life === io.life) {
       epoch.flushing = false;
-      if (error !== 0 && !flushUnsupported(error) && tellsByDisconnecting(connection))
+      const isLost = (error !== 0 && !flushUnsupported(error)) || epoch.cached.some((write) => write.isLost);
+      if (isLost && tellsByDisconnecting(connection))
         resource.host.actions.failConnection(connection, ConnectionState.ProtocolError);
       else {
         for (const write of epoch.cached) write.revokeIfLost();
