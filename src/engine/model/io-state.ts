@@ -276,6 +276,7 @@ export interface PeerWrite extends SectorRange {
   readonly holdsExtents: boolean;
   release(): void;
   cancel(): void;
+  readonly isLost: boolean;
   revokeIfLost(): void;
   setBitsForOthers(): void;
   setBitsFor(target: PeerDevice): void;
