@@ -8,10 +8,10 @@ const Ajv = require('ajv').default;
 const standalone = require('ajv/dist/standalone').default;
 const root = path.dirname(__dirname);
 
-function loadSchemas() {
+function loadSchemas(name) {
   const { outputFiles } = esbuild.buildSync({
     absWorkingDir: root,
-    entryPoints: ['src/control/contract/schemas.ts'],
+    entryPoints: [`src/control/contract/${name}.ts`],
     bundle: true,
     platform: 'node',
     format: 'cjs',
@@ -29,20 +29,16 @@ const withUnknownFields = (schema) =>
     key === 'additionalProperties' && value === false ? undefined : value,
   );
 
-function generate() {
-  const { clientMessageSchema, serverMessageSchema } = loadSchemas();
+/** `schemas`: by the name of the validator. */
+function compile(name, schemas) {
   const ajv = new Ajv({
     discriminator: true,
     allowUnionTypes: true,
     inlineRefs: false,
     code: { source: true, optimize: 2 },
   });
-  ajv.addSchema(clientMessageSchema, 'clientMessage');
-  ajv.addSchema(withUnknownFields(serverMessageSchema), 'serverMessage');
-  const source = standalone(ajv, {
-    validateClientMessage: 'clientMessage',
-    validateServerMessage: 'serverMessage',
-  });
+  for (const [key, schema] of Object.entries(schemas)) ajv.addSchema(schema, key);
+  const source = standalone(ajv, Object.fromEntries(Object.keys(schemas).map((key) => [key, key])));
   // Bundling drops the copies of the schemas that the code does not use.
   esbuild.buildSync({
     stdin: { contents: source, resolveDir: root, loader: 'js' },
@@ -51,8 +47,22 @@ function generate() {
     platform: 'node',
     format: 'cjs',
     target: 'node20',
-    outfile: path.join(root, 'dist/control-validators.cjs'),
+    outfile: path.join(root, `dist/${name}.cjs`),
     logLevel: 'warning',
+  });
+}
+
+function generate() {
+  const { clientMessageSchema, serverMessageSchema } = loadSchemas('schemas');
+  compile('control-validators', {
+    validateClientMessage: clientMessageSchema,
+    validateServerMessage: withUnknownFields(serverMessageSchema),
+  });
+  const { jobRequestSchema, supervisorMessageSchema } = loadSchemas('job-schemas');
+  compile('job-validators', {
+    validateJobRequest: jobRequestSchema,
+    // A supervisor meets the workers of later releases.
+    validateSupervisorMessage: withUnknownFields(supervisorMessageSchema),
   });
 }
 

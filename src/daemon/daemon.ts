@@ -11,7 +11,7 @@ import { type Host } from '../engine/host';
 import { type Disk, type Disks } from '../engine/ports';
 import { awaitPeer } from '../engine/restart/await-peer';
 import { belowBackups, withBackups } from './backup/backup-disk';
-import { BackupServer } from './backup/backup-server';
+import { backupJobs } from './backup/backup-job';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
 import { BlockDevices } from './block-device/block-devices';
 import { factsOf, withBlockDevices } from './block-device/engine-facts';
@@ -35,7 +35,8 @@ import { SharedBitmaps } from './restart/shared-bitmaps';
 import { type SupervisorLink } from './restart/supervisor-link';
 import { PLACE } from './supervisor/messages';
 import { type RestartSettings, Restarts } from './restart/restarts';
-import { ScrubServer } from './scrub/scrub-server';
+import { scrubJobs } from './scrub/scrub-job';
+import { JobServer } from './jobs/job-server';
 import { StackedDisks } from './disk/stacked-disks';
 
 export interface DaemonSettings {
@@ -76,7 +77,7 @@ export class Daemon {
     private readonly blockDevices: BlockDevices | undefined,
     private readonly removeParameter: (() => Promise<void>) | undefined,
     private readonly restarts: Restarts,
-    private readonly servers: readonly (BackupServer | ScrubServer)[],
+    private readonly jobs: JobServer,
   ) {}
 
   /** Undefined if another daemon serves the run directory. Throws ControlError if that cannot be used. */
@@ -109,7 +110,7 @@ export class Daemon {
           stopPublishing = followed ? host.subscribe((event) => control?.publish(event)) : undefined;
         },
         beforeSending: () => both(log.written(), supervisor.dropped()),
-        reload: (command) => scrubs.without(() => restarts.reload(command)),
+        reload: (command) => jobs.duringReload(() => restarts.reload(command)),
         onLeft: () => {
           supervisor.services.onCommandEnded().catch(() => undefined);
           restarts.onCommandEnded();
@@ -122,22 +123,11 @@ export class Daemon {
     }
     ports.helpers.publish(directory);
     lab?.listen();
-    const scrubs: ScrubServer = new ScrubServer(parts);
-    const servers = [new BackupServer(parts), scrubs];
+    const jobs: JobServer = new JobServer(parts, [backupJobs(parts), scrubJobs(parts)]);
     const restarts: Restarts = new Restarts({ ...parts, control }, settings.restart);
     await restarts.begin();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
-    return new Daemon(
-      settings,
-      queue,
-      host,
-      exports,
-      control,
-      blockDevices,
-      removeParameter,
-      restarts,
-      servers,
-    );
+    return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter, restarts, jobs);
   }
 
   /**
@@ -153,7 +143,7 @@ export class Daemon {
     await this.restarts.beforeEnd();
     await afterLastUsers(devices, parting);
     this.restarts.end();
-    for (const server of this.servers) server.close();
+    this.jobs.close();
     await this.exports.closeAll();
     const stubborn: string[] = [];
     // What was made last may be stacked on what was made before.

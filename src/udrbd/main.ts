@@ -13,6 +13,7 @@ import { applyCommand } from './apply/apply-command';
 import { nodeCommand } from './apply/node-command';
 import { backupCommand } from './backup/backup-command';
 import { restoreCommand } from './backup/restore-command';
+import { scratchCommand } from './backup/scratch-process';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
 import { removeCommand } from './remove/remove-command';
@@ -48,7 +49,7 @@ function describe(): Command {
   for (const command of [applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
     program.addCommand(command);
   program.addCommand(backupCommand()).addCommand(restoreCommand()).addCommand(scrubCommand());
-  program.addCommand(nodeCommand(), { hidden: true });
+  program.addCommand(nodeCommand(), { hidden: true }).addCommand(scratchCommand(), { hidden: true });
   program
     .command('demo')
     .description('show two hosts on this machine that replicate, fail over and resync')

@@ -1,23 +1,29 @@
 /**
- * The socket on which `udrbd backup` talks to the daemon. It is not the control socket because it carries descriptors: the
- * worker opens no file for a backup. A backup lasts as long as its connection.
+ * A backup on the socket for long jobs (job-line.ts).
  *
- *   command  `volume`, with the descriptor of an empty file for old blocks, for each volume; then `begin`
+ *   command  `backup`
  *   daemon   `image` for each volume, then `begun`: the moment is fixed, and the images are served over NBD
  *   command  `passed` as it goes, if it reads only once; at last `finish`
  *   daemon   `whole`: all that was read is of that moment. Or `failed`, at any time
+ *
+ * Before that, the process that keeps overwritten blocks has sent `scratch` on a connection of its own. The daemon answers
+ * `ready`, and gets a `result` for each of its calls.
  */
 import { type DiskState, type Role } from '../contract/states';
 import { socketPath } from './run-directory';
 
-export const backupLinePath = (directory: string): string => socketPath(directory, 'backup.sock');
 export const imageSocketPath = (directory: string, minor: number): string =>
   socketPath(directory, `backup${minor}.sock`);
-export const isBackupSocket = (name: string): boolean => /^backup\d*\.sock$/.test(name);
 
 export type BackupRequest =
-  | { readonly type: 'volume'; readonly volume: number }
-  | { readonly type: 'begin'; readonly resource: string; readonly inconsistent: boolean }
+  | {
+      readonly type: 'backup';
+      readonly resource: string;
+      readonly volumes: readonly number[];
+      readonly inconsistent: boolean;
+      /** The key of its scratch process. */
+      readonly scratch: string;
+    }
   /** Nothing below this byte will be read any more. */
   | { readonly type: 'passed'; readonly volume: number; readonly offset: number }
   | { readonly type: 'finish' };
@@ -39,23 +45,18 @@ export type BackupAnswer =
   | { readonly type: 'whole' }
   | { readonly type: 'failed'; readonly reason: string };
 
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
-
-/** Undefined for anything else. */
-export function decodeBackupRequest(text: string): BackupRequest | undefined {
-  let fields: Record<string, unknown>;
-  try {
-    fields = { ...JSON.parse(text) };
-  } catch {
-    return undefined;
-  }
-  const { type, volume, offset, resource, inconsistent } = fields;
-  if (type === 'volume' && isCount(volume)) return { type, volume };
-  if (type === 'passed' && isCount(volume) && isCount(offset)) return { type, volume, offset };
-  if (type === 'begin' && typeof resource === 'string')
-    return { type, resource, inconsistent: inconsistent === true };
-  return type === 'finish' ? { type } : undefined;
-}
+export type ScratchCall =
+  /** The payload has the bytes of all ranges. */
+  | { readonly type: 'write'; readonly ranges: readonly (readonly [offset: number, length: number])[] }
+  | { readonly type: 'read'; readonly offset: number; readonly length: number }
+  | { readonly type: 'forget'; readonly offset: number; readonly length: number }
+  | { readonly type: 'confirm' };
+export type ScratchOrder =
+  | { readonly type: 'ready' }
+  | (ScratchCall & { readonly id: number; readonly volume: number });
+export type ScratchReply =
+  | { readonly type: 'scratch'; readonly key: string }
+  | { readonly type: 'result'; readonly id: number; readonly error?: string };
 
 /** Bytes that a backup leaves free on a file system of this size: a backing disk may be a sparse file there. */
 export const reserveOf = (total: number): number => Math.min(1024 ** 3, total / 10);

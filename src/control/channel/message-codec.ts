@@ -1,15 +1,7 @@
 // Messages as lines of JSON, checked against their JSON Schema when they arrive.
 import { type ClientMessage, type ServerMessage } from '../contract/messages';
-import { ControlError } from './control-error';
+import { decode, type Validator } from './validation';
 
-interface ValidationError {
-  readonly instancePath: string;
-  readonly message?: string;
-}
-interface Validator<T> {
-  (message: unknown): message is T;
-  readonly errors?: readonly ValidationError[] | null;
-}
 interface Validators {
   readonly validateClientMessage: Validator<ClientMessage>;
   readonly validateServerMessage: Validator<ServerMessage>;
@@ -21,19 +13,6 @@ function validators(): Validators {
   loaded ??= require('../../../dist/control-validators.cjs');
   if (loaded === undefined) throw new TypeError('dist/control-validators.cjs is empty');
   return loaded;
-}
-
-function decode<T>(line: string, validate: Validator<T>): T {
-  let message: unknown;
-  try {
-    message = JSON.parse(line);
-  } catch {
-    throw new ControlError('protocol', 'a control message is not JSON');
-  }
-  if (validate(message)) return message;
-  const [first] = validate.errors ?? [];
-  const where = first?.instancePath ? ` at ${first.instancePath}` : '';
-  throw new ControlError('protocol', `invalid control message${where}: ${first?.message ?? 'unknown form'}`);
 }
 
 const number = '(0|[1-9][0-9]{0,14})';

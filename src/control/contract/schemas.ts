@@ -10,17 +10,17 @@ export interface Schema {
   readonly [keyword: string]: unknown;
 }
 
-const text: Schema = { type: 'string' };
-const flag: Schema = { type: 'boolean' };
+export const text: Schema = { type: 'string' };
+export const flag: Schema = { type: 'boolean' };
 const whole: Schema = { type: 'integer' };
-const count: Schema = { type: 'integer', minimum: 0 };
+export const count: Schema = { type: 'integer', minimum: 0 };
 const hex64: Schema = { type: 'string', pattern: '^[0-9A-F]{16}$' };
 const word = (...values: readonly (string | number)[]): Schema => ({ enum: values });
-const list = (items: Schema): Schema => ({ type: 'array', items });
+export const list = (items: Schema): Schema => ({ type: 'array', items });
 const ref = (name: string): Schema => ({ $ref: `#/definitions/${name}` });
 
 /** An object with exactly these properties; a trailing `?` marks an optional one. */
-function object(properties: Readonly<Record<string, Schema>>): Schema {
+export function object(properties: Readonly<Record<string, Schema>>): Schema {
   const entries = Object.entries(properties);
   return {
     type: 'object',
@@ -129,7 +129,10 @@ const requests: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
 };
 
 /** A union told apart by one property, so that ajv reports the error of the right branch. */
-function tagged(tag: string, branches: Readonly<Record<string, Readonly<Record<string, Schema>>>>): Schema {
+export function tagged(
+  tag: string,
+  branches: Readonly<Record<string, Readonly<Record<string, Schema>>>>,
+): Schema {
   return {
     type: 'object',
     discriminator: { propertyName: tag },

@@ -2,24 +2,16 @@
 import { type BackupAnswer, imageSocketPath } from '../../control/channel/backup-line';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { errorMessage } from '../../control/program/system-error';
-import { type Host } from '../../engine/host';
-import { type Log, type TimerHandle } from '../../engine/ports';
+import { type TimerHandle } from '../../engine/ports';
 import { setOption } from '../../system/sockets';
 import { type DeviceDirectory, READ_ONLY_NAME, SingleDevice } from '../nbd/device-directory';
 import { NbdServer } from '../nbd/nbd-server';
-import { type InputQueue } from '../network/input-queue';
+import { type JobContext } from '../jobs/job-server';
 import { BackupDisk } from './backup-disk';
 import { CopyBeforeWrite } from './copy-before-write';
 import { Image } from './image';
 import { holdLimit, obstacleTo, obstacleToCut, sizeOf } from './obstacles';
-import { type Scratch } from './scratch-file';
-
-export interface BackupContext {
-  readonly directory: string;
-  readonly host: Host;
-  readonly queue: InputQueue;
-  readonly log: Log;
-}
+import { type Scratch } from './scratch';
 
 export interface BackupOrder {
   readonly resource: string;
@@ -66,7 +58,7 @@ export class Backup {
 
   /** `tell` gets `whole` or `failed` last. */
   constructor(
-    private readonly context: BackupContext,
+    private readonly context: JobContext,
     private readonly order: BackupOrder,
     private readonly tell: (answer: BackupAnswer) => void,
   ) {}
@@ -192,7 +184,7 @@ export class Backup {
     for (const server of this.servers) server.close();
   }
   /** Without a reason it is whole. */
-  private end(reason?: string): void {
+  end(reason?: string): void {
     if (this.phase === 'over') return;
     const hadBegun = this.volumes.length > 0;
     this.phase = 'over';

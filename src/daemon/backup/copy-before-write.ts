@@ -8,7 +8,7 @@ import { type InputQueue } from '../network/input-queue';
 import { type BackupDisk, type Detour } from './backup-disk';
 import { DISK_GONE } from './obstacles';
 import { CHUNK, chunkStart, OldChunks } from './old-chunks';
-import { type Scratch } from './scratch-file';
+import { type Scratch } from './scratch';
 
 /** Bytes that are copied at once. */
 const LONGEST_COPY = 1 << 20;

@@ -10,12 +10,14 @@ import {
 import { Errno, type ErrnoCode } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
 import { type CopyBeforeWrite } from './copy-before-write';
-import { Pace } from './pace';
+import { Pace } from '../jobs/pace';
 
 /** Holes begin and end at multiples of this, which every block size divides. */
 const BLOCK = 4096;
 /** Bytes that one answer about holes covers at most: the bitmap is searched in one go. */
 const LONGEST_LOOK = 16 * 1024 ** 3;
+
+export const BACKUP_PACE = { mostRest: 19, mostBytes: 4 << 20 };
 
 type Naming = Pick<ExportedDevice, 'minor' | 'resourceName' | 'volume'>;
 
@@ -34,7 +36,7 @@ export class Image implements ExportedDevice, Opener {
     this.minor = minor;
     this.resourceName = resourceName;
     this.volume = volume;
-    this.pace = new Pace(queue, () => copier.changes);
+    this.pace = new Pace(queue, () => copier.changes, BACKUP_PACE);
   }
 
   get size(): number {

@@ -4,7 +4,7 @@
  */
 import { errorText } from '../../control/program/system-error';
 import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
-import { type Scratch } from './scratch-file';
+import { type Scratch } from './scratch';
 
 /** Bytes. */
 export const CHUNK = 4096;

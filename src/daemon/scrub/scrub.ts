@@ -5,13 +5,14 @@
 import { listed } from '../../control/diagnosis/finding';
 import { BLOCK, endOf, joined, type Range, type ReadError } from '../../control/scrub/findings';
 import { type OldData, type ScrubNews, type ScrubOrder } from '../../control/scrub/scrub-line';
+import { largestRequest } from '../../engine/facts/device-limits';
 import { type Host } from '../../engine/host';
 import { type Device } from '../../engine/model/objects';
 import { whenStateChanges } from '../../engine/model/waiters';
 import { type Scheduler } from '../../engine/ports';
+import { Pace } from '../jobs/pace';
 import { comparedHosts, diskfulHosts, lostPrimaryDoubt, runningCopy, whyNotHere } from './disks';
 import { Inspection, type Inspector } from './inspection';
-import { Pace } from './pace';
 import { type Copies, readFingerprints } from './read-copies';
 import { Rewriter } from './rewriter';
 import { Pending, runSteps, sleep, type Steps, wait } from './steps';
@@ -20,6 +21,14 @@ import { Pending, runSteps, sleep, type Steps, wait } from './steps';
 const [STRETCH, LOOK, RETURN_PATIENCE, SAVE_PATIENCE] = [500, 100, 20_000, 60_000];
 /** Pieces that differ, after which a stretch ends. */
 const MOST_DOUBTS = 16;
+
+/** Bytes of a piece, and pieces under way. */
+const ALONE = { piece: 1 << 20, depth: 8 };
+const BESIDE_APPLICATION = { piece: 512 << 10, depth: 1 };
+
+/** In blocks. A Secondary sees the writes of the Primary, and not its reads. */
+const traffic = ({ resource, io }: Device): number =>
+  resource.connections.reduce((sum, one) => sum + one.lastDagtag, resource.dagtag + io.readSectors) / 8;
 
 class Stop extends Error {}
 
@@ -66,7 +75,11 @@ class Run implements Inspector {
   ) {
     this.scheduler = host.ports.scheduler;
     this.rewriter = new Rewriter(host, device);
-    this.pace = new Pace(device, order.rate);
+    this.pace = new Pace(this.scheduler, () => traffic(device), {
+      mostRest: 9,
+      mostBytes: ALONE.piece * ALONE.depth,
+      rate: order.rate,
+    });
     this.hosts = order.awaited;
     this.changedAt = this.scheduler.now();
   }
@@ -101,8 +114,9 @@ class Run implements Inspector {
     const { reached, doubts } = yield* this.sweep(offset, end);
     const inspections = doubts.map((piece) => new Inspection(this, piece));
     for (const [index, inspection] of inspections.entries()) {
-      yield* this.pace.rest(doubts[index]?.length ?? 0);
+      const ended = yield* this.turn(doubts[index]?.length ?? 0);
       yield* inspection.run();
+      ended();
     }
     this.rewriter.release();
     this.tell({
@@ -126,24 +140,33 @@ class Run implements Inspector {
     const underWay: Pending<void>[] = [];
     const doubts: Range[] = [];
     let offset = from;
-    pace.restart();
     do {
-      yield* pace.rest(pace.piece);
-      const piece = { offset, length: Math.min(pace.piece, end() - offset) };
-      if (piece.length <= 0 || !this.hasSameDisks) break;
+      const { piece: usual, depth } = pace.isAlone ? ALONE : BESIDE_APPLICATION;
+      const most = Math.min(usual, largestRequest(device), (this.order.rate ?? Infinity) / 4);
+      const length = Math.max(BLOCK, most - (most % BLOCK));
+      const ended = yield* this.turn(length);
+      const piece = { offset, length: Math.min(length, end() - offset) };
+      if (piece.length <= 0 || !this.hasSameDisks) {
+        ended();
+        break;
+      }
       const compare = (copies: Copies): void => {
         this.noteReads(piece, copies);
         if (!areEqual([...copies.values()])) doubts.push(piece);
+        ended();
       };
       underWay.push(
         new Pending((done) => readFingerprints(device, piece, (copies) => done(compare(copies)))),
       );
       offset += piece.length;
-      while (underWay.length >= pace.depth) yield* underWay.shift()?.value() ?? [];
+      while (underWay.length >= depth) yield* underWay.shift()?.value() ?? [];
     } while (offset < end() && doubts.length < MOST_DOUBTS && scheduler.now() < deadline);
     for (const piece of underWay) yield* piece.value();
-    yield* pace.rest(0);
     return { reached: offset, doubts };
+  }
+  /** Waits until the next piece is due. Returns what to call when that is done. */
+  private turn(length: number): Steps<() => void> {
+    return wait((done) => this.pace.whenDue(length, done));
   }
   private get hasSameDisks(): boolean {
     const { device } = this;
@@ -173,7 +196,6 @@ class Run implements Inspector {
   private *pause(milliseconds: number): Steps {
     this.rewriter.release();
     yield* sleep(this.scheduler, milliseconds);
-    this.pace.restart();
   }
 
   *awaitJudgement(): Steps<readonly string[]> {

@@ -1,6 +1,7 @@
 /** One end of the connection between worker and supervisor: JSON messages, each with a descriptor at most. It never waits. */
 import fs from 'node:fs';
 import os from 'node:os';
+import { errorMessage } from '../../control/program/system-error';
 import { duplicate, memoryFile, readMemoryFile } from '../../system/descriptors';
 import { LONGEST_MESSAGE, type Message, receiveNow, sendMessage } from '../../system/message-socket';
 import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
@@ -22,6 +23,8 @@ export class Channel<In, Out> {
     readonly fd: number,
     private readonly onMessage: (message: In, fd: number | undefined) => void,
     private readonly onEnd: () => void,
+    /** A message for which it throws is dropped. */
+    private readonly decode: (text: string) => In = JSON.parse,
   ) {
     this.watch = watchDescriptor(fd, () => this.receive());
   }
@@ -34,13 +37,24 @@ export class Channel<In, Out> {
       if (message === undefined) {
         this.close();
         this.onEnd();
-      } else if (message.text !== IN_FILE) this.onMessage(JSON.parse(message.text) as In, message.fd);
+      } else if (message.text !== IN_FILE) this.take(() => message.text, message.fd);
       else if (message.fd !== undefined) {
-        const text = readMemoryFile(message.fd);
-        fs.closeSync(message.fd);
-        this.onMessage(JSON.parse(text) as In, undefined);
+        const file = message.fd;
+        this.take(() => readMemoryFile(file), undefined);
+        fs.closeSync(file);
       }
     }
+  }
+  private take(text: () => string, fd: number | undefined): void {
+    let message: In;
+    try {
+      message = this.decode(text());
+    } catch (error) {
+      process.stderr.write(`udrbd-supervisor: a message is ignored: ${errorMessage(error)}\n`);
+      if (fd !== undefined) fs.closeSync(fd);
+      return;
+    }
+    this.onMessage(message, fd);
   }
 
   /** The caller keeps its descriptor. A message that has one is short. */

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { noteBroughtBack } from '../../control/channel/brought-back';
 import { lockNow } from '../../control/channel/file-lock';
+import { decodeSupervisorMessage } from '../../control/channel/job-codec';
 import { noRestartFile, supervisorSocketPath } from '../../control/channel/run-directory';
 import { errorMessage } from '../../control/program/system-error';
 import { closeOnExec, memoryFile, readMemoryFile, replaceProgram } from '../../system/descriptors';
@@ -71,6 +72,7 @@ export class Supervisor {
       fd,
       (message, sent) => this.onMessage(link, message, sent),
       () => this.link === link && this.onWorkerGone(),
+      decodeSupervisorMessage<ToSupervisor>,
     );
     return link;
   }

@@ -69,7 +69,7 @@ async function backup(given: string, words: readonly string[], options: BackupOp
   const points = options.freeze === true ? pointsToFreeze(subject) : [];
   const destination = destinationOf(subject, words, options);
   try {
-    const moment = new Moment(subject, options.scratch);
+    const moment = await Moment.prepare(subject, options.scratch);
     await whileFrozen(points, () => moment.begin(options.inconsistent === true));
     for (const image of moment.images) say(2, describe(subject, image));
     await moment.confirm(destination.read(moment));

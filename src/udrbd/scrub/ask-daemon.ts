@@ -1,19 +1,11 @@
 /** The command's end of the scrub line (control/scrub/scrub-line.ts). An order outlasts a reload or a crash of the daemon. */
-import net from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ControlClient } from '../../control/channel/client';
 import { ControlError } from '../../control/channel/control-error';
-import { LineReader } from '../../control/channel/line-reader';
+import { connectJob, jobSocketPath } from '../../control/channel/job-line';
 import { trustedSocketExists } from '../../control/channel/run-directory';
 import { endOf, type Stretch } from '../../control/scrub/findings';
-import {
-  LONGEST_LINE,
-  type OldData,
-  SAVED,
-  scrubLinePath,
-  type ScrubNews,
-  type ScrubOrder,
-} from '../../control/scrub/scrub-line';
+import { type OldData, type ScrubNews, type ScrubOrder } from '../../control/scrub/scrub-line';
 import { SetupError } from '../setup-error';
 
 /** Milliseconds. */
@@ -28,30 +20,30 @@ export interface Listener {
 
 /** False if the connection has ended before the order. */
 function converse(directory: string, order: ScrubOrder, listener: Listener): Promise<boolean> {
-  const socket = net.connect(scrubLinePath(directory));
   return new Promise<boolean>((resolve, reject) => {
-    const reader = new LineReader(LONGEST_LINE, (line) => {
-      const news = JSON.parse(line) as ScrubNews;
+    const take = (news: ScrubNews): void => {
       if (news.type === 'failed') throw new SetupError(news.reason);
-      if (news.type === 'done') resolve(true);
-      else if (news.type === 'stretch') listener.onStretch(news);
+      if (news.type === 'done') {
+        resolve(true);
+        line.destroy();
+      } else if (news.type === 'stretch') listener.onStretch(news);
       else if (news.type === 'waiting') listener.onWaiting(news.reason);
       else {
         listener.save(news.old);
-        socket.write(`${SAVED}\n`);
+        line.send({ type: 'saved' });
       }
-    });
-    socket.on('data', (chunk: Buffer) => {
+    };
+    const onNews = (news: ScrubNews): void => {
       try {
-        reader.push(chunk);
+        take(news);
       } catch (error) {
         reject(error instanceof Error ? error : new Error(String(error)));
+        line.destroy();
       }
-    });
-    socket.on('error', () => undefined);
-    socket.on('close', () => resolve(false));
-    socket.write(`${JSON.stringify(order)}\n`);
-  }).finally(() => socket.destroy());
+    };
+    const line = connectJob<ScrubNews>(directory, onNews, () => resolve(false));
+    line.send({ type: 'scrub', ...order });
+  });
 }
 
 /** The control socket answers when the resources are back. */
@@ -59,7 +51,7 @@ async function isServing(directory: string, resource: string): Promise<boolean> 
   try {
     const { client } = await ControlClient.open(directory);
     const found = await client.dump(resource).finally(() => client.close());
-    return found.length > 0 && trustedSocketExists(directory, scrubLinePath(directory));
+    return found.length > 0 && trustedSocketExists(directory, jobSocketPath(directory));
   } catch (error) {
     if (error instanceof ControlError) return false;
     throw error;
@@ -67,7 +59,7 @@ async function isServing(directory: string, resource: string): Promise<boolean> 
 }
 
 export async function carryOut(directory: string, first: ScrubOrder, listener: Listener): Promise<void> {
-  if (!trustedSocketExists(directory, scrubLinePath(directory)))
+  if (!trustedSocketExists(directory, jobSocketPath(directory)))
     throw new SetupError(
       "the running daemon is of an earlier release, or its socket was deleted: run 'drbdd --reload'",
     );

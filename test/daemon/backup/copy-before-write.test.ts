@@ -3,7 +3,7 @@ import { BackupDisk } from '../../../src/daemon/backup/backup-disk';
 import { CopyBeforeWrite } from '../../../src/daemon/backup/copy-before-write';
 import { Image } from '../../../src/daemon/backup/image';
 import { CHUNK } from '../../../src/daemon/backup/old-chunks';
-import { type Scratch } from '../../../src/daemon/backup/scratch-file';
+import { type Scratch } from '../../../src/daemon/backup/scratch';
 import { type InputQueue } from '../../../src/daemon/network/input-queue';
 import { type Extent } from '../../../src/engine/application-io';
 import { type Disk, type DiskWaiter, Errno, type TimerWaiter } from '../../../src/engine/ports';
@@ -95,7 +95,6 @@ class Rig {
       read: (offset, into) => request(() => into.set(file.subarray(offset, offset + into.length))),
       forget: (offset, length) => void file.fill(0, offset, offset + length),
       confirm: () => request(() => undefined),
-      close: () => undefined,
     };
   }
 

@@ -1,4 +1,5 @@
-import { Pace } from '../../../src/daemon/backup/pace';
+import { BACKUP_PACE } from '../../../src/daemon/backup/image';
+import { Pace } from '../../../src/daemon/jobs/pace';
 import { type Scheduler, type TimerWaiter } from '../../../src/engine/ports';
 
 /** The share of the time in which a disk reads for the backup, when a read takes 2 ms and the client has eight under way. */
@@ -8,7 +9,7 @@ function shareOfBackup(writesPerSecond: number, storingTakes = 0): number {
   let [now, diskFreeAt] = [0, 0];
   const after = (delay: number, waiter: TimerWaiter): void => void due.push({ at: now + delay, waiter });
   const scheduler = { now: () => now, after } as unknown as Scheduler;
-  const pace = new Pace(scheduler, () => Math.floor((writesPerSecond * now) / 1000));
+  const pace = new Pace(scheduler, () => Math.floor((writesPerSecond * now) / 1000), BACKUP_PACE);
   let asked = 0;
   const ask = (): void => {
     if (asked++ >= READS) return;

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { ScratchFile } from '../../../src/daemon/backup/scratch-file';
+import { ScratchFile } from '../../../src/udrbd/backup/scratch-file';
 import { ScatteredWrites } from '../../../src/system/scattered-writes';
 
 function openNameless(flags: 'r' | 'r+'): number {
@@ -17,8 +17,10 @@ const chunks = (length: number) =>
     offset: ((index * 37) % length) * 2 ** 26,
     bytes: Buffer.alloc(4096 * (1 + (index % 2)), `${index},`),
   }));
-const writeTo = (file: ScratchFile, count: number): Promise<unknown> =>
-  Promise.all(chunks(count).map(({ offset, bytes }) => file.write(offset, bytes)));
+function writeTo(file: ScratchFile, count: number): Promise<unknown> {
+  const ranges = chunks(count).map(({ offset, bytes }) => [offset, bytes.length] as const);
+  return file.serve({ type: 'write', ranges }, Buffer.concat(chunks(count).map(({ bytes }) => bytes)));
+}
 
 afterEach(() => void jest.restoreAllMocks());
 
@@ -31,11 +33,10 @@ test.each([
   const file = new ScratchFile(openNameless('r+'));
   await writeTo(file, count);
   for (const { offset, bytes } of chunks(count)) {
-    const found = Buffer.alloc(bytes.length + 512, 1);
-    await file.read(offset, found);
-    expect(found.equals(Buffer.concat([bytes], found.length))).toBe(true);
+    const length = bytes.length + 512;
+    const found = await file.serve({ type: 'read', offset, length }, Buffer.alloc(0));
+    expect(Buffer.concat(found).equals(Buffer.concat([bytes], length))).toBe(true);
   }
-  file.close();
 });
 
 test('io_submit leaves over only what it has not written', async () => {
@@ -50,12 +51,4 @@ test('io_submit leaves over only what it has not written', async () => {
 test('writes that fail are rejected with their cause', async () => {
   const file = new ScratchFile(openNameless('r'));
   await expect(writeTo(file, 300)).rejects.toMatchObject({ code: 'EBADF' });
-  file.close();
-});
-
-test('nothing is written after the end', async () => {
-  const file = new ScratchFile(openNameless('r+'));
-  const written = writeTo(file, 5);
-  file.close();
-  await expect(written).rejects.toThrow('has ended');
 });

@@ -1,0 +1,28 @@
+/** A scrub on the socket for long jobs (control/scrub/scrub-line.ts). */
+import { type ScrubNews } from '../../control/scrub/scrub-line';
+import { type JobContext, type JobKind } from '../jobs/job-server';
+import { Scrub } from './scrub';
+
+export const scrubJobs =
+  ({ host, log }: JobContext): JobKind =>
+  (order, line) => {
+    if (order.type !== 'scrub') return undefined;
+    const scrub = new Scrub(host, order, (news: ScrubNews) => {
+      line.send(news);
+      if (news.type === 'stretch')
+        for (const { offset, length, wrong } of news.repaired)
+          log.write(
+            'warning',
+            `drbd ${order.resource}/${order.volume}: scrub has repaired ${length} bytes at ${offset} on ${wrong.join(', ')}`,
+          );
+    });
+    return {
+      // A scrub may have the device open, and may have promoted it.
+      yieldsToReload: true,
+      take: ({ type }) => {
+        if (type === 'saved') scrub.saved();
+        return type === 'saved';
+      },
+      end: () => scrub.cancel(),
+    };
+  };
