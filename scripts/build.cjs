@@ -6,6 +6,7 @@ const vm = require('node:vm');
 const esbuild = require('esbuild');
 const { koffiBundle, prepareKoffi } = require('./build-koffi.cjs');
 const { collectLicenses } = require('./collect-licenses.cjs');
+const version = require('./version.cjs').versionOfSources();
 const root = path.dirname(__dirname);
 const dist = path.join(root, 'dist');
 const common = {
@@ -20,7 +21,7 @@ const common = {
   metafile: true,
   // For chevrotain; see there.
   alias: { 'lodash-es': require.resolve('./small-lodash.mjs') },
-  define: { __UDRBD_VERSION__: JSON.stringify(require('../package.json').version) },
+  define: { __UDRBD_VERSION__: JSON.stringify(version) },
 };
 const programs = {
   drbdadm: 'src/drbdadm/main.ts',
@@ -197,7 +198,7 @@ async function build() {
   // The validators are ajv's work, too.
   const sources = made.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   collectLicenses(root, ['node_modules/ajv/package.json', ...sources], path.join(dist, 'licenses.txt'));
-  fs.writeFileSync(path.join(dist, '.built'), '');
+  fs.writeFileSync(path.join(dist, '.built'), version);
 }
 build().catch((error) => {
   process.stderr.write(`${error.stack}\n`);

@@ -6,7 +6,8 @@ const path = require('node:path');
 const { spawnSync } = require('node:child_process');
 const zlib = require('node:zlib');
 const root = path.dirname(__dirname);
-const { version, description } = require('../package.json');
+const { description } = require('../package.json');
+const version = require('./version.cjs').builtVersion();
 
 /** The package has koffi's library for the processor on which it is made. Debian's names, where they are not Node's. */
 const DEBIAN_NAMES = { x64: 'amd64', ia32: 'i386', arm: 'armhf', ppc64: 'ppc64el' };
