@@ -14,6 +14,8 @@ export interface Geometry {
   readonly blockSize: number;
   /** Of direct I/O; 0 if there is none. */
   readonly alignment: number;
+  /** A write with RWF_DSYNC is known to be on stable storage when it returns. On FUSE, for one, a direct write is not. */
+  readonly hasDurableWrites: boolean;
   readonly canDiscard: boolean;
   readonly discardGranularity: number;
   /**
@@ -25,8 +27,9 @@ export interface Geometry {
 
 /** Magic numbers of statfs(2). */
 const [TMPFS, RAMFS] = [0x01021994, 0x858458f6];
-/** File systems that punch holes: ext4, xfs, btrfs, tmpfs, f2fs, bcachefs, zfs, overlayfs. */
-const PUNCHING = [0xef53, 0x58465342, 0x9123683e, TMPFS, 0xf2f52010, 0xca451a4e, 0x2fc12fc1, 0x794c7630];
+const [EXT4, XFS, BTRFS] = [0xef53, 0x58465342, 0x9123683e];
+/** File systems that punch holes. The last four are f2fs, bcachefs, zfs and overlayfs. */
+const PUNCHING = [EXT4, XFS, BTRFS, TMPFS, 0xf2f52010, 0xca451a4e, 0x2fc12fc1, 0x794c7630];
 /** Where a file system does not say what direct I/O needs, this is enough. */
 const SAFE_ALIGNMENT = 4096;
 
@@ -62,6 +65,7 @@ async function fileGeometry(fd: number): Promise<Geometry> {
     size: await usableSizeOf(fd),
     blockSize: 512,
     alignment: inMemory ? 0 : ((await directAlignmentOf(fd)) ?? SAFE_ALIGNMENT),
+    hasDurableWrites: [EXT4, XFS, BTRFS].includes(type),
     canDiscard: PUNCHING.includes(type),
     discardGranularity: 512,
     thinPool: undefined,
@@ -78,6 +82,7 @@ async function deviceGeometry(fd: number, folder: string): Promise<Geometry> {
     size: await usableSizeOf(fd),
     blockSize: BLOCK_SIZES.includes(logical) ? logical : 512,
     alignment: logical,
+    hasDurableWrites: true,
     canDiscard: (await limit('discard_max_bytes')) > 0,
     discardGranularity: Math.max(logical, await limit('discard_granularity')),
     thinPool: await thinPoolBelow(folder),

@@ -49,8 +49,22 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
     if (!this.beginRange('write', offset, from.length, waiter)) return;
-    const isDurable = fua || (this.commits.onWrite() && this.isDirect && !this.flushes.isNeeded);
-    this.transfers.add(new Transfer(this, 'write', offset, from, isDurable, this.alignment, waiter));
+    const { hasDurableWrites } = this.file.geometry;
+    const isDurable =
+      hasDurableWrites && (fua || (this.commits.onWrite() && this.isDirect && !this.flushes.isNeeded));
+    const then = fua && !isDurable ? this.flushingFor(waiter) : waiter;
+    this.transfers.add(new Transfer(this, 'write', offset, from, isDurable, this.alignment, then));
+  }
+  /** FUA as a write and a flush. The pair counts as an operation, so that the disk is not closed between the two. */
+  private flushingFor(waiter: DiskWaiter): DiskWaiter {
+    this.begin('write');
+    return {
+      onDiskDone: (error) => {
+        if (error === 0) return this.flushNow(waiter);
+        this.end();
+        waiter.onDiskDone(error);
+      },
+    };
   }
   transferred(transfer: Transfer, error: ErrnoCode): void {
     const { kind, fua } = transfer;
@@ -64,6 +78,9 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
   flush(waiter: DiskWaiter): void {
     this.begin('flush');
     this.commits.onFlush();
+    this.flushNow(waiter);
+  }
+  private flushNow(waiter: DiskWaiter): void {
     this.flushes.flush((error) => {
       this.noteFlushError(error);
       this.complete('flush', undefined, error || this.lostWrites, waiter);
