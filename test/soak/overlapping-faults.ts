@@ -88,6 +88,7 @@ export async function playFaults(around: Surroundings): Promise<number> {
       inForce.delete(fault);
       await fault.end();
     }
+    around.blocks.moveWindow();
   }
   return count;
 }

@@ -1,6 +1,7 @@
 /**
- * The explorer's promisedLayouts on real daemons, with overlapping faults and a cluster manager: no flushed write is lost, the cluster
- * gets healthy without an operator, and no disk is synced as a whole.
+ * The explorer's promisedLayouts on real daemons, with overlapping faults and a cluster manager: no flushed write is lost, what a
+ * Primary has read changes only by its writes, UpToDate disks end equal, the cluster gets healthy
+ * without an operator, and no disk is synced as a whole.
  * UDRBD_SOAK_SECONDS (240, for all promisedLayouts together), UDRBD_SOAK_LAYOUT and UDRBD_SOAK_SEED say how long and which.
  */
 import fs from 'node:fs';
@@ -17,7 +18,7 @@ import { Cluster } from '../e2e/cluster';
 import { pause, until } from '../until';
 import { attach, playFaults } from './overlapping-faults';
 import { Promoter, type Surroundings } from './promoter';
-import { BLOCK_BYTES, WrittenBlocks } from './written-blocks';
+import { BLOCK_BYTES, versionIn, WINDOW, WrittenBlocks } from './written-blocks';
 
 /** One activity-log extent of a disk of four: a resync of more than two is a full one. */
 const BLOCKS = 1024;
@@ -42,15 +43,28 @@ async function becomeHealthy(around: Surroundings): Promise<void> {
       return wrong.length === 0;
     },
   );
-  const { flushes } = blocks;
-  await until('a flushed write', () => blocks.flushes > flushes + 1);
+  const { writes } = blocks;
+  await until('completed writes', () => blocks.writes > writes + 2 * WINDOW);
 }
 
-/** With the application stopped. */
+/** Each with its version on each disk. */
+function differingBlocks(disks: readonly Buffer[]): string[] {
+  return Array.from({ length: BLOCKS }, (_, block) => block).flatMap((block) => {
+    const copies = disks.map((disk) => disk.subarray(block * BLOCK_BYTES, (block + 1) * BLOCK_BYTES));
+    const areEqual = copies.every((copy) => copies[0]?.equals(copy));
+    return areEqual ? [] : [`${block} (${copies.map(versionIn).join('/')})`];
+  });
+}
+
+/** With the application stopped, and all disks UpToDate. */
 async function checkDisks({ lab, blocks }: Surroundings): Promise<void> {
   const read = (): Buffer[] =>
     lab.hosts.flatMap(disksOf).map((file) => fs.readFileSync(file).subarray(0, BLOCKS * BLOCK_BYTES));
-  await until('equal disks', () => read().every((disk, _, [first]) => first?.equals(disk)));
+  let differing: readonly string[] = [];
+  await until(
+    () => `equal disks; these blocks differ: ${differing.join(', ')}`,
+    () => (differing = differingBlocks(read())).length === 0,
+  );
   expect(read().map(blocks.checker()).filter(Boolean)).toEqual([]);
 }
 
@@ -106,7 +120,8 @@ test.each(chosen)(
         await checkDisks(around);
         checkLogs(cluster, fullSyncs);
       }
-      log(`${name}: ${faults} faults, ${around.blocks.flushes} flushes`);
+      const { writes, flushes, reads } = around.blocks;
+      log(`${name}: ${faults} faults, ${writes} writes, ${flushes} flushes, ${reads} blocks read`);
     } catch (error) {
       process.stderr.write(`${cluster.logs(300)}${around.failures.join('\n')}\n`);
       throw error;

@@ -1,14 +1,12 @@
-/** The explorer's cluster manager and application, for one host with a real daemon. It never promotes by force. */
+/** The explorer's cluster manager, for one host with a real daemon. It never promotes by force. */
 import { hostState } from '../../src/lab/daemons';
 import { askDaemon } from '../../src/lab/in-this-process';
 import { type Lab } from '../../src/lab/lab';
 import { deviceSocket, type LabHost } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { type RandomStream } from '../../src/simulation/world/random-stream';
 import { pause } from '../until';
-import { BLOCK_BYTES, bytesOf, type WrittenBlocks } from './written-blocks';
-
-const WRITES_PER_FLUSH = 8;
+import { Application } from './application';
+import { type WrittenBlocks } from './written-blocks';
 
 export interface Surroundings {
   readonly lab: Lab;
@@ -21,7 +19,7 @@ export interface Surroundings {
 export class Promoter {
   private isOn = false;
   private running: Promise<void> = Promise.resolve();
-  private client: NbdClient | undefined;
+  private application: Application | undefined;
 
   /** `delay`: milliseconds that it leaves to the others before it promotes. */
   constructor(
@@ -37,7 +35,7 @@ export class Promoter {
   /** With `abandons` it does not wait for I/O that hangs. */
   async stop(abandons = false): Promise<void> {
     this.isOn = false;
-    if (abandons) this.client?.abandon();
+    if (abandons) this.application?.abandon();
     await this.running;
   }
 
@@ -56,27 +54,17 @@ export class Promoter {
         continue;
       this.around.log(`${name} is promoted`);
       await this.serve().catch((error: unknown) => this.around.log(`${name}: ${String(error)}`));
-      this.client?.abandon();
+      this.application?.abandon();
       await this.drbdsetup('secondary', 'r0');
     }
   }
-  private async serve(): Promise<void> {
-    const { blocks, random, failures } = this.around;
-    const client = (this.client = await NbdClient.open(deviceSocket(this.host, 0)));
-    const check = blocks.checker();
-    const wrong = check(await client.read(0, blocks.count * BLOCK_BYTES));
-    if (wrong !== undefined) failures.push(`${this.host.name} is Primary, and ${wrong}`);
-    while (this.isOn) {
-      const versions = new Map<number, number>();
-      for (let count = 0; count < WRITES_PER_FLUSH; count++) {
-        const [block, version] = [random.below(blocks.count), blocks.nextVersion()];
-        await client.write(block * BLOCK_BYTES, bytesOf(block, version));
-        versions.set(block, version);
-      }
-      await client.flush();
-      blocks.noteFlushed(versions);
-      await pause(random.below(20));
-    }
-    await client.close();
+  private serve(): Promise<void> {
+    const { around, host } = this;
+    this.application = new Application(deviceSocket(host, 0), around.blocks, around.random, (what) => {
+      const failure = `${host.name} is Primary, and ${what}`;
+      around.log(failure);
+      around.failures.push(failure);
+    });
+    return this.application.run(() => this.isOn);
   }
 }
