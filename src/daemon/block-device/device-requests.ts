@@ -28,6 +28,8 @@ export interface RequestsOwner {
   canDiscard(kind: 'discard' | 'punch'): boolean;
   /** Why the resource cannot be promoted; undefined if it can, or is Primary. */
   obstacle(): string | undefined;
+  /** The device is read-only, or its page cache may still hold writes from that time. */
+  refusesWrites(): boolean;
   /** Undefined unless the device's read-only flag is just being changed. */
   flagSettled(): Promise<void> | undefined;
   /** It was opened, closed, or has got a writer. */
@@ -108,7 +110,7 @@ export class DeviceRequests implements TransferServer {
       request.answer(error);
       return;
     }
-    if (!this.isWritable && changesData(request) && this.owner.obstacle() !== undefined) {
+    if (changesData(request) && this.refusesWrites()) {
       // Left in the page cache from before: it must not wait for a promotion, and then overwrite what a peer has written.
       request.answer(Errno.EROFS);
       return;
@@ -120,6 +122,9 @@ export class DeviceRequests implements TransferServer {
       this.waiting.push(request);
       this.promote(this.opener);
     } else this.start(this.opener, request);
+  }
+  private refusesWrites(): boolean {
+    return this.owner.refusesWrites() || (!this.isWritable && this.owner.obstacle() !== undefined);
   }
   private objection({ kind, offset, length }: Transfer): ErrnoCode {
     if (this.gone) return Errno.EIO;

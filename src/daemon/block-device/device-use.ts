@@ -1,6 +1,7 @@
 /** Who uses a block device, in words, and having the kernel write what it keeps for it. */
+import fs from 'node:fs';
 import { type ExportedDevice } from '../../engine/application-io';
-import { devicePath, type KernelDevice } from './kernel-device';
+import { devicePath, type KernelDevice, partitionsOf } from './kernel-device';
 import { FLUSHER, type Holder } from './holders';
 import { runProgram } from './run-program';
 
@@ -25,12 +26,16 @@ function nameOf({ command, pid, mountPoint }: Holder): string {
 /** Each user once, however many descriptors or mount namespaces have it. */
 export const usersOf = ({ holders }: DeviceUse): string[] => [...new Set(holders.map(nameOf))];
 
-/** Writes back and drops what the page cache holds of the device itself; false if that failed. */
-export const flushPageCache = (device: KernelDevice): Promise<boolean> =>
-  runProgram(FLUSHER, ['--flushbufs', devicePath(device)]).then(
+/** Writes back and drops what the page cache holds of the device and its partitions; false if that failed. */
+export function flushPageCache(device: KernelDevice): Promise<boolean> {
+  const partitions = partitionsOf(device)
+    .map((name) => `/dev/${name}`)
+    .filter((node) => fs.existsSync(node));
+  return runProgram(FLUSHER, ['--flushbufs', devicePath(device), ...partitions]).then(
     () => true,
     () => false,
   );
+}
 
 /** Has written what file systems and the page cache above the device still keep. Resolves however that ends. */
 export async function writeBack(device: KernelDevice, holders: readonly Holder[]): Promise<void> {

@@ -16,6 +16,14 @@ export const kernelName = (device: KernelDevice): string =>
   typeof device === 'number' ? `loop${device}` : device;
 export const devicePath = (device: KernelDevice): string => `/dev/${kernelName(device)}`;
 export const sysfsFolder = (device: KernelDevice): string => `/sys/block/${kernelName(device)}`;
+/** The kernel's names of the device's partitions. */
+export function partitionsOf(device: KernelDevice): string[] {
+  try {
+    return fs.readdirSync(sysfsFolder(device)).filter((name) => name.startsWith(`${kernelName(device)}p`));
+  } catch {
+    return [];
+  }
+}
 
 /** As stat(2) packs device numbers. */
 export const majorOf = (rdev: number): number => (rdev >>> 8) & 0xfff;

@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import { blockDeviceAt } from '../../system/device-files';
 import { commandOf, type Holder } from './holders';
-import { type KernelDevice, kernelName, sysfsFolder } from './kernel-device';
+import { type KernelDevice, partitionsOf, sysfsFolder } from './kernel-device';
 import { allLoops, loopFile } from './loop-device';
 import { mountedDevices, mountedDevicesOfAll, unescapeMount } from './mounted-devices';
 
@@ -38,8 +38,9 @@ function matcher(devices: readonly KernelDevice[]): Match {
   const numbers = new Map(
     devices.flatMap((device) => {
       const folder = sysfsFolder(device);
-      const partitions = list(folder).filter((name) => name.startsWith(`${kernelName(device)}p`));
-      return ['', ...partitions].map((name) => [readText(`${folder}/${name}/dev`).trim(), device] as const);
+      return ['', ...partitionsOf(device)].map(
+        (name) => [readText(`${folder}/${name}/dev`).trim(), device] as const,
+      );
     }),
   );
   return (file) => numbers.get(blockDeviceAt(file) ?? 'none');

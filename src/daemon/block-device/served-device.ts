@@ -91,6 +91,7 @@ export class ServedDevice {
         void this.findOpener().then((found) => context.queue.input(() => done(...found))),
       canDiscard: (kind) => facts.canDiscard(minor, kind),
       obstacle: () => facts.obstacle(minor),
+      refusesWrites: () => this.block.flag.refusesWrites,
       flagSettled: () => this.block.flag.settled(),
       onUseChanged: () => {
         context.onUseChanged(this);
@@ -142,7 +143,8 @@ export class ServedDevice {
     const adopted = this.block.adopt(kept, fd).catch((error: unknown) => this.logError(error));
     this.step(() => adopted);
     this.watchNode();
-    const { use } = kept;
+    const { use, readOnlyBy = 'nobody' } = kept;
+    if (readOnlyBy !== 'nobody' && use?.write !== true) this.block.flag.keepGuarding();
     if (use !== undefined) this.context.queue.input(() => this.requests.reopen(use));
     this.resized();
   }
@@ -244,6 +246,9 @@ export class ServedDevice {
     else names.delete(pid);
     if (closed === 'writer' && this.obstacle !== undefined) this.logRefusal({ command, pid }, true);
     if (closed !== undefined && requests.isOpen) context.onNodeClosed();
+    // It may have been `blockdev --setrw`.
+    if (closed !== undefined && kernelDevice !== undefined)
+      this.block.flag.check(kernelDevice)?.catch((error: unknown) => this.logError(error));
     // As with DRBD, the open promotes: what is written may stay in the page cache for long.
     if (!opened || kernelDevice === undefined || requests.isWritable || this.obstacle !== undefined) return;
     context.services.hasOpenForWriting(pid, kernelDevice).then(

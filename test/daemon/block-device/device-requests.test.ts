@@ -67,6 +67,7 @@ function setUp(holders: readonly Holder[] = [], canDiscard = true, obstacle?: st
     throw error;
   });
   const owner = {
+    refusesWrites: () => false,
     findHolders: (done: (found: readonly Holder[]) => void) => done(holders),
     canDiscard: () => canDiscard,
     obstacle: () => obstacle,
