@@ -1,5 +1,4 @@
 /** What a killed daemon has left: FUSE mounts without a server, loop devices over them, ublk devices, nodes and links. */
-import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorMessage } from '../../control/program/system-error';
@@ -8,16 +7,15 @@ import { DeviceNode } from './device-node';
 import { type KeptFrontEnd } from './front-end';
 import { detachLoop, deviceBehind, loopFile, loopsBelow } from './loop-device';
 import { unescapeMount } from './mounted-devices';
+import { sessionName } from './session-name';
 import { removeUblk, ublksIn } from './ublk-device';
-
-/** Of this process: hosts in containers have the same paths, and the kernel shows whose loop device it is by path only. */
-const session = randomBytes(8).toString('hex');
 
 const allSessions = (runDirectory: string): string => path.join(fs.realpathSync(runDirectory), 'block');
 /**
  * Where the files of devices are, below the run directory, as the kernel shows it: without symbolic links.
  */
-export const fileDirectory = (runDirectory: string): string => path.join(allSessions(runDirectory), session);
+const fileDirectory = (runDirectory: string): string =>
+  path.join(allSessions(runDirectory), sessionName(fs.realpathSync(runDirectory)));
 export const deviceFile = (runDirectory: string, minor: number): string =>
   path.join(fileDirectory(runDirectory), `minor-${minor}`);
 
