@@ -141,6 +141,7 @@ export class Daemon {
       unflushed: () => this.exports.unflushedDevices(),
     };
     await this.restarts.beforeEnd();
+    this.blockDevices?.freezes.thawAll();
     await afterLastUsers(devices, parting);
     this.restarts.end();
     this.jobs.close();

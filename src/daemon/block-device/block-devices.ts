@@ -17,6 +17,7 @@ import { inTime, SEARCH_PATIENCE } from './in-time';
 import { type SupervisorLink } from '../restart/supervisor-link';
 import { type DeviceContext, type DeviceFacts, type KeptBlockDevice, ServedDevice } from './served-device';
 import { deviceFile, removeKeptDevice, removeStaleDevices } from './stale-devices';
+import { SuspendAndFreeze } from './suspend-and-freeze';
 import { failGivenUp } from './ublk-block-device';
 
 /** Milliseconds that a request or its answer waits for block devices at most. */
@@ -36,6 +37,7 @@ export class BlockDevices implements ExportListener {
   private readonly leaving = new Map<number, Promise<void>>();
   private readonly context: DeviceContext;
   private readonly watch: HolderWatch;
+  readonly freezes: SuspendAndFreeze;
   /** Of new devices. One that is inherited keeps its own. */
   private readonly driver: BlockDriver;
   private steps = 0;
@@ -56,6 +58,7 @@ export class BlockDevices implements ExportListener {
   ) {
     const { services } = supervisor;
     this.driver = driver;
+    this.freezes = new SuspendAndFreeze({ facts, services, log });
     this.watch = new HolderWatch(
       () => (this.held ? [] : [...this.served.values()]),
       queue,
@@ -84,6 +87,7 @@ export class BlockDevices implements ExportListener {
   async removeStale(): Promise<void> {
     const kept = [...this.inherited.values()].map(({ kept: { file } }) => file);
     this.cleaning = true;
+    this.freezes.thawAll();
     const removal = removeStaleDevices(this.runDirectory, this.context.deviceDirectory, kept).then(
       (problems) => {
         this.complain(problems);
@@ -118,6 +122,7 @@ export class BlockDevices implements ExportListener {
     const served = this.served.get(minor);
     if (served === undefined) return;
     this.served.delete(minor);
+    this.freezes.follow(served);
     served.end();
     this.leave(minor, served.chain);
   }
@@ -129,7 +134,10 @@ export class BlockDevices implements ExportListener {
   }
   /** The state or the options of the minor's resource have changed. */
   onStateChanged(minor: number): void {
-    if (!this.held) this.served.get(minor)?.followState();
+    const served = this.served.get(minor);
+    if (this.held || served === undefined) return;
+    served.followState();
+    this.freezes.follow(served);
   }
 
   private track(work: Promise<void>): void {
@@ -168,7 +176,22 @@ export class BlockDevices implements ExportListener {
     const go = (): void => handle((reply) => this.whenSettled(() => respond(reply)));
     if (this.cleaning) this.whenSettled(() => this.attend(request, respond, handle));
     else if (usersMatter(request)) this.refreshOpeners(go);
+    else if (request.command === 'resume-io') this.withFileSystems('resume', request.minor, respond, handle);
+    else if (request.command === 'suspend-io' && request.bdevFreeze !== false)
+      this.withFileSystems('suspend', request.minor, respond, handle);
     else go();
+  }
+  private withFileSystems(
+    action: 'suspend' | 'resume',
+    minor: number,
+    respond: (reply: ControlReply) => void,
+    handle: (respond: (reply: ControlReply) => void) => void,
+  ): void {
+    const resource = this.served.get(minor)?.device.resourceName ?? '';
+    const volumes = [...this.served.values()].filter(({ device }) => device.resourceName === resource);
+    void this.freezes[action](resource, volumes, () => new Promise(handle)).then((reply) =>
+      this.whenSettled(() => respond(reply)),
+    );
   }
   /** Openers as they are at this moment; then `action`, when the engine has taken notice. */
   refreshOpeners(action: () => void): void {

@@ -21,6 +21,12 @@ function writeObstacle({ now, options, connections, devices }: Resource): string
   return devices.every((device) => device.now.haveQuorum) ? undefined : 'it has no quorum';
 }
 
+function suspensionOf({ now, connections }: Resource): ReturnType<DeviceFacts['suspension']> {
+  if (now.suspUser && now.role === Role.Primary) return 'primary-by-user';
+  const isFenced = connections.some((peer) => peer.now.suspFencing);
+  return now.suspUser || now.suspNoData || now.suspQuorum || isFenced ? 'other' : undefined;
+}
+
 /** The engine's facts for `drbdadm why`, with those of the block devices. */
 export function withBlockDevices(
   host: Host,
@@ -50,6 +56,10 @@ export function factsOf(host: () => Host): DeviceFacts {
     },
     openCount: (minor) => device(minor)?.openCount ?? 0,
     resyncedSectors: (minor) => device(minor)?.io.resyncWrittenSectors ?? 0,
+    suspension: (minor) => {
+      const resource = device(minor)?.resource;
+      return resource && suspensionOf(resource);
+    },
     obstacle: (minor) => {
       const resource = device(minor)?.resource;
       return resource && writeObstacle(resource);

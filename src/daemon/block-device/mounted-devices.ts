@@ -22,9 +22,16 @@ export const unescapeMount = (text: string): string =>
 export function mountedDevices(proc: string): readonly MountedDevice[] {
   return devicesIn(mountTable(proc), proc);
 }
+/** `id`: the first field of its line in that process's table. */
+export function deviceOfMount(proc: string, id: number): KernelDevice | undefined {
+  const line = mountTable(proc)
+    .split('\n')
+    .find((one) => one.startsWith(`${id} `));
+  return devicesIn(line ?? '', proc)[0]?.device;
+}
 
 /**
- * The same for many processes, by the first of those that see the same. A table shows only what is below its process's
+ * The mounted devices of many processes, by the first of those that see the same. A table shows only what is below its process's
  * root, so one does not speak for its namespace: it may be in a chroot, and a thread of the kernel may see nothing.
  */
 export function mountedDevicesOfAll(procs: readonly string[]): ReadonlyMap<string, readonly MountedDevice[]> {

@@ -8,7 +8,7 @@ import { blockDeviceAt } from '../../system/device-files';
 import { commandOf, type Holder } from './holders';
 import { type KernelDevice, partitionsOf, sysfsFolder } from './kernel-device';
 import { allLoops, loopFile } from './loop-device';
-import { mountedDevices, mountedDevicesOfAll, unescapeMount } from './mounted-devices';
+import { deviceOfMount, mountedDevices, mountedDevicesOfAll, unescapeMount } from './mounted-devices';
 
 const [O_ACCMODE, O_NONBLOCK, O_PATH] = [3, 0o4000, 0o10000000];
 
@@ -115,6 +115,8 @@ function findMounter(name: string): { command: string; pid: number } | undefined
 export const searches = {
   findHolders,
   findMounter,
+  deviceOfMount: (pid: number, mountId: number): KernelDevice | undefined =>
+    deviceOfMount(`/proc/${pid}`, mountId),
   areStillThere: (holders: readonly (readonly [device: KernelDevice, holder: Holder])[]): boolean[] =>
     holders.map(([device, holder]) => isStillThere(device, holder)),
   hasOpenForWriting: (pid: number, device: KernelDevice): boolean =>

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { spawn } from 'node:child_process';
 
 const DIRECTORIES = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
+export const PROGRAM_ENVIRONMENT = { PATH: DIRECTORIES.join(':'), LC_ALL: 'C' };
 /** Milliseconds after which a program is given up. */
 const PATIENCE = 20_000;
 
@@ -35,7 +36,7 @@ export function runProgram(
     }
     const child = spawn(program, args, {
       stdio: ['ignore', 'pipe', 'pipe', ...fds],
-      env: { PATH: DIRECTORIES.join(':'), LC_ALL: 'C' },
+      env: PROGRAM_ENVIRONMENT,
       timeout: PATIENCE,
     });
     let output = '';

@@ -29,6 +29,8 @@ export interface DeviceFacts {
   resyncedSectors(minor: number): number;
   /** Why it may not be written; undefined if it may. */
   obstacle(minor: number): string | undefined;
+  /** Undefined unless its I/O is suspended. */
+  suspension(minor: number): 'primary-by-user' | 'other' | undefined;
 }
 
 /** What the block devices of a host share. */

@@ -80,6 +80,7 @@ const inThread =
 export const openerSearch = {
   findHolders: inThread('findHolders'),
   areStillThere: inThread('areStillThere'),
+  deviceOfMount: inThread('deviceOfMount'),
   findMounter: inThread('findMounter'),
   hasOpenForWriting: inThread('hasOpenForWriting'),
 };

@@ -2,6 +2,8 @@
 import fs from 'node:fs';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { flushPageCache, writeBack } from '../block-device/device-use';
+import { freeze, thaw } from '../block-device/file-system-freeze';
+import { type Holder } from '../block-device/holders';
 import {
   adoptFileSize,
   attachLoop,
@@ -48,7 +50,9 @@ export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.Process
       typeof device === 'number' ? isLoopClaimed(device, blockSize) : isUblkClaimed(device),
     /** Makes the kernel ask for the size of a FUSE file. */
     lookAtFile: async (file: string): Promise<void> => void (await fs.promises.stat(file)),
-    ...{ flushPageCache, writeBack },
+    ...{ flushPageCache, writeBack, thaw },
+    freeze: (device: KernelDevice, mounts: readonly Holder[]) =>
+      freeze(device, mounts, openerSearch.deviceOfMount),
     unmountAtShutdown: (devices: readonly KernelDevice[]) => unmounts.attempt(devices),
     ...openerSearch,
   };

@@ -152,7 +152,7 @@ const handlers = handlerNames.map((name) => command(name, { level: 'kernel', lim
 const forExperts: readonly CommandDescription[] = [
   command('new-minor', { ...expert, ...volume, context: 'device_options' }),
   command('del-minor', { ...expert, ...volume }),
-  command('suspend-io', { ...expert, ...volume, context: 'suspend_io' }),
+  command('suspend-io', { ...expert, ...volume, limit: 'medium', context: 'suspend_io' }),
   command('resume-io', { ...expert, ...volume }),
   command('set-gi', { ...expert, volumes: 'required', marks: 'pd', limit: 'long', context: '*' }),
   command('new-current-uuid', { ...expert, volumes: 'required', context: 'new_current_uuid_cmd' }),
