@@ -2,6 +2,7 @@
  * The superblock of DRBD 9 (metadata.md 2.1). peers[] is indexed by node id, not by bitmap slot.
  */
 import { decodeFields, encodeFields, type RecordOf, viewOf } from './field-table';
+import { decodeLostSectors, encodeLostSectors, type LostRange } from './lost-sectors';
 import {
   DEFAULT_AL_EXTENTS,
   DEFAULT_BYTES_PER_BIT,
@@ -51,7 +52,10 @@ export const SUPERBLOCK_09 = {
 } as const;
 
 export type PeerSlot09 = RecordOf<typeof PEER_SLOT_09>;
-export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & { verifyFindings?: readonly StoredFinding[] };
+export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & {
+  verifyFindings?: readonly StoredFinding[];
+  lostSectors?: readonly LostRange[];
+};
 
 const { peers: PEERS, historyUuids: HISTORY, ...HEAD } = SUPERBLOCK_09;
 const { bitmapUuid, bitmapDagtag, flags: peerFlags, bitmapIndex } = PEER_SLOT_09;
@@ -79,11 +83,13 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
   for (let i = 0, at: number = HISTORY.offset; i < HISTORY.count; i++, at += 8)
     historyUuids.push(uuidAt(view, at));
   const verifyFindings = decodeFindings(bytes);
+  const lostSectors = decodeLostSectors(bytes);
   return {
     ...decodeFields(HEAD, bytes),
     peers,
     historyUuids,
     ...(verifyFindings.length > 0 && { verifyFindings }),
+    ...(lostSectors.length > 0 && { lostSectors }),
   };
 }
 
@@ -105,6 +111,7 @@ export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
     at += 8;
   }
   if (sb.verifyFindings) encodeFindings(sb.verifyFindings, bytes);
+  if (sb.lostSectors) encodeLostSectors(sb.lostSectors, bytes);
   return bytes;
 }
 

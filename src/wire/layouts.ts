@@ -52,6 +52,7 @@ export const TRIM = layout(28, ...dataFields, f(24, 'u32', 'size'));
 export const BLOCK_ACK = layout(24, ...requestFields, f(20, 'u32', 'sequence'));
 export const OV_RESULT = layout(32, ...requestFields, f(20, 'u32', 'sequence'), f(24, 'u32', 'result'));
 export const BLOCK_REQUEST = layout(24, ...requestFields);
+export const COPY_REQUEST = layout(24, ...requestFields, f(20, 'u32', 'wanted'));
 export const RS_REQUEST = layout(
   32,
   ...requestFields,

@@ -234,6 +234,17 @@ export const PACKETS = {
     layout: L.ENABLE_REPLICATION,
     feature: RESYNC_WITHOUT_REPLICATION,
   },
+  // Ours alone, for a peer with UUID_FLAG.KNOWS_BAD_BLOCKS.
+  P_COPY_REQUEST: { number: 0x7500, ...onData, since: 122, layout: L.COPY_REQUEST },
+  P_BAD_BLOCK: { number: 0x7501, ...onData, since: 122, layout: L.BLOCK_REQUEST },
+  P_RS_BAD_BLOCK: { number: 0x7502, ...onData, since: 122, layout: L.BLOCK_REQUEST },
+  P_SCRUB_NOTE: {
+    number: 0x7503,
+    ...onData,
+    since: 122,
+    layout: L.NOTHING,
+    tail: { name: 'note', kind: 'bytes', max: LIMIT.MAX_BIO_SIZE },
+  },
   P_INITIAL_META: { number: 0xfff1, ...connControl, layout: L.NOTHING },
   P_INITIAL_DATA: { number: 0xfff2, ...connData, layout: L.NOTHING },
   P_CONNECTION_FEATURES: { number: 0xfffe, ...connData, layout: L.CONNECTION_FEATURES },

@@ -96,6 +96,12 @@ export const DDS = {
   IGNORE_PEER_CONSTRAINTS: 4,
 } as const;
 
+/**
+ * `wanted` of P_COPY_REQUEST. DATA is as P_DATA_REQUEST, but may be answered with P_BAD_BLOCK. A sync target also serves
+ * TARGET_DATA. NEXT_DATA is answered with P_OV_REPLY, whose 8 bytes are the byte at which the hole at that sector ends.
+ */
+export const COPY = { DATA: 0, TARGET_DATA: 1, NEXT_DATA: 2 } as const;
+
 /** Both halves of the block id ID_SYNCER; before protocol 122 the id of every resync request. */
 export const ID_SYNCER_HALF = 0xffffffff;
 

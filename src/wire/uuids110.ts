@@ -26,6 +26,8 @@ export const UUID_FLAG = {
   UNUSED_CURRENT: 0x8_0000_0000n,
   /** As well: a resync may step over holes. */
   KNOWS_HOLES: 0x100_0000_0000n,
+  /** As well: the sender takes the packets from 0x7500 on. */
+  KNOWS_BAD_BLOCKS: 0x8000_0000_0000n,
 } as const;
 /** What a kernel module does not know of. */
 export const OWN_UUID_FLAGS =
@@ -33,7 +35,8 @@ export const OWN_UUID_FLAGS =
   UUID_FLAG.KEEPS_BITS |
   UUID_FLAG.VERIFIES_PIECES |
   UUID_FLAG.UNUSED_CURRENT |
-  UUID_FLAG.KNOWS_HOLES;
+  UUID_FLAG.KNOWS_HOLES |
+  UUID_FLAG.KNOWS_BAD_BLOCKS;
 
 /** A bitmap UUID that says: not in sync with that peer, although its bitmap UUID is 0. */
 export const UUID_NOT_IN_SYNC = 0xffff_ffff_ffff_ffffn;

@@ -97,11 +97,15 @@ test('the table is consistent: no overlaps, no gaps outside structures, every nu
   expect(tableErrors()).toEqual([]);
   const numbers = PACKET_NAMES.map((name) => packetSpec(name).number);
   expect(new Set(numbers).size).toBe(numbers.length);
-  // wire-protocol 3: 0x00-0x24, 0x27-0x36, 0x40-0x59 and the three of the handshake
+  // wire-protocol 3: 0x00-0x24, 0x27-0x36, 0x40-0x59, udrbd's own and the three of the handshake
   const expected = [
     ...Array.from({ length: 0x25 }, (_, i) => i),
     ...Array.from({ length: 0x10 }, (_, i) => 0x27 + i),
     ...Array.from({ length: 0x1a }, (_, i) => 0x40 + i),
+    0x7500,
+    0x7501,
+    0x7502,
+    0x7503,
     0xfff1,
     0xfff2,
     0xfffe,

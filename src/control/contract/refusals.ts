@@ -97,6 +97,8 @@ export interface VolumeFacts {
   readonly isResyncDue?: boolean;
   /** Node ids of the peers whose disks a verify has found different. */
   readonly differingNodes?: readonly number[];
+  /** Bytes that this node's disk cannot give, and that no peer had a copy of; ascending, and the first 1024 ranges at most. */
+  readonly badBlocks?: readonly { readonly offset: number; readonly length: number }[];
   readonly otherSectorSizes?: readonly OtherSectorSize[];
   /** Milliseconds for which the oldest request to the disk has been under way. */
   readonly diskWait?: number;

@@ -370,6 +370,7 @@ export const serverMessageSchema: Schema = {
           unconfiguredNodes: list(count),
           'isResyncDue?': flag,
           'differingNodes?': list(count),
+          'badBlocks?': list(object({ offset: count, length: count })),
           'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
           'diskWait?': count,
           'blockDevice?': object({ node: text, driver: text, 'growsWhenClosed?': flag }),

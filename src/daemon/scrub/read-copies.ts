@@ -29,7 +29,7 @@ function ownReader(device: Device, range: SectorRange) {
   if (backing === undefined) return undefined;
   return (into: Uint8Array, done: CopyDone): void =>
     readOwnCopy(backing, range.sector, into, (bytes) => {
-      if (bytes === undefined) handleReadError(device, backing, range, 'drbd_endio_read_sec_final');
+      if (bytes === undefined) handleReadError(device, backing, range);
       done(bytes);
     });
 }
@@ -76,7 +76,7 @@ export function* readWholeCopies(device: Device, range: Range): Steps<Copies> {
   const own =
     readOwn && new Pending<Uint8Array | undefined>((done) => readOwn(new Uint8Array(range.length), done));
   const theirs = yield* wait<ReadonlyMap<PeerDevice, Uint8Array | undefined>>((done) =>
-    readPeerCopies(device, inSectors(range), done),
+    readPeerCopies(device, inSectors(range), upToDatePeers, done),
   );
   const copies = new Map([...theirs].map(([{ connection }, bytes]) => [nameOf(connection), bytes]));
   return own === undefined ? copies : copies.set(ownName(device), yield* own.value());

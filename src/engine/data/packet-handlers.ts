@@ -12,7 +12,7 @@ import {
 } from '../../wire/decode-hot';
 import { LIMIT } from '../../wire/features';
 import { type PacketName } from '../../wire/packet-table';
-import { DP, ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../wire/packets';
+import { COPY, DP, ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../wire/packets';
 import { type PeerDevice } from '../model/objects';
 import {
   type ConnectionHandler,
@@ -27,11 +27,12 @@ import { peersInSync } from '../out-of-sync/peers-in-sync';
 import { setBitsByPeer } from '../out-of-sync/set-bits';
 import { ackFlagsOf, integrityDigest, sendBlockAck } from '../send/packet-sender';
 import { readAnswered } from './reads/ask-peer';
-import { type ReadPurpose, serveRead } from './reads/peer-read';
+import { type ReadPurpose, serveNextData, serveRead } from './reads/peer-read';
 import { readRefused } from './reads/read-request';
 import { receiveBitmapPiece } from './resync/bitmap-exchange';
 import {
   findRequest,
+  resyncBlockBad,
   resyncBlockCancelled,
   resyncBlockEqual,
   resyncBlockFailed,
@@ -164,6 +165,12 @@ function serve(
 }
 const serveRows: readonly VolumeRow[] = [
   onVolume('P_DATA_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'application')),
+  onVolume('P_COPY_REQUEST', (peerDevice, packet) => {
+    if (packet.wanted !== COPY.NEXT_DATA)
+      return serve(peerDevice, packet, packet.wanted === COPY.TARGET_DATA ? 'target-copy' : 'copy');
+    serveNextData(peerDevice, packet.sector, packet.idHigh, packet.idLow);
+    return 'ok';
+  }),
   onVolume('P_RS_DATA_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
   onVolume('P_RS_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
   onVolume('P_RS_THIN_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync', true)),
@@ -205,7 +212,7 @@ function resyncDeallocated(
 }
 
 function resyncAnswer(
-  name: 'P_RS_IS_IN_SYNC' | 'P_NEG_RS_DREPLY' | 'P_RS_CANCEL' | 'P_RS_CANCEL_AHEAD',
+  name: 'P_RS_IS_IN_SYNC' | 'P_NEG_RS_DREPLY' | 'P_RS_CANCEL' | 'P_RS_CANCEL_AHEAD' | 'P_RS_BAD_BLOCK',
   act: typeof resyncBlockEqual,
 ): VolumeRow {
   return onVolume(name, (peerDevice, packet) => {
@@ -269,6 +276,13 @@ const resyncAck = (peerDevice: PeerDevice, packet: BlockFields, ok: boolean): Ha
     : unexpected(peerDevice, packet.sector, packet.size);
 const sendsIds = ({ connection }: PeerDevice): boolean => connection.capabilities.hasBlockIds;
 
+const readRefusal = (name: 'P_NEG_DREPLY' | 'P_BAD_BLOCK'): VolumeRow =>
+  onVolume(name, (peerDevice, { idHigh, idLow, sector }) =>
+    readRefused(peerDevice, idHigh, idLow, sector, name === 'P_BAD_BLOCK')
+      ? 'ok'
+      : unknownRequest(peerDevice, `failed to find request, sector ${sector}s`),
+  );
+
 const ackRows: readonly VolumeRow[] = [
   writeAckRow('P_RECV_ACK', 'received'),
   writeAckRow('P_WRITE_ACK', 'written'),
@@ -284,11 +298,8 @@ const ackRows: readonly VolumeRow[] = [
       : writeAck(peerDevice, packet, 'failed'),
   ),
   onVolume('P_RS_NEG_ACK', (peerDevice, packet) => resyncAck(peerDevice, packet, false)),
-  onVolume('P_NEG_DREPLY', (peerDevice, packet) =>
-    readRefused(peerDevice, packet.idHigh, packet.idLow, packet.sector)
-      ? 'ok'
-      : unknownRequest(peerDevice, `failed to find request, sector ${packet.sector}s`),
-  ),
+  readRefusal('P_NEG_DREPLY'),
+  readRefusal('P_BAD_BLOCK'),
 ];
 
 const volumeRows: readonly VolumeRow[] = [
@@ -308,6 +319,7 @@ const volumeRows: readonly VolumeRow[] = [
   ...ackRows,
   resyncAnswer('P_RS_IS_IN_SYNC', resyncBlockEqual),
   resyncAnswer('P_NEG_RS_DREPLY', resyncBlockFailed),
+  resyncAnswer('P_RS_BAD_BLOCK', resyncBlockBad),
   resyncAnswer('P_RS_CANCEL', resyncBlockCancelled),
   resyncAnswer('P_RS_CANCEL_AHEAD', resyncBlockCancelled),
   verifyDigest('P_OV_REPLY'),
@@ -327,6 +339,10 @@ const volumeRows: readonly VolumeRow[] = [
   onVolume('P_COMPRESSED_BITMAP', receiveBitmapPiece),
   onVolume('P_OUT_OF_SYNC', (peerDevice, { sector, size }) => {
     setBitsByPeer(peerDevice, sector, size / 512);
+    return 'ok';
+  }),
+  onVolume('P_SCRUB_NOTE', ({ resource, device }, { note }) => {
+    resource.host.settings.onScrubNote?.(resource.name, device.vnr, note.slice());
     return 'ok';
   }),
   onVolume('P_PEERS_IN_SYNC', (peerDevice, { mask, sector, size, asOf }) => {

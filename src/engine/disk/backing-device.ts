@@ -6,12 +6,13 @@ import { type Bases } from '../../metadata/bitmap-basis';
 import { attachCapacitySectors, INDEX_INTERNAL, type Layout } from '../../metadata/layout';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
+import { BadBlocks } from '../bitmap/bad-blocks';
 import { DeviceBitmap } from '../bitmap/device-bitmap';
 import { DifferingBlocks } from '../bitmap/differing-blocks';
 import { type Share } from '../bitmap/shared-bitmap';
 import { NO_NODES, type NodeMask, nodesWhere } from '../node-mask';
 import { type DiskOptions } from '../options';
-import { type DiskWaiter, type ErrnoCode, type Task } from '../ports';
+import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../ports';
 import { ActivityLog } from './activity-log';
 import { BitmapWriter } from './bitmap-writer';
 import { DiskBatch, WhenDone } from './disk-batch';
@@ -66,6 +67,8 @@ export class BackingDevice implements MetaDataTarget {
   bitmap: DeviceBitmap;
   /** What a verify has found. Each change is followed by `storeDiffering()`. */
   differing: DifferingBlocks;
+  /** Data are read by `readData`, and written with `healing`, which heed them. */
+  bad: BadBlocks;
   /** I/O in flight on the data disk: the statistics counter lower-pending. */
   references = 0;
   /** Set by a forced detach: I/O in flight counts as failed. */
@@ -96,6 +99,7 @@ export class BackingDevice implements MetaDataTarget {
     this.layout = opened.layout;
     this.bitmap = this.emptyBitmap(0);
     this.differing = new DifferingBlocks(this.superblock, 0);
+    this.bad = new BadBlocks(this.superblock, 0);
     this.bitmapWriter = new BitmapWriter(this, () => this.bitmap, opened.layout.bitmapByte);
     this.superblockWriter = new SuperblockWriter(
       this,
@@ -212,6 +216,7 @@ export class BackingDevice implements MetaDataTarget {
   private useBitmap(bitmap: DeviceBitmap): void {
     this.bitmap = bitmap;
     this.differing = new DifferingBlocks(this.superblock, bitmap.sectors);
+    this.bad = new BadBlocks(this.superblock, bitmap.sectors);
   }
   storeDiffering(): void {
     if (!this.differing.store()) return;
@@ -235,6 +240,38 @@ export class BackingDevice implements MetaDataTarget {
         this.syncSuperblock(waiter);
       }),
     );
+  }
+
+  // --- data
+
+  readData(sector: number, into: Uint8Array, waiter: DiskWaiter): void {
+    const sectors = into.length / 512;
+    if (!this.bad.overlaps(sector, sectors)) return this.dataDisk.read(sector * 512, into, waiter);
+    if (this.bad.findLost(sector, sectors))
+      return this.scheduler.soon({ run: () => waiter.onDiskDone(Errno.EIO) });
+    const done = new WhenDone((error) => {
+      if (error === 0) this.bad.noteReadable(sector, sectors);
+      waiter.onDiskDone(error);
+    });
+    this.dataDisk.read(sector * 512, into, done);
+  }
+  /** As `seek` of the disk, but a lost block is no hole: it must not be taken for zeros. */
+  seekData(offset: number, what: 'data' | 'hole', onFound: (offset: number) => void): void {
+    this.dataDisk.seek(offset, what, {
+      onFound: (found) => {
+        const lost = what === 'data' ? this.bad.findLost(offset / 512, Infinity) : undefined;
+        onFound(lost ? Math.min(found, Math.max(offset, lost.sector * 512)) : found);
+      },
+    });
+  }
+  /** The waiter for a write. One that replaces lost sectors completes when the superblock on disk no longer lists them. */
+  healing(sector: number, sectors: number, waiter: DiskWaiter): DiskWaiter {
+    if (!this.bad.overlaps(sector, sectors)) return waiter;
+    return new WhenDone((error) => {
+      if (error !== 0 || !this.bad.noteWritten(sector, sectors)) return waiter.onDiskDone(error);
+      this.markDirty();
+      this.syncSuperblock(waiter);
+    });
   }
 
   // --- references

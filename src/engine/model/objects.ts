@@ -42,6 +42,8 @@ export interface HostSettings {
   readonly onRecordChanged?: (resource: string) => void;
   /** A peer has left, is about to be lost since it has closed its socket, or its disk is about to be resynced (restart/await-peer.ts). */
   readonly onPeerAway?: ((connection: Connection) => void) | undefined;
+  /** What a peer's daemon tells of its scrubs (volume-copies.ts). The engine does not look into it. */
+  readonly onScrubNote?: (resource: string, volume: number, note: Uint8Array) => void;
   /** `isolate` stops the I/O and the connections of that resource alone. `createHost` makes `throw` the default. */
   readonly onViolation?: 'throw' | 'isolate';
   /** Told of every packet that breaks the protocol: between hosts of this engine, a defect of one of the two. */

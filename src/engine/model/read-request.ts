@@ -11,6 +11,8 @@ export class ReadRequest implements DiskWaiter, Task {
   /** Nodes that have refused it, or are asked now. */
   tried = 0;
   localTried = false;
+  /** Nodes that have a bad block in it, ours included. */
+  badOn = 0;
   /** When nobody was left to ask for the first time, though some disk is said to be UpToDate; 0: not yet. */
   refusedSince = 0;
   backing: BackingDevice | undefined;
@@ -26,7 +28,7 @@ export class ReadRequest implements DiskWaiter, Task {
     readonly sectors: number,
     readonly into: Uint8Array,
     readonly waiter: IoWaiter,
-    readonly wanted: 'any-disk' | 'copy' | 'digest' = 'any-disk',
+    readonly wanted: 'any-disk' | 'copy' | 'target-copy' | 'digest' | 'next-data' = 'any-disk',
   ) {
     this.began = device.resource.host.ports.scheduler.now();
   }

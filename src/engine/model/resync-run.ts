@@ -135,11 +135,24 @@ abstract class CountedRun {
   }
 }
 
+function uuidSharedWithCrashedPrimary({ uuids, session, device }: PeerDevice): bigint | undefined {
+  const flags =
+    (uuids?.flags ?? 0n) & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.INCONSISTENT | UUID_FLAG.DISCARD_MY_DATA);
+  const isUnchanged = session.writtenBefore === device.io.writtenSectors;
+  return flags === UUID_FLAG.CRASHED_PRIMARY && isUnchanged ? uuids?.currentUuid : undefined;
+}
+
 /** A source only answers requests. */
 export class SourceRun extends CountedRun {
   readonly side = 'source';
   /** What the target has taken from us, and we are to get anew from somebody else: nobody else can say that both are in sync there. */
   outdatedReplies: readonly SectorRange[] = [];
+
+  /**
+   * Set if the target is a crashed Primary whose disk was consistent under this current UUID, and nothing was written here
+   * since the handshake. While the UUID stays ours, the blocks to resync differ at most in writes that were not flushed.
+   */
+  readonly sharedUuid = uuidSharedWithCrashedPrimary(this.peerDevice);
 
   noteOutdatedReply(reply: SectorRange): void {
     this.outdatedReplies = addRange(this.outdatedReplies, reply);
@@ -163,6 +176,8 @@ export class TargetRun extends CountedRun {
   lastPassBits = this.total;
   /** The blocks of the source that were a hole when it last said so. */
   hole = { from: 0, end: 0 };
+  /** The MiB in which the source has a bad block. No request crosses the border of one. */
+  private readonly badMebibytes = new Set<number>();
 
   // --- under way
   /** Peers below protocol 122 do not echo block ids. */
@@ -248,6 +263,13 @@ export class TargetRun extends CountedRun {
   }
   askAgainFor({ sector }: SectorRange): void {
     this.againFrom = Math.min(this.againFrom, Math.floor(sector / 8));
+  }
+  askBlockByBlockFor(range: SectorRange): void {
+    this.badMebibytes.add(Math.floor(range.sector / MOST_DATA_SECTORS));
+    this.askAgainFor(range);
+  }
+  hasBadBlockNear(bit: number): boolean {
+    return this.badMebibytes.has(Math.floor((bit * 8) / MOST_DATA_SECTORS));
   }
   /** Nothing is under way, and the scan goes back to what was refused. */
   scanAgain(): void {

@@ -5,6 +5,9 @@ export interface SectorRange {
   readonly sectors: number;
 }
 
+export const overlap = (one: SectorRange, two: SectorRange): boolean =>
+  one.sector < two.sector + two.sectors && two.sector < one.sector + one.sectors;
+
 /** The parts of a range that none of the `others` overlaps, ascending. */
 export function without(range: SectorRange, others: readonly SectorRange[]): SectorRange[] {
   const end = range.sector + range.sectors;

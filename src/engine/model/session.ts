@@ -45,6 +45,9 @@ export class Session {
   replicationNext = true;
   peerReplicationNext = true;
 
+  /** `DeviceIo.writtenSectors` when the handshake began. */
+  writtenBefore: number | undefined;
+
   /** Number of the last packet sent that counts (wire-protocol.md 8.3). */
   sequence = 0;
 

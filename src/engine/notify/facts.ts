@@ -63,6 +63,10 @@ function volumeFacts(device: Device): VolumeFacts {
   const isUnconfigured = (node: number): boolean =>
     node !== resource.nodeId && resource.connectionTo(node) === undefined;
   const differingNodes = device.peerDevices.filter(differingBlocks).map(({ peerNodeId }) => peerNodeId);
+  const badBlocks = (device.backing?.bad.ranges() ?? []).map(({ sector, sectors }) => ({
+    offset: sector * 512,
+    length: sectors * 512,
+  }));
   const sectorSizes = device.backing === undefined ? [] : otherSectorSizes(device);
   return {
     volume: device.vnr,
@@ -75,6 +79,7 @@ function volumeFacts(device: Device): VolumeFacts {
       ({ kind }) => kind === 'bits-as-source' || kind === 'bits-as-target',
     ),
     ...(differingNodes.length > 0 && { differingNodes }),
+    ...(badBlocks.length > 0 && { badBlocks }),
     ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
     diskWait: Math.floor(device.io.diskWatch?.longestWait ?? 0),
   };

@@ -87,7 +87,7 @@ export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number, room?: num
 /** Flags that hold by themselves; `extra` says why this packet is sent (engine.md 4.10). */
 export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigint): bigint {
   const { device, connection } = peerDevice;
-  let flags = extra | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES;
+  let flags = extra | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES | UUID_FLAG.KNOWS_BAD_BLOCKS;
   const metaFlags = device.backing?.superblock.flags ?? 0;
   if (connection.discardMyData) flags |= UUID_FLAG.DISCARD_MY_DATA;
   if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;

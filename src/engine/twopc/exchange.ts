@@ -9,6 +9,7 @@ export function beginHandshake({ peerDevices }: Connection): void {
   for (const peerDevice of peerDevices) {
     peerDevice.session = new Session();
     peerDevice.session.handshake = 'awaiting-state';
+    peerDevice.session.writtenBefore = peerDevice.device.io.writtenSectors;
   }
   peerDevices.forEach(sendInitialParameters);
 }

@@ -22,6 +22,8 @@ export interface DiskFaults {
   losesCache: boolean;
   /** Milliseconds a usual operation takes at most; some take ten times as long. */
   slowest: number;
+  /** The disk has checksums, as btrfs or dm-integrity: a sector filled with this byte is damaged, and its 4 KiB cannot be read. */
+  damagedFill?: number;
 }
 export const healthyDisk = (): DiskFaults => ({
   readError: 0,
@@ -184,6 +186,7 @@ export class SimulatedDisk implements Disk {
     switch (operation.action) {
       case 'read':
         if (faults.readError > 0 && random.chance(faults.readError)) return this.failure();
+        if (this.isDamaged(operation)) return Errno.EIO;
         if (operation.bytes !== undefined) medium.visible.read(operation.offset, operation.bytes);
         return 0;
       case 'write':
@@ -208,6 +211,16 @@ export class SimulatedDisk implements Disk {
         this.whenClosed();
         return 0;
     }
+  }
+
+  private isDamaged({ offset, length }: DiskOperation): boolean {
+    const fill = this.faults.damagedFill;
+    if (fill === undefined) return false;
+    const from = offset - (offset % 4096);
+    const bytes = this.medium.readNow(from, Math.ceil((offset + length) / 4096) * 4096 - from);
+    for (let at = 0; at < bytes.length; at += 512)
+      if (bytes[at] === fill && bytes.subarray(at, at + 512).every((byte) => byte === fill)) return true;
+    return false;
   }
 
   private failure(): number {

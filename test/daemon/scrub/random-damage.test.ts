@@ -2,6 +2,7 @@
  * Random damage on one of three disks, while an application writes, scrubs start and end on any node, links break and hosts
  * lose their power. No scrub may accuse a good block, undo a write or copy damage, and the last one leaves all disks right.
  * Only a block whose damage a resync has copied to a second disk is exempt (docs/known-issues.md): its majority is wrong.
+ * On disks with checksums nothing is exempt: no read returns damage or fails, and no damage is ever written.
  */
 import { DiskState } from '../../../src/control/contract/states';
 import { Rewriter } from '../../../src/daemon/scrub/rewriter';
@@ -29,7 +30,10 @@ class Application {
   private opener: Opener | undefined;
   private serial = 0;
 
-  constructor(private readonly random: RandomStream) {}
+  constructor(
+    private readonly random: RandomStream,
+    private readonly mayReadDamage: boolean,
+  ) {}
 
   static data(serial = 0): Uint8Array {
     const data = new Uint8Array(BLOCK);
@@ -70,7 +74,7 @@ class Application {
     const expected = Application.data(this.written.get(block));
     const onIoDone = (error: number): void => {
       this.busy.delete(block);
-      const isRight = data.every((byte, at) => byte === expected[at] || byte === ROT);
+      const isRight = data.every((byte, at) => byte === expected[at] || (this.mayReadDamage && byte === ROT));
       if (error !== 0 || !isRight) this.problems.push(`block ${block}: error ${error}, right: ${isRight}`);
     };
     if (isWrite) opener.write(block * BLOCK, data, false, { onIoDone });
@@ -90,14 +94,17 @@ class Play {
   private readonly copiedByResync = new Map<number, number>();
   private readonly rewrites = jest.spyOn(Rewriter.prototype, 'write');
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    private readonly hasChecksums: boolean,
+  ) {
     const random = (this.random = RandomStream.fromSeed(seed).split('scrub'));
     const net = {
       protocol: random.pick(['C', 'C', 'A']),
       'verify-alg': random.pick(['crc32c', 'crc32c', '']),
     };
-    this.cluster = new RottingCluster(seed, { disks: 3, hasClient: random.chance(0.2), net });
-    this.application = new Application(random.split('application'));
+    this.cluster = new RottingCluster(seed, { disks: 3, hasClient: random.chance(0.2), net, hasChecksums });
+    this.application = new Application(random.split('application'), !hasChecksums);
     this.victim = random.pick(this.cluster.disks);
     this.primary = random.pick(this.cluster.hosts);
     for (const host of this.cluster.disks)
@@ -141,6 +148,10 @@ class Play {
     this.checkFindings();
     this.checkDisks();
     this.checkRewrites();
+    if (this.hasChecksums) {
+      expect(cluster.disks.flatMap((host) => host.badBlocks)).toEqual([]);
+      return count('blocks damaged on disks with checksums', this.damaged.size);
+    }
     count('blocks damaged', this.damaged.size);
     count('blocks whose damage a resync copied', this.copiedByResync.size);
     count('runs without such a block', Number(this.copiedByResync.size === 0));
@@ -158,7 +169,8 @@ class Play {
   private readonly isJudged = (block: number): boolean => !this.copiedByResync.has(block);
   private onDamageWritten(host: RottingHost, block: number): void {
     if (!this.isJudged(block)) return;
-    if (host.disk === DiskState.Inconsistent) this.copiedByResync.set(block, this.rewrites.mock.calls.length);
+    if (host.disk === DiskState.Inconsistent && !this.hasChecksums)
+      this.copiedByResync.set(block, this.rewrites.mock.calls.length);
     else this.application.problems.push(`damage was written to block ${block} of ${host.name}`);
   }
   private repairedBy(run: ScrubRun): number {
@@ -208,7 +220,7 @@ class Play {
   private heal(): void {
     const { cluster } = this;
     for (const one of cluster.hosts) for (const two of cluster.hosts) setLink(cluster.world, one, two, true);
-    // A read error without a peer at hand detaches the disk, as it always did.
+    // Many read errors detach the disk.
     const isWell = (): boolean => cluster.isInSync || this.victim.disk === DiskState.Diskless;
     for (cluster.world.runUntil(isWell, 120_000, 5); this.victim.disk === DiskState.Diskless;) {
       count('detached for a read error');
@@ -293,8 +305,12 @@ class Play {
 
 afterEach(() => void jest.restoreAllMocks());
 
-test.each(Array.from({ length: SEEDS }, (_, index) => FIRST + index))('seed %i', (seed) => {
-  const play = new Play(seed);
+const RUNS = [false, true].flatMap((hasChecksums) =>
+  Array.from({ length: SEEDS }, (_, index) => [FIRST + index, hasChecksums] as const),
+);
+
+test.each(RUNS)('seed %i, checksums: %s', (seed, hasChecksums) => {
+  const play = new Play(seed, hasChecksums);
   try {
     play.play();
     expect(play.problems).toEqual([]);

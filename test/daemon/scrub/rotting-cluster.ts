@@ -121,6 +121,11 @@ export class RottingHost extends TestHost {
   get rotten(): number[] {
     return blocksOf(0, BLOCKS * BLOCK).filter((at) => this.block(at).includes(ROT));
   }
+  /** The blocks that `drbdadm why` would name. */
+  get badBlocks(): number[] {
+    const ranges = this.engine.facts('r0')[0]?.volumes[0]?.badBlocks ?? [];
+    return ranges.flatMap(({ offset, length }) => blocksOf(offset, length));
+  }
   seesUpToDate(peer: RottingHost): boolean {
     const now = this.engine.minors.get(0)?.peerDeviceOf(peer.nodeId)?.now;
     return now?.pdsk === DiskState.UpToDate && now.repl === ReplicationState.Established;
@@ -137,6 +142,8 @@ export interface Shape {
   readonly disks: number;
   /** One more host, the last, has no disk. */
   readonly hasClient?: boolean;
+  /** Damage is a read error. */
+  readonly hasChecksums?: boolean;
   readonly net?: object;
   readonly resource?: object;
   readonly protocolMax?: number | undefined;
@@ -157,6 +164,8 @@ export class RottingCluster {
     this.hosts = Array.from({ length }, (_, nodeId) => new RottingHost(this.world, nodeId));
     this.disks = this.hosts.slice(0, shape.disks);
     for (const host of this.hosts) this.boot(host);
+    if (shape.hasChecksums === true)
+      for (const { machine } of this.disks) machine.faults('/dev/sda').damagedFill = ROT;
     this.world.run(15_000);
     this.host(0).must({ command: 'new-current-uuid', minor: 0, clearBitmap: true, forceResync: false });
     this.awaitSync();

@@ -115,17 +115,21 @@ describe('a read error', () => {
     expect([read(), a.disk]).toEqual([5, DiskState.Diskless]);
     expect(a.kernelLog()).toContain('More than 64 read errors');
   });
-  test('detaches the disk if the peers differ there', () => {
+  test('is not repaired if the peers differ there', () => {
     const { a, b, read, rotten } = withBadBlocks({ disks: 3 }, 7);
     b.rot(7);
-    expect([read(), a.disk, rotten()]).toEqual([5, DiskState.Diskless, [[], [7], []]]);
+    expect([read(), a.disk, a.badBlocks, rotten()]).toEqual([5, DiskState.UpToDate, [7], [[], [7], []]]);
   });
-  test('detaches the disk if the peer is lost before it answers', () => {
-    const { world, a, b } = clusterOf({ disks: 2 }, 0);
+  test('is repaired when a peer that was lost returns', () => {
+    const { cluster, world, a, b } = clusterOf({ disks: 2 }, 0);
     a.unreadable.add(3);
     setLink(world, a, b, false);
     expect(a.scrub().end).toMatch(/it takes two connected UpToDate disks/);
-    expect(a.disk).toBe(DiskState.Diskless);
+    expect([a.disk, a.badBlocks]).toEqual([DiskState.UpToDate, [3]]);
+    setLink(world, a, b, true);
+    cluster.awaitSync();
+    world.run(1000);
+    expect([a.badBlocks, a.unreadable.size]).toEqual([[], 0]);
   });
   test('of a Secondary decides between two disks in a scrub', () => {
     const { a, b, rotten } = clusterOf({ disks: 2 }, 0);

@@ -22,8 +22,9 @@ export function writeLocally(
   device: Device,
   backing: BackingDevice,
   request: LocalWrite,
-  waiter: DiskWaiter,
+  done: DiskWaiter,
 ): void {
+  const waiter = backing.healing(request.sector, request.sectors, done);
   const disk = backing.dataDisk;
   const offset = request.sector * 512;
   const length = request.sectors * 512;

@@ -1,8 +1,21 @@
 /** A read on its way to a peer and back (wire-protocol.md 9). */
+import { COPY } from '../../../wire/packets';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { peerSays } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
 import { type ErrnoCode } from '../../ports';
 import { watchRequests } from '../writes/request-timer';
+
+export const knowsBadBlocks = (peerDevice: PeerDevice): boolean =>
+  peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.KNOWS_BAD_BLOCKS);
+
+/** Undefined: DRBD's own request will do. A read that was refused asks why: a diskless node sends no flags, so only its request can show what it understands. */
+function copyWanted({ wanted, refusedSince }: ReadRequest, peerDevice: PeerDevice): number | undefined {
+  if (wanted === 'target-copy') return COPY.TARGET_DATA;
+  if (wanted === 'next-data') return COPY.NEXT_DATA;
+  return refusedSince > 0 && knowsBadBlocks(peerDevice) ? COPY.DATA : undefined;
+}
 
 export function askPeer(request: ReadRequest, peerDevice: PeerDevice): void {
   const { connection, device } = peerDevice;
@@ -14,8 +27,10 @@ export function askPeer(request: ReadRequest, peerDevice: PeerDevice): void {
   peerDevice.io.countPending(1);
   watchRequests(device.resource);
   const { sector, idHigh, idLow, sectors } = request;
+  const [volume, size, wanted] = [device.vnr, sectors * 512, copyWanted(request, peerDevice)];
   const type = request.wanted === 'digest' ? 'P_OV_REQUEST' : 'P_DATA_REQUEST';
-  connection.link.sendData({ type, volume: device.vnr, sector, idHigh, idLow, size: sectors * 512 });
+  if (wanted === undefined) connection.link.sendData({ type, volume, sector, idHigh, idLow, size });
+  else connection.link.sendData({ type: 'P_COPY_REQUEST', volume, sector, idHigh, idLow, size, wanted });
 }
 export function leavePeer(request: ReadRequest): void {
   request.device.resource.io.reads.remove(request);
@@ -35,7 +50,7 @@ export function readAnswered(
   if (request?.peerDevice !== peerDevice || request.sector !== sector) return false;
   if (data.length !== request.into.length) return false;
   request.into.set(data);
-  if (request.wanted !== 'digest') peerDevice.io.countReceived(request.sectors);
+  if (data.length === request.sectors * 512) peerDevice.io.countReceived(request.sectors);
   leavePeer(request);
   answer(request, 0);
   return true;

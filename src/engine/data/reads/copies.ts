@@ -4,16 +4,18 @@
  */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
-import { isConnected, isVerify } from '../../facts/derived';
+import { isConnected, isSyncSource, isVerify } from '../../facts/derived';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
+import { sameUuid } from '../../model/lineage';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { ReadRequest } from '../../model/read-request';
-import { type SectorRange } from '../../model/sector-range';
+import { sourceRunOf } from '../../model/resync-run';
+import { overlap, type SectorRange } from '../../model/sector-range';
 import { type WaiterHandle, whenStateChanges } from '../../model/waiters';
 import { type ErrnoCode } from '../../ports';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
-import { askPeer } from './ask-peer';
+import { askPeer, knowsBadBlocks } from './ask-peer';
 
 /** Undefined: it could not be read. */
 type CopyDone = (bytes: Uint8Array | undefined) => void;
@@ -29,9 +31,28 @@ export const upToDatePeers = ({ peerDevices }: Device): PeerDevice[] =>
       (repl === ReplicationState.Established || isVerify(repl)),
   );
 
+/** Our sync target has the range as we should: it is in sync there, or only its crash as Primary has set the bits. */
+function targetHasCopy(peer: PeerDevice, range: SectorRange | undefined): boolean {
+  const { now, bitmapSlot, device, peerNodeId } = peer;
+  const { backing } = device;
+  if (!isSyncSource(now.repl) || !now.replication || !knowsBadBlocks(peer) || !backing) return false;
+  if (range === undefined || !backing.bitmap.anyInRange(bitmapSlot, range.sector, range.sectors)) return true;
+  const shared = sourceRunOf(peer)?.sharedUuid;
+  return (
+    shared !== undefined &&
+    sameUuid(shared, backing.superblock.currentUuid) &&
+    backing.differing.count(peerNodeId) === 0
+  );
+}
+/** Those that our disk can be repaired from. Without a range: in some block. */
+export function peersWithCopy(device: Device, range?: SectorRange): PeerDevice[] {
+  const upToDate = upToDatePeers(device);
+  return [...upToDate, ...device.peerDevices.filter((peer) => targetHasCopy(peer, range))];
+}
+
 export function readOwnCopy(backing: BackingDevice, sector: number, into: Uint8Array, done: CopyDone): void {
   backing.hold();
-  backing.dataDisk.read(sector * 512, into, {
+  backing.readData(sector, into, {
     onDiskDone: (error) => {
       done(error === 0 && !backing.aborted ? into : undefined);
       backing.release();
@@ -42,7 +63,8 @@ export function readOwnCopy(backing: BackingDevice, sector: number, into: Uint8A
 /** If `into` is shorter than the range, it gets the digest of verify-alg: only a peer with VERIFIES_PIECES may be asked for that. */
 export function readPeerCopy(peer: PeerDevice, range: SectorRange, into: Uint8Array, done: CopyDone): void {
   const waiter = { onIoDone: (error: ErrnoCode) => done(error === 0 ? into : undefined) };
-  const wanted = into.length < range.sectors * 512 ? 'digest' : 'copy';
+  const whole = isSyncSource(peer.now.repl) ? 'target-copy' : 'copy';
+  const wanted = into.length < range.sectors * 512 ? 'digest' : whole;
   askPeer(
     new ReadRequest(() => undefined, peer.device, range.sector, range.sectors, into, waiter, wanted),
     peer,
@@ -50,17 +72,18 @@ export function readPeerCopy(peer: PeerDevice, range: SectorRange, into: Uint8Ar
 }
 
 /**
- * The data of all UpToDate peers. A Primary is asked last: its reply follows, in one stream, every write that
+ * The data of these peers. A Primary is asked last: its reply follows, in one stream, every write that
  * another peer may have shown, so the watch has seen these.
  */
 export function readPeerCopies(
   device: Device,
   range: SectorRange,
+  peersOf: (device: Device, range: SectorRange) => readonly PeerDevice[],
   done: (copies: ReadonlyMap<PeerDevice, Uint8Array | undefined>) => void,
 ): void {
   const copies = new Map<PeerDevice, Uint8Array | undefined>();
   const ask = (role: Role, then: () => void): void => {
-    const peers = upToDatePeers(device).filter(({ connection }) => connection.now.peerRole === role);
+    const peers = peersOf(device, range).filter(({ connection }) => connection.now.peerRole === role);
     let left = peers.length;
     if (left === 0) device.resource.host.ports.scheduler.soon({ run: then });
     for (const peer of peers)
@@ -73,8 +96,6 @@ export function readPeerCopies(
 }
 
 const WRITES = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite;
-const overlap = (one: SectorRange, two: SectorRange): boolean =>
-  one.sector < two.sector + two.sectors && two.sector < one.sector + one.sectors;
 
 /** Where in a range the UpToDate disks may differ for a reason, at any time since this object was made. */
 export class RangeWatch implements Interval {
@@ -136,16 +157,21 @@ export function rewriteOwnCopy(
   noteOverwritten(device, write);
   device.io.intervals.insert(write);
   backing.hold();
-  backing.dataDisk.write(sector * 512, data, true, {
-    onDiskDone: (error) => {
-      device.io.intervals.remove(write);
-      wakeConflicts(device);
-      if (error !== 0) {
-        backing.setInAllSlots(sector, write.sectors);
-        handleDiskError(device, 'drbd_endio_write_sec_final', 'data');
-      }
-      done(error);
-      backing.release();
-    },
-  });
+  backing.dataDisk.write(
+    sector * 512,
+    data,
+    true,
+    backing.healing(sector, write.sectors, {
+      onDiskDone: (error) => {
+        device.io.intervals.remove(write);
+        wakeConflicts(device);
+        if (error !== 0) {
+          backing.setInAllSlots(sector, write.sectors);
+          handleDiskError(device, 'drbd_endio_write_sec_final', 'data');
+        }
+        done(error);
+        backing.release();
+      },
+    }),
+  );
 }

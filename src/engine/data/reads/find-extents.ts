@@ -33,18 +33,16 @@ export function findExtents(
     else if (length > 0) extents.push({ length, isHole });
   };
   const measure = (at: number, isHole: boolean): void =>
-    backing.dataDisk.seek(at, isHole ? 'data' : 'hole', {
-      onFound: (found) => {
-        const rounded = isHole
-          ? found - (found % block)
-          : Math.max(Math.ceil(found / block) * block, at + block);
-        const next = Math.min(end, Math.max(at, rounded));
-        add(next - at, isHole);
-        if (!isUsable()) unknown();
-        else if (next === end || extents.length === most) done(extents);
-        else return measure(next, !isHole);
-        backing.release();
-      },
+    backing.seekData(at, isHole ? 'data' : 'hole', (found) => {
+      const rounded = isHole
+        ? found - (found % block)
+        : Math.max(Math.ceil(found / block) * block, at + block);
+      const next = Math.min(end, Math.max(at, rounded));
+      add(next - at, isHole);
+      if (!isUsable()) unknown();
+      else if (next === end || extents.length === most) done(extents);
+      else return measure(next, !isHole);
+      backing.release();
     });
   backing.hold();
   measure(offset, true);

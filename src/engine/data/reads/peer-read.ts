@@ -9,7 +9,7 @@ import { type BlockAckName } from '../../../wire/packets';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
 import { isZero } from '../../disk/keep-holes';
-import { isConnected } from '../../facts/derived';
+import { isConnected, isSyncTarget } from '../../facts/derived';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
 import { type PeerRead } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
@@ -24,9 +24,13 @@ import { wakeConflicts } from '../conflicts';
 import { holeHint, knowsHoles } from '../resync/source-holes';
 import { verifyTargetOf } from '../verify/verify-run';
 import { type VerifyTarget } from '../verify/verify-target';
-import { handleReadError } from './read-errors';
+import { knowsBadBlocks } from './ask-peer';
+import { handleServedReadError, type ReadErrorOutcome } from './read-errors';
 
-export type ReadPurpose = 'application' | 'resync' | 'verify';
+/** `copy` and `target-copy`: P_COPY_REQUEST. */
+export type ReadPurpose = 'application' | 'copy' | 'target-copy' | 'resync' | 'verify';
+
+const isOfSync = (purpose: ReadPurpose): boolean => purpose === 'resync' || purpose === 'verify';
 
 export interface RequestedBlock {
   readonly purpose: ReadPurpose;
@@ -101,8 +105,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { device, connection } = this.peerDevice;
     if (this.life !== connection.io.life) return this.end();
     const { backing } = device;
-    const enough = this.block.purpose === 'application' ? DiskState.UpToDate : DiskState.Outdated;
-    if (backing === undefined || device.now.disk < enough) {
+    if (backing === undefined || !this.mayServe(backing)) {
       this.refuse();
       return this.end();
     }
@@ -110,6 +113,14 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     connection.io.beginDiskIo();
     device.io.intervals.insert(this);
     this.retryAfterConflict();
+  }
+  private mayServe({ bitmap }: BackingDevice): boolean {
+    const { device, now, bitmapSlot } = this.peerDevice;
+    const { purpose } = this.block;
+    if (purpose !== 'target-copy' || !isSyncTarget(now.repl))
+      return device.now.disk >= (isOfSync(purpose) ? DiskState.Outdated : DiskState.UpToDate);
+    // The source has checked its side (copies.ts).
+    return device.crashedPrimary || !bitmap.anyInRange(bitmapSlot, this.sector, this.sectors);
   }
   retryAfterConflict(): void {
     const { device, connection } = this.peerDevice;
@@ -125,7 +136,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     else {
       this.data = pooledMemory(this.sectors * 512);
       device.io.countRead(this.sectors);
-      backing.dataDisk.read(this.sector * 512, this.data, this);
+      backing.readData(this.sector, this.data, this);
     }
   }
   private get isForHole(): boolean {
@@ -133,11 +144,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
   private lookForHole(backing: BackingDevice): void {
     const end = (this.sector + this.sectors) * 512;
-    backing.dataDisk.seek(this.sector * 512, 'data', {
-      onFound: (nextData) => {
-        if (nextData >= end) this.holeBehind = holeHint(end, nextData);
-        this.finishRead(0);
-      },
+    backing.seekData(this.sector * 512, 'data', (nextData) => {
+      if (nextData >= end) this.holeBehind = holeHint(end, nextData);
+      this.finishRead(0);
     });
   }
 
@@ -152,15 +161,13 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { device } = this.peerDevice;
     const { backing } = this;
     const failed = error !== 0 || backing?.aborted === true;
-    const isBeingRepaired =
-      failed && backing && handleReadError(device, backing, this, 'drbd_endio_read_sec_final');
-    this.conclude(failed, isBeingRepaired);
+    this.conclude(failed, failed && backing ? handleServedReadError(device, backing, this) : 'failed');
     backing?.release();
   }
-  private conclude(failed: boolean, isBeingRepaired = false): void {
+  private conclude(failed: boolean, outcome: ReadErrorOutcome = 'failed'): void {
     const { connection } = this.peerDevice;
     if (this.life === connection.io.life && isConnected(connection)) {
-      if (failed) this.refuse(isBeingRepaired);
+      if (failed) this.refuse(outcome);
       else this.reply();
     }
     this.end();
@@ -185,21 +192,43 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     this.peerDevice.io.countUnacked(-1);
   }
 
-  private refuse(isBeingRepaired = false): void {
+  private refuse(outcome: ReadErrorOutcome = 'failed'): void {
     const { peerDevice, block } = this;
     const { purpose } = block;
     const paused = peerDevice.now.repl === ReplicationState.PausedSyncS;
-    if (purpose === 'application') {
+    const mayTellWhy = purpose === 'resync' ? !paused && knowsBadBlocks(peerDevice) : purpose === 'copy';
+    if (outcome === 'bad' && mayTellWhy) this.replyBad();
+    else if (!isOfSync(purpose)) {
       logLine(peerDevice, 'error', "Can not satisfy peer's read request, no local data.");
       sendAck(peerDevice, block, 'P_NEG_DREPLY');
-    } else if (purpose === 'verify' || paused || isBeingRepaired) sendAck(peerDevice, block, 'P_RS_CANCEL');
+    } else if (purpose === 'verify' || paused || outcome === 'repairing')
+      sendAck(peerDevice, block, 'P_RS_CANCEL');
     else sendAck(peerDevice, block, 'P_NEG_RS_DREPLY');
+  }
+  /** A resync asks again block by block. The answer for one block stands for its data, and is acknowledged like them. */
+  private replyBad(): void {
+    const { connection, device, io } = this.peerDevice;
+    const { purpose, sector, sectors, idHigh, idLow } = this.block;
+    if (purpose === 'resync' && sectors <= 8) {
+      io.repliesOut.add(this);
+      io.countPending(1);
+    }
+    connection.link.sendData({
+      type: purpose === 'resync' ? 'P_RS_BAD_BLOCK' : 'P_BAD_BLOCK',
+      volume: device.vnr,
+      sector,
+      idHigh,
+      idLow,
+      size: sectors * 512,
+    });
   }
   private reply(): void {
     const { peerDevice, block, data } = this;
     const { sector, sectors, idHigh, idLow } = block;
     switch (block.purpose) {
       case 'application':
+      case 'copy':
+      case 'target-copy':
         sendDataPacket(peerDevice, 'P_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
         return;
       case 'verify':
@@ -264,6 +293,38 @@ function sendDeallocated(peerDevice: PeerDevice, block: RequestedBlock, holeBehi
   else connection.link.sendData({ type: 'P_RS_DEALLOCATED', ...common });
 }
 
+/** COPY.NEXT_DATA. Without an UpToDate disk there is no hole. */
+export function serveNextData(
+  { device, connection }: PeerDevice,
+  sector: number,
+  idHigh: number,
+  idLow: number,
+): void {
+  const { backing } = device;
+  const { life } = connection.io;
+  const reply = (offset: number): void => {
+    const digest = new Uint8Array(8);
+    new DataView(digest.buffer).setBigUint64(0, BigInt(offset));
+    if (life === connection.io.life && isConnected(connection))
+      connection.link.sendData({
+        type: 'P_OV_REPLY',
+        volume: device.vnr,
+        sector,
+        idHigh,
+        idLow,
+        size: 512,
+        digest,
+      });
+  };
+  if (backing === undefined || device.now.disk !== DiskState.UpToDate || sector >= device.size)
+    return reply(0);
+  backing.hold();
+  backing.seekData(sector * 512, 'data', (offset) => {
+    reply(offset);
+    backing.release();
+  });
+}
+
 /** The connection's stream of writes has advanced: reads that waited for that go on. */
 export function dagtagReached(waiters: PeerRead[], dagtag: number): void {
   if (waiters.length === 0) return;
@@ -287,7 +348,7 @@ export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
   const { connection } = peerDevice;
   const isPreparing = repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS;
   if (block.purpose === 'resync' && isPreparing) sendAck(peerDevice, block, 'P_RS_CANCEL');
-  else if (block.purpose !== 'application' && repl === ReplicationState.Ahead)
+  else if (isOfSync(block.purpose) && repl === ReplicationState.Ahead)
     sendAck(peerDevice, block, connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD');
   else new ServedRead(peerDevice, block).start();
 }

@@ -1,13 +1,20 @@
 /**
- * Blocks that our disk cannot read are fetched from the peers and written back, which makes a drive replace the sectors. The
- * policy on-io-error (engine.md 9.3) applies only if that fails, or errors pile up. The kernel module applies it at once.
+ * Blocks that our disk cannot read are fetched from the peers and written back, which makes a drive replace the sectors. A
+ * block that no peer has becomes a bad block (bitmap/bad-blocks.ts). The policy on-io-error (engine.md 9.3) applies only
+ * to a disk that keeps failing while another one has the data, or beside a kernel module, which applies it at once.
  */
+import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
+import { WhenDone } from '../../disk/disk-batch';
+import { isConnected } from '../../facts/derived';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
-import { type SectorRange, without } from '../../model/sector-range';
+import { overlap, type SectorRange, without } from '../../model/sector-range';
+import { whenStateChanges } from '../../model/waiters';
 import { handleDiskError } from '../disk/disk-errors';
+import { knowsBadBlocks } from './ask-peer';
 import {
+  peersWithCopy,
   RangeWatch,
   readOwnCopy,
   readPeerCopies,
@@ -19,114 +26,207 @@ import {
 const BLOCK_SECTORS = 8;
 /** More errors than this within so many milliseconds are those of a dying disk. */
 const [MOST_ERRORS, ERRORS_COUNT_FOR] = [64, 600_000];
-/** While a block is being written, or the peers do not agree on it; milliseconds between them. */
+/** While a block is being written; milliseconds between them. */
 const [TRIES, PAUSE] = [50, 100];
+/** Milliseconds for each node id: two disks that fail together must not both rely on the other one. */
+const DETACH_IN_TURN = 1000;
+const PLACE = 'drbd_endio_read_sec_final';
+
+/** `repairing`: ask again soon. `bad`: the range has a block without a copy. `failed`: on-io-error has been applied. */
+export type ReadErrorOutcome = 'repairing' | 'bad' | 'failed';
 
 const repairs = new WeakMap<BackingDevice, Repairs>();
+function repairsOf(device: Device, backing: BackingDevice): Repairs {
+  const known = repairs.get(backing) ?? new Repairs(device, backing);
+  repairs.set(backing, known);
+  return known;
+}
 
-/** `place`: who has noticed it, for the log. True if the disk stays, and the range is about to be readable. */
+/** Of a read for a peer. That looks for no copy of a known bad block: two nodes would ask each other for ever. */
+export const handleServedReadError = (
+  device: Device,
+  backing: BackingDevice,
+  range: SectorRange,
+): ReadErrorOutcome => repairsOf(device, backing).add(range, PLACE);
+
+/** Of a read for this node. `place`: who has noticed it, for the log. */
 export function handleReadError(
   device: Device,
   backing: BackingDevice,
   range: SectorRange,
-  place: string,
-): boolean {
-  const known = repairs.get(backing) ?? new Repairs(device, backing);
-  repairs.set(backing, known);
-  return known.add(range, place);
+  place = PLACE,
+): ReadErrorOutcome {
+  const known = repairsOf(device, backing);
+  const outcome = known.add(range, place);
+  if (outcome === 'bad') known.enqueue(range, place, 0);
+  return outcome;
+}
+
+/** From now on every change of state is a reason to look for copies of the disk's bad blocks. */
+export function watchBadBlocks(device: Device, backing: BackingDevice): void {
+  repairsOf(device, backing);
+}
+
+/** Whole blocks. */
+interface Suspect extends SectorRange {
+  readonly place: string;
+  /** Blocks of it that were looked at again, and could not be read. */
+  failures: number;
 }
 
 /** One block after the other, because a disk does not say which part of a request it cannot read. */
 class Repairs {
-  /** Of whole blocks; the first one is being worked on. */
-  private suspects: (SectorRange & { readonly place: string })[] = [];
+  /** The first one is being worked on. */
+  private suspects: Suspect[] = [];
   /** Scheduler times. */
   private errors: number[] = [];
+  private badBlocksLogged = 0;
 
   constructor(
     private readonly device: Device,
     private readonly backing: BackingDevice,
-  ) {}
+  ) {
+    whenStateChanges(device.resource, () => {
+      const hasHelp = upToDateBacking(device) === backing && peersWithCopy(device).length > 0;
+      for (const range of hasHelp ? backing.bad.ranges() : []) this.enqueue(range, PLACE, 1);
+      return backing.closed;
+    });
+  }
 
-  add({ sector, sectors }: SectorRange, place: string): boolean {
+  add(range: SectorRange, place: string): ReadErrorOutcome {
+    const { device, backing } = this;
+    if (this.isUsable && backing.bad.overlaps(range.sector, range.sectors))
+      return this.suspects.some((one) => overlap(one, range)) ? 'repairing' : 'bad';
+    if (this.isUsable && (peersWithCopy(device, range).length > 0 || !this.isBesideKernel)) {
+      this.enqueue(range, place, 0);
+      return 'repairing';
+    }
+    this.giveUp([{ sector: range.sector, sectors: range.sectors, place }, ...this.suspects]);
+    return 'failed';
+  }
+  /** `begun`: so many suspects do not count, since they may be past that range already. */
+  enqueue({ sector, sectors }: SectorRange, place: string, begun: number): void {
     const first = sector - (sector % BLOCK_SECTORS);
     const end = Math.min(this.device.size, Math.ceil((sector + sectors) / BLOCK_SECTORS) * BLOCK_SECTORS);
-    const suspect = { sector: first, sectors: end - first, place };
-    if (without(suspect, this.suspects).length === 0) return true;
-    this.suspects.push(suspect);
-    if (!this.isPossible || !this.countError()) return this.giveUp();
-    if (this.suspects.length === 1) this.look(suspect, first, TRIES);
-    return true;
+    const suspect = { sector: first, sectors: end - first, place, failures: 0 };
+    if (without(suspect, this.suspects.slice(begun)).length === 0) return;
+    if (this.suspects.push(suspect) === 1) this.look(suspect, first, TRIES);
   }
-  private get isPossible(): boolean {
+
+  private get isUsable(): boolean {
     const { device, backing } = this;
-    return upToDateBacking(device) === backing && !backing.aborted && upToDatePeers(device).length > 0;
+    return device.backing === backing && !backing.aborted && device.now.disk >= DiskState.Inconsistent;
   }
-  /** False if it is one too many. */
-  private countError(): boolean {
-    const now = this.device.resource.host.ports.scheduler.now();
-    this.errors = [...this.errors.filter((time) => now - time < ERRORS_COUNT_FOR), now];
-    if (this.errors.length <= MOST_ERRORS) return true;
-    logLine(
-      this.device,
-      'error',
-      `More than ${MOST_ERRORS} read errors in ${ERRORS_COUNT_FOR / 60_000} minutes.`,
+  /** Or beside a release without bad blocks. */
+  private get isBesideKernel(): boolean {
+    return this.device.peerDevices.some(
+      (peer) =>
+        isConnected(peer.connection) && peer.now.pdsk >= DiskState.Inconsistent && !knowsBadBlocks(peer),
     );
-    return false;
   }
-  private giveUp(): false {
+  private giveUp(failed: readonly Omit<Suspect, 'failures'>[] = this.suspects): void {
     const { device, backing } = this;
-    for (const { sector, sectors, place } of device.backing === backing ? this.suspects : []) {
+    this.suspects = [];
+    for (const { sector, sectors, place } of device.backing === backing ? failed : []) {
       backing.setInAllSlots(sector, sectors);
       handleDiskError(device, place, 'data');
     }
-    this.suspects = [];
-    return false;
+  }
+  /** The last UpToDate disk stays. */
+  private giveUpInTurn(block: SectorRange, reason: string): void {
+    const { resource } = this.device;
+    const onTimer = (): void => {
+      if (!this.isUsable || upToDatePeers(this.device).length === 0) return;
+      logLine(this.device, 'error', reason);
+      this.giveUp([{ ...block, place: PLACE }]);
+    };
+    resource.host.ports.scheduler.after(resource.nodeId * DETACH_IN_TURN, { onTimer });
+  }
+  private countError(block: SectorRange): void {
+    const now = this.device.resource.host.ports.scheduler.now();
+    this.errors = [...this.errors.filter((time) => now - time < ERRORS_COUNT_FOR).slice(-MOST_ERRORS), now];
+    if (this.errors.length > MOST_ERRORS)
+      this.giveUpInTurn(
+        block,
+        `More than ${MOST_ERRORS} read errors in ${ERRORS_COUNT_FOR / 60_000} minutes.`,
+      );
   }
 
-  private look(suspect: SectorRange, sector: number, tries: number): void {
+  private look(suspect: Suspect, sector: number, tries: number): void {
     if (this.suspects[0] !== suspect) return;
-    const sectors = Math.min(BLOCK_SECTORS, suspect.sector + suspect.sectors - sector);
-    if (sectors <= 0) {
+    const block = { sector, sectors: Math.min(BLOCK_SECTORS, suspect.sector + suspect.sectors - sector) };
+    if (block.sectors <= 0) {
+      if (suspect.failures === 0) this.countError({ sector: suspect.sector, sectors: suspect.sectors });
       this.suspects.shift();
       const [next] = this.suspects;
       return next && this.look(next, next.sector, TRIES);
     }
-    const goOn = (): void => this.look(suspect, sector + sectors, TRIES);
+    const goOn = (): void => this.look(suspect, sector + block.sectors, TRIES);
     const tryAgain = (): void => this.look(suspect, sector, tries - 1);
-    this.isReadable({ sector, sectors }, goOn, () => {
-      if (tries === 0) this.giveUp();
-      else this.fetch({ sector, sectors }, goOn, tryAgain);
+    this.isReadable(block, goOn, () => {
+      suspect.failures++;
+      if (tries === 0) this.noteBad(block, goOn);
+      else this.fetch(block, goOn, tryAgain);
     });
   }
   private isReadable({ sector, sectors }: SectorRange, yes: () => void, no: () => void): void {
-    if (!this.isPossible) return void this.giveUp();
+    if (!this.isUsable) return this.giveUp();
     readOwnCopy(this.backing, sector, new Uint8Array(sectors * 512), (bytes) => (bytes ? yes() : no()));
   }
   /** Peers that differ give nothing: a copy of the wrong one would make it the majority. */
-  private fetch(block: SectorRange, repaired: () => void, tryAgain: () => void): void {
+  private fetch(block: SectorRange, goOn: () => void, tryAgain: () => void): void {
     const { device } = this;
+    if (upToDateBacking(device) === undefined) return this.noteBad(block, goOn);
     const watch = new RangeWatch(device, block);
-    readPeerCopies(device, block, (copies) => {
+    readPeerCopies(device, block, peersWithCopy, (copies) => {
       const [data, ...others] = [...copies.values()].filter((bytes) => bytes !== undefined);
       const isQuiet = watch.quietness()(block);
       watch.close();
-      if (!this.isPossible) this.giveUp();
-      else if (data && isQuiet && others.every((other) => other.every((byte, at) => byte === data[at])))
-        this.writeBack(block, data, repaired);
-      else device.resource.host.ports.scheduler.after(PAUSE, { onTimer: tryAgain });
+      if (!this.isUsable) this.giveUp();
+      else if (!isQuiet) device.resource.host.ports.scheduler.after(PAUSE, { onTimer: tryAgain });
+      else if (data && others.every((other) => other.every((byte, at) => byte === data[at])))
+        this.writeBack(block, data, goOn);
+      else this.noteBad(block, goOn);
     });
   }
-  private writeBack(block: SectorRange, data: Uint8Array, repaired: () => void): void {
+  private writeBack(block: SectorRange, data: Uint8Array, goOn: () => void): void {
     const { device, backing } = this;
+    const where = `sector ${block.sector}+${block.sectors}`;
+    const isFaultOfDisk = backing.bad.findLost(block.sector, block.sectors) === undefined;
     const confirmed = (): void => {
-      logLine(device, 'warning', `Read error repaired from a peer: sector ${block.sector}+${block.sectors}`);
-      if (this.countError()) repaired();
-      else this.giveUp();
+      logLine(device, 'warning', `Read error repaired from a peer: ${where}`);
+      if (isFaultOfDisk) this.countError(block);
+      goOn();
     };
-    const failed = (): void => void this.giveUp();
+    const staysBad = (): void => {
+      this.giveUpInTurn(block, `Still unreadable after it was rewritten: ${where}`);
+      this.noteBad(block, goOn);
+    };
+    // A crashed Primary's copy may differ from that of an absent node in a write that was not flushed.
+    if (upToDatePeers(device).length === 0)
+      for (const { connection, bitmapSlot } of device.peerDevices)
+        if (!isConnected(connection) && bitmapSlot >= 0)
+          backing.bitmap.setRange(bitmapSlot, block.sector, block.sectors);
     rewriteOwnCopy(device, backing, block.sector, data, (error) =>
-      error === 0 ? this.isReadable(block, confirmed, failed) : failed(),
+      error === 0 ? this.isReadable(block, confirmed, staysBad) : this.giveUp(),
     );
+  }
+  private noteBad({ sector, sectors }: SectorRange, goOn: () => void): void {
+    const { device, backing } = this;
+    if (backing.bad.overlaps(sector, sectors)) return goOn();
+    if (!this.isUsable || this.isBesideKernel) return this.giveUp();
+    const note = (): void => {
+      backing.bad.addUnreadable(sector, sectors);
+      if (this.badBlocksLogged++ < MOST_ERRORS)
+        logLine(
+          device,
+          'error',
+          `Bad block, and no peer has a copy to repair it: sector ${sector}+${sectors}`,
+        );
+      goOn();
+    };
+    // A disk that has gone altogether fails this write too, and is detached before any block is given up.
+    backing.markDirty();
+    backing.syncSuperblock(new WhenDone((error) => (error === 0 ? note() : this.giveUp())));
   }
 }

@@ -58,11 +58,20 @@ function isNewsAwaited(request: ReadRequest): boolean {
   const { device } = request;
   const now = device.resource.host.ports.scheduler.now();
   if (request.refusedSince === 0) request.refusedSince = now;
-  return device.hasData && now - request.refusedSince < NEWS_TAKES;
+  return device.hasData && !isBadEverywhere(request) && now - request.refusedSince < NEWS_TAKES;
+}
+function isBadEverywhere({ device, badOn }: ReadRequest): boolean {
+  const isExcused = (disk: DiskState, nodeId: number): boolean =>
+    disk !== DiskState.UpToDate || (badOn & bitOf(nodeId)) !== 0;
+  return (
+    badOn !== 0 &&
+    isExcused(device.now.disk, device.resource.nodeId) &&
+    device.peerDevices.every(({ now, peerNodeId }) => isExcused(now.pdsk, peerNodeId))
+  );
 }
 function tryAgainSoon(request: ReadRequest): void {
   request.localTried = false;
-  request.tried = 0;
+  request.tried = request.badOn = 0;
   request.device.resource.host.ports.scheduler.after(PAUSE, { onTimer: () => startRead(request) });
 }
 
@@ -136,24 +145,32 @@ function readLocally(request: ReadRequest, backing: BackingDevice): void {
   request.backing = backing;
   request.device.io.countRead(request.sectors);
   backing.hold();
-  backing.dataDisk.read(request.sector * 512, request.into, request);
+  backing.readData(request.sector, request.into, request);
 }
 export function localReadDone(request: ReadRequest, error: ErrnoCode): void {
   const { backing, device } = request;
   const failed = error !== 0 || backing?.aborted === true;
   if (failed) {
     request.localTried = true;
-    if (backing) handleReadError(device, backing, request, 'drbd_request_endio');
+    if (backing && handleReadError(device, backing, request, 'drbd_request_endio') === 'bad')
+      request.badOn |= bitOf(device.resource.nodeId);
     submitRead(request);
   } else answer(request, 0);
 }
 
-/** P_NEG_DREPLY, or P_RS_CANCEL in place of a digest: the next candidate is asked. */
-export function readRefused(peerDevice: PeerDevice, idHigh: number, idLow: number, sector: number): boolean {
+/** P_NEG_DREPLY, P_BAD_BLOCK, or P_RS_CANCEL in place of a digest: the next candidate is asked. */
+export function readRefused(
+  peerDevice: PeerDevice,
+  idHigh: number,
+  idLow: number,
+  sector: number,
+  isBad = false,
+): boolean {
   const request = peerDevice.resource.io.reads.find(idHigh, idLow);
   if (request?.peerDevice !== peerDevice || request.sector !== sector) return false;
   logLine(peerDevice.device, 'error', `Got NegDReply; Sector ${sector}s, len ${request.sectors * 512}.`);
   leavePeer(request);
+  if (isBad) request.badOn |= bitOf(peerDevice.peerNodeId);
   if (request.wanted === 'any-disk') submitRead(request);
   else answer(request, Errno.EIO);
   return true;

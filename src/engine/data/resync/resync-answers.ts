@@ -6,6 +6,7 @@ import { DiskBatch } from '../../disk/disk-batch';
 import { AL_EXTENT_SECTORS } from '../../disk/extents';
 import { writeKeepingHoles, zeroKeepingHoles } from '../../disk/keep-holes';
 import { IntervalKind } from '../../model/interval-set';
+import { logLine } from '../../model/object-log';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { ResyncInterval, type ResyncRequest, type TargetRun, targetRunOf } from '../../model/resync-run';
 import { type SectorRange, without } from '../../model/sector-range';
@@ -13,11 +14,13 @@ import { clearBroughtBySource } from '../../out-of-sync/clear-bits';
 import { writeBitmapLazily } from '../../out-of-sync/lazy-bitmap';
 import { announceInSync } from '../../out-of-sync/peers-in-sync';
 import { setBitsForOthers } from '../../out-of-sync/set-bits';
+import { type DiskWaiter } from '../../ports';
 import { sendBlockAck } from '../../send/packet-sender';
 import { changeState } from '../../state/transaction';
 import { wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
 import { discardLocally } from '../disk/local-write';
+import { watchBadBlocks } from '../reads/read-errors';
 import { JoinedDiscards } from './joined-discards';
 import { keepReceived, type ReceivedData } from './received-data';
 import { checkPassEnd, isRunning, scheduleTick, shortenPace, thinBlocks, tick } from './resync-target';
@@ -26,6 +29,9 @@ import { noteDataFrom } from './source-stability';
 
 /** Writes that the local disk does not have yet. */
 const ACTIVE_WRITES = IntervalKind.AppWrite | IntervalKind.PeerWrite;
+
+/** `lost`: the source has a bad block there, and no copy of it. */
+type NoData = 'zeros' | 'lost';
 
 /** The outstanding request that an answer belongs to. */
 export function findRequest(
@@ -71,7 +77,7 @@ export function resyncZerosArrived(request: ResyncRequest, holeBehind: number): 
 }
 
 /** P_RS_DATA_REPLY. */
-export function resyncDataArrived(request: ResyncRequest, data: Uint8Array | 'zeros'): void {
+export function resyncDataArrived(request: ResyncRequest, data: Uint8Array | NoData): void {
   const { run, source } = request;
   const { backing } = source.device;
   const isAwaited = takeRequest(request);
@@ -96,6 +102,14 @@ export function resyncBlockEqual(request: ResyncRequest): void {
 export function resyncBlockFailed(request: ResyncRequest): void {
   if (!takeRequest(request)) return;
   request.run.noteFailed(request.sectors);
+  afterAnswer(request.run);
+}
+
+/** P_RS_BAD_BLOCK. */
+export function resyncBlockBad(request: ResyncRequest): void {
+  if (request.sectors <= 8) return resyncDataArrived(request, 'lost');
+  if (!takeRequest(request)) return;
+  request.run.askBlockByBlockFor(request);
   afterAnswer(request.run);
 }
 
@@ -126,15 +140,16 @@ class ResyncWrite extends ResyncInterval {
   readonly sector: number;
   readonly sectors: number;
   private readonly life: number;
-  private readonly data: ReceivedData | 'zeros';
+  private readonly data: ReceivedData | NoData;
   constructor(
     private readonly run: TargetRun,
     private readonly backing: BackingDevice,
     private readonly request: ResyncRequest,
-    data: Uint8Array | 'zeros',
+    data: Uint8Array | NoData,
   ) {
     super();
-    this.data = data === 'zeros' ? data : keepReceived(run.peerDevice.resource.host.ports.network, data);
+    this.data =
+      typeof data === 'string' ? data : keepReceived(run.peerDevice.resource.host.ports.network, data);
     run.countWork(1, request);
     this.sector = request.sector;
     this.sectors = request.sectors;
@@ -171,27 +186,38 @@ class ResyncWrite extends ResyncInterval {
     // The disk went while the data was on its way, or waited for a write.
     if (this.backing.closed) return this.finish(false, false);
     const parts = without({ sector, sectors }, this.request.overwritten);
+    const { data } = this;
+    if (data === 'lost' && !this.backing.bad.addLost(parts)) return this.finish(false, false);
     if (parts.length > 0) setBitsForOthers(this.source, this.backing, sector, sectors);
     this.backing.hold();
     const batch = new DiskBatch((error) => this.written(error));
-    for (const part of parts) {
-      this.device.io.countWritten(part.sectors, true);
-      this.write(part, batch);
-    }
+    if (data === 'lost') this.storeLoss(batch.add());
+    else
+      for (const part of parts) {
+        this.device.io.countWritten(part.sectors, true);
+        this.write(part, data, this.backing.healing(part.sector, part.sectors, batch.add()));
+      }
     batch.started();
   }
-  private write(part: SectorRange, batch: DiskBatch): void {
-    const { data, backing, run } = this;
+  /** Our old data stay on the disk, and are never read. */
+  private storeLoss(waiter: DiskWaiter): void {
+    const { backing, device, sector, sectors } = this;
+    logLine(this.source, 'error', `Block lost, the sync source cannot read it: sector ${sector}+${sectors}`);
+    watchBadBlocks(device, backing);
+    backing.markDirty();
+    backing.syncSuperblock(waiter);
+  }
+  private write(part: SectorRange, data: ReceivedData | 'zeros', waiter: DiskWaiter): void {
+    const { backing, run } = this;
     const { dataDisk } = backing;
     const offset = part.sector * 512;
     const length = part.sectors * 512;
     if (data !== 'zeros') {
       const at = offset - this.sector * 512;
-      writeKeepingHoles(dataDisk, offset, data.bytes.subarray(at, at + length), batch.add());
-    } else if (thinBlocks(run, backing) === 0)
-      zeroKeepingHoles(dataDisk, offset, offset + length, batch.add());
-    else if (this.request.isForHole) discardLocally(this.device, backing, offset, length, batch.add());
-    else (run.discards ??= new JoinedDiscards(run)).add(backing, part, batch.add());
+      writeKeepingHoles(dataDisk, offset, data.bytes.subarray(at, at + length), waiter);
+    } else if (thinBlocks(run, backing) === 0) zeroKeepingHoles(dataDisk, offset, offset + length, waiter);
+    else if (this.request.isForHole) discardLocally(this.device, backing, offset, length, waiter);
+    else (run.discards ??= new JoinedDiscards(run)).add(backing, part, waiter);
   }
   private written(error: number): void {
     const failed = error !== 0 || this.backing.aborted;
@@ -205,7 +231,7 @@ class ResyncWrite extends ResyncInterval {
     const { connection } = peerDevice;
     this.device.io.intervals.remove(this);
     run.countWork(-1, request);
-    if (this.data !== 'zeros') this.data.release();
+    if (typeof this.data !== 'string') this.data.release();
     if (inSync) setInSync(run, request);
     else if (ok) run.askAgainFor(request);
     else run.noteFailed(request.sectors);

@@ -116,7 +116,7 @@ function requestBlocks(run: TargetRun, backing: BackingDevice, budget: number): 
     if (bit === end && left < blocks) return;
     const sector = bitmap.sectorOfBit(bit);
     const setBits = bitmap.findNextClear(peerDevice.bitmapSlot, bit) - bit;
-    const mostBlocks = maxBioSize(peerDevice.connection.agreedProtocol) / 4096;
+    const mostBlocks = run.hasBadBlockNear(bit) ? 1 : maxBioSize(peerDevice.connection.agreedProtocol) / 4096;
     blocks = requestSize(bit, Math.min(setBits, mostBlocks), left, thin);
     const sectors = Math.min(blocks * 8, bitmap.sectors - sector);
     end = bit + blocks;
@@ -222,7 +222,7 @@ function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   const { life } = connection.io;
   run.countWork(1);
   backing.hold();
-  backing.dataDisk.read(request.sector * 512, data, {
+  backing.readData(request.sector, data, {
     onDiskDone: (error) => {
       run.countWork(-1);
       // Also if the resync was paused meanwhile: what counts as asked for has to be answered.

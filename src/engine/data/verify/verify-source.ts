@@ -177,12 +177,11 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     const data = pooledMemory(block.sectors * 512);
     this.working++;
     backing.hold();
-    backing.dataDisk.read(block.sector * 512, data, {
+    backing.readData(block.sector, data, {
       onDiskDone: (error) => {
         this.working--;
         if (error !== 0 || backing.aborted)
-          block.skipped =
-            handleReadError(device, backing, block, 'drbd_endio_read_sec_final') || block.skipped;
+          block.skipped = handleReadError(device, backing, block) !== 'failed' || block.skipped;
         if (this.running) {
           const own = hash.digest(data);
           const equal = error === 0 && own.length === digest.length && own.every((b, i) => b === digest[i]);
