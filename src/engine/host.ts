@@ -22,6 +22,7 @@ import { resourceFacts } from './notify/facts';
 import { type EventSubscriber, Notifier } from './notify/notifier';
 import { resourceSnapshot } from './notify/snapshot';
 import { type EnginePorts, type TimerHandle } from './ports';
+import { VolumeCopies } from './volume-copies';
 
 export class Host implements HostState {
   readonly resources = new Map<string, Resource>();
@@ -62,6 +63,10 @@ export class Host implements HostState {
     const known = this.exports.get(device) ?? new DeviceExport(device);
     this.exports.set(device, known);
     return known;
+  }
+  copies(resource: string, volume: number): VolumeCopies | undefined {
+    const device = this.resources.get(resource)?.volume(volume);
+    return device && new VolumeCopies(device, this.exported(device));
   }
   reportPeerFault(fault: PeerFault): void {
     logLine(fault.on, fault.level, fault.text);

@@ -1,13 +1,10 @@
 /** A piece that was not equal at first sight: block by block, until each is equal, or known to be damaged, or too busy to tell. */
 import { BLOCK, covering, type Damage, endOf, type Range } from '../../control/scrub/findings';
 import { type OldData, type ScrubOrder } from '../../control/scrub/scrub-line';
-import { RangeWatch } from '../../engine/data/reads/copies';
-import { type Device } from '../../engine/model/objects';
 import { type ErrnoCode, type Scheduler } from '../../engine/ports';
-import { diskfulHosts, otherPrimaries, takesPieces } from './disks';
-import { type Copies, inSectors, readWholeCopies } from './read-copies';
+import { type Copies, type CopyWatch, type VolumeCopies } from '../../engine/volume-copies';
 import { type Rewriter } from './rewriter';
-import { Pending, sleep, type Steps } from './steps';
+import { Pending, sleep, type Steps, wait } from './steps';
 import { type Verdict, verdictOn } from './verdict';
 
 /** Looks at a block, and milliseconds between two: longer than a Secondary waits for a peer ack. */
@@ -16,7 +13,7 @@ const [LOOKS, PAUSE] = [30, 150];
 const KERNEL_SENDS_WITHIN = 200;
 
 export interface Inspector {
-  readonly device: Device;
+  readonly volume: VolumeCopies;
   readonly scheduler: Scheduler;
   readonly order: Pick<ScrubOrder, 'repair' | 'keep' | 'known'>;
   readonly rewriter: Rewriter;
@@ -73,14 +70,14 @@ export class Inspection {
   }
 
   *run(): Steps {
-    const { device, scheduler } = this.inspector;
+    const { volume, scheduler } = this.inspector;
     for (let looks = 0, pause = 0; looks < LOOKS; looks++) {
       const [span] = covering(this.having('open', 'rewritten'), 1);
       if (span === undefined) return;
       if (pause > 0) yield* sleep(scheduler, pause);
       const hosts = yield* this.inspector.awaitJudgement();
-      if (endOf(span) > device.size * 512) return;
-      const watch = new RangeWatch(device, inSectors(span));
+      if (endOf(span) > volume.exported.size) return;
+      const watch = volume.watch(span);
       try {
         // A block that is written at a steady rate must not be met at the same point each time.
         pause = (yield* this.look(watch, span, hosts)) ? 0 : looks === 0 ? 1 : PAUSE + looks;
@@ -90,12 +87,13 @@ export class Inspection {
     }
   }
   /** True if it has done something that is to be looked at at once. */
-  private *look(watch: RangeWatch, span: Range, hosts: readonly string[]): Steps<boolean> {
-    const { device, scheduler, rewriter } = this.inspector;
-    const copies = yield* readWholeCopies(device, span);
+  private *look(watch: CopyWatch, span: Range, hosts: readonly string[]): Steps<boolean> {
+    const { volume, scheduler, rewriter } = this.inspector;
+    const copies = yield* wait<Copies>((done) => volume.readWhole(span, done));
     this.inspector.noteReads(span, copies);
     if (hosts.some((host) => copies.get(host) === undefined)) return false;
-    if (!otherPrimaries(device).every(takesPieces)) yield* sleep(scheduler, KERNEL_SENDS_WITHIN);
+    if (volume.otherPrimaries.some(({ mayReorder }) => mayReorder))
+      yield* sleep(scheduler, KERNEL_SENDS_WITHIN);
     const repairs = this.judge(watch, span, copies);
     // A promotion ends the quiet: the blocks are read again.
     if (repairs.some(({ wrong }) => !rewriter.reaches(wrong)) && (yield* rewriter.reachPeers())) return true;
@@ -104,9 +102,9 @@ export class Inspection {
     if (possible.length > 0) yield* this.repair(watch, possible);
     return possible.length > 0;
   }
-  private judge(watch: RangeWatch, span: Range, whole: Copies): Repair[] {
-    const { device, order } = this.inspector;
-    const [isQuiet, disks] = [watch.quietness(), diskfulHosts(device).length];
+  private judge(watch: CopyWatch, span: Range, whole: Copies): Repair[] {
+    const { volume, order } = this.inspector;
+    const [isQuiet, disks] = [watch.quietness(), volume.diskful.length];
     const known = order.known?.filter(overlaps(span));
     return this.having('open', 'rewritten').flatMap((block) => {
       const at = block.offset - span.offset;
@@ -114,7 +112,7 @@ export class Inspection {
       for (const [host, data] of whole) if (data) copies.set(host, data.subarray(at, at + block.length));
       const verdict = verdictOn(copies, disks, known?.find(overlaps(block))?.hosts, order.keep);
       if (verdict === undefined) block.outcome = 'equal';
-      if (verdict === undefined || !isQuiet(inSectors(block))) return [];
+      if (verdict === undefined || !isQuiet(block)) return [];
       block.verdict = verdict;
       // A disk that has not kept what it was given gets it no second time.
       if (order.repair && verdict.wrong.length > 0 && block.outcome === 'open')
@@ -123,7 +121,7 @@ export class Inspection {
       return [];
     });
   }
-  private *repair(watch: RangeWatch, repairs: readonly Repair[]): Steps {
+  private *repair(watch: CopyWatch, repairs: readonly Repair[]): Steps {
     const { rewriter } = this.inspector;
     yield* this.inspector.save(
       repairs.flatMap(({ block: { offset }, wrong, copies }) =>

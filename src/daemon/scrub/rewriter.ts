@@ -2,15 +2,10 @@
  * Puts the right data on the wrong disks. A node can write its own disk; the others only get the writes of a Primary. These go
  * to the good disks too, and change nothing there.
  */
-import { Role } from '../../control/contract/states';
 import { type Range } from '../../control/scrub/findings';
 import { type Opener } from '../../engine/application-io';
-import { type RangeWatch, rewriteOwnCopy, upToDateBacking } from '../../engine/data/reads/copies';
-import { type Host } from '../../engine/host';
-import { type Device } from '../../engine/model/objects';
 import { Errno, type ErrnoCode } from '../../engine/ports';
-import { otherPrimaries, ownName } from './disks';
-import { inSectors } from './read-copies';
+import { type CopyWatch, type VolumeCopies } from '../../engine/volume-copies';
 import { type Steps, wait } from './steps';
 
 export class Rewriter {
@@ -18,27 +13,26 @@ export class Rewriter {
   /** An open that ends after `release` closes at once. */
   private attempt: object | undefined;
 
-  constructor(
-    private readonly host: Host,
-    private readonly device: Device,
-  ) {}
+  /** Bytes that it has written as an application would. */
+  traffic = 0;
+
+  constructor(private readonly volume: VolumeCopies) {}
 
   private isOwn(wrong: readonly string[]): boolean {
-    return wrong.length === 1 && wrong[0] === ownName(this.device);
+    return wrong.length === 1 && wrong[0] === this.volume.ownName;
   }
   /** With two Primaries, the write could meet one of the other's application. */
   reaches(wrong: readonly string[]): boolean {
-    return this.isOwn(wrong) || (this.opener !== undefined && otherPrimaries(this.device).length === 0);
+    return this.isOwn(wrong) || (this.opener !== undefined && this.volume.otherPrimaries.length === 0);
   }
   /** Opens the device for writing, which promotes this node if none is Primary and auto-promote is on. False if that has not helped. */
   *reachPeers(): Steps<boolean> {
-    const { device } = this;
-    const { now, options } = device.resource;
-    const mayWrite = now.role === Role.Primary || options.autoPromote;
-    if (this.opener !== undefined || !mayWrite || otherPrimaries(device).length > 0) return false;
+    const { volume } = this;
+    const mayWrite = volume.isPrimary || volume.autoPromotes;
+    if (this.opener !== undefined || !mayWrite || volume.otherPrimaries.length > 0) return false;
     const attempt = (this.attempt = {});
     return yield* wait<boolean>((done) =>
-      this.host.exported(device).open({ command: 'udrbd scrub', pid: process.pid }, true, false, {
+      volume.exported.open({ command: 'udrbd scrub', pid: process.pid }, true, false, {
         onOpened: (opener) => {
           if (this.attempt === attempt) this.opener = opener;
           else opener.close();
@@ -55,18 +49,18 @@ export class Rewriter {
 
   /** Only if nothing has been written there since `watch` began; else EAGAIN. */
   write(
-    watch: RangeWatch,
+    watch: CopyWatch,
     block: Range,
     data: Uint8Array,
     wrong: readonly string[],
     onIoDone: (error: ErrnoCode) => void,
   ): void {
-    const { device, opener } = this;
-    const backing = upToDateBacking(device);
-    const isObsolete = (): boolean => !watch.quietness()(inSectors(block));
+    const isObsolete = (): boolean => !watch.quietness()(block);
     if (!this.reaches(wrong) || isObsolete()) onIoDone(Errno.EAGAIN);
-    else if (!this.isOwn(wrong)) opener?.write(block.offset, data, true, { onIoDone, isObsolete });
-    else if (backing === undefined) onIoDone(Errno.EAGAIN);
-    else rewriteOwnCopy(device, backing, block.offset / 512, data, onIoDone);
+    else if (this.isOwn(wrong)) this.volume.rewriteOwn(block.offset, data, onIoDone);
+    else {
+      this.traffic += data.length;
+      this.opener?.write(block.offset, data, true, { onIoDone, isObsolete });
+    }
   }
 }

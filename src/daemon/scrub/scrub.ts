@@ -5,15 +5,12 @@
 import { listed } from '../../control/diagnosis/finding';
 import { BLOCK, endOf, joined, type Range, type ReadError } from '../../control/scrub/findings';
 import { type OldData, type ScrubNews, type ScrubOrder } from '../../control/scrub/scrub-line';
-import { largestRequest } from '../../engine/facts/device-limits';
 import { type Host } from '../../engine/host';
-import { type Device } from '../../engine/model/objects';
-import { whenStateChanges } from '../../engine/model/waiters';
 import { type Scheduler } from '../../engine/ports';
+import { type Copies, type VolumeCopies } from '../../engine/volume-copies';
 import { Pace } from '../jobs/pace';
-import { comparedHosts, diskfulHosts, lostPrimaryDoubt, runningCopy, whyNotHere } from './disks';
+import { whyNotHere } from './disks';
 import { Inspection, type Inspector } from './inspection';
-import { type Copies, readFingerprints } from './read-copies';
 import { Rewriter } from './rewriter';
 import { Pending, runSteps, sleep, type Steps, wait } from './steps';
 
@@ -26,10 +23,6 @@ const MOST_DOUBTS = 16;
 const ALONE = { piece: 1 << 20, depth: 8 };
 const BESIDE_APPLICATION = { piece: 512 << 10, depth: 1 };
 
-/** In blocks. A Secondary sees the writes of the Primary, and not its reads. */
-const traffic = ({ resource, io }: Device): number =>
-  resource.connections.reduce((sum, one) => sum + one.lastDagtag, resource.dagtag + io.readSectors) / 8;
-
 class Stop extends Error {}
 
 /** Its methods are called within inputs. */
@@ -39,9 +32,9 @@ export class Scrub {
 
   /** `tell` gets `done` or `failed` last, unless it is cancelled. */
   constructor(host: Host, order: ScrubOrder, tell: (news: ScrubNews) => void) {
-    const device = host.resources.get(order.resource)?.volume(order.volume);
-    if (device === undefined) tell({ type: 'failed', reason: 'it is not up on this node' });
-    else this.run = new Run(host, device, order, tell);
+    const volume = host.copies(order.resource, order.volume);
+    if (volume === undefined) tell({ type: 'failed', reason: 'it is not up on this node' });
+    else this.run = new Run(host, volume, order, tell);
     this.stop = this.run === undefined ? () => undefined : runSteps(this.run.steps());
   }
   /** The answer to `save`. */
@@ -69,13 +62,13 @@ class Run implements Inspector {
 
   constructor(
     host: Host,
-    readonly device: Device,
+    readonly volume: VolumeCopies,
     readonly order: ScrubOrder,
     private readonly tell: (news: ScrubNews) => void,
   ) {
     this.scheduler = host.ports.scheduler;
-    this.rewriter = new Rewriter(host, device);
-    this.pace = new Pace(this.scheduler, () => traffic(device), {
+    this.rewriter = new Rewriter(volume);
+    this.pace = new Pace(this.scheduler, () => (volume.traffic - this.rewriter.traffic) / BLOCK, {
       mostRest: 9,
       mostBytes: ALONE.piece * ALONE.depth,
       rate: order.rate,
@@ -85,16 +78,15 @@ class Run implements Inspector {
   }
 
   *steps(): Steps {
-    const { device } = this;
-    const waiter = whenStateChanges(device.resource, () => {
+    const { volume } = this;
+    const waiter = volume.onStateChange(() => {
       [this.changedAt, this.refused] = [this.scheduler.now(), []];
-      return false;
     });
     try {
-      device.backing?.dataDisk.dropCache();
+      volume.dropCache();
       yield* this.awaitDisks();
       for (const range of this.order.ranges) {
-        const end = (): number => Math.min(Math.ceil(endOf(range) / BLOCK) * BLOCK, device.size * 512);
+        const end = (): number => Math.min(Math.ceil(endOf(range) / BLOCK) * BLOCK, volume.exported.size);
         for (let at = range.offset; at < end();) at = yield* this.stretch(at, end);
       }
       this.tell({ type: 'done' });
@@ -135,14 +127,16 @@ class Run implements Inspector {
   }
   /** Equal copies need no second look, whatever was being written. */
   private *sweep(from: number, end: () => number): Steps<{ reached: number; doubts: Range[] }> {
-    const { device, pace, scheduler } = this;
+    const { volume, pace, scheduler } = this;
     const deadline = scheduler.now() + STRETCH;
     const underWay: Pending<void>[] = [];
     const doubts: Range[] = [];
     let offset = from;
+    /** All disks have a hole up to here; undefined while they are being asked. */
+    let dataAt: number | undefined = from;
     do {
       const { piece: usual, depth } = pace.isAlone ? ALONE : BESIDE_APPLICATION;
-      const most = Math.min(usual, largestRequest(device), (this.order.rate ?? Infinity) / 4);
+      const most = Math.min(usual, volume.largestRequest, (this.order.rate ?? Infinity) / 4);
       const length = Math.max(BLOCK, most - (most % BLOCK));
       const ended = yield* this.turn(length);
       const piece = { offset, length: Math.min(length, end() - offset) };
@@ -155,11 +149,15 @@ class Run implements Inspector {
         if (!areEqual([...copies.values()])) doubts.push(piece);
         ended();
       };
-      underWay.push(
-        new Pending((done) => readFingerprints(device, piece, (copies) => done(compare(copies)))),
-      );
+      underWay.push(new Pending((done) => volume.readFingerprints(piece, (copies) => done(compare(copies)))));
       offset += piece.length;
+      // Beside the reads, so that a disk without holes is not slowed down.
+      if (dataAt !== undefined && dataAt <= offset && offset < end()) {
+        dataAt = undefined;
+        volume.findData(offset, (found) => (dataAt = found - (found % BLOCK)));
+      }
       while (underWay.length >= depth) yield* underWay.shift()?.value() ?? [];
+      offset = Math.max(offset, Math.min(dataAt ?? 0, end()));
     } while (offset < end() && doubts.length < MOST_DOUBTS && scheduler.now() < deadline);
     for (const piece of underWay) yield* piece.value();
     return { reached: offset, doubts };
@@ -169,24 +167,25 @@ class Run implements Inspector {
     return wait((done) => this.pace.whenDue(length, done));
   }
   private get hasSameDisks(): boolean {
-    const { device } = this;
-    const isFree = !device.unregistered && runningCopy(device) === undefined;
-    return isFree && comparedHosts(device).join('\n') === this.hosts.join('\n');
+    const { volume } = this;
+    const isFree = !volume.isDown && volume.running === undefined;
+    return isFree && volume.upToDate.join('\n') === this.hosts.join('\n');
   }
 
   /** A disk that was compared gets time to return, as after a reload of its daemon. Then it goes on without. */
   private *awaitDisks(): Steps {
-    const { device, scheduler } = this;
+    const { volume, scheduler } = this;
     for (let since = scheduler.now(), told = ''; ; yield* this.pause(LOOK)) {
-      if (device.unregistered) throw new Stop('it was taken down');
-      const [hosts, copy, problem] = [comparedHosts(device), runningCopy(device), whyNotHere(device)];
+      if (volume.isDown) throw new Stop('it was taken down');
+      const { upToDate: hosts, running } = volume;
+      const [copy, problem] = [running && `the ${running.kind} with ${running.peer}`, whyNotHere(volume)];
       const gone = this.hosts.filter((host) => !hosts.includes(host));
       if (copy !== undefined) since = scheduler.now();
       const isPatient = this.hosts.length > 0 && scheduler.now() - since < RETURN_PATIENCE;
       const awaited = copy ?? (isPatient && gone.length > 0 ? `the disk of ${listed(gone)}` : undefined);
       if (awaited === undefined) {
         if (problem !== undefined) throw new Stop(problem);
-        for (const host of diskfulHosts(device)) if (!hosts.includes(host)) this.missing.add(host);
+        for (const host of volume.diskful) if (!hosts.includes(host)) this.missing.add(host);
         this.hosts = hosts;
         return;
       }
@@ -201,7 +200,7 @@ class Run implements Inspector {
   *awaitJudgement(): Steps<readonly string[]> {
     for (;;) {
       yield* this.awaitDisks();
-      const left = this.changedAt + lostPrimaryDoubt(this.device) - this.scheduler.now();
+      const left = this.changedAt + this.volume.lostPrimaryDoubt - this.scheduler.now();
       if (left <= 0) return this.hosts;
       this.tell({ type: 'waiting', reason: 'news of the Primary that was lost' });
       yield* this.pause(left);
@@ -216,7 +215,7 @@ class Run implements Inspector {
       );
     this.readErrors.push(...this.refused.filter(isRead));
     this.refused = this.refused.filter((one) => !isRead(one));
-    const present = comparedHosts(this.device);
+    const present = this.volume.upToDate;
     for (const [host, bytes] of copies)
       if (bytes === undefined && present.includes(host) && !isKnown(host))
         this.refused.push({ host, ...range });

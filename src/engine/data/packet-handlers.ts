@@ -341,7 +341,8 @@ const volumeRows: readonly VolumeRow[] = [
     setBitsByPeer(peerDevice, sector, size / 512);
     return 'ok';
   }),
-  onVolume('P_SCRUB_NOTE', ({ resource, device }, { note }) => {
+  onVolume('P_SCRUB_NOTE', ({ resource, device, session }, { note }) => {
+    session.scrubNotes++;
     resource.host.settings.onScrubNote?.(resource.name, device.vnr, note.slice());
     return 'ok';
   }),

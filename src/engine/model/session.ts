@@ -48,6 +48,9 @@ export class Session {
   /** `DeviceIo.writtenSectors` when the handshake began. */
   writtenBefore: number | undefined;
 
+  /** P_SCRUB_NOTE packets received. */
+  scrubNotes = 0;
+
   /** Number of the last packet sent that counts (wire-protocol.md 8.3). */
   sequence = 0;
 

@@ -104,7 +104,7 @@ describe('a lost block', () => {
     link(a, false);
     let extents: readonly Extent[] = [];
     using(b, (opener) => {
-      b.machine.input(() => opener.findExtents(400 * BLOCK, BLOCK, 1, (found) => (extents = found)));
+      b.machine.input(() => opener.findExtents(400 * BLOCK, BLOCK, 2, (found) => (extents = found)));
       world.run(100);
     });
     expect([b.badBlocks, extents]).toEqual([[400], [{ length: BLOCK, isHole: false }]]);

@@ -71,6 +71,13 @@ export function readPeerCopy(peer: PeerDevice, range: SectorRange, into: Uint8Ar
   );
 }
 
+/** The byte at which the peer's hole at `sector` ends; 0 if it cannot tell. Only for a peer that knows bad blocks. */
+export function findPeerData(peer: PeerDevice, sector: number, done: (offset: number) => void): void {
+  const into = new Uint8Array(8);
+  const waiter = { onIoDone: () => done(Number(new DataView(into.buffer).getBigUint64(0))) };
+  askPeer(new ReadRequest(() => undefined, peer.device, sector, 1, into, waiter, 'next-data'), peer);
+}
+
 /**
  * The data of these peers. A Primary is asked last: its reply follows, in one stream, every write that
  * another peer may have shown, so the watch has seen these.

@@ -1,0 +1,234 @@
+/** The entry point for a scrub: the disks of one volume on all connected nodes, by the names of their hosts. Ranges are bytes. */
+import { Role } from '../control/contract/states';
+import { UUID_FLAG } from '../wire/uuids110';
+import { type ExportedDevice } from './application-io';
+import { knowsBadBlocks } from './data/reads/ask-peer';
+import {
+  findPeerData,
+  RangeWatch,
+  readOwnCopy,
+  readPeerCopies,
+  readPeerCopy,
+  rewriteOwnCopy,
+  upToDateBacking,
+  upToDatePeers,
+} from './data/reads/copies';
+import { handleReadError } from './data/reads/read-errors';
+import { giveBack, pooledMemory } from './disk/buffer-pool';
+import {
+  isConnected,
+  isOrBecomesSyncSource,
+  isOrBecomesSyncTarget,
+  isPausedSync,
+  isVerify,
+  peerSays,
+} from './facts/derived';
+import { largestRequest } from './facts/device-limits';
+import { type Device, type PeerDevice, wantsBitmap } from './model/objects';
+import { type SectorRange } from './model/sector-range';
+import { type WaiterHandle, whenStateChanges } from './model/waiters';
+import { Errno, type ErrnoCode } from './ports';
+
+interface Range {
+  readonly offset: number;
+  readonly length: number;
+}
+/** By host; undefined: it could not be read. */
+export type Copies = ReadonlyMap<string, Uint8Array | undefined>;
+type CopyDone = (bytes: Uint8Array | undefined) => void;
+
+export interface CopyWatch {
+  /** As of this input: is this a part in which no disk has changed since the watch began, and all should be equal? */
+  quietness(): (part: Range) => boolean;
+  close(): void;
+}
+
+const inSectors = ({ offset, length }: Range): SectorRange => ({
+  sector: offset / 512,
+  sectors: length / 512,
+});
+const nameOf = ({ connection }: PeerDevice): string => connection.name || `node ${connection.peerNodeId}`;
+
+/** Else a kernel module, or our first release. */
+const takesPieces = (peer: PeerDevice): boolean =>
+  peer.connection.capabilities.hasBlockIds && peerSays(peer, UUID_FLAG.VERIFIES_PIECES);
+
+/** The algorithm of the digests that it can send in place of data; empty: none. */
+function digestOf(peer: PeerDevice): string {
+  const { options, link } = peer.connection;
+  return takesPieces(peer) && link.peerVerifyAlg === options.verifyAlg ? options.verifyAlg : '';
+}
+
+export class VolumeCopies {
+  constructor(
+    private readonly device: Device,
+    readonly exported: ExportedDevice,
+  ) {}
+
+  get ownName(): string {
+    return this.device.resource.host.settings.nodeName;
+  }
+  get isDown(): boolean {
+    return this.device.unregistered;
+  }
+  get largestRequest(): number {
+    return largestRequest(this.device);
+  }
+  get isPrimary(): boolean {
+    return this.device.resource.now.role === Role.Primary;
+  }
+  get autoPromotes(): boolean {
+    return this.device.resource.options.autoPromote;
+  }
+  /** Bytes that were read and written so far. A Secondary sees the writes of the Primary, and not its reads. */
+  get traffic(): number {
+    const { resource, io } = this.device;
+    return (
+      512 * resource.connections.reduce((sum, one) => sum + one.lastDagtag, resource.dagtag + io.readSectors)
+    );
+  }
+  /** Those whose copies are read, ascending. */
+  get upToDate(): string[] {
+    const own = upToDateBacking(this.device) === undefined ? [] : [this.ownName];
+    return [...own, ...upToDatePeers(this.device).map(nameOf)].sort();
+  }
+  /** All that are meant to have a disk. */
+  get diskful(): string[] {
+    const { options, peerDevices } = this.device;
+    const own = options.intentionalDiskless ? [] : [this.ownName];
+    return [...new Set([...this.upToDate, ...own, ...peerDevices.filter(wantsBitmap).map(nameOf)])];
+  }
+  /** `mayReorder`: its reply to a read may overtake the writes in its transfer log. */
+  get otherPrimaries(): { readonly name: string; readonly mayReorder: boolean }[] {
+    return this.device.peerDevices
+      .filter(({ connection }) => connection.now.peerRole === Role.Primary)
+      .map((peer) => ({ name: nameOf(peer), mayReorder: !takesPieces(peer) }));
+  }
+  /** A verify or a resync that ends by itself. */
+  get running(): { readonly kind: 'verify' | 'resync'; readonly peer: string } | undefined {
+    for (const peer of this.device.peerDevices) {
+      const { repl } = peer.now;
+      if (isVerify(repl)) return { kind: 'verify', peer: nameOf(peer) };
+      if ((isOrBecomesSyncSource(repl) || isOrBecomesSyncTarget(repl)) && !isPausedSync(repl))
+        return { kind: 'resync', peer: nameOf(peer) };
+    }
+    return undefined;
+  }
+  /** Milliseconds for which a Primary that we have lost may still write to the others, before we are told that we are Outdated. */
+  get lostPrimaryDoubt(): number {
+    if (this.isPrimary || this.otherPrimaries.length > 0) return 0;
+    const lost = this.device.resource.connections.filter(
+      (one) => !isConnected(one) && one.lastPeerRole === Role.Primary,
+    );
+    return Math.max(
+      0,
+      ...lost.map(({ options }) => 1000 * options.pingInt + 300 * options.pingTimeout + 1000),
+    );
+  }
+
+  onStateChange(listener: () => void): WaiterHandle {
+    return whenStateChanges(this.device.resource, () => {
+      listener();
+      return false;
+    });
+  }
+  watch(range: Range): CopyWatch {
+    const watch = new RangeWatch(this.device, inSectors(range));
+    const quietness =
+      (isQuiet = watch.quietness()) =>
+      (part: Range) =>
+        isQuiet(inSectors(part));
+    return { quietness, close: () => watch.close() };
+  }
+  /** Later reads of our disk come from the medium. */
+  dropCache(): void {
+    this.device.backing?.dataDisk.dropCache();
+  }
+
+  /** Digests, if a peer can send them; else the data, which are valid only during `done`. */
+  readFingerprints(range: Range, done: (copies: Copies) => void): void {
+    const { device } = this;
+    const peers = upToDatePeers(device);
+    const algorithm = peers.map(digestOf).find((name) => name !== '');
+    const hash = algorithm === undefined ? undefined : device.resource.host.ports.digests.hash(algorithm);
+    const copies = new Map<string, Uint8Array | undefined>();
+    const borrowed: Uint8Array[] = [];
+    let asked = 0;
+    const ask = (
+      host: string,
+      sendsDigest: boolean,
+      read: (into: Uint8Array, done: CopyDone) => void,
+    ): void => {
+      const into = hash && sendsDigest ? new Uint8Array(hash.size) : pooledMemory(range.length);
+      if (into.length === range.length) borrowed.push(into);
+      asked++;
+      read(into, (bytes) => {
+        copies.set(host, bytes && hash && !sendsDigest ? hash.digest(bytes) : bytes);
+        if (--asked > 0) return;
+        done(copies);
+        borrowed.forEach(giveBack);
+      });
+    };
+    for (const peer of peers)
+      ask(nameOf(peer), digestOf(peer) === algorithm, (into, then) =>
+        readPeerCopy(peer, inSectors(range), into, then),
+      );
+    if (upToDateBacking(device)) ask(this.ownName, false, (into, then) => this.readOwn(range, into, then));
+  }
+  readWhole(range: Range, done: (copies: Copies) => void): void {
+    const copies = new Map<string, Uint8Array | undefined>();
+    const hasOwn = upToDateBacking(this.device) !== undefined;
+    let left = hasOwn ? 2 : 1;
+    const take = (more: Iterable<readonly [string, Uint8Array | undefined]>): void => {
+      for (const [host, bytes] of more) copies.set(host, bytes);
+      if (--left === 0) done(copies);
+    };
+    if (hasOwn) this.readOwn(range, new Uint8Array(range.length), (bytes) => take([[this.ownName, bytes]]));
+    readPeerCopies(this.device, inSectors(range), upToDatePeers, (theirs) =>
+      take([...theirs].map(([peer, bytes]) => [nameOf(peer), bytes])),
+    );
+  }
+  private readOwn(range: Range, into: Uint8Array, done: CopyDone): void {
+    const { backing } = this.device;
+    if (backing === undefined) return done(undefined);
+    readOwnCopy(backing, range.offset / 512, into, (bytes) => {
+      if (bytes === undefined) handleReadError(this.device, backing, inSectors(range));
+      done(bytes);
+    });
+  }
+  /** Where the hole ends that all UpToDate disks have from `offset` on. `done` is called at once if a peer cannot be asked. */
+  findData(offset: number, done: (found: number) => void): void {
+    const [peers, backing] = [upToDatePeers(this.device), upToDateBacking(this.device)];
+    if (peers.length === 0 || !peers.every(knowsBadBlocks)) return done(offset);
+    const found: number[] = [];
+    const take = (at: number): void => {
+      if (found.push(at) === peers.length + (backing ? 1 : 0)) done(Math.max(offset, Math.min(...found)));
+    };
+    for (const peer of peers) findPeerData(peer, offset / 512, take);
+    backing?.hold();
+    backing?.seekData(offset, 'data', (at) => {
+      take(at);
+      backing.release();
+    });
+  }
+  /** Writes our disk alone, where a watch has been quiet up to this input. */
+  rewriteOwn(offset: number, data: Uint8Array, done: (error: ErrnoCode) => void): void {
+    const backing = upToDateBacking(this.device);
+    if (backing === undefined) done(Errno.EAGAIN);
+    else rewriteOwnCopy(this.device, backing, offset / 512, data, done);
+  }
+
+  /**
+   * The connected peers that take notes (`HostSettings.onScrubNote`). `session` is another object with each connection. A
+   * diskless node announces no flags: it gets notes once it has sent one.
+   */
+  get noteTakers(): { readonly session: object; send(note: Uint8Array): void }[] {
+    const { peerDevices, vnr: volume } = this.device;
+    return peerDevices
+      .filter((peer) => isConnected(peer.connection) && (knowsBadBlocks(peer) || peer.session.scrubNotes > 0))
+      .map(({ session, connection }) => ({
+        session,
+        send: (note) => connection.link.sendData({ type: 'P_SCRUB_NOTE', volume, note }),
+      }));
+  }
+}
