@@ -47,7 +47,8 @@ function whyReadsMayFail({ engine, isPrimary, dataSource, askedToResume }: Check
   if (!isPrimary) return 'it was demoted by force';
   const { hasQuorum, onNoQuorum, onNoData } = engine.ioPolicy;
   if (!hasQuorum) return onNoQuorum === 'io-error' ? 'on-no-quorum' : undefined;
-  if (dataSource !== undefined) return undefined;
+  if (dataSource !== undefined)
+    return dataSource.disk.faults.readError === 1 ? 'the last disk reads nothing' : undefined;
   if (onNoData === 'io-error') return 'on-no-data-accessible';
   return askedToResume ? 'resume-io' : undefined;
 }

@@ -208,6 +208,17 @@ describe('many read errors', () => {
     cluster.awaitSync();
     expect([a.badBlocks, b.badBlocks]).toEqual([[], []]);
   });
+  test('that pass lose nothing: the resync waits for the disk', () => {
+    const { world, a, b } = started();
+    const faults = a.machine.faults('/dev/sda');
+    faults.readError = 1;
+    b.must({ command: 'invalidate', minor: 0 });
+    world.run(5000);
+    expect([a.disk, b.disk]).toEqual([UpToDate, Inconsistent]);
+    faults.readError = 0.3;
+    world.run(30_000);
+    expect([b.disk, b.kernelLog().includes('Block lost')]).toEqual([UpToDate, false]);
+  });
   test('on both disks detach only one', () => {
     const { world, a, b } = started();
     for (const block of range(BLOCKS)) (block % 2 === 0 ? a : b).rot(block);

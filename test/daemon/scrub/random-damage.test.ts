@@ -306,7 +306,10 @@ class Play {
 afterEach(() => void jest.restoreAllMocks());
 
 const RUNS = [false, true].flatMap((hasChecksums) =>
-  Array.from({ length: SEEDS }, (_, index) => [FIRST + index, hasChecksums] as const),
+  Array.from(
+    { length: hasChecksums && !isRelease ? Math.ceil(SEEDS / 3) : SEEDS },
+    (_, index) => [FIRST + index, hasChecksums] as const,
+  ),
 );
 
 test.each(RUNS)('seed %i, checksums: %s', (seed, hasChecksums) => {

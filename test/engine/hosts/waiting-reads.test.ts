@@ -105,11 +105,11 @@ test.each([
 ])('when the last disk fails, they %s', (_, resource, expected) => {
   const all = client(resource, 1);
   const { world, a, c } = all;
-  a.machine.faults('/dev/sda').readError = 1;
+  Object.assign(a.machine.faults('/dev/sda'), { readError: 1, writeError: 1 });
   const read = new Read(all);
   world.run(1000);
   expect(read.error).toBe(expected === 0 ? undefined : expected);
-  a.machine.faults('/dev/sda').readError = 0;
+  Object.assign(a.machine.faults('/dev/sda'), { readError: 0, writeError: 0 });
   if (a.disk !== DiskState.Diskless) a.must(DETACH);
   a.reattach();
   // To a Primary it matters whom it loses: it stands alone.

@@ -28,6 +28,8 @@ const BLOCK_SECTORS = 8;
 const [MOST_ERRORS, ERRORS_COUNT_FOR] = [64, 600_000];
 /** While a block is being written; milliseconds between them. */
 const [TRIES, PAUSE] = [50, 100];
+/** Before a block counts as bad: so many more reads, within so many milliseconds. */
+const [REREADS, REREADS_TAKE] = [12, 5000];
 /** Milliseconds for each node id: two disks that fail together must not both rely on the other one. */
 const DETACH_IN_TURN = 1000;
 const PLACE = 'drbd_endio_read_sec_final';
@@ -80,7 +82,7 @@ class Repairs {
   private suspects: Suspect[] = [];
   /** Scheduler times. */
   private errors: number[] = [];
-  private badBlocksLogged = 0;
+  private logged: number[] = [];
 
   constructor(
     private readonly device: Device,
@@ -211,22 +213,50 @@ class Repairs {
       error === 0 ? this.isReadable(block, confirmed, staysBad) : this.giveUp(),
     );
   }
-  private noteBad({ sector, sectors }: SectorRange, goOn: () => void): void {
+  /** No peer has a copy. */
+  private noteBad(block: SectorRange, goOn: () => void): void {
     const { device, backing } = this;
-    if (backing.bad.overlaps(sector, sectors)) return goOn();
+    const { scheduler } = device.resource.host.ports;
+    if (backing.bad.overlaps(block.sector, block.sectors)) return goOn();
     if (!this.isUsable || this.isBesideKernel) return this.giveUp();
-    const note = (): void => {
-      backing.bad.addUnreadable(sector, sectors);
-      if (this.badBlocksLogged++ < MOST_ERRORS)
-        logLine(
-          device,
-          'error',
-          `Bad block, and no peer has a copy to repair it: sector ${sector}+${sectors}`,
-        );
-      goOn();
+    const readAgain = (left: number, until: number): void =>
+      this.isReadable(block, goOn, () => {
+        if (left > 0 && scheduler.now() < until) return readAgain(left - 1, until);
+        this.ifDiskReads(() => {
+          backing.bad.addUnreadable(block.sector, block.sectors);
+          this.log(`Bad block, and no peer has a copy to repair it: sector ${block.sector}+${block.sectors}`);
+          goOn();
+        });
+      });
+    this.ifDiskReads(() => readAgain(REREADS, scheduler.now() + REREADS_TAKE));
+  }
+  /** A disk that reads neither its first nor its last block has no bad blocks, but a fault that may pass: requests are repeated. */
+  private ifDiskReads(then: () => void): void {
+    const { backing } = this;
+    const probe = (offset: number, otherwise: () => void): void => {
+      if (!this.isUsable) return this.giveUp();
+      backing.hold();
+      const done = new WhenDone((error) => {
+        (error === 0 ? then : otherwise)();
+        backing.release();
+      });
+      backing.dataDisk.read(offset, new Uint8Array(4096), done);
     };
-    // A disk that has gone altogether fails this write too, and is detached before any block is given up.
-    backing.markDirty();
-    backing.syncSuperblock(new WhenDone((error) => (error === 0 ? note() : this.giveUp())));
+    probe((Math.floor(backing.dataDisk.size / 4096) - 1) * 4096, () =>
+      probe(0, () => {
+        this.suspects = [];
+        this.log('The disk fails every read, and no peer has its data.');
+        // A disk that has gone altogether fails this write too, and is detached for that.
+        backing.markDirty();
+        backing.syncSuperblock();
+      }),
+    );
+  }
+  private log(text: string): void {
+    const now = this.device.resource.host.ports.scheduler.now();
+    this.logged = this.logged.filter((time) => now - time < ERRORS_COUNT_FOR);
+    if (this.logged.length >= MOST_ERRORS) return;
+    this.logged.push(now);
+    logLine(this.device, 'error', text);
   }
 }
