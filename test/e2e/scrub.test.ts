@@ -111,6 +111,10 @@ test.each([
 });
 
 test('it goes on after a signal, and through a reload of its daemon', async () => {
+  // Holes would take no time.
+  const device = await lab.open('alpha');
+  for (let at = 0; at < BLOCKS; at += 256) await device.write(at * BLOCK, Buffer.alloc(256 * BLOCK, 1));
+  await device.close();
   rot('gamma', BLOCKS - 1);
   const first = start('alpha', 'udrbd scrub r0 --rate 64K');
   await untilBegun();
