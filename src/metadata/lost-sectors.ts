@@ -1,5 +1,5 @@
 /**
- * Ours alone, in the padding of a v09 superblock (metadata.md 2.1): sectors that a resync could not bring, and whose old
+ * Ours alone, in the last sector of a v09 superblock (metadata.md 2.1): sectors that a resync could not bring, and whose old
  * data must not be read. The list fills one sector, so a torn write leaves the old list or the new one.
  */
 import { viewOf } from './field-table';
@@ -13,7 +13,7 @@ export interface LostRange {
 export const MOST_LOST_RANGES = 56;
 export const MOST_LOST_SECTORS = 32768;
 
-const OFFSET = 1536;
+const OFFSET = 3584;
 const TAG = 0x75626c00;
 /** Behind the tag: a sector of 48 bits and a length of 16 bits each. Length 0 ends the list. */
 const [ENTRIES, ENTRY_BYTES, LONGEST] = [63, 8, 0xffff];

@@ -9,7 +9,9 @@ export interface StoredFinding {
   readonly end: number;
 }
 
-export const MOST_STORED_FINDINGS = 128;
+export const MOST_STORED_FINDINGS = 96;
+/** Earlier releases also filled the last sector, which is now that of lost-sectors.ts. */
+const MOST_READ_FINDINGS = 128;
 const OFFSET = 2048;
 /** Each entry stands alone, so a torn write leaves valid ones: the tag plus the node id, then two numbers of 48 bits. */
 const ENTRY_BYTES = 16;
@@ -25,7 +27,7 @@ function setBlock(view: DataView, at: number, block: number): void {
 export function decodeFindings(superblock: Uint8Array): StoredFinding[] {
   const view = viewOf(superblock);
   const findings: StoredFinding[] = [];
-  for (let at = OFFSET; findings.length < MOST_STORED_FINDINGS; at += ENTRY_BYTES) {
+  for (let at = OFFSET; findings.length < MOST_READ_FINDINGS; at += ENTRY_BYTES) {
     const node = view.getUint32(at) - TAG;
     if (node < 0 || node >= NODE_SLOTS) break;
     findings.push({ node, from: getBlock(view, at + 4), end: getBlock(view, at + 10) });

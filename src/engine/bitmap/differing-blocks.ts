@@ -25,6 +25,8 @@ export class DifferingBlocks {
     private readonly sectors: number,
   ) {
     for (const finding of superblock.verifyFindings ?? []) this.add(finding.node, finding);
+    const stored = superblock.verifyFindings ?? [];
+    if (stored.length > MOST_STORED_FINDINGS && stored.every(({ from }) => from * 8 < sectors)) this.store();
   }
 
   count(node: number): number {
