@@ -292,7 +292,22 @@ export interface SharedMemory {
   release(minor: number): void;
 }
 
+/**
+ * For each volume, the newest current UUID under which this node has worked. It is kept on the host's own storage, so it outlasts a
+ * failed disk and a restart.
+ */
+export interface StoredVotes {
+  /** 0: there is none, or it cannot be read. It does not wait for storage. */
+  recall(resource: string, volume: number): bigint;
+  /**
+   * 0 removes it. `done` is an input of its own: the UUID is durable, or it could not be stored within a moment. Stores of one volume
+   * do not overlap.
+   */
+  store(resource: string, volume: number, uuid: bigint, done: () => void): void;
+}
+
 export interface EnginePorts {
+  readonly votes?: StoredVotes | undefined;
   readonly sharedMemory?: SharedMemory | undefined;
   readonly scheduler: Scheduler;
   readonly random: Random;
