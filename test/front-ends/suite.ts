@@ -25,7 +25,7 @@ function requests({ it, driver, pair }: Subject): void {
   it('the log names the front end, and the device has its size, its links and its limits', async () => {
     expect(await pair().run('grep "makes block devices" alpha/drbdd.log')).toContain(`with ${driver}`);
     const [name, size, ...queue] = (
-      await pair().run(`[ dev-alpha/drbd/by-res/r0/0 -ef $A ]; cd $(sysfs $A)
+      await pair().run(`[ dev-alpha/drbd/by-res/r0/0 -ef $A ]; [ $(stat -c %G $A) = disk ]; cd $(sysfs $A)
         basename $PWD; cat size queue/{write_cache,stable_writes,fua}`)
     ).split('\n');
     expect(name).toMatch(driver === 'ublk' ? /^ublkb\d+$/ : /^loop\d+$/);

@@ -51,6 +51,15 @@ it('an open loop device stays one under a daemon that makes ublk devices, until 
   expect(properties).toMatch(/^SYSTEMD_ALIAS= ?\/dev\/drbd0$/m);
 });
 
+it('a device that ublk cannot set up becomes a loop device', async () => {
+  // They are in the way of the nodes through which ublk devices are served.
+  const name = await pair.run(`on alpha drbdsetup down r0; mkdir /dev/ublkc{0,1,2,3}
+    on alpha drbdadm up r0; rmdir /dev/ublkc{0,1,2,3}; on alpha drbdsetup del-peer r0 1
+    grep -q 'becomes a loop device, because ublk has failed' alpha/drbdd.log
+    dd if=data of=dev-alpha/drbd/by-res/r0/0 bs=4k count=1 oflag=direct conv=fsync,nocreat status=none; basename $(sysfs $A)`);
+  expect(name).toMatch(/^loop\d+$/);
+});
+
 it('the kernel has not warned of anything, and down leaves no ublk device', async () => {
   await pair.run('on alpha drbdsetup down r0; [ ! -e $A ]');
   expect(await pair.run(`dmesg | grep -A 20 -E 'WARNING:|BUG:' || true; ls /sys/class/ublk-char`)).toBe('');

@@ -73,6 +73,7 @@ export class DeviceNode {
     makeDirectory(this.directory);
     makeBlockNode(this.path, 0o600, ...numbersOf(device));
     fs.chmodSync(this.path, 0o660);
+    giveToDiskGroup(this.path);
     fs.writeFileSync(this.record, identityOf(fs.lstatSync(this.path)));
   }
   /**
@@ -129,6 +130,16 @@ export class DeviceNode {
         if (linkTarget(link) === this.path) this.removeLink(link);
       }
     }
+  }
+}
+
+/** As udev does for any disk. Without that group, or without CAP_CHOWN, only root can use the node. */
+function giveToDiskGroup(node: string): void {
+  try {
+    const group = /^disk:[^:]*:(\d+):/m.exec(fs.readFileSync('/etc/group', 'latin1'))?.[1];
+    if (group !== undefined) fs.lchownSync(node, -1, Number(group));
+  } catch {
+    // The device works all the same.
   }
 }
 

@@ -61,7 +61,8 @@ export type KeptBlockDevice = KeptFrontEnd & {
 
 export class ServedDevice {
   readonly requests: DeviceRequests;
-  readonly block: FrontEnd;
+  block: FrontEnd;
+  private readonly owner: FrontEndOwner;
   readonly node: DeviceNode;
   /** One who has it open, a writer if there is one. */
   holder: Holder | undefined;
@@ -80,8 +81,8 @@ export class ServedDevice {
   /** `chain`: what the steps of this device wait for; afterwards, the steps so far. */
   constructor(
     readonly device: ExportedDevice,
-    file: string,
-    readonly driver: BlockDriver,
+    private readonly file: string,
+    public driver: BlockDriver,
     private readonly context: DeviceContext,
     public chain: Promise<void>,
   ) {
@@ -111,6 +112,7 @@ export class ServedDevice {
       onChanged: () => context.onChanged(minor),
       onError: (error) => this.logError(error),
     };
+    this.owner = owner;
     this.block =
       driver === 'ublk'
         ? new UblkBlockDevice(file, this.requests, this.node, owner, context.queue)
@@ -132,12 +134,27 @@ export class ServedDevice {
   }
 
   start(): void {
-    this.step(async () => {
-      await this.block.start();
-      this.node.linkResource(this.device.resourceName, this.device.volume);
-      this.watchNode();
-      await this.follow();
-    });
+    this.step(() => this.create());
+  }
+  private async create(): Promise<void> {
+    await this.block.start();
+    this.node.linkResource(this.device.resourceName, this.device.volume);
+    this.watchNode();
+    await this.follow();
+  }
+  /** After a step that has failed. Some kernels refuse ublk devices only when one is set up, as for a server in a PID namespace. */
+  private async fallBackToLoop(error: unknown): Promise<void> {
+    const { block, node } = this;
+    if (this.gone || this.driver !== 'ublk' || block.device !== undefined || node.objection() !== undefined)
+      throw error;
+    this.say(
+      'warning',
+      `${node.path} becomes a loop device, because ublk has failed: ${errorMessage(error)}`,
+    );
+    await block.stop();
+    this.driver = 'loop';
+    this.block = new FuseBlockDevice(this.file, this.requests, node, this.owner);
+    await this.create();
   }
   /** Goes on where another daemon has stopped. The engine counts its opener before this returns to the event loop. */
   adopt(kept: KeptBlockDevice, fd: number): void {
@@ -292,6 +309,7 @@ export class ServedDevice {
     this.steps++;
     this.chain = this.chain
       .then(action)
+      .catch((error: unknown) => this.fallBackToLoop(error))
       .catch((error: unknown) => this.logError(error))
       .finally(() => this.steps--);
     this.context.track(this.chain);
