@@ -6,6 +6,7 @@ import { attend } from './container/attend';
 import { loopList } from './container/loop-list';
 import { provideTools } from './container/tools';
 import { installHere, uninstallHere } from './node/install';
+import { stopPods } from './node/stop-pods';
 import { Installer } from './pod/installer';
 import { serveStatus } from './pod/status-server';
 import { uninstallEverywhere } from './pod/uninstall-hook';
@@ -42,6 +43,7 @@ program
 const internal = (usage: string): Command => program.command(usage, { hidden: true });
 internal('install-here <directory> [settings...]').action(installHere);
 internal('uninstall-here <directory>').action(uninstallHere);
+internal('stop-pods').action(stopPods);
 internal('loops').action(async () => void process.stdout.write(await loopList()));
 internal('attend <command...>').option('--configures').option('--module').passThroughOptions().action(attend);
 

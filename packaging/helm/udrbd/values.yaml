@@ -20,6 +20,8 @@ capabilities:
   - SYS_ADMIN
   - SYS_CHROOT
   - SYS_PTRACE
+  # To load the modules of thin LVM, snapshots and LUKS, as Piraeus's module loader does.
+  - SYS_MODULE
   # Only for nodes without systemd, whose daemon has the rights of the pod that started it.
   - MKNOD
   - NET_ADMIN
@@ -30,6 +32,11 @@ capabilities:
 # Of the installer's pod, not of the daemon.
 resources:
   requests: { cpu: 10m, memory: 64Mi }
+
+podMonitor:
+  # For the Prometheus operator. It takes the place of Piraeus's PodMonitor of the satellites.
+  create: false
+  labels: {}
 
 piraeus:
   # Needs the operator's CRDs. With false, only the daemon is installed.

@@ -9,6 +9,7 @@ import { isModuleLoaded, RUN_DIRECTORY, say, SYSTEM_PATH } from '../node-facts';
 import { OWN_ROOT, releasesIn } from '../release';
 import { plainProcess } from './plain-process';
 import { type Service } from './service';
+import { loadStorageModules } from './storage-modules';
 import { hasSystemd, isPackageInstalled, systemdService } from './systemd-service';
 
 const currentIn = (directory: string): string => path.join(directory, 'current');
@@ -54,6 +55,7 @@ export async function installHere(directory: string, settings: readonly string[]
     throw new Error(
       'The DRBD kernel module is loaded. Drain this node, take its resources down, and unload it.',
     );
+  loadStorageModules();
   const isUpgrade = running !== undefined && running !== OWN_ROOT;
   if (isUpgrade) await reload();
   const current = currentIn(directory);

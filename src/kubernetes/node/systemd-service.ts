@@ -3,11 +3,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { OWN_ROOT, UNIT_TEMPLATE } from '../release';
 import { run, type Service } from './service';
+import { LOAD_STORAGE_MODULES } from './storage-modules';
 
 const NAME = 'drbdd.service';
 const UNIT = `/etc/systemd/system/${NAME}`;
 const MARK = '# Written by udrbd-node, which replaces it at every rollout.\n';
-/** They stop before the daemon does, and with them the pods. */
+/** They stop before the daemon does, so that they start no pod again. */
 const USERS = 'kubelet containerd crio docker k3s k3s-agent rke2-server rke2-agent'.split(' ');
 
 const unitOnNode = (): string | undefined =>
@@ -24,14 +25,20 @@ export function unitText(
   release: string,
   environment: Readonly<Record<string, string>>,
 ): string {
-  const command = ['node', 'drbdd'].map((name) => quoted(`${release}/bin/${name}`)).join(' ');
+  const command = (program: string): string =>
+    ['node', program].map((name) => quoted(`${release}/bin/${name}`)).join(' ');
+  // At a boot the satellite may start before the installer's pod does.
+  const steps = [
+    `ExecStartPre=-${LOAD_STORAGE_MODULES.join(' ')}`,
+    `ExecStop=-${command('udrbd-node')} stop-pods`,
+  ];
   const variables = Object.entries(environment).map(
     ([name, value]) => `Environment=${quoted(`${name}=${value}`)}`,
   );
   const before = USERS.map((name) => `${name}.service`).join(' ');
   const unit = template
-    .replaceAll('/usr/bin/drbdd', () => command)
-    .replace(/^Environment=.*/m, () => variables.join('\n'))
+    .replaceAll('/usr/bin/drbdd', () => command('drbdd'))
+    .replace(/^Environment=.*/m, () => [...steps, ...variables].join('\n'))
     .replace(/^Before=.*/m, `$& ${before}`);
   return MARK + unit;
 }

@@ -109,7 +109,10 @@ export function capabilities(): string[] {
   const values = fs.readFileSync(`${SOURCES}/packaging/helm/udrbd/values.yaml`, 'utf8');
   const ours = BigInt(`0x${/^CapBnd:\s*(\w+)/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))?.[1]}`);
   const all = values.match(/(?<=^ {2}- )[A-Z_]+$/gm) ?? [];
-  return all.filter((name) => name !== 'SYS_RESOURCE' || ((ours >> 24n) & 1n) === 1n);
+  const oftenWithheld: Readonly<Record<string, bigint | undefined>> = { SYS_MODULE: 16n, SYS_RESOURCE: 24n };
+  return all.filter(
+    (name) => oftenWithheld[name] === undefined || ((ours >> oftenWithheld[name]) & 1n) === 1n,
+  );
 }
 
 export const rolledOut = (): Promise<string> =>
