@@ -38,6 +38,7 @@ import { type RestartSettings, Restarts } from './restart/restarts';
 import { scrubJobs } from './scrub/scrub-job';
 import { JobServer } from './jobs/job-server';
 import { StackedDisks } from './disk/stacked-disks';
+import { HostVotes } from './votes/host-votes';
 
 export interface DaemonSettings {
   readonly directory: string;
@@ -56,6 +57,7 @@ export interface DaemonSettings {
   readonly faultDirectory?: string | undefined;
   /** Directory of what tests of DRBD look into (debug-files.ts); undefined: none. */
   readonly debugDirectory?: string | undefined;
+  readonly votesDirectory: string;
   readonly supervisor: SupervisorLink;
   /** Lock and socket of the worker before this one. */
   readonly control: KeptControl | undefined;
@@ -84,7 +86,8 @@ export class Daemon {
   static async start(settings: DaemonSettings): Promise<Daemon | undefined> {
     const { directory, nodeName, release, log, supervisor } = settings;
     const { longTurns, lab, ports, ask, parts } = assemble(settings, () => restarts.records);
-    const { host, queue, exports, blockDevices, namespaces } = parts;
+    const { host, queue, exports, blockDevices, namespaces, votes } = parts;
+    if (!settings.restart.isTrial) await votes.load();
     const removeParameter = await setUpResyncLimit(settings, host, queue);
     const onPlaced = ({ lock, listener }: KeptPlace): void =>
       PLACE.forEach((name, index) => supervisor.keep(name, index === 0 ? lock : listener));
@@ -101,7 +104,7 @@ export class Daemon {
           blockDevices?.putBackNodes();
           return longTurns.during('reporting the state of resources', () => host.snapshots(scope));
         },
-        facts: (resource) => withBlockDevices(host, host.facts(resource), blockDevices),
+        facts: (resource) => votes.withProblems(withBlockDevices(host, host.facts(resource), blockDevices)),
         openers: () => host.openers(),
         fileSpace: () => ports.files.space(),
         // Events that nobody reads are not made.
@@ -194,11 +197,14 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
   const exports = new DeviceExports(directory, queue, log, blockDevices, supervisor);
   const lab = LabFailures.of(directory, queue);
   const layers = new DiskLayers(settings, queue, exports, lab, () => host);
+  const votes = new HostVotes(settings.votesDirectory, () => host, queue, log);
   const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
-    handle(host, queue, blockDevices, request, (reply) => {
-      records()?.updateSoon(resourceOf(host, request));
-      respond(reply);
-    });
+    votes.attend(request, respond, (answer) =>
+      handle(host, queue, blockDevices, request, (reply) => {
+        records()?.updateSoon(resourceOf(host, request));
+        answer(reply);
+      }),
+    );
   const namespaces = new PathNamespaces(() => host, ask);
   const disks = new KeptDisks(supervisor);
   const ports = enginePorts(
@@ -216,6 +222,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
     {
       ...ports,
       network,
+      votes,
       sharedMemory: settings.restart.wait > 0 ? new SharedBitmaps(supervisor, log) : undefined,
     },
     {
@@ -234,11 +241,12 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
     },
   );
   host.subscribe(stateChanges);
+  host.subscribe(votes.onEvent);
   if (blockDevices) host.subscribe(({ resource }) => followState(host, blockDevices, resource));
   if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);
   const resourceBelow = (path: string): string | undefined => layers.stackedOn.get(path)?.resourceName;
   const parts = { directory, host, queue, log, exports, blockDevices, supervisor, disks, namespaces };
-  return { longTurns, lab, ports, ask, parts: { ...parts, resourceBelow } };
+  return { longTurns, lab, ports, ask, parts: { ...parts, votes, resourceBelow } };
 }
 
 /** What lies between the engine and the machine's disks. */

@@ -8,6 +8,7 @@ import { mayBeServed } from '../control/channel/host-lock';
 import { stateFolderOf } from '../control/channel/last-known-disk';
 import { lockPlaces, type LockPlaces } from '../control/channel/minor-lock';
 import { controlSocketExists, runDirectoryPath } from '../control/channel/run-directory';
+import { votesFolderOf } from '../control/votes/vote-files';
 
 /** A disk that the daemon has attached. */
 export interface DiskInDaemon {
@@ -23,6 +24,8 @@ export interface DiskInDaemon {
 export interface Host extends LockPlaces {
   /** Folder of the last-known-size files (drbd-minor-N.lkbd). */
   readonly stateFolder: string;
+  /** Folder of the daemon's stored votes. */
+  readonly votesFolder?: string;
   /** The disk state of a configured minor as `drbdsetup dstate` prints it; undefined if it is not configured. */
   diskState(minor: number): Promise<string | undefined>;
   /** All that this host's daemon has attached. */
@@ -46,6 +49,7 @@ export function realHost(env: NodeJS.ProcessEnv, connect: Connect = () => ownCon
   return {
     ...lockPlaces(directory),
     stateFolder: stateFolderOf(directory),
+    votesFolder: votesFolderOf(env),
     diskState: (minor) => diskStateInDaemon(minor, connect),
     disks: () => disksInDaemon(connect),
   };

@@ -4,6 +4,7 @@
 import { hasCounters, type MetaRecord } from '../metadata/meta-record';
 import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
 import { daySlot } from './day-zero';
+import { isVoteFor, removeVotes } from '../control/votes/vote-files';
 import { deleteLastKnown } from './last-known-size';
 import { closeMetaData, openMetaData, uuidText, writeSuperblock, type MetaData } from './open-meta-data';
 import { confirm, refuse, type Tool } from './tool';
@@ -117,8 +118,20 @@ function wipe(tool: Tool, md: MetaData): number {
   md.device.flush();
   io.stdout('DRBD meta data block successfully wiped out.\n');
   // The reference deletes it even with --dry-run.
-  if (!tool.options.dryRun) deleteLastKnown(tool);
+  if (tool.options.dryRun) return 0;
+  deleteLastKnown(tool);
+  deleteVote(tool, md);
   return 0;
+}
+
+/** The minor alone may be another resource's by now, and the UUID alone a clone's. */
+function deleteVote({ host, minor }: Tool, { record }: MetaData): void {
+  if (host.votesFolder === undefined) return;
+  const known = [record.currentUuid, ...record.peers.map((peer) => peer.bitmapUuid), ...record.historyUuids];
+  removeVotes(
+    host.votesFolder,
+    (vote) => vote.minor === minor && known.some((uuid) => isVoteFor(vote, uuid)),
+  );
 }
 
 export function forgetPeer(tool: Tool): number {

@@ -73,6 +73,8 @@ export function hostEnvironment(host: LabHost, configFile: string): NodeJS.Proce
   };
   // The machine's own helper program knows nothing of a lab.
   if (environment.UDRBD_USERMODE_HELPER !== 'disabled') delete environment.UDRBD_USERMODE_HELPER;
+  // Each host has its votes in its own run directory.
+  delete environment.UDRBD_VOTES_DIR;
   return environment;
 }
 

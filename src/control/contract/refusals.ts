@@ -117,6 +117,8 @@ export interface ResourceFacts {
   readonly name: string;
   /** The engine has stopped the resource, because it found this invariant broken. */
   readonly violation?: string;
+  /** Why its votes for quorum are not stored, or were not read. */
+  readonly voteProblem?: string;
   readonly volumes: readonly VolumeFacts[];
   readonly connections: readonly { readonly peerNodeId: number; readonly refusal: ConnectionRefusal }[];
   readonly attempts?: readonly ConnectAttemptFacts[];

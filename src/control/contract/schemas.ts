@@ -362,6 +362,7 @@ export const serverMessageSchema: Schema = {
     resourceFacts: object({
       name: text,
       'violation?': text,
+      'voteProblem?': text,
       volumes: list(
         object({
           volume: count,

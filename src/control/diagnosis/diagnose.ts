@@ -15,6 +15,7 @@ import { refusedCommandFindings } from './refused-commands';
 import { refusedOpenFindings } from './refused-opens';
 import { resyncFindings } from './resyncs';
 import { scrubFindings } from './scrub-findings';
+import { voteFindings } from './stored-votes';
 import { suspensionFindings } from './suspended-io';
 import { engineDefect } from './engine-defect';
 import { sectorSizeFindings } from './sector-sizes';
@@ -28,6 +29,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...suspensionFindings(subject),
     ...diskFindings(subject),
     ...spaceFindings(subject),
+    ...voteFindings(subject),
     ...divergenceFindings(subject),
     ...driftFindings(subject),
     ...connectionFindings(subject),

@@ -2,6 +2,7 @@
 export const ENVIRONMENT_HELP = `
 Environment (all variables are in drbdd(8)):
   UDRBD_RUN_DIR               run directory
+  UDRBD_VOTES_DIR             where votes for quorum are stored
   __DRBD_NODE__               name of this host
   UDRBD_BLOCK_DEVICES         yes or no: create /dev/drbdN (needs root)
   UDRBD_BLOCK_DRIVER          auto, ublk or loop: what /dev/drbdN is

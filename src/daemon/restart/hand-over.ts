@@ -35,7 +35,9 @@ const firstOf = (reasons: readonly (string | undefined)[]): string | undefined =
   reasons.find((reason) => reason !== undefined);
 
 /** Why there can be no reload now; undefined if there can. */
-export function reloadObstacle({ host }: Parts): Refusal | undefined {
+export function reloadObstacle({ host, votes }: Parts): Refusal | undefined {
+  // The next program would start only when the thread that waits there has returned.
+  if (votes.hangs !== undefined) return { reason: votes.hangs, isWorthWaiting: true };
   const snapshots = host.snapshots();
   const find = (whyNot: (snapshot: ResourceSnapshot) => string | undefined): string | undefined =>
     firstOf(snapshots.map((snapshot) => whyNot(snapshot)?.replace(/^/, () => cannot(snapshot.name, ''))));

@@ -7,6 +7,7 @@ import { type DeviceExports } from '../exports/device-exports';
 import { type DaemonLog } from '../logs/daemon-log';
 import { type PathNamespaces } from '../namespaces/path-namespaces';
 import { type InputQueue } from '../network/input-queue';
+import { type HostVotes } from '../votes/host-votes';
 import { type KeptDisks } from './kept-disks';
 import { type SupervisorLink } from './supervisor-link';
 
@@ -19,6 +20,7 @@ export interface Parts {
   readonly blockDevices: BlockDevices | undefined;
   readonly control: ControlServer;
   readonly supervisor: SupervisorLink;
+  readonly votes: HostVotes;
   readonly disks: KeptDisks;
   readonly namespaces: PathNamespaces;
   /** The resource whose device the disk at this path is; undefined for any other disk. */

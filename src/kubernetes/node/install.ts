@@ -5,6 +5,7 @@ import { connectToDaemon } from '../../control/channel/client';
 import { isServed } from '../../control/channel/host-lock';
 import { runningPid } from '../../control/channel/run-directory';
 import { isSuccess } from '../../control/contract/codes';
+import { votesFolderOf } from '../../control/votes/vote-files';
 import { isModuleLoaded, RUN_DIRECTORY, say, SYSTEM_PATH } from '../node-facts';
 import { OWN_ROOT, releasesIn } from '../release';
 import { plainProcess } from './plain-process';
@@ -99,7 +100,8 @@ export async function uninstallHere(directory: string): Promise<void> {
   if (!isForeign(running)) {
     if (running !== undefined) await refuseIfInUse();
     await service().remove();
-    fs.rmSync(RUN_DIRECTORY, { recursive: true, force: true });
+    for (const folder of [RUN_DIRECTORY, votesFolderOf({ UDRBD_RUN_DIR: RUN_DIRECTORY })])
+      fs.rmSync(folder, { recursive: true, force: true });
   }
   fs.rmSync(currentIn(directory), { force: true });
   discard(releasesIn(directory));

@@ -6,6 +6,7 @@ import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
 import { scrubFileOf, SET_ASIDE } from '../../control/scrub/records';
+import { voteFilesOf, votesFolderOf } from '../../control/votes/vote-files';
 import { type Change, type Survey } from '../apply/node-messages';
 import { besides, type Cluster, type ClusterNode } from '../cluster';
 import { isFromInit } from '../join-notes';
@@ -125,6 +126,7 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
     ...['.crm', '.corosync.conf', '.toml', '.mkfs-begun'].map((suffix) => besides(file, suffix)),
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
+    ...voteFilesOf(votesFolderOf(process.env), name),
     ...['.json', '.lock', SET_ASIDE].map((suffix) =>
       scrubFileOf(runDirectoryPath(process.env), name, suffix),
     ),

@@ -1,0 +1,122 @@
+/** The engine's port for stored votes, and what becomes of them when a resource is renamed, taken down or made anew. */
+import { type ControlEvent } from '../../control/contract/events';
+import { type ResourceFacts } from '../../control/contract/refusals';
+import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import { type DeviceSnapshot } from '../../control/contract/snapshot';
+import { isVoteFor, type Vote } from '../../control/votes/vote-files';
+import { type Host } from '../../engine/host';
+import { type Log, type StoredVotes } from '../../engine/ports';
+import { type InputQueue } from '../network/input-queue';
+import { voteFolder } from './vote-folder';
+import { VoteStore } from './vote-store';
+
+type Respond = (reply: ControlReply) => void;
+
+/**
+ * LINSTOR removes a resource by `down` alone, which is also how a node is stopped. So a released vote is kept for this many
+ * milliseconds. Losing one costs no data: the node then has either a disk that knows as much, or no say.
+ */
+const KEPT_FOR = 24 * 3_600_000;
+/** Milliseconds. A daemon that has just started leaves time for its resources to come up. */
+const SWEEP_EVERY = 3_600_000;
+
+const hasNoOlderDisk = (vote: Vote, { disk, info, statistics }: DeviceSnapshot): boolean =>
+  disk === undefined
+    ? info.intentionalDiskless === true
+    : statistics !== undefined && isVoteFor(vote, BigInt(`0x${statistics.currentUuid}`));
+
+export class HostVotes implements StoredVotes {
+  private readonly votes: VoteStore;
+  private renaming: Promise<unknown> | undefined;
+
+  constructor(
+    folder: string,
+    private readonly host: () => Pick<Host, 'resources' | 'snapshots'>,
+    private readonly queue: Pick<InputQueue, 'input'>,
+    log: Log,
+  ) {
+    this.votes = new VoteStore(voteFolder(folder), (problem) =>
+      log.write('warning', `drbdd goes on without stored votes: ${problem}`),
+    );
+  }
+
+  get hangs(): string | undefined {
+    return this.votes.hangs;
+  }
+  load(): Promise<void> {
+    setInterval(() => void this.sweep(Date.now()), SWEEP_EVERY).unref();
+    return this.votes.load();
+  }
+  recall(resource: string, volume: number): bigint {
+    return this.votes.get(resource, volume)?.uuid ?? 0n;
+  }
+  store(resource: string, volume: number, uuid: bigint, done: () => void): void {
+    const minor = this.host().resources.get(resource)?.volume(volume)?.minor ?? -1;
+    const vote = uuid === 0n ? undefined : { resource, volume, minor, uuid };
+    void this.votes.put(resource, volume, vote).then(() => this.queue.input(done));
+  }
+
+  withProblems(resources: readonly ResourceFacts[]): ResourceFacts[] {
+    return resources.map((facts) => {
+      const voteProblem = facts.volumes
+        .map(({ volume }) => this.votes.problemOf(facts.name, volume))
+        .find(Boolean);
+      return voteProblem === undefined ? facts : { ...facts, voteProblem };
+    });
+  }
+
+  /** `ask` hands the request to the engine. The answer waits for the files, so the next command finds them as they stay. */
+  attend(request: ControlRequest, respond: Respond, ask: (answer: Respond) => void): void {
+    const after = (work: Promise<unknown> | undefined, go: () => void): void =>
+      work === undefined ? go() : void work.then(go);
+    const isNew = request.command === 'new-resource' && !this.host().resources.has(request.resource);
+    const released = this.release(request);
+    after(isNew ? this.votes.reread(request.resource) : undefined, () =>
+      ask((reply) =>
+        after(request.command === 'rename-resource' ? this.renaming : released, () => respond(reply)),
+      ),
+    );
+  }
+  private release(request: ControlRequest): Promise<unknown> | undefined {
+    const { command } = request;
+    if (command !== 'down' && command !== 'detach' && command !== 'del-minor') return undefined;
+    const minor = request.command === 'down' ? undefined : request.minor;
+    const stores = this.host()
+      .snapshots(request.command === 'down' ? request.resource : { minor: request.minor })
+      .flatMap(({ name, devices }) =>
+        devices.flatMap((device) => {
+          const vote = this.votes.get(name, device.volume);
+          if (vote === undefined || (minor ?? device.minor) !== device.minor || !hasNoOlderDisk(vote, device))
+            return [];
+          return [this.votes.put(name, device.volume, { ...vote, releasedAt: Date.now() })];
+        }),
+      );
+    return stores.length === 0 ? undefined : Promise.all(stores);
+  }
+  /** Removes the released votes of volumes that have not come back. */
+  async sweep(now: number): Promise<void> {
+    const isGone = ({ resource, volume, releasedAt = Infinity }: Vote): boolean =>
+      now - releasedAt >= KEPT_FOR && this.host().resources.get(resource)?.volume(volume) === undefined;
+    await Promise.all(
+      this.votes.all
+        .filter(isGone)
+        .map(({ resource, volume }) => this.votes.put(resource, volume, undefined)),
+    );
+  }
+
+  readonly onEvent = (event: ControlEvent): void => {
+    if (event.kind === 'resource' && event.action === 'rename')
+      this.renaming = this.rename(event.resource, event.newName);
+  };
+  /** What a former resource has left under the new name goes. The old files go last, so a crash loses no vote. */
+  private async rename(from: string, to: string): Promise<void> {
+    const moved = this.votes.all.filter(({ resource }) => resource === from);
+    const former = this.votes.all.filter(({ resource }) => resource === to);
+    await Promise.all([
+      ...former.map(({ volume }) => this.votes.put(to, volume, undefined)),
+      ...moved.map((vote) => this.votes.put(to, vote.volume, { ...vote, resource: to })),
+    ]);
+    const unchanged = moved.filter((vote) => this.votes.get(from, vote.volume) === vote);
+    await Promise.all(unchanged.map(({ volume }) => this.votes.put(from, volume, undefined)));
+  }
+}
