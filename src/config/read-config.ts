@@ -313,18 +313,8 @@ function versionCode(version: string): number {
   return major * 65536 + minor * 256 + patch;
 }
 
-/** The real tool subtracts unsigned codes: a difference is never below zero (config-language.md 1.6). */
+/** As drbd-utils 9.36. Earlier ones never get a difference below zero (config-language.md 1.6). */
 function holds(operator: string, difference: number): boolean {
-  switch (operator) {
-    case 'eq':
-    case 'le':
-      return difference === 0;
-    case 'ne':
-    case 'gt':
-      return difference !== 0;
-    case 'ge':
-      return true;
-    default:
-      return false;
-  }
+  if (difference === 0) return ['eq', 'le', 'ge'].includes(operator);
+  return operator === 'ne' || operator.startsWith(difference < 0 ? 'l' : 'g');
 }

@@ -178,6 +178,19 @@ test('without a driver version in the environment the driver is ours', async () 
   expect(answer.stdout).toContain('DRBD_KERNEL_VERSION=9.3.3\n');
 });
 
+test.each([
+  ['9.1.0', ['ne', 'lt', 'le']],
+  ['9.1.23', ['ne', 'lt', 'le']],
+  ['9.2.0', ['eq', 'le', 'ge']],
+  ['9.10.0', ['ne', 'gt', 'ge']],
+])('a driver %s fulfils only these comparisons with 9.2.0: %s', async (driver, fulfilled) => {
+  for (const operator of ['eq', 'ne', 'lt', 'le', 'gt', 'ge']) {
+    const file = configured(`require-drbd-module-version-${operator} 9.2.0;\n`);
+    const { stderr } = await drbdadm('alpha', ['-c', file, 'dump'], { DRBD_DRIVER_VERSION_OVERRIDE: driver });
+    expect([operator, stderr.includes('not true')]).toEqual([operator, !fulfilled.includes(operator)]);
+  }
+});
+
 test('a resource given up after a failure is told once, not on every pass', async () => {
   const set = path.join(directory, 'drbdsetup');
   fs.writeFileSync(set, '#!/bin/sh\n[ "$1" = new-minor ] && kill -9 $$\nexit 0\n', { mode: 0o755 });

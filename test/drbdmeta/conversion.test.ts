@@ -1,5 +1,6 @@
 /** create-md converts between v08 and v09, and keeps what the next resync needs. */
 import fs from 'node:fs';
+import { AL_BLOCK_BYTES, encodeAlTransaction } from '../../src/metadata/activity-log';
 import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL } from '../../src/metadata/layout';
 import { decodeRecord, encodeRecord, type MetaRecord } from '../../src/metadata/meta-record';
 import { DeviceFlag, PeerFlag } from '../../src/metadata/superblock-flags';
@@ -66,6 +67,29 @@ class Disk {
     const { bitmapByte } = layoutFor(this.geometry);
     this.write(bitmapByte + 4 * (word * this.geometry.maxPeers + slot), Buffer.alloc(4, 0xff));
   }
+  /** Makes this the only extent in the activity log. */
+  activate(extent: number): void {
+    const [ring, slots] = [new Uint8Array(8 * AL_BLOCK_BYTES), new Uint32Array(67).fill(0xffffffff)];
+    const transaction = {
+      number: 0,
+      contextSize: 67,
+      contextStart: 0,
+      slots,
+      updates: [{ slot: 0, extent }],
+    };
+    encodeAlTransaction(transaction, ring.subarray(0, AL_BLOCK_BYTES));
+    this.write(layoutFor(this.geometry).alByte, ring);
+  }
+  applyLog() {
+    return runHere(scratch, [
+      '--force',
+      '-',
+      this.geometry.format,
+      'disk',
+      this.geometry.indexWord,
+      'apply-al',
+    ]);
+  }
   /** Of a bitmap with one slot. */
   setWords(): readonly number[] {
     const bitmap = this.read(layoutFor(this.geometry).bitmapByte, 4 * WORDS);
@@ -100,6 +124,17 @@ describe.each(['internal', 'flex-external'])('%s meta data', (place) => {
     expect(new Set(peers.map(({ bitmapUuid }) => bitmapUuid))).toEqual(new Set([BITMAP_UUID]));
     expect(peers.slice(0, 3).map(({ flags }) => flags)).toEqual([PeerFlag.OUTDATED, PeerFlag.OUTDATED, 0]);
     expect(disk.setWords()).toEqual([7]);
+  });
+
+  test('from v08, a crashed Primary stays one, and its last extent is out of sync after apply-al', async () => {
+    const disk = await Disk.created('v08', place);
+    const crashed = DeviceFlag.CONSISTENT | DeviceFlag.PRIMARY_IND | DeviceFlag.CRASHED_PRIMARY;
+    disk.change((record) => (record.flags = crashed));
+    disk.activate(SECTORS / 8192 - 1);
+    await disk.createMd('v09');
+    expect(disk.record.flags).toBe(crashed);
+    expect((await disk.applyLog()).stderr).toContain('Marked additional 4096 KB');
+    expect(disk.setWords()).toEqual(Array.from({ length: 32 }, (_, word) => WORDS - 32 + word));
   });
 
   test('from v08, a full sync that was due sets every bit', async () => {
