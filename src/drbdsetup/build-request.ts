@@ -179,7 +179,12 @@ function buildPlainRequest({ command, context, own, options }: CommandInput): Co
         ...booleanIfGiven('resetBitmap', values, 'reset-bitmap'),
       };
     case 'suspend-io':
-      return { command, minor, ...booleanIfGiven('bdevFreeze', values, 'bdev-freeze') };
+      return {
+        command,
+        minor,
+        ...booleanIfGiven('bdevFreeze', values, 'bdev-freeze'),
+        ...booleanIfGiven('flushToPeers', values, 'flush-to-peers'),
+      };
     case 'connect':
       return {
         command,

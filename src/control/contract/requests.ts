@@ -103,6 +103,7 @@ export interface Invalidate extends OnMinor {
 export interface SuspendIo extends OnMinor {
   readonly command: 'suspend-io';
   readonly bdevFreeze?: boolean;
+  readonly flushToPeers?: boolean;
 }
 export interface ResumeIo extends OnMinor {
   readonly command: 'resume-io';

@@ -109,7 +109,7 @@ const requests: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   },
   'new-current-uuid': { ...onMinor, clearBitmap: flag, forceResync: flag },
   invalidate: { ...onMinor, 'syncFromPeerNodeId?': whole, 'resetBitmap?': flag },
-  'suspend-io': { ...onMinor, 'bdevFreeze?': flag },
+  'suspend-io': { ...onMinor, 'bdevFreeze?': flag, 'flushToPeers?': flag },
   'resume-io': onMinor,
   outdate: onMinor,
   'new-peer': { ...onConnection, options: ref('netOptions') },

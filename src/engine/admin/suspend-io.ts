@@ -2,6 +2,7 @@
 import { type SuspendIo } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
 import { handleFlushError } from '../data/disk/disk-errors';
+import { writesGoOn } from '../data/writes/drain-writes';
 import { hasIncompleteWrites } from '../data/writes/lost-peer-writes';
 import { DiskBatch, WhenDone } from '../disk/disk-batch';
 import { type Device, type Resource } from '../model/objects';
@@ -12,7 +13,7 @@ import { type Answer, refuse } from './answer';
 /** Milliseconds between looks whether I/O has drained. */
 const DRAIN_LOOK = 5;
 
-export function suspendIo(device: Device, _request: SuspendIo, answer: Answer): void {
+export function suspendIo(device: Device, request: SuspendIo, answer: Answer): void {
   const { resource } = device;
   const code = changeState(resource, { tag: 'suspend-io' }, () => {
     resource.next.suspUser = true;
@@ -22,13 +23,14 @@ export function suspendIo(device: Device, _request: SuspendIo, answer: Answer): 
     for (const device of resource.devices) flushDisks(device, batch.add());
     batch.started();
   };
-  afterDeferred(resource, () => whenDrained(resource, flushAll));
+  const isBusy = request.flushToPeers === false ? hasIncompleteWrites : writesGoOn;
+  afterDeferred(resource, () => whenDrained(resource, isBusy, flushAll));
 }
 
-/** Waits until every admitted write has completed or lacks only a lost peer's ack, or until the suspension ends. */
-function whenDrained(resource: Resource, done: () => void): void {
-  if (!resource.now.suspUser || !hasIncompleteWrites(resource)) return done();
-  resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, done) });
+/** Waits for the disk and the connected peers, never for a lost one, or until the suspension ends. */
+function whenDrained(resource: Resource, isBusy: (resource: Resource) => boolean, done: () => void): void {
+  if (!resource.now.suspUser || !isBusy(resource)) return done();
+  resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, isBusy, done) });
 }
 
 /** Whatever disk-flushes and md-flushes say: they speak of the disk's own cache, and a snapshot is taken below the page cache. */

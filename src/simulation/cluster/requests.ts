@@ -52,7 +52,8 @@ export function resourceOptionsRequest(options: ResourceOptions): ControlRequest
 export function deviceRequest(
   command: 'suspend-io' | 'resume-io' | 'invalidate' | 'outdate',
 ): ControlRequest {
-  return { command, minor };
+  // The harder case: the next operation meets writes that the peers have not stored yet.
+  return command === 'suspend-io' ? { command, minor, flushToPeers: false } : { command, minor };
 }
 
 export function peerDeviceRequest(

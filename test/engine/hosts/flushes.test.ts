@@ -164,7 +164,7 @@ test('what a peer acknowledged before it was away while I/O was suspended is bro
     };
     a.machine.input(() => file.write(0, block(1), false, { onIoDone }));
     expect(world.runUntil(() => cut, 1000, 0.05)).toBe(true);
-    a.must({ command: 'suspend-io', minor: 0 });
+    a.must({ command: 'suspend-io', minor: 0, flushToPeers: false });
     expect(world.runUntil(() => !a.inSyncWith(b), 60_000, 1)).toBe(true);
     for (const [from, to] of ways) world.network.heal(from, to);
     expect(world.runUntil(() => a.inSyncWith(b), 60_000, 1)).toBe(true);

@@ -12,7 +12,7 @@ test.each([1, 2, 3])(
     c.machine.faults('/dev/sda').slowest = 20_000;
     expect(a.write(opener, 0, block)).toBe(0);
     world.run(100);
-    a.must({ command: 'suspend-io', minor: 0 });
+    a.must({ command: 'suspend-io', minor: 0, flushToPeers: false });
     world.network.resetStreams(a.address, b.address);
     world.run(100);
     expect(a.inSyncWith(b)).toBe(false);

@@ -22,7 +22,7 @@ function suspended(seed: number, protocol = 'B'): { world: World; a: TestHost; b
   const opener = a.open(true);
   b.machine.faults('/dev/sda').slowest = 2000;
   expect(a.write(opener, 0, block)).toBe(0);
-  a.must({ command: 'suspend-io', minor: 0 });
+  a.must({ command: 'suspend-io', minor: 0, flushToPeers: false });
   expect(b.contents()[0]).not.toBe(7);
   return { world, a, b, opener };
 }

@@ -16,6 +16,17 @@ test('after suspend-io a snapshot below the cache holds everything, also without
   }
 });
 
+test.each(['A', 'B', 'C'])(
+  "after suspend-io on the Primary a slow peer's disk has everything, protocol %s",
+  (protocol) => {
+    const { a, b } = twoInSync(1, { protocol });
+    b.machine.faults(DISK).slowest = 500;
+    a.write(a.open(true), 0, block);
+    a.must({ command: 'suspend-io', minor: 0 });
+    expect([b.contents()[0], b.machine.medium(DISK).isStable]).toEqual([7, true]);
+  },
+);
+
 /** Two copies are demanded; the peer has missed a write, and is back for a resync that is paused. */
 function oneCopy() {
   const { world, a, b } = twoInSync();
