@@ -73,15 +73,18 @@ export class SystemdHost {
   private init = 0;
   private console = '';
 
-  constructor() {
+  /** Without `isInstalled` it has neither our programs nor our units. */
+  constructor(isInstalled = true) {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2G', 'udrbd', this.base]);
     for (const name of ['upper', 'work', 'root', 'units']) fs.mkdirSync(path.join(this.base, name));
     fs.mkdirSync(this.cgroup);
     this.write('/etc/hostname', `${HOST_NAME}\n`);
     this.write('/etc/fstab', '');
     fs.mkdirSync(this.file('/var/log/journal'), { recursive: true });
-    this.installPrograms();
+    this.installNode();
     for (const name of masked) fs.symlinkSync('/dev/null', this.unit(name));
+    if (!isInstalled) return;
+    this.installPrograms();
     for (const name of fs.readdirSync(path.join(SOURCES, 'packaging/systemd')))
       fs.copyFileSync(path.join(SOURCES, 'packaging/systemd', name), this.unit(name));
   }
@@ -102,6 +105,8 @@ export class SystemdHost {
       ])
         fs.symlinkSync(`../lib/udrbd/bin/${name}`, path.join(this.file(folder), name));
     }
+  }
+  private installNode(): void {
     if (PATH.split(':').includes(path.dirname(process.execPath))) return;
     fs.mkdirSync(this.file('/usr/local/bin'), { recursive: true });
     fs.symlinkSync(process.execPath, this.file('/usr/local/bin/node'));
@@ -124,7 +129,7 @@ export class SystemdHost {
   private readonly file = (name: string): string => path.join(this.base, 'upper', name);
   private readonly unit = (name: string): string => path.join(this.base, 'units', name);
   /** Only while the host is off. */
-  write(name: string, text: string): void {
+  write(name: string, text: string | Uint8Array): void {
     fs.mkdirSync(path.dirname(this.file(name)), { recursive: true });
     fs.writeFileSync(this.file(name), text);
   }

@@ -1,0 +1,53 @@
+/** The RPM under the real rpm and a booted systemd. The host is this machine's Debian, so dependencies are not checked. */
+import { execFileSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { areInstalled } from '../programs';
+import { SystemdHost, whatIsMissingToBoot } from './systemd-host';
+
+const missing = whatIsMissingToBoot();
+if (missing !== undefined) process.stderr.write(`SKIPPED: no test of the RPM: ${missing}\n`);
+const onMachine = missing === undefined && areInstalled('rpm', 'rpmbuild') ? test : test.skip;
+
+const RESOURCE =
+  'resource r0 { on booted { device minor 0; disk /var/disk0; meta-disk internal; address 127.0.0.1:7788; node-id 0; } }';
+
+function build(release: string): Buffer {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-rpm-'));
+  const program = path.resolve(__dirname, '../../scripts/make-rpm.cjs');
+  try {
+    return fs.readFileSync(
+      execFileSync(process.execPath, [program, folder, release], { encoding: 'utf8' }).trim(),
+    );
+  } finally {
+    fs.rmSync(folder, { recursive: true });
+  }
+}
+
+let host: SystemdHost;
+afterEach(() => host.destroy());
+
+onMachine('it is installed, upgraded under a mounted file system, and removed', async () => {
+  host = new SystemdHost(false);
+  for (const release of ['1', '2']) host.write(`/root/${release}.rpm`, build(release));
+  await host.boot();
+  const installed = await host.sh(`rm -rf /etc/drbd.conf /etc/drbd.d /var/lib/drbd
+    rpm --install --nodeps /root/1.rpm; systemctl is-enabled drbdd; systemctl is-active drbdd; rpm --verify --nodeps udrbd`);
+  expect(installed).toBe('enabled\nactive\n');
+
+  await host.sh(`echo '${RESOURCE}' >/etc/drbd.d/r0.res; truncate -s 32M /var/disk0
+    drbdadm create-md --force r0; drbdadm up r0; drbdadm primary --force r0
+    mkfs.ext4 -q /dev/drbd0; mount /dev/drbd0 /srv; echo before >/srv/file
+    rpm --upgrade --nodeps /root/2.rpm; echo after >>/srv/file; sync -f /srv; umount /srv`);
+  expect(await host.sh("rpm --query --queryformat '%{RELEASE} ' udrbd; drbdadm dstate r0")).toBe(
+    '2 UpToDate\n',
+  );
+  expect(host.journal()).toContain('drbdd hands over');
+
+  const left = await host.sh(`rpm --erase udrbd
+    ls -d /usr/lib/udrbd /usr/sbin/drbdd /dev/drbd0 /run/udrbd/control.sock /etc/systemd/system/*/drbd* /etc/drbd.d/* 2>/dev/null || :
+    debugfs -R 'cat /file' /var/disk0 2>/dev/null`);
+  expect(left).toBe('/etc/drbd.d/r0.res\nbefore\nafter\n');
+  await host.powerOff(40);
+});
