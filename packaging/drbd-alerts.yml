@@ -46,6 +46,13 @@ groups:
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: no space for the disk within 4 hours'
           description: 'The disk of volume {{ $labels.volume }} is a sparse file, and its file system fills up. The disk fails when it is full.'
+      - alert: DrbdBackupOld
+        expr: time() - max by (name, volume) (udrbd_backup_last_success_timestamp_seconds) > 36 * 3600
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.name }}: no good backup of volume {{ $labels.volume }} for two nights'
+          description: "On no host has 'udrbd backup' succeeded since. Of the nightly timer, 'journalctl -u drbd-backup@{{ $labels.name }}' says why."
       - alert: DrbdPeerGone
         expr: drbd_connection_state{drbd_connection_state="Connected"} == 0
         for: 5m

@@ -12,6 +12,7 @@ import { type Disk, type Disks } from '../engine/ports';
 import { awaitPeer } from '../engine/restart/await-peer';
 import { belowBackups, withBackups } from './backup/backup-disk';
 import { backupJobs } from './backup/backup-job';
+import { trackerFinder } from './backup/tracking/trackers';
 import { type BlockDeviceSettings } from './block-device/block-device-settings';
 import { BlockDevices } from './block-device/block-devices';
 import { factsOf, withBlockDevices } from './block-device/engine-facts';
@@ -211,7 +212,11 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
     queue,
     log,
     settings.helper,
-    (files) => withBackups(layers.wrap(files)),
+    (files) =>
+      withBackups(
+        layers.wrap(files),
+        trackerFinder(() => host, directory, queue, log),
+      ),
     namespaces.namespaceOf,
     directory,
     supervisor.services,

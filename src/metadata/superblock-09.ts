@@ -1,6 +1,7 @@
 /*
  * The superblock of DRBD 9 (metadata.md 2.1). peers[] is indexed by node id, not by bitmap slot.
  */
+import { type ChangeMarker, decodeChangeMarker, encodeChangeMarker } from './change-marker';
 import { decodeFields, encodeFields, type RecordOf, viewOf } from './field-table';
 import { decodeLostSectors, encodeLostSectors, type LostRange } from './lost-sectors';
 import {
@@ -55,6 +56,7 @@ export type PeerSlot09 = RecordOf<typeof PEER_SLOT_09>;
 export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & {
   verifyFindings?: readonly StoredFinding[];
   lostSectors?: readonly LostRange[];
+  changeMarker?: ChangeMarker | undefined;
 };
 
 const { peers: PEERS, historyUuids: HISTORY, ...HEAD } = SUPERBLOCK_09;
@@ -84,12 +86,14 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
     historyUuids.push(uuidAt(view, at));
   const verifyFindings = decodeFindings(bytes);
   const lostSectors = decodeLostSectors(bytes);
+  const changeMarker = decodeChangeMarker(bytes);
   return {
     ...decodeFields(HEAD, bytes),
     peers,
     historyUuids,
     ...(verifyFindings.length > 0 && { verifyFindings }),
     ...(lostSectors.length > 0 && { lostSectors }),
+    ...(changeMarker && { changeMarker }),
   };
 }
 
@@ -110,6 +114,7 @@ export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
     if (uuid !== 0n) view.setBigUint64(at, uuid);
     at += 8;
   }
+  if (sb.changeMarker) encodeChangeMarker(sb.changeMarker, bytes);
   if (sb.verifyFindings) encodeFindings(sb.verifyFindings, bytes);
   if (sb.lostSectors) encodeLostSectors(sb.lostSectors, bytes);
   return bytes;

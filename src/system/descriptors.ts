@@ -3,17 +3,25 @@ import fs from 'node:fs';
 import { cFunction, checked, ffi } from './libc';
 
 const [F_SETFD, F_DUPFD_CLOEXEC, FD_CLOEXEC] = [2, 1030, 1];
-const MFD_CLOEXEC = 1;
+const [MFD_CLOEXEC, O_CLOEXEC] = [1, 0x80000];
 /** Milliseconds. */
 const EXECVE_PATIENCE = 2_000;
 
 const fcntl = cFunction<[number, number, number]>('int fcntl(int, int, long)');
 const memfdCreate = cFunction<[string, number]>('int memfd_create(const char *, unsigned int)');
+const pipe2 = cFunction<[Int32Array, number]>('int pipe2(void *, int)');
 const execve = cFunction<[string, ArrayBufferView, ArrayBufferView]>(
   'int execve(const char *, void *, void *)',
 );
 
 export const duplicate = (fd: number): number => checked(fcntl(fd, F_DUPFD_CLOEXEC, 3), 'dup');
+
+/** Node gives its children sockets instead, which they cannot open as /dev/stdin. */
+export function openPipe(): { readonly reading: number; readonly writing: number } {
+  const fds = new Int32Array(2);
+  checked(pipe2(fds, O_CLOEXEC), 'pipe');
+  return { reading: fds[0] ?? -1, writing: fds[1] ?? -1 };
+}
 
 export function closeOnExec(fds: readonly number[], closes: boolean): void {
   for (const fd of fds) fcntl(fd, F_SETFD, closes ? FD_CLOEXEC : 0);

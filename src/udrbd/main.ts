@@ -12,7 +12,7 @@ import { rehearseCommand } from '../rehearse/command';
 import { applyCommand } from './apply/apply-command';
 import { nodeCommand } from './apply/node-command';
 import { backupCommand } from './backup/backup-command';
-import { restoreCommand } from './backup/restore-command';
+import { restoreCommand } from './backup/restore/restore-command';
 import { scratchCommand } from './backup/scratch-process';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';

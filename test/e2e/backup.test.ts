@@ -1,46 +1,24 @@
-/** `udrbd backup` and `restore` on real daemons: two hosts, and a resource of two volumes. alpha is Primary. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+/** `udrbd backup` and `restore` on real daemons. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { forgetConnections } from '../../src/drbdsetup/connections';
-import { hostEnvironment } from '../../src/lab/lab-host';
 import { withPrograms } from '../programs';
-import { asRoot, Storage } from '../storage';
+import { asRoot } from '../storage';
 import { until } from '../until';
+import {
+  BLOCK,
+  fails,
+  fill,
+  folder,
+  image,
+  lab,
+  MiB,
+  Script,
+  storage,
+  succeeds,
+  workerOfBeta,
+} from './backup-lab';
 import { DeviceLab, testWith } from './device-lab';
-import { block, QuickLab, well } from './quick-lab';
-
-const [BLOCK, MiB] = [4096, 1 << 20];
-const lab = new QuickLab({ hosts: 2, volumes: 2, size: 32 * MiB });
-const storage = new Storage();
-let folder = '';
-
-/** A shell script on a host of the lab. */
-class Script {
-  output = '';
-  readonly child: ChildProcessWithoutNullStreams;
-  readonly status: Promise<number | null>;
-
-  constructor(host: string, text: string) {
-    const restic = { RESTIC_REPOSITORY: 'repository', RESTIC_PASSWORD: 'test', RESTIC_CACHE_DIR: 'cache' };
-    const env = { ...hostEnvironment(lab.host(host), lab.configFile), ...restic };
-    this.child = spawn('bash', ['-o', 'pipefail', '-c', text], { cwd: folder, env });
-    for (const stream of [this.child.stdout, this.child.stderr])
-      stream.on('data', (data) => (this.output += data));
-    this.status = new Promise((resolve) => this.child.on('close', resolve));
-  }
-  async ends(status: number | null, text = /^/): Promise<string> {
-    expect({ status: await this.status, output: this.output }).toEqual({
-      status,
-      output: expect.stringMatching(text),
-    });
-    return this.output;
-  }
-}
-const succeeds = (host: string, text: string, says?: RegExp): Promise<string> =>
-  new Script(host, text).ends(0, says);
-const fails = (host: string, text: string, says: RegExp): Promise<string> =>
-  new Script(host, text).ends(1, says);
+import { block } from './quick-lab';
 
 /** A backup on beta that has begun, and waits for a line before it runs `then`. */
 async function begun(then = 'true', words = 'r0'): Promise<Script> {
@@ -51,26 +29,6 @@ async function begun(then = 'true', words = 'r0'): Promise<Script> {
   );
   return script;
 }
-const image = (name: string): Buffer => fs.readFileSync(path.join(folder, name));
-
-async function fill(value: number, mebibytes: number): Promise<void> {
-  const device = await lab.open('alpha');
-  for (let at = 0; at < mebibytes; at++) await device.write(at * MiB, Buffer.alloc(MiB, value));
-  await device.close();
-}
-
-beforeEach(async () => {
-  folder = storage.folder();
-  await lab.beginScene();
-  await lab.until(...well);
-  await lab.on('alpha', 'primary', 'r0');
-});
-afterEach(() => storage.clear());
-afterAll(async () => {
-  await lab.down();
-  forgetConnections();
-});
-
 test('all volumes are of one moment, on the Secondary and on the Primary, and holes take no space', async () => {
   const SLOTS = 64;
   const devices = [await lab.open('alpha', 0), await lab.open('alpha', 1)];
@@ -104,7 +62,10 @@ test('all volumes are of one moment, on the Secondary and on the Primary, and ho
 withPrograms('nbdcopy')('a program reads the moment, whatever is written or zeroed afterwards', async () => {
   await fill(1, 4);
   await succeeds('beta', 'udrbd backup r0/0 - > before');
-  const backup = await begun('nbdcopy "$UDRBD_BACKUP_URI_0" after && ! nbdcopy before "$UDRBD_BACKUP_URI_0"');
+  const backup = await begun(
+    'nbdcopy "$UDRBD_BACKUP_URI_0" after && ! nbdcopy before "$UDRBD_BACKUP_URI_0"',
+    'r0/0',
+  );
   await fails('beta', 'udrbd backup r0 second', /another backup of r0 is running.* second was not written/);
   await fill(2, 2);
   await succeeds('alpha', 'truncate -s 8M zeros && udrbd restore --yes r0/0 zeros');
@@ -136,12 +97,9 @@ test('a restore brings back every volume on every node, and refuses what would l
   await fails('alpha', 'head -c 3000001 all*/0.img | udrbd restore --yes r0/0 -', /partly overwritten/);
   expect(lab.onDisk('alpha', 1)).toEqual([0]);
   await succeeds('alpha', 'udrbd restore r0 all* <<< yes', /r0 is restored/);
-  await succeeds('beta', 'udrbd backup r0 again && diff -r all* again');
+  await succeeds('beta', 'udrbd backup r0 again && diff -r -x backup.json all* again');
   expect([image('again/0.img')[MiB], image('again/1.img')[700 * BLOCK]]).toEqual([3, 4]);
 });
-
-const workerOfBeta = (): number =>
-  Number(fs.readFileSync(path.join(lab.host('beta').runDirectory, 'drbdd.pid')));
 
 test.each<[string, () => Promise<unknown>, RegExp]>([
   ['a detach', () => succeeds('beta', 'drbdadm detach r0/1 && drbdadm attach r0/1'), /detached/],
@@ -162,7 +120,7 @@ withPrograms('nbdinfo')('a device that grows keeps its backup, and one that shri
   const shrinking = await begun();
   await resize('16M');
   await shrinking.ends(1, /r0\/1 has shrunk/);
-  const growing = await begun('nbdinfo --size "$UDRBD_BACKUP_URI_1"');
+  const growing = await begun('nbdinfo --size "$UDRBD_BACKUP_URI_1"', '--unchecked r0');
   await resize('24M');
   growing.child.stdin.end('\n');
   await growing.ends(0, new RegExp(`^${16 * MiB}$`, 'm'));
@@ -201,7 +159,7 @@ test('the losing side of a split brain is saved, and called what it is', async (
 });
 
 withPrograms('restic')('restic stores a whole backup, and nothing of one that is killed', async () => {
-  const line = 'udrbd backup r0/0 --pipe -- restic backup --stdin --stdin-filename r0.img';
+  const line = 'udrbd backup r0/0 --archive --pipe -- restic backup --stdin --stdin-filename r0.img';
   await fill(11, 16);
   await succeeds('beta', `restic init && ${line}`, /snapshot \w+ saved/);
   const stopBackup = 'head -c 4096 > /dev/null; kill -STOP $PPID';
@@ -217,7 +175,7 @@ withPrograms('restic')('restic stores a whole backup, and nothing of one that is
   await killed.ends(null);
   expect(fs.readdirSync(path.join(folder, 'repository/snapshots'))).toHaveLength(1);
   await fill(12, 2);
-  await succeeds('alpha', 'restic dump latest /r0.img | udrbd restore --yes r0/0 -');
+  await succeeds('alpha', 'restic dump latest /r0.img | udrbd restore --yes r0/0 -', /checksums are right/);
   expect(new Set(lab.onDisk('beta', (16 * MiB) / BLOCK))).toEqual(new Set([11]));
 });
 
@@ -262,5 +220,9 @@ testWith('backup --freeze', ['fsfreeze', 'mkfs.ext4', 'debugfs'])(
       );
       await devices.sh('umount mnt && truncate -s 8M image');
       expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(/image is cut off/);
+      await devices.sh(`mkdir inner && on alpha drbdadm primary r0 && mkfs.ext4 -q $A
+        unshare -m --propagation private sh -c "mount $A inner && echo new > inner/file && : > ready && exec sleep 99" &> /dev/null &
+        trap "kill $!; wait" EXIT; until [ -e ready ]; do sleep 0.05; done; on alpha udrbd backup --freeze r0 contained`);
+      expect(await devices.sh('debugfs -R "cat file" contained')).toContain('new');
     }),
 );

@@ -15,6 +15,12 @@ import { socketPath } from './run-directory';
 export const imageSocketPath = (directory: string, minor: number): string =>
   socketPath(directory, `backup${minor}.sock`);
 
+/** Bytes for which a bit of a bitmap stands. */
+export const TRACKED_BLOCK = 8192;
+/** Contexts of NBD's block status: the blocks that have changed since a checkpoint; those that clients have read. */
+export const dirtyBitmap = (checkpoint: string): string => `qemu:dirty-bitmap:${checkpoint}`;
+export const READ_BITMAP = 'udrbd:read';
+
 export type BackupRequest =
   | {
       readonly type: 'backup';
@@ -23,6 +29,12 @@ export type BackupRequest =
       readonly inconsistent: boolean;
       /** The key of its scratch process. */
       readonly scratch: string;
+      /** Offer the changes since a checkpoint, by volume; for a volume without an entry, since the latest. */
+      readonly since?: Readonly<Record<number, string>> | undefined;
+      /** Make the moment a checkpoint of this name. */
+      readonly checkpoint?: string | undefined;
+      /** Offer READ_BITMAP. */
+      readonly watchesReads?: boolean | undefined;
     }
   /** Nothing below this byte will be read any more. */
   | { readonly type: 'passed'; readonly volume: number; readonly offset: number }
@@ -37,6 +49,12 @@ export interface ImageFacts {
   readonly role: Role;
   readonly disk: DiskState;
   readonly currentUuid: string;
+  readonly sectorSize: number;
+  /** The checkpoint of the dirty bitmap, or why there is none. */
+  readonly since?: string | undefined;
+  readonly changesUnknown?: string | undefined;
+  /** Why the moment has not become a checkpoint. */
+  readonly untracked?: string | undefined;
 }
 
 export type BackupAnswer =

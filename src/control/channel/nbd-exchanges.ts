@@ -12,7 +12,7 @@ const REPLY_MAGIC = 0x67446698;
 const CLIENT_FLAGS = 3;
 const Option = { GO: 7, STRUCTURED_REPLY: 8, SET_META_CONTEXT: 10 } as const;
 const Reply = { ACK: 1, INFO: 3, ERRORS: 0x80000000 } as const;
-const INFO_EXPORT = 0;
+const [INFO_EXPORT, INFO_BLOCK_SIZE] = [0, 3];
 export const Command = { READ: 0, WRITE: 1, DISCONNECT: 2, FLUSH: 3, ZERO: 6, BLOCK_STATUS: 7 } as const;
 /** Bytes that a caller should put in one request, at most. */
 export const PIECE = 1 << 20;
@@ -28,37 +28,44 @@ export function* greeting(): Exchange {
     throw new Error('the server does not speak NBD');
 }
 
-/** Returns the size of the export, if the server has told it. */
-function* option(code: number, data: Uint8Array): Exchange<number> {
+/** Bytes, as far as the server has told them. */
+export interface ExportSizes {
+  size: number;
+  sectorSize: number;
+}
+
+function* option(code: number, data: Uint8Array): Exchange<ExportSizes> {
   const head = Buffer.alloc(16);
   head.writeBigUInt64BE(OPTION_MAGIC, 0);
   head.writeUInt32BE(code, 8);
   head.writeUInt32BE(data.length, 12);
   yield { send: Buffer.concat([head, data]) };
-  let size = 0;
+  const sizes = { size: 0, sectorSize: 512 };
   for (;;) {
     const answer = yield* receive(20);
     const body = yield* receive(answer.readUInt32BE(16));
     const type = answer.readUInt32BE(12);
-    if (type === Reply.ACK) return size;
+    if (type === Reply.ACK) return sizes;
     if (type >= Reply.ERRORS) throw new Error(`the device cannot be opened: ${body.toString('utf8')}`);
-    if (type === Reply.INFO && body.readUInt16BE(0) === INFO_EXPORT) size = Number(body.readBigUInt64BE(2));
+    const info = type === Reply.INFO ? body.readUInt16BE(0) : undefined;
+    if (info === INFO_EXPORT) sizes.size = Number(body.readBigUInt64BE(2));
+    if (info === INFO_BLOCK_SIZE) sizes.sectorSize = body.readUInt32BE(2);
   }
 }
 
-/**
- * Opens the default export and returns its size in bytes. Throws with the server's reason if it refuses. With `holes`,
- * the server can be asked for block status, and its replies are structured.
- */
-export function* openExport(wish?: 'holes'): Exchange<number> {
+/** Opens the default export and returns its size in bytes. Throws with the server's reason if it refuses. */
+export function* openExport(): Exchange<number> {
   yield { send: Uint8Array.of(0, 0, 0, CLIENT_FLAGS) };
-  if (wish === 'holes') {
-    const context = Buffer.from('base:allocation');
-    // The empty name, one query, and its length.
-    const query = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, context.length);
-    yield* option(Option.STRUCTURED_REPLY, new Uint8Array(0));
-    yield* option(Option.SET_META_CONTEXT, Buffer.concat([query, context]));
-  }
+  return (yield* option(Option.GO, new Uint8Array(6))).size;
+}
+
+/** The same, with structured replies, and with block status in `context`. */
+export function* openWithStatus(context: string): Exchange<ExportSizes> {
+  yield { send: Uint8Array.of(0, 0, 0, CLIENT_FLAGS) };
+  // The empty name, one query, and its length.
+  const query = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, context.length);
+  yield* option(Option.STRUCTURED_REPLY, new Uint8Array(0));
+  yield* option(Option.SET_META_CONTEXT, Buffer.concat([query, Buffer.from(context)]));
   return yield* option(Option.GO, new Uint8Array(6));
 }
 

@@ -18,7 +18,15 @@ export const jobRequestSchema: Schema = tagged('type', {
   },
   saved: {},
 
-  backup: { resource: text, volumes: { ...list(count), minItems: 1 }, inconsistent: flag, scratch: text },
+  backup: {
+    resource: text,
+    volumes: { ...list(count), minItems: 1 },
+    inconsistent: flag,
+    scratch: text,
+    'since?': { type: 'object', additionalProperties: text },
+    'checkpoint?': { ...text, pattern: '^[0-9a-f]{16}$' },
+    'watchesReads?': flag,
+  },
   passed: { volume: count, offset: bytes },
   finish: {},
 

@@ -7,6 +7,7 @@ import { type ControlServerCallbacks } from '../channel/served-client';
 import { byResource } from '../contract/openers';
 import { diagnose } from '../diagnosis/diagnose';
 import { type FileSpace, spaceFinder } from '../diagnosis/disk-space';
+import { type BackupTimes, readBackupTimes } from '../channel/backup-records';
 import { type ScrubRecords } from '../scrub/findings';
 import { readAllScrubRecords } from '../scrub/records';
 import { serveMetrics } from './metrics-http';
@@ -56,6 +57,10 @@ export class MetricsServer {
   private readonly server: http.Server;
   private latest: { readonly at: number; readonly text: Promise<string> } | undefined;
   private readonly fileSpace = patiently<readonly FileSpace[]>(() => this.source.fileSpace?.(), []);
+  private readonly backups = patiently<BackupTimes>(
+    () => readBackupTimes(this.source.directory),
+    () => undefined,
+  );
   private readonly scrubs = patiently<(resource: string) => ScrubRecords>(
     () => readAllScrubRecords(this.source.directory),
     () => ({ scrubProblem: 'the file system of the records does not answer' }),
@@ -84,7 +89,7 @@ export class MetricsServer {
   private async collect(): Promise<string> {
     const { directory, nodeName, release } = this.source;
     const metrics = new MetricsText(release);
-    const [space, scrubsOf] = await Promise.all([this.fileSpace(), this.scrubs()]);
+    const [space, scrubsOf, backups] = await Promise.all([this.fileSpace(), this.scrubs(), this.backups()]);
     const spaceOf = spaceFinder(space);
     const openers = byResource(this.source.openers?.() ?? []);
     let began = performance.now();
@@ -103,7 +108,7 @@ export class MetricsServer {
         ...scrubsOf(resource.name),
         at: Date.now(),
       };
-      metrics.add(subject, diagnose(subject));
+      metrics.add(subject, diagnose(subject), backups);
       if (performance.now() - began < SLICE) continue;
       await new Promise((resolve) => setImmediate(resolve));
       began = performance.now();

@@ -2,6 +2,7 @@
  * The state of all resources in the text format of Prometheus, with the names and labels of drbd-reactor's exporter, so that
  * dashboards made for it work. What is ours alone begins with `udrbd_`.
  */
+import { type BackupTimes } from '../channel/backup-records';
 import { promotionOf } from '../contract/promotion';
 import { type ConnectionSnapshot, type DeviceSnapshot, type PeerDeviceSnapshot } from '../contract/snapshot';
 import {
@@ -57,6 +58,10 @@ const descriptions = {
     'gauge',
     'By how much the sparse disks on that file system can still grow',
   ],
+  udrbd_backup_last_success_timestamp_seconds: [
+    'gauge',
+    'The moment of the last good backup on this node; 0 if all have failed',
+  ],
   udrbd_scrub_last_finished_timestamp_seconds: ['gauge', 'When the last whole scrub on this node ended'],
   udrbd_scrub_found_blocks: ['gauge', 'Damaged blocks that it found'],
   udrbd_scrub_damaged_blocks: ['gauge', 'Blocks that scrubs on this node have found, and not seen repaired'],
@@ -81,7 +86,7 @@ export class MetricsText {
     this.put('drbd_version', labelsOf({ kmod: release, utils: release }), 1);
   }
 
-  add({ resource, facts, space, scrub }: Case, findings: readonly Finding[]): void {
+  add({ resource, facts, space, scrub }: Case, findings: readonly Finding[], backups?: BackupTimes): void {
     this.resources += 1;
     const { info, name } = resource;
     const labels = labelsOf({ name });
@@ -101,6 +106,9 @@ export class MetricsText {
       this.put('udrbd_device_disk_wait_seconds', ofDevice, wait / 1000);
       for (const one of space ?? []) if (one.volume === volume) this.space(ofDevice, one);
       for (const one of scrub ?? []) if (one.volume === volume) this.scrub(ofDevice, one);
+      const backup = backups?.(name, volume);
+      if (backup !== undefined)
+        this.put('udrbd_backup_last_success_timestamp_seconds', ofDevice, backup / 1000);
     }
     for (const problem of new Set(findings.map(({ id }) => id)))
       this.put('udrbd_resource_problem', labelsOf({ name, problem }), 1);

@@ -1,6 +1,8 @@
-/** The disk as the engine gets it. It passes everything on, and during a backup it sends changes on a detour. */
+/** The disk as the engine gets it. It shows changes to their tracker, and during a backup it sends changes on a detour. */
 import { type Disk, type Disks, type DiskWaiter, Errno, type ErrnoCode } from '../../engine/ports';
 import { DiskInFront } from '../disk/disk-in-front';
+import { type ChangeTracker } from './tracking/change-tracker';
+import { type TrackerFinder } from './tracking/trackers';
 
 export type Changes = Pick<Disk, 'write' | 'discard' | 'zeroOut'>;
 
@@ -16,12 +18,19 @@ export class BackupDisk extends DiskInFront {
   private readonly own = new Set<DiskWaiter>();
   private whenIdle: (() => void) | undefined;
   private isAbandoned = false;
+  private found: ChangeTracker | undefined;
 
-  constructor(readonly below: Disk) {
+  constructor(
+    readonly below: Disk,
+    private readonly findTracker?: (disk: Disk) => ChangeTracker | undefined,
+  ) {
     super(below);
     this.changes = below;
   }
 
+  get tracker(): ChangeTracker | undefined {
+    return (this.found ??= this.findTracker?.(this));
+  }
   get hasDetour(): boolean {
     return this.detour !== undefined;
   }
@@ -31,13 +40,18 @@ export class BackupDisk extends DiskInFront {
   }
 
   override write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
-    this.changes.write(offset, from, fua, waiter);
+    if (this.tracker?.admits(offset, from.length) !== false) this.changes.write(offset, from, fua, waiter);
+    else this.tracker.hold(offset, from.length, waiter, () => this.changes.write(offset, from, fua, waiter));
   }
   override discard(offset: number, length: number, waiter: DiskWaiter): void {
-    this.changes.discard(offset, length, waiter);
+    if (this.tracker?.admits(offset, length) !== false) this.changes.discard(offset, length, waiter);
+    else this.tracker.hold(offset, length, waiter, () => this.changes.discard(offset, length, waiter));
   }
   override zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
-    this.changes.zeroOut(offset, length, mayUnmap, waiter);
+    if (this.tracker?.admits(offset, length) !== false)
+      this.changes.zeroOut(offset, length, mayUnmap, waiter);
+    else
+      this.tracker.hold(offset, length, waiter, () => this.changes.zeroOut(offset, length, mayUnmap, waiter));
   }
 
   /** Only while there is a detour, as `seekForBackup`. */
@@ -68,6 +82,7 @@ export class BackupDisk extends DiskInFront {
 
   override abandon(waiter: DiskWaiter): void {
     this.isAbandoned = true;
+    this.found?.close(() => undefined);
     this.detour?.onDiskGone();
     this.below.abandon({
       onDiskDone: (error) => {
@@ -78,15 +93,19 @@ export class BackupDisk extends DiskInFront {
   }
   override close(waiter: DiskWaiter): void {
     this.detour?.onDiskGone();
-    if (this.own.size === 0 || this.isAbandoned) this.below.close(waiter);
-    else this.whenIdle = () => this.below.close(waiter);
+    const close = (): void => {
+      if (this.own.size === 0 || this.isAbandoned) this.below.close(waiter);
+      else this.whenIdle = () => this.below.close(waiter);
+    };
+    if (this.found === undefined) close();
+    else this.found.close(close);
   }
 }
 
-export const withBackups = (disks: Disks): Disks => ({
+export const withBackups = (disks: Disks, findTracker: TrackerFinder): Disks => ({
   open: (path, claim, waiter) =>
     disks.open(path, claim, {
-      onDiskOpened: (disk) => waiter.onDiskOpened(new BackupDisk(disk)),
+      onDiskOpened: (disk) => waiter.onDiskOpened(new BackupDisk(disk, (own) => findTracker(claim, own))),
       onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
     }),
 });

@@ -1,21 +1,28 @@
 /** One backup of a resource, from its moment to its verdict. Whatever goes wrong ends the backup, and only that. */
-import { type BackupAnswer, imageSocketPath } from '../../control/channel/backup-line';
+import {
+  type BackupAnswer,
+  type BackupRequest,
+  dirtyBitmap,
+  imageSocketPath,
+  READ_BITMAP,
+} from '../../control/channel/backup-line';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { errorMessage } from '../../control/program/system-error';
 import { type TimerHandle } from '../../engine/ports';
+import { logicalBlockSize } from '../../engine/facts/device-limits';
 import { setOption } from '../../system/sockets';
 import { type DeviceDirectory, READ_ONLY_NAME, SingleDevice } from '../nbd/device-directory';
 import { NbdServer } from '../nbd/nbd-server';
 import { type JobContext } from '../jobs/job-server';
 import { BackupDisk } from './backup-disk';
+import { BlockSet } from './block-set';
 import { CopyBeforeWrite } from './copy-before-write';
 import { Image } from './image';
 import { holdLimit, obstacleTo, obstacleToCut, sizeOf } from './obstacles';
 import { type Scratch } from './scratch';
+import { type Tracking } from './tracking/change-tracker';
 
-export interface BackupOrder {
-  readonly resource: string;
-  readonly inconsistent: boolean;
+export interface BackupOrder extends Omit<Extract<BackupRequest, { type: 'backup' }>, 'scratch'> {
   /** By volume. */
   readonly scratch: ReadonlyMap<number, Scratch>;
 }
@@ -24,6 +31,8 @@ interface Volume {
   readonly volume: number;
   readonly minor: number;
   readonly copier: CopyBeforeWrite;
+  readonly sectorSize: number;
+  tracking?: Tracking | 'asked';
 }
 
 /** Milliseconds: between two looks at the beginning, and later at most; and that the beginning may take. */
@@ -41,7 +50,10 @@ function directoryOf(image: Image): DeviceDirectory {
   return {
     names: () => [READ_ONLY_NAME],
     choose: (name) => single.choose(name) && single.choose(READ_ONLY_NAME),
-    find: (name) => single.choose(name) && single.find(READ_ONLY_NAME),
+    find: (name) => {
+      const facts = single.choose(name) && single.find(READ_ONLY_NAME);
+      return facts && { ...facts, bitmaps: [...image.bitmaps.keys()] };
+    },
   };
 }
 
@@ -53,6 +65,9 @@ export class Backup {
   private began = 0;
   /** The state at the cut. */
   private atCut: ResourceSnapshot | undefined;
+  private onSettled: () => void = () => undefined;
+  /** The writes from before the cut have completed, or the backup has failed. */
+  private readonly settled = new Promise<void>((resolve) => (this.onSettled = resolve));
   private timer: TimerHandle | undefined;
   private unsubscribe: (() => void) | undefined;
 
@@ -72,13 +87,16 @@ export class Backup {
     for (const device of resource.devices) {
       const { volume, minor } = device;
       const scratch = this.order.scratch.get(volume);
-      const disk = host.minors.get(minor)?.backing?.dataDisk.port;
+      const live = host.minors.get(minor);
+      const disk = live?.backing?.dataDisk.port;
       if (scratch === undefined) continue;
-      if (!(disk instanceof BackupDisk)) return this.end(`volume ${volume} has no disk here`);
+      if (live === undefined || !(disk instanceof BackupDisk))
+        return this.end(`volume ${volume} has no disk here`);
       if (disk.hasDetour) return this.end(`another backup of ${resource.name} is running on this node`);
       this.volumes.push({
         volume,
         minor,
+        sectorSize: logicalBlockSize(live),
         copier: new CopyBeforeWrite(disk, sizeOf(device), scratch, queue, this.fail),
       });
     }
@@ -133,9 +151,14 @@ export class Backup {
         `a write has waited ${limit / 1000} s for old blocks to be saved: the disk or the scratch file is too slow`,
       );
     if (this.phase !== 'served' && age > BEGIN_PATIENCE)
-      return this.end('the disk does not complete its requests');
+      return this.end(
+        'the disk, or the file system with its record of changes, does not complete its requests',
+      );
     if (this.phase === 'watching' && this.knowsAllRequests(age)) this.cut(resource);
-    if (this.phase === 'cut' && this.volumes.every(({ copier }) => copier.isReady)) this.serve();
+    if (this.phase === 'cut' && this.volumes.every(({ copier }) => copier.isReady)) {
+      this.onSettled();
+      if (this.volumes.every(({ tracking }) => tracking !== 'asked')) this.serve();
+    }
     const look = this.phase === 'served' ? Math.min(LOOK, limit / 2) : QUICK_LOOK;
     if (this.phase !== 'over') this.timer = queue.after(look, this);
   }
@@ -150,15 +173,31 @@ export class Backup {
   private cut(resource: ResourceSnapshot): void {
     const obstacle = obstacleToCut(resource);
     if (obstacle !== undefined) return this.end(obstacle);
-    for (const { copier } of this.volumes) copier.cut();
+    for (const volume of this.volumes) {
+      volume.copier.cut();
+      this.askTracker(volume);
+    }
     this.atCut = resource;
     this.phase = 'cut';
+  }
+  private askTracker(volume: Volume): void {
+    const { since, checkpoint } = this.order;
+    const { disk, old } = volume.copier;
+    if (since === undefined || disk.tracker === undefined) return;
+    volume.tracking = 'asked';
+    void disk.tracker
+      .cut({ size: old.size, since: since[volume.volume], checkpoint, settled: this.settled })
+      .then((tracking) => (volume.tracking = tracking));
   }
   private serve(): void {
     const { directory, queue } = this.context;
     const { resource: resourceName } = this.order;
-    for (const { volume, minor, copier } of this.volumes) {
+    for (const { volume, minor, copier, sectorSize, tracking } of this.volumes) {
+      const { changes, untracked } = typeof tracking === 'object' ? tracking : ({} as Partial<Tracking>);
+      const known = changes !== undefined && 'since' in changes ? changes : undefined;
       const image = new Image({ volume, minor, resourceName }, copier, queue);
+      if (known !== undefined) image.bitmaps.set(dirtyBitmap(known.since), known.blocks);
+      if (this.order.watchesReads === true) image.bitmaps.set(READ_BITMAP, new BlockSet());
       const server = new NbdServer(queue, queue, directoryOf(image), this.fail);
       this.servers.push(server);
       try {
@@ -170,7 +209,18 @@ export class Backup {
       if (this.atCut === undefined || device === undefined) return this.end(`volume ${volume} is gone`);
       const state = { role: this.atCut.info.role, disk: device.info.disk };
       const currentUuid = device.statistics?.currentUuid ?? '';
-      this.tell({ type: 'image', volume, minor, size: image.size, ...state, currentUuid });
+      this.tell({
+        type: 'image',
+        volume,
+        minor,
+        size: image.size,
+        ...state,
+        currentUuid,
+        sectorSize,
+        since: known?.since,
+        changesUnknown: changes && 'unknown' in changes ? changes.unknown : undefined,
+        untracked,
+      });
     }
     this.phase = 'served';
     this.context.log.write('info', `drbd ${resourceName}: backup begun`);
@@ -179,6 +229,7 @@ export class Backup {
 
   private stopCopying(): void {
     this.timer?.cancel();
+    this.onSettled();
     this.unsubscribe?.();
     for (const { copier } of this.volumes) copier.end();
     for (const server of this.servers) server.close();

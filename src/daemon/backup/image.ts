@@ -1,4 +1,5 @@
 /** A volume as it was at the moment of the backup, as a read-only device for the NBD server. */
+import { READ_BITMAP } from '../../control/channel/backup-line';
 import {
   type ExportedDevice,
   type Extent,
@@ -9,6 +10,8 @@ import {
 } from '../../engine/application-io';
 import { Errno, type ErrnoCode } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
+import { type BitmapExtent, type BitmapSource } from '../nbd/negotiation';
+import { type BlockSet } from './block-set';
 import { type CopyBeforeWrite } from './copy-before-write';
 import { Pace } from '../jobs/pace';
 
@@ -21,11 +24,13 @@ export const BACKUP_PACE = { mostRest: 19, mostBytes: 4 << 20 };
 
 type Naming = Pick<ExportedDevice, 'minor' | 'resourceName' | 'volume'>;
 
-export class Image implements ExportedDevice, Opener {
+export class Image implements ExportedDevice, Opener, BitmapSource {
   readonly minor: number;
   readonly resourceName: string;
   readonly volume: number;
   readonly writable = false;
+  /** By the name of their context. */
+  readonly bitmaps = new Map<string, BlockSet>();
   private readonly pace: Pace;
 
   constructor(
@@ -60,6 +65,7 @@ export class Image implements ExportedDevice, Opener {
     const { disk, old, fail } = this.copier;
     const answer = (isRead: boolean): void =>
       this.queue.later(() => waiter.onIoDone(isRead && this.isKept(offset) ? 0 : Errno.EIO));
+    this.bitmaps.get(READ_BITMAP)?.add(offset, into.length);
     this.pace.whenDue(into.length, (ended) => {
       if (!this.isKept(offset)) {
         this.queue.later(ended);
@@ -92,12 +98,31 @@ export class Image implements ExportedDevice, Opener {
           ? old.find(true, at, Math.max(at, Math.min(end, found - (found % BLOCK))))
           : old.find(false, Math.min(end, Math.ceil(Math.max(found, at + 1) / BLOCK) * BLOCK), end);
         const joined = extents.at(-1)?.isHole === isHole ? (extents.pop()?.length ?? 0) : 0;
+        if (isHole) this.countAsRead(at, next);
         if (joined + next > at) extents.push({ length: joined + next - at, isHole });
         if (next === end || extents.length === most) done(extents);
         else measure(next, !isHole);
       });
     if (this.isKept(offset)) measure(offset, true);
     else unknown();
+  }
+
+  findBits(context: string, offset: number, length: number, most: number): readonly BitmapExtent[] {
+    const blocks = this.bitmaps.get(context);
+    const end = offset + Math.min(length, LONGEST_LOOK);
+    if (blocks === undefined) return [{ length: end - offset, isSet: true }];
+    const extents: BitmapExtent[] = [];
+    for (let at = offset, isSet = false; at < end && extents.length < most; isSet = !isSet) {
+      const next = blocks.find(!isSet, at, end);
+      if (next > at) extents.push({ length: next - at, isSet });
+      if (!isSet && context !== READ_BITMAP) this.countAsRead(at, next);
+      at = next;
+    }
+    return extents;
+  }
+  /** A client that was told of a hole, or of no change, need not read there. */
+  private countAsRead(from: number, to: number): void {
+    this.bitmaps.get(READ_BITMAP)?.add(from, to - from);
   }
 
   flush(waiter: IoWaiter): void {

@@ -29,6 +29,16 @@ export interface ExportFacts {
   readonly blockSize: number;
   /** Transmission flags; `SEND_DF` is added when structured replies were agreed. */
   readonly flags: number;
+  /** Contexts of block status besides base:allocation. Its openers are BitmapSources then. */
+  readonly bitmaps?: readonly string[];
+}
+export interface BitmapExtent {
+  readonly length: number;
+  readonly isSet: boolean;
+}
+export interface BitmapSource {
+  /** As `findExtents` of an opener. */
+  findBits(context: string, offset: number, length: number, most: number): readonly BitmapExtent[];
 }
 export interface ExportDirectory {
   /** Names that LIST shows. */
@@ -39,8 +49,8 @@ export interface ExportDirectory {
 export interface Agreement {
   readonly structured: boolean;
   readonly extended: boolean;
-  /** The client may ask for block status of this export. */
-  readonly allocation: boolean;
+  /** What block status tells of this export. The id of each is its index plus BASE_ALLOCATION_ID. */
+  readonly contexts: readonly string[];
 }
 export interface NegotiationEvents {
   send(bytes: Uint8Array): void;
@@ -99,8 +109,8 @@ export class Negotiation {
   private noZeroes = false;
   private structured = false;
   private extended = false;
-  /** The export for which base:allocation was agreed. */
-  private allocationOf: string | undefined;
+  /** The contexts that were agreed, and their export. */
+  private chosen: { readonly name: string; readonly contexts: readonly string[] } | undefined;
 
   constructor(
     private readonly exports: ExportDirectory,
@@ -232,7 +242,7 @@ export class Negotiation {
   }
 
   private metaContext(option: number, data: Buffer): void {
-    if (option === Option.SET_META_CONTEXT) this.allocationOf = undefined;
+    if (option === Option.SET_META_CONTEXT) this.chosen = undefined;
     if (!this.structured) {
       this.refuse(option, OptionReply.ERR_INVALID, 'structured replies first');
       return;
@@ -252,19 +262,22 @@ export class Negotiation {
       return;
     }
     const setting = option === Option.SET_META_CONTEXT;
-    const wanted =
-      queries.includes(BASE_ALLOCATION) || (!setting && (count === 0 || queries.includes('base:')));
-    if (wanted) {
-      const id = setting ? BASE_ALLOCATION_ID : 0;
-      if (setting) this.allocationOf = name;
-      this.reply(option, OptionReply.META_CONTEXT, Buffer.concat([numbers([id, 4]), text(BASE_ALLOCATION)]));
+    const isListed = (context: string): boolean =>
+      count === 0 || queries.some((query) => query.endsWith(':') && context.startsWith(query));
+    const contexts = [BASE_ALLOCATION, ...(this.exports.find(name)?.bitmaps ?? [])].filter(
+      (context) => queries.includes(context) || (!setting && isListed(context)),
+    );
+    if (setting) this.chosen = { name, contexts };
+    for (const [index, context] of contexts.entries()) {
+      const id = setting ? BASE_ALLOCATION_ID + index : 0;
+      this.reply(option, OptionReply.META_CONTEXT, Buffer.concat([numbers([id, 4]), text(context)]));
     }
     this.reply(option, OptionReply.ACK);
   }
 
   private agreement(name: string): Agreement {
     const { structured, extended } = this;
-    return { structured, extended, allocation: this.allocationOf === name };
+    return { structured, extended, contexts: this.chosen?.name === name ? this.chosen.contexts : [] };
   }
 
   /** Without structured replies there is nothing that must not be fragmented. */

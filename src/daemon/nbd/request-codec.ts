@@ -13,7 +13,7 @@ import {
 
 /** NBD_STATE_HOLE and NBD_STATE_ZERO. */
 const STATE_HOLE_ZERO = 3;
-import { type Agreement } from './negotiation';
+import { type Agreement, type BitmapExtent } from './negotiation';
 
 /** Decoded in place: one object a connection, filled again for each request. */
 export interface RequestHeader {
@@ -115,21 +115,27 @@ export class ReplyEncoder {
     const at = this.chunk(ChunkType.OFFSET_DATA, cookieHigh, cookieLow, offset, length + 8);
     return this.made(this.number(offset, at));
   }
-  blockStatus(cookieHigh: number, cookieLow: number, offset: number, extents: readonly Extent[]): Uint8Array {
+  /** One chunk for each agreed context, in their order. */
+  blockStatus(
+    cookieHigh: number,
+    cookieLow: number,
+    offset: number,
+    extents: readonly (Extent | BitmapExtent)[],
+    context: number,
+  ): Uint8Array {
     const { extended } = this.agreement;
     const payload = Buffer.alloc((extents.length * 8 + 4) * (extended ? 2 : 1));
-    let at = payload.writeUInt32BE(BASE_ALLOCATION_ID);
+    let at = payload.writeUInt32BE(BASE_ALLOCATION_ID + context);
     if (extended) at = payload.writeUInt32BE(extents.length, at);
     const put = (value: number): number =>
       extended ? payload.writeBigUInt64BE(BigInt(value), at) : payload.writeUInt32BE(value, at);
-    for (const { length, isHole } of extents) {
-      at = put(length);
-      at = put(isHole ? STATE_HOLE_ZERO : 0);
+    for (const extent of extents) {
+      at = put(extent.length);
+      at = put('isSet' in extent ? Number(extent.isSet) : extent.isHole ? STATE_HOLE_ZERO : 0);
     }
     const type = extended ? ChunkType.BLOCK_STATUS_EXT : ChunkType.BLOCK_STATUS;
-    return Buffer.concat([
-      this.made(this.chunk(type, cookieHigh, cookieLow, offset, payload.length)),
-      payload,
-    ]);
+    const header = this.made(this.chunk(type, cookieHigh, cookieLow, offset, payload.length));
+    if (context < this.agreement.contexts.length - 1) this.view.setUint16(4, 0);
+    return Buffer.concat([header, payload]);
   }
 }

@@ -3,12 +3,12 @@
  * connection is a read-only opener until its first write, trim or zero (architecture.md section 5). What is in flight is
  * bounded; a client that does not read its answers is not read from.
  */
-import { type IoWaiter, type Opener } from '../../engine/application-io';
+import { type Extent, type IoWaiter, type Opener } from '../../engine/application-io';
 import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { type Slab, type SlabPool } from '../network/receive-memory';
 import { type ByteReader } from './byte-reader';
-import { type Agreement } from './negotiation';
-import { Command, CommandFlag, MAX_PAYLOAD, nbdError, NbdError } from './protocol';
+import { type Agreement, type BitmapSource } from './negotiation';
+import { BASE_ALLOCATION, Command, CommandFlag, MAX_PAYLOAD, nbdError, NbdError } from './protocol';
 import { ReadInPieces } from './read-in-pieces';
 import { type ReplyBudget, type ReplyHolder, PIECE, SHARE } from './reply-budget';
 import { decodeRequest, ReplyEncoder, requestHeaderBytes, type RequestHeader } from './request-codec';
@@ -210,7 +210,7 @@ export class Transmission implements ReplyHolder {
         : NbdError.EINVAL;
     const { blockSize } = this.target;
     if (offset % blockSize !== 0 || length % blockSize !== 0) return NbdError.EINVAL;
-    if (command === Command.BLOCK_STATUS && !this.agreement.allocation) return NbdError.EINVAL;
+    if (command === Command.BLOCK_STATUS && this.agreement.contexts.length === 0) return NbdError.EINVAL;
     // No disk below us promises that zeroing is faster than writing.
     if ((flags & CommandFlag.FAST_ZERO) !== 0) return NbdError.ENOTSUP;
     return 0;
@@ -311,10 +311,21 @@ export class Transmission implements ReplyHolder {
     const { cookieHigh, cookieLow, offset } = request;
     const length = Math.min(request.length, this.agreement.extended ? Infinity : 0xffffffff);
     const most = (request.flags & CommandFlag.REQ_ONE) === 0 ? MOST_EXTENTS : 1;
-    this.target.opener.findExtents(offset, length, most, (extents) => {
-      this.events.send(this.encoder.blockStatus(cookieHigh, cookieLow, offset, extents));
+    const { contexts } = this.agreement;
+    const { opener } = this.target;
+    const answer = (allocation: readonly Extent[]): void => {
+      for (const [index, context] of contexts.entries()) {
+        const extents =
+          context === BASE_ALLOCATION
+            ? allocation
+            : (opener as Opener & BitmapSource).findBits(context, offset, length, most);
+        this.events.send(this.encoder.blockStatus(cookieHigh, cookieLow, offset, extents, index));
+      }
       this.forget(request);
-    });
+    };
+    if (contexts.includes(BASE_ALLOCATION)) opener.findExtents(offset, length, most, answer);
+    // In a later input, as every other answer.
+    else opener.flush({ onIoDone: () => answer([]) });
   }
   answered(request: Request, error: number): void {
     const { encoder, events } = this;

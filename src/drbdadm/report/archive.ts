@@ -9,7 +9,7 @@ const FOLDER = 'udrbd-report/';
 const padded = (length: number): number => Math.ceil(length / BLOCK) * BLOCK;
 const octal = (value: number, digits: number): string => value.toString(8).padStart(digits, '0');
 
-function header(name: string, size: number, time: number): Buffer {
+export function archiveHeader(name: string, size: number, time: number): Buffer {
   const block = Buffer.alloc(BLOCK);
   block.write(name, 0);
   block.write(
@@ -17,12 +17,14 @@ function header(name: string, size: number, time: number): Buffer {
       '0000600',
       '0000000',
       '0000000',
-      octal(size, 11),
+      octal(size % 8 ** 11, 11),
       octal(Math.floor(time / 1000), 11),
       ' '.repeat(8) + '0',
     ].join('\0'),
     100,
   );
+  // From 8 GiB on, in GNU tar's binary form.
+  if (size >= 8 ** 11) block.fill(0, 124, 128).fill(0x80, 124, 125).writeBigUInt64BE(BigInt(size), 128);
   block.write('ustar\u000000', 257);
   block.write(
     `${octal(
@@ -36,7 +38,11 @@ function header(name: string, size: number, time: number): Buffer {
 
 /** `name`: 100 bytes at most. */
 export const archiveMember = (name: string, bytes: Buffer, time: number): Buffer =>
-  Buffer.concat([header(name, bytes.length, time), bytes, Buffer.alloc(padded(bytes.length) - bytes.length)]);
+  Buffer.concat([
+    archiveHeader(name, bytes.length, time),
+    bytes,
+    Buffer.alloc(padded(bytes.length) - bytes.length),
+  ]);
 export const ARCHIVE_END = Buffer.alloc(2 * BLOCK);
 
 export function packArchive(files: ReadonlyMap<string, string>, time: number): Buffer {

@@ -1,96 +1,141 @@
 /** `udrbd backup`: a resource as it is at one moment, while it is in use. */
-import { Command } from 'commander';
-import { type ImageFacts } from '../../control/channel/backup-line';
-import { DiskState, diskStateName, Role, roleName } from '../../control/contract/states';
-import { isConnected, listed, peerName } from '../../control/diagnosis/finding';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { recordBackup } from '../../control/channel/backup-records';
+import { drbdadm } from '../../control/diagnosis/commands';
 import { errorCode, errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
-import { roughSize } from '../sparse-files';
+import { ToChain } from './chain/to-chain';
+import { knownDamageOf, stateLine } from './describe-moment';
 import { type Destination } from './destination';
-import { whileFrozen } from './freeze';
+import { fileSystemsToFreeze, whileFrozen } from './freeze';
 import { Moment } from './moment';
-import { mountPointsOf } from './mounts';
+import { checkBackup } from './restore/check-command';
 import { type Subject, subjectOf } from './subject';
 import { ToFile } from './to-file';
-import { ToProgram } from './to-program';
+import { type ProgramOptions, ToProgram } from './to-program';
 import { ToOutput, ToPipe } from './to-stream';
 
-interface BackupOptions {
+interface BackupOptions extends ProgramOptions {
+  readonly archive?: boolean;
+  readonly check?: boolean;
   readonly freeze?: boolean;
-  readonly pipe?: boolean;
   readonly inconsistent?: boolean;
+  readonly keep?: number;
+  readonly pipe?: boolean;
   readonly scratch: string;
 }
 
-function destinationOf(subject: Subject, words: readonly string[], { pipe }: BackupOptions): Destination {
+/** The options that only some destinations take. */
+const TAKEN_BY = {
+  'a file': [],
+  'a chain': ['incremental', 'keep'],
+  'a stream': ['pipe', 'archive'],
+  'a command that reads the export': ['incremental', 'since', 'unchecked'],
+} as const satisfies Record<string, readonly (keyof BackupOptions)[]>;
+
+function refuseOthers(kind: keyof typeof TAKEN_BY, options: BackupOptions): void {
+  const own: readonly string[] = TAKEN_BY[kind];
+  const other = Object.values(TAKEN_BY)
+    .flat()
+    .find((name) => options[name] !== undefined && !own.includes(name));
+  if (other === 'keep') throw new SetupError('--keep is for a FOLDER with --incremental');
+  if (other !== undefined) throw new SetupError(`--${other} is not for ${kind}: see 'udrbd backup --help'`);
+}
+
+function destinationOf(subject: Subject, words: readonly string[], options: BackupOptions): Destination {
   // The parser drops the `--`.
   const dashes = process.argv.indexOf('--');
   const isCommand = dashes >= 0 && process.argv.length - dashes - 1 === words.length;
   const [first = ''] = words;
-  if (first === '' || (!isCommand && (words.length > 1 || pipe === true)))
+  const { pipe = false, archive = false, incremental = false } = options;
+  if (first === '' || (!isCommand && (words.length > 1 || pipe)))
     throw new SetupError("give one FILE, - for standard output, or a command after '--'");
-  if (isCommand) return pipe === true ? new ToPipe(subject, words) : new ToProgram(subject, words);
-  return first === '-' ? new ToOutput(subject) : new ToFile(subject, first);
+  if (isCommand ? pipe : first === '-') {
+    refuseOthers('a stream', options);
+    return isCommand ? new ToPipe(subject, words, archive) : new ToOutput(subject, archive);
+  }
+  refuseOthers(isCommand ? 'a command that reads the export' : incremental ? 'a chain' : 'a file', options);
+  if (isCommand) return new ToProgram(subject, words, options);
+  return incremental ? new ToChain(subject, first, options.keep) : new ToFile(subject, first);
 }
 
-function pointsToFreeze({ directory, devices, resource, host }: Subject): readonly string[] {
-  const points = mountPointsOf(
-    directory,
-    devices.map(({ minor }) => minor),
-  );
-  if (points.length > 0) return points;
-  throw new SetupError(
-    `--freeze finds no file system of ${resource.name} mounted on ${host}. Run it where that is mounted, or leave --freeze out`,
-  );
-}
-
-const DOUBTS: Readonly<Partial<Record<DiskState, string>>> = {
-  [DiskState.Inconsistent]:
-    'The disk may be a mixture of old and new blocks: check the file system in the image.',
-  [DiskState.Outdated]: 'Another node may have newer data.',
-  [DiskState.Consistent]: 'Another node may have newer data.',
-};
-
-function describe(
-  { resource, host }: Subject,
-  { volume, size, role, disk, currentUuid }: ImageFacts,
-): string {
-  const away = listed(resource.connections.filter((peer) => !isConnected(peer)).map(peerName));
-  const link = away === '' ? '' : `, not connected to ${away}`;
-  const follows = resource.connections.some((peer) => peer.info.role === Role.Primary);
-  const doubt = DOUBTS[disk] ?? (away === '' || follows ? undefined : `${away} may have other data.`);
-  const facts = `${roleName(role)}, ${diskStateName(disk)}${link}, ${roughSize(size)}, current UUID ${currentUuid}`;
-  return `${resource.name}/${volume} on ${host}: ${facts}.${doubt === undefined ? '' : ` ${doubt}`}`;
+/** Without a time, only the attempt: a backup that never succeeds has an age, too. */
+function record({ directory, resource, devices }: Subject, time?: number): void {
+  try {
+    for (const { volume, disk } of devices)
+      if (disk !== undefined) recordBackup(directory, resource.name, volume, time);
+  } catch (error) {
+    if (time !== undefined) say(2, `Warning: the metrics will not show this backup: ${errorText(error)}.`);
+  }
 }
 
 async function backup(given: string, words: readonly string[], options: BackupOptions): Promise<void> {
   const subject = await subjectOf(given);
-  const points = options.freeze === true ? pointsToFreeze(subject) : [];
+  const damage = (
+    await Promise.all(subject.devices.map(({ volume }) => knownDamageOf(subject, volume)))
+  ).flat();
+  record(subject);
   const destination = destinationOf(subject, words, options);
   try {
     const moment = await Moment.prepare(subject, options.scratch);
-    await whileFrozen(points, () => moment.begin(options.inconsistent === true));
-    for (const image of moment.images) say(2, describe(subject, image));
+    const mounts = options.freeze === true ? await fileSystemsToFreeze(subject) : [];
+    await whileFrozen(mounts, () => moment.begin(options.inconsistent === true, destination.wishes));
+    for (const image of moment.images) say(2, stateLine(subject, image));
     await moment.confirm(destination.read(moment));
     await destination.commit(moment);
+    if (damage.length === 0) record(subject, moment.time.getTime());
   } catch (error) {
     const left = await destination.abort();
     if (!(error instanceof SetupError) && errorCode(error) === '') throw error;
     throw new SetupError(`the backup of ${given} FAILED: ${errorText(error)}. ${left}.`);
   }
-  say(2, `The backup of ${given} to ${destination.name} is complete.`);
+  destination.afterwards?.();
+  for (const sentence of damage) say(2, `Warning: ${sentence}`);
+  const doubt =
+    damage.length === 0
+      ? ''
+      : `, but may be DAMAGED: see '${drbdadm('why', subject.resource.name)}', and take another`;
+  say(2, `The backup of ${given} to ${destination.name} is complete${doubt}.`);
+}
+
+function run(given: string, words: readonly string[], options: BackupOptions): Promise<void> {
+  if (options.check !== true) return backup(given, words, options);
+  if (words.length > 0)
+    throw new SetupError('--check takes one file or folder, or - for standard input, and no resource');
+  return checkBackup(given);
+}
+
+function countOf(text: string): number {
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw new InvalidArgumentError('Give a whole number, 1 or more.');
+  return Number(text);
 }
 
 export const backupCommand = (): Command =>
   new Command('backup')
     .description('save a resource as it is at one moment, while it is in use; best on a Secondary')
-    .usage('[options] RESOURCE[/VOLUME] FILE | - | -- COMMAND...')
+    .usage(
+      '[options] RESOURCE[/VOLUME] FILE | - | -- COMMAND...\n       udrbd backup --check FILE | FOLDER | -',
+    )
     .argument('<resource>', 'all of its volumes, or RESOURCE/VOLUME')
     .argument(
-      '<destination...>',
+      '[destination...]',
       "a new sparse file (a folder, for several volumes); - for standard output; or after '--' a command, in which {} or {VOLUME} becomes the URI of a read-only NBD export",
     )
+    .option(
+      '--incremental',
+      'add what has changed to the chain of qcow2 files in a folder; for a command, make a checkpoint',
+    )
+    .option(
+      '--keep <count>',
+      'with --incremental: merge the oldest points, so that so many are left',
+      countOf,
+    )
+    .option(
+      '--since <checkpoint>',
+      "for a command: the export's dirty bitmap counts from there, not from the latest",
+    )
+    .option('--archive', 'make the stream a tar archive with all volumes, their description and checksums')
     .option('--pipe', 'give the image to the command on its standard input, and end it if the backup fails')
     .option(
       '--freeze',
@@ -98,4 +143,11 @@ export const backupCommand = (): Command =>
     )
     .option('--scratch <folder>', 'where blocks are kept that are overwritten meanwhile', '/var/tmp')
     .option('--inconsistent', 'also read a disk that is Inconsistent')
-    .action(backup);
+    .option('--unchecked', 'the command need not read all data of the export')
+    .addOption(
+      new Option('--check', 'read a stored backup, and compare it with its checksums').conflicts([
+        'freeze',
+        ...Object.values(TAKEN_BY).flat(),
+      ]),
+    )
+    .action(run);

@@ -1,39 +1,77 @@
 /** File systems are frozen by a shell of their own, which thaws them whatever becomes of this process. */
 import { spawn } from 'node:child_process';
+import fs from 'node:fs';
+import { listed } from '../../control/diagnosis/finding';
+import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { exitOf } from './guardian';
+import { fileSystemsOn, type OpenedMount } from './mounts';
+import { type Subject } from './subject';
 
 /** Seconds. */
 const LONGEST = 10;
-/** What somebody else has frozen is not thawed. */
+/** Descriptor 3 is the file system. What somebody else has frozen is not thawed. */
 const SCRIPT = `trap '' HUP INT TERM PIPE; PATH=$PATH:/usr/sbin:/sbin
-fsfreeze --freeze "$1" || exit
+fsfreeze --freeze /proc/self/fd/3 || exit
 echo
 timeout --foreground --signal=KILL ${LONGEST} cat; late=$?
 [ $late = 0 ] || echo "it was thawed after ${LONGEST} s, before the backup had begun" >&2
-fsfreeze --unfreeze "$1" && exit $late`;
+fsfreeze --unfreeze /proc/self/fd/3 && exit $late`;
 
+/** Those of all volumes. Throws if a volume is in use by something that cannot be frozen. */
+export async function fileSystemsToFreeze(subject: Subject): Promise<readonly OpenedMount[]> {
+  const { directory, devices, resource, host, control } = subject;
+  const found = fileSystemsOn(
+    directory,
+    devices.map(({ minor }) => minor),
+  );
+  if (found.length === 0)
+    throw new SetupError(
+      `--freeze finds no file system of ${resource.name} mounted on ${host}. Run it where that is mounted, or leave --freeze out`,
+    );
+  const openers = await control.openers();
+  for (const { minor, volume } of devices.filter(
+    (one) => !found.some(({ minors }) => minors.includes(one.minor)),
+  )) {
+    const users = openers.filter((opener) => opener.minor === minor && opener.writable);
+    const name = `${resource.name}/${volume}`;
+    if (users.length > 0)
+      throw new SetupError(
+        `--freeze finds no file system of ${name}, which is in use by ${listed(users.map(({ command, pid }) => `${command} (pid ${pid})`))}. Leave --freeze out, or name a volume`,
+      );
+    say(2, `${name} is not in use, so there is nothing to freeze.`);
+  }
+  return found;
+}
+
+/** Closes the descriptors, which would keep the file systems from being unmounted. */
 export async function whileFrozen<Result>(
-  [point, ...others]: readonly string[],
+  [mount, ...others]: readonly OpenedMount[],
   work: () => Promise<Result>,
 ): Promise<Result> {
-  if (point === undefined) return work();
-  const shell = spawn('/bin/sh', ['-c', SCRIPT, 'udrbd', point], { detached: true });
+  if (mount === undefined) return work();
+  const shell = spawn('/bin/sh', ['-c', SCRIPT], {
+    detached: true,
+    stdio: ['pipe', 'pipe', 'pipe', mount.fd],
+  });
+  fs.closeSync(mount.fd);
   let complaint = '';
-  shell.stderr.on('data', (text: Buffer) => (complaint += text.toString()));
-  shell.stdin.on('error', () => undefined);
+  shell.stderr?.on('data', (text: Buffer) => (complaint += text.toString()));
+  shell.stdin?.on('error', () => undefined);
   const closed = new Promise((resolve) => shell.once('close', resolve));
   const ended = exitOf(shell).then(async (problem) => {
     await closed;
     if (problem !== undefined)
-      throw new SetupError(`--freeze failed on ${point}: ${complaint.trim() || problem}`);
+      throw new SetupError(
+        `--freeze failed on ${mount.point}: ${complaint.replace('/proc/self/fd/3: ', '').trim() || problem}`,
+      );
   });
-  await Promise.race([ended, new Promise((resolve) => shell.stdout.once('data', resolve))]);
-  shell.stdout.resume();
+  await Promise.race([ended, new Promise((resolve) => shell.stdout?.once('data', resolve))]);
+  shell.stdout?.resume();
   try {
     return await whileFrozen(others, work);
   } finally {
-    shell.stdin.end();
+    shell.stdin?.end();
     await ended;
   }
 }

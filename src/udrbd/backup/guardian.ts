@@ -1,6 +1,5 @@
 /** A shell in a session of its own that cleans up when this process fails or dies, even by SIGKILL: it sees its input end. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { type Writable } from 'node:stream';
 
 export const exitOf = (child: ChildProcess): Promise<string | undefined> =>
   new Promise((resolve) => {
@@ -14,11 +13,16 @@ export class Guardian {
   private readonly shell: ChildProcess;
   private readonly ended: Promise<unknown>;
 
-  /** `script` gets `values` as $1 and so on. `held` stays open as long as the shell lives. */
-  constructor(script: string, values: readonly string[], held?: Writable) {
+  /** `script` gets `values` as $1 and so on. The descriptor `held` stays open until `letGo`, or as long as the shell lives. */
+  constructor(script: string, values: readonly string[], held?: number) {
     this.shell = spawn(
       '/bin/sh',
-      ['-c', `trap '' HUP INT TERM; read -r _ && exit; ${script}`, 'udrbd', ...values],
+      [
+        '-c',
+        `trap '' HUP INT TERM; while read -r word; do [ "$word" ] || exit; exec 3>&-; done; ${script}`,
+        'udrbd',
+        ...values,
+      ],
       {
         stdio: ['pipe', 'ignore', 'ignore', held ?? 'ignore'],
         detached: true,
@@ -28,6 +32,9 @@ export class Guardian {
     this.shell.stdin?.on('error', () => undefined);
   }
 
+  letGo(): void {
+    this.shell.stdin?.write('close\n');
+  }
   async dismiss(): Promise<void> {
     this.shell.stdin?.end('\n');
     await this.ended;

@@ -1,15 +1,27 @@
 /** The command's end of a backup (control/channel/backup-line.ts): the daemon keeps a moment while this lives. */
+import { randomBytes } from 'node:crypto';
 import { type BackupAnswer, type BackupRequest, type ImageFacts } from '../../control/channel/backup-line';
 import { connectJob, type JobLine, jobSocketPath } from '../../control/channel/job-line';
 import { trustedSocketExists } from '../../control/channel/run-directory';
 import { SetupError } from '../setup-error';
+import { describeMoment } from './describe-moment';
+import { type Description } from './description';
 import { startScratch } from './scratch-process';
 import { type Subject } from './subject';
 
 /** Milliseconds for the daemon's reason to arrive after an error. */
 const REASON_FOLLOWS = 200;
 
+/** What a destination wants of the daemon. */
+export type Wishes = Pick<
+  Extract<BackupRequest, { type: 'backup' }>,
+  'since' | 'checkpoint' | 'watchesReads'
+>;
+
+export const newCheckpoint = (): string => randomBytes(8).toString('hex');
+
 export class Moment {
+  time = new Date();
   readonly images: ImageFacts[] = [];
   private readonly line: JobLine<BackupRequest>;
   private onAnswer: (type: 'begun' | 'whole') => void = () => undefined;
@@ -53,13 +65,18 @@ export class Moment {
     return Promise.race([answered, this.failed]);
   }
 
-  begin(inconsistent: boolean): Promise<void> {
+  begin(inconsistent: boolean, wishes?: Wishes): Promise<void> {
+    this.time = new Date();
     const { subject, scratch } = this;
     const volumes = subject.devices.map(({ volume }) => volume);
     return this.ask(
-      { type: 'backup', resource: subject.resource.name, volumes, inconsistent, scratch },
+      { type: 'backup', resource: subject.resource.name, volumes, inconsistent, scratch, ...wishes },
       'begun',
     );
+  }
+  /** Before anything is passed. */
+  describe(): Promise<Description> {
+    return describeMoment(this.subject, this.images, this.time);
   }
   /** The daemon need not keep what lies before `offset`. */
   pass(volume: number, offset: number): void {

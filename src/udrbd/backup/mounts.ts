@@ -3,8 +3,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { blockDeviceAt } from '../../system/device-files';
+import { SetupError } from '../setup-error';
 
 interface Mount {
+  readonly id: string;
   readonly point: string;
   /** `MAJOR:MINOR` in the mount table. */
   readonly number: string;
@@ -46,29 +48,76 @@ function filesBelow(block: string): readonly string[] {
 const unescaped = (text: string): string =>
   text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 
-function mounts(): readonly Mount[] {
-  const table = fs.readFileSync('/proc/self/mountinfo', 'utf8');
-  return [...table.matchAll(/^\d+ \d+ (\S+) \S+ (\S+) .* - \S+ (\S+) /gm)].map(
-    ([, number = '', point = '', source = '']) => {
+/** As the process with that folder in /proc sees them. */
+function mounts(proc = '/proc/self'): readonly Mount[] {
+  const table = fs.readFileSync(`${proc}/mountinfo`, 'utf8');
+  return [...table.matchAll(/^(\d+) \d+ (\S+) \S+ (\S+) .* - \S+ (\S+) /gm)].map(
+    ([, id = '', number = '', point = '', source = '']) => {
       // Btrfs shows a number of its own.
+      const node = unescaped(source);
       const device = number.startsWith('0:')
-        ? source.startsWith('/') && blockDeviceAt(unescaped(source))
+        ? node.startsWith('/') && (blockDeviceAt(`${proc}/root${node}`) ?? blockDeviceAt(node))
         : number;
-      return { point: unescaped(point), number, files: device ? filesBelow(`/sys/dev/block/${device}`) : [] };
+      return {
+        id,
+        point: unescaped(point),
+        number,
+        files: device ? filesBelow(`/sys/dev/block/${device}`) : [],
+      };
     },
   );
 }
 
-/** One for each file system on these minors of the host with that run directory. */
-export function mountPointsOf(runDirectory: string, minors: readonly number[]): readonly string[] {
-  const isWanted = (file: string): boolean => {
+/** A process for each view of the mounts, this one first: containers have their own. */
+function viewers(): readonly string[] {
+  const byView = new Map<string, string>();
+  for (const name of ['self', ...fs.readdirSync('/proc').filter((one) => /^\d+$/.test(one))]) {
+    const view = attempt(() =>
+      ['ns/mnt', 'root'].map((link) => fs.readlinkSync(`/proc/${name}/${link}`)).join(),
+    );
+    if (view !== undefined && !byView.has(view)) byView.set(view, `/proc/${name}`);
+  }
+  return [...byView.values()];
+}
+
+/** Undefined if another mount hides it. */
+function openMount(proc: string, { id, point }: Mount): number | undefined {
+  const { O_RDONLY, O_DIRECTORY } = fs.constants;
+  const fd = attempt(() => fs.openSync(`${proc}/root${point}`, O_RDONLY | O_DIRECTORY));
+  if (fd === undefined) return undefined;
+  if (/^mnt_id:\s*(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1] === id) return fd;
+  fs.closeSync(fd);
+  return undefined;
+}
+
+export interface OpenedMount {
+  readonly point: string;
+  readonly fd: number;
+  readonly minors: readonly number[];
+}
+
+/** Each file system on these minors of the host with that run directory, wherever it is mounted. */
+export function fileSystemsOn(runDirectory: string, wanted: readonly number[]): readonly OpenedMount[] {
+  const minorOf = (file: string): readonly number[] => {
     const [, directory, minor] = DEVICE_FILE.exec(file) ?? [];
-    return directory === fs.realpathSync(runDirectory) && minors.includes(Number(minor));
+    return directory === fs.realpathSync(runDirectory) && wanted.includes(Number(minor))
+      ? [Number(minor)]
+      : [];
   };
-  const found = mounts().filter(({ files }) => files.some(isWanted));
-  return found
-    .filter((mount) => found.find(({ number }) => number === mount.number) === mount)
-    .map(({ point }) => point);
+  const found = new Map<string, Omit<OpenedMount, 'fd'> & { readonly fd: number | undefined }>();
+  for (const proc of viewers())
+    for (const mount of attempt(() => mounts(proc)) ?? []) {
+      const minors = mount.files.flatMap(minorOf);
+      if (minors.length > 0 && found.get(mount.number)?.fd === undefined)
+        found.set(mount.number, { point: mount.point, minors, fd: openMount(proc, mount) });
+    }
+  return [...found.values()].map(({ fd, ...mount }) => {
+    if (fd === undefined)
+      throw new SetupError(
+        `--freeze cannot reach the file system at ${mount.point}: another one is mounted over it, or it is no folder`,
+      );
+    return { ...mount, fd };
+  });
 }
 
 export function isOnOwnDevice(folder: string): boolean {

@@ -1,13 +1,16 @@
-/** An NBD client for the daemon's exports that has many requests under way, and receives data where they are wanted. */
+/** An NBD client that has many requests under way, and receives data where they are wanted. */
 import net from 'node:net';
 import * as nbd from '../../control/channel/nbd-exchanges';
 import { SetupError } from '../setup-error';
 
 const [STRUCTURED_MAGIC, DONE] = [0x668e33ef, 1];
 const Chunk = { DATA: 1, ERRORS: 32768 } as const;
-const READS_AS_ZEROS = 2;
+const [READS_AS_ZEROS, ENOSPC] = [2, 28];
+/** A read is to be answered with one chunk. */
+const DO_NOT_FRAGMENT = 4;
 /** Bytes that one question for holes is about. */
 const LONGEST_LOOK = 2 ** 31;
+const BLOCK = 4096;
 
 export interface Range {
   readonly offset: number;
@@ -25,6 +28,7 @@ interface Pending {
 export class NbdPipeline {
   /** Bytes. */
   size = 0;
+  sectorSize = 0;
   private readonly socket: net.Socket;
   private readonly pending = new Map<number, Pending>();
   private cookie = 0;
@@ -33,19 +37,26 @@ export class NbdPipeline {
   /** What is still to be filled. */
   private wanted: Uint8Array = new Uint8Array(0);
 
-  static open(path: string): Promise<NbdPipeline> {
+  /** `context`: of its block status. `file`: what it serves, for messages, if it is not the daemon. */
+  static open(path: string, context = 'base:allocation', file?: string): Promise<NbdPipeline> {
     return new Promise((resolve, reject) => {
-      const pipeline: NbdPipeline = new NbdPipeline(path);
+      const pipeline: NbdPipeline = new NbdPipeline(path, context, file);
       pipeline.pending.set(0, { offset: 0, into: undefined, resolve: () => resolve(pipeline), reject });
     });
   }
-  private constructor(path: string) {
-    this.exchange = this.converse();
+  private constructor(
+    path: string,
+    context: string,
+    private readonly file: string | undefined,
+  ) {
+    this.exchange = this.converse(context);
     this.received(0);
     const onread = { buffer: () => this.wanted, callback: (count: number) => this.received(count) };
     this.socket = net.connect({ path, onread });
     this.socket.on('error', (error) => this.fail(error.message));
-    this.socket.on('close', () => this.fail('the daemon has closed the connection'));
+    this.socket.on('close', () =>
+      this.fail(`${file === undefined ? 'the daemon' : 'qemu-nbd'} has closed the connection`),
+    );
   }
 
   private received(count: number): boolean {
@@ -63,19 +74,22 @@ export class NbdPipeline {
     }
     return true;
   }
-  private *converse(): nbd.Exchange {
+  private *converse(context: string): nbd.Exchange {
     yield* nbd.greeting();
-    this.size = yield* nbd.openExport('holes');
+    Object.assign(this, yield* nbd.openWithStatus(context));
     this.answer(0, Buffer.alloc(0));
     for (;;) yield* this.reply();
   }
-  /** The daemon answers each request with one chunk. */
+  /** Each request is answered with one chunk. */
   private *reply(): nbd.Exchange {
     const head = yield* nbd.receive(16);
     const cookie = head.readUInt32BE(12);
     const request = this.pending.get(cookie);
-    if (request === undefined) throw new Error('the daemon has answered what nobody asked');
-    const failed = (error: number): Error => new Error(`I/O error ${error} at byte ${request.offset}`);
+    if (request === undefined) throw new Error('the server has answered what nobody asked');
+    const failed = (error: number): Error =>
+      new Error(
+        `${error === ENOSPC ? 'No space left on device' : `I/O error ${error}`} at byte ${request.offset}`,
+      );
     if (head.readUInt32BE(0) !== STRUCTURED_MAGIC) {
       if (head.readUInt32BE(4) !== 0 || request.into !== undefined) throw failed(head.readUInt32BE(4));
       return this.answer(cookie, Buffer.alloc(0));
@@ -86,7 +100,7 @@ export class NbdPipeline {
     if (type >= Chunk.ERRORS) throw failed(payload.readUInt32BE(0));
     const dataBytes = type === Chunk.DATA ? length - 8 : undefined;
     if ((head.readUInt16BE(4) & DONE) === 0 || dataBytes !== request.into?.length)
-      throw new Error('the daemon has answered in part');
+      throw new Error('the server has answered in part');
     if (request.into !== undefined) yield { fill: request.into };
     this.answer(cookie, payload);
   }
@@ -95,7 +109,7 @@ export class NbdPipeline {
     this.pending.delete(cookie);
   }
   private fail(reason: string): void {
-    this.failure ??= new SetupError(reason);
+    this.failure ??= new SetupError(this.file === undefined ? reason : `${this.file}: ${reason}`);
     this.socket.destroy();
     for (const { reject } of this.pending.values()) reject(this.failure);
     this.pending.clear();
@@ -106,7 +120,9 @@ export class NbdPipeline {
       const isRead = command === nbd.Command.READ;
       this.cookie = (this.cookie % 0xffffffff) + 1;
       this.pending.set(this.cookie, { offset, into: isRead ? data : undefined, resolve, reject });
-      this.socket.write(nbd.requestHeader(command, offset, length, this.cookie));
+      const header = nbd.requestHeader(command, offset, length, this.cookie);
+      if (isRead) header.writeUInt16BE(DO_NOT_FRAGMENT, 4);
+      this.socket.write(header);
       if (!isRead && data !== undefined) this.socket.write(data);
     });
   }
@@ -124,19 +140,28 @@ export class NbdPipeline {
   async flush(): Promise<void> {
     await this.ask(nbd.Command.FLUSH, 0, 0);
   }
-  /** The whole export, in order. */
-  async *ranges(): AsyncGenerator<Range> {
-    for (let offset = 0; offset < this.size;) {
-      const status = await this.ask(
-        nbd.Command.BLOCK_STATUS,
-        offset,
-        Math.min(LONGEST_LOOK, this.size - offset),
-      );
-      for (let at = 4; at < status.length; at += 8) {
-        const length = status.readUInt32BE(at);
-        yield { offset, length, isHole: (status.readUInt32BE(at + 4) & READS_AS_ZEROS) !== 0 };
+  /** The block status from `start` to `end`, in order. */
+  async *status(start = 0, end = this.size): AsyncGenerator<Omit<Range, 'isHole'> & { flags: number }> {
+    for (let offset = start; offset < end;) {
+      const status = await this.ask(nbd.Command.BLOCK_STATUS, offset, Math.min(LONGEST_LOOK, end - offset));
+      for (let at = 4; at < status.length && offset < end; at += 8) {
+        const length = Math.min(status.readUInt32BE(at), end - offset);
+        yield { offset, length, flags: status.readUInt32BE(at + 4) };
         offset += length;
       }
+    }
+  }
+  /** Data and holes. A file system's holes may be smaller than a block of a checksum: those count as data. */
+  async *ranges(start = 0, end = this.size): AsyncGenerator<Range> {
+    let at = start;
+    for await (const { offset, length, flags } of this.status(start, end)) {
+      const isHole = (flags & READS_AS_ZEROS) !== 0;
+      const next =
+        offset + length === end
+          ? end
+          : Math.min(end, Math[isHole ? 'floor' : 'ceil']((offset + length) / BLOCK) * BLOCK);
+      if (next > at) yield { offset: at, length: next - at, isHole };
+      at = Math.max(at, next);
     }
   }
   /** Afterwards the device is not open any more. */

@@ -1,6 +1,6 @@
 /** Images are copied in pieces, several at a time, and zeros are left out. */
 import { contiguousMemory } from '../../system/huge-pages';
-import { type Range } from './nbd-pipeline';
+import { type NbdPipeline, type Range } from './nbd-pipeline';
 
 /** Bytes. */
 export const PIECE = 1 << 20;
@@ -48,3 +48,12 @@ export function* piecesOf({ offset, length, isHole }: Range, most = PIECE): Gene
   for (let at = 0; at < length; at += most)
     yield { offset: offset + at, length: Math.min(most, length - at), isHole };
 }
+
+export const writeSparsely = (device: NbdPipeline, start: number, bytes: Uint8Array): Promise<unknown> =>
+  Promise.all(
+    runsIn(bytes, start).map(({ offset, length, isHole }) =>
+      isHole
+        ? device.zero(offset, length)
+        : device.write(offset, bytes.subarray(offset - start, offset - start + length)),
+    ),
+  );

@@ -1,8 +1,9 @@
-/** Reads the image of one volume once, from its beginning to its end. */
-import { type ImageFacts, imageSocketPath } from '../../control/channel/backup-line';
+/** Reads the image of one volume once, from its beginning to its end: all of it, or what has changed. */
+import { dirtyBitmap, type ImageFacts, imageSocketPath } from '../../control/channel/backup-line';
+import { Checksum } from './checksum';
 import { type Moment } from './moment';
 import { NbdPipeline, type Range } from './nbd-pipeline';
-import { piecesOf, Window } from './pieces';
+import { PIECE, piecesOf, Window } from './pieces';
 import { Progress } from './progress';
 import { type Subject } from './subject';
 
@@ -14,16 +15,28 @@ export interface ImageSink {
   take(range: Range, bytes: Uint8Array | undefined): Promise<void>;
 }
 
+/** Asking for holes pays only in long ranges. */
+async function* changedRanges(socket: string, image: NbdPipeline, since: string): AsyncGenerator<Range> {
+  const bitmap = await NbdPipeline.open(socket, dirtyBitmap(since));
+  for await (const { offset, length, flags } of bitmap.status())
+    if (flags !== 0)
+      yield* length < PIECE ? [{ offset, length, isHole: false }] : image.ranges(offset, offset + length);
+  await bitmap.close();
+}
+
+/** `since`: a checkpoint. Resolves with the bytes that were read. */
 export async function readImage(
   { directory, resource }: Subject,
   moment: Moment,
   { volume, minor, size }: ImageFacts,
   sink: ImageSink,
-): Promise<void> {
-  const image = await NbdPipeline.open(imageSocketPath(directory, minor));
+  since?: string,
+): Promise<number> {
+  const socket = imageSocketPath(directory, minor);
+  const image = await NbdPipeline.open(socket);
   const progress = new Progress(`${resource.name}/${volume}`, size);
   const window = new Window();
-  let told = 0;
+  let [told, read] = [0, 0];
   let before: Promise<unknown> = Promise.resolve();
   const copy = async (range: Range, memory: Uint8Array): Promise<void> => {
     const bytes = range.isHole ? undefined : memory.subarray(0, range.length);
@@ -33,10 +46,11 @@ export async function readImage(
     const end = range.offset + range.length;
     if (end - told >= TELL_EVERY || end === size) moment.pass(volume, (told = end));
     progress.reach(end);
+    read += bytes?.length ?? 0;
     await sink.take(range, bytes);
   };
   try {
-    for await (const range of image.ranges())
+    for await (const range of since === undefined ? image.ranges() : changedRanges(socket, image, since))
       for (const piece of range.isHole ? [range] : piecesOf(range))
         await window.add((memory) => copy(piece, memory));
     await window.drain();
@@ -44,4 +58,22 @@ export async function readImage(
     progress.end();
   }
   await image.close();
+  return read;
+}
+
+/** The whole image. Resolves with its checksum. */
+export async function readSummed(
+  subject: Subject,
+  moment: Moment,
+  image: ImageFacts,
+  sink: ImageSink,
+): Promise<string> {
+  const checksum = new Checksum();
+  await readImage(subject, moment, image, {
+    take: (range, bytes) => {
+      if (bytes !== undefined) checksum.add(range.offset, bytes);
+      return sink.take(range, bytes);
+    },
+  });
+  return checksum.text;
 }

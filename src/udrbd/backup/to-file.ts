@@ -1,17 +1,17 @@
-/** A backup as a sparse file, or a folder of them. It gets its name when it is whole and on stable storage. */
+/** A backup as a sparse file with its description beside it, or a folder of them. It gets its name when it is whole and on stable storage. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { reserveOf } from '../../control/channel/backup-line';
 import { errorText } from '../../control/program/system-error';
-import { fromBytes } from '../../language/characters';
 import { setOpenFlag } from '../../system/file-calls';
 import { SetupError } from '../setup-error';
+import { DESCRIPTION_NAME, readDescription, withChecksums, writeDescription } from './description';
 import { type Destination } from './destination';
 import { Guardian } from './guardian';
 import { type Moment } from './moment';
 import { type Range } from './nbd-pipeline';
 import { runsIn } from './pieces';
-import { type ImageSink, readImage } from './read-image';
+import { type ImageSink, readSummed } from './read-image';
+import { spaceWatch, syncFolder } from './stable-files';
 import { imageName, type Subject } from './subject';
 
 /** What direct I/O asks for at most. */
@@ -19,8 +19,6 @@ const ALIGNMENT = 4096;
 
 /** Bytes between two flushes. An application's flush of the same disk has to wait for what the image has in that disk's cache. */
 const FLUSH_EVERY = 8 << 20;
-
-const deviceOf = (file: string): number | undefined => fs.statSync(file, { throwIfNoEntry: false })?.dev;
 
 class ImageFile implements ImageSink {
   private unflushed = 0;
@@ -54,17 +52,9 @@ class ImageFile implements ImageSink {
   }
 }
 
-function syncFolder(folder: string): void {
-  const fd = fs.openSync(folder, 'r');
-  fs.fsyncSync(fd);
-  fs.closeSync(fd);
-}
-
 export class ToFile implements Destination {
   private readonly partial: string;
   private readonly guardian: Guardian;
-  /** Some backing disk is a file on the same file system, and fails when that is full. */
-  private sharesSpace = false;
 
   constructor(
     private readonly subject: Subject,
@@ -81,31 +71,24 @@ export class ToFile implements Destination {
   private refuseExisting(): void {
     if (fs.lstatSync(path.resolve(this.name), { throwIfNoEntry: false }) !== undefined)
       throw new SetupError(`${this.name} exists, and a backup overwrites nothing. Choose a new name`);
+    // Throws unless it is the description of an image that has been deleted.
+    if (this.subject.devices.length === 1) readDescription(`${path.resolve(this.name)}.json`);
   }
-  private readonly lookAtSpace = (): void => {
-    if (!this.sharesSpace) return;
-    const { bavail, blocks, bsize } = fs.statfsSync(this.partial);
-    if (bavail * bsize < reserveOf(blocks * bsize))
-      throw new SetupError(
-        `the file system of ${this.name} is nearly full, and a backing disk needs the rest`,
-      );
-  };
 
   async read(moment: Moment): Promise<void> {
-    const disks = (await this.subject.control.dump()).flatMap(({ devices }) =>
-      devices.flatMap(({ disk }) => disk ?? []),
-    );
-    const own = deviceOf(this.partial);
-    this.sharesSpace = disks.some(({ backingDevice }) => deviceOf(fromBytes(backingDevice)) === own);
+    const description = await moment.describe();
+    const lookAtSpace = await spaceWatch(this.subject, this.partial, this.name);
+    const checksums: string[] = [];
     for (const image of moment.images) {
       const handle = await fs.promises.open(path.join(this.partial, imageName(image.volume)), 'wx', 0o600);
       // Not a multiple of SECTOR yet: a power cut leaves this file behind.
       await handle.truncate(image.size + 1);
-      const file = new ImageFile(handle, this.lookAtSpace);
-      await readImage(this.subject, moment, image, file);
+      const file = new ImageFile(handle, lookAtSpace);
+      checksums.push(await readSummed(this.subject, moment, image, file));
       await file.flushed;
       await handle.close();
     }
+    writeDescription(path.join(this.partial, DESCRIPTION_NAME), withChecksums(description, checksums));
   }
   async commit({ images }: Moment): Promise<void> {
     for (const { volume, size } of images) {
@@ -118,6 +101,8 @@ export class ToFile implements Destination {
     syncFolder(this.partial);
     this.refuseExisting();
     const only = images.length === 1 ? images[0] : undefined;
+    if (only !== undefined)
+      fs.renameSync(path.join(this.partial, DESCRIPTION_NAME), `${path.resolve(this.name)}.json`);
     fs.renameSync(
       only === undefined ? this.partial : path.join(this.partial, imageName(only.volume)),
       path.resolve(this.name),

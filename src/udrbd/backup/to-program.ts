@@ -1,9 +1,17 @@
 /** A backup that a program reads from the NBD exports, in any order and as often as it likes. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { imageSocketPath } from '../../control/channel/backup-line';
+import {
+  dirtyBitmap,
+  type ImageFacts,
+  imageSocketPath,
+  READ_BITMAP,
+} from '../../control/channel/backup-line';
+import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { type Destination } from './destination';
 import { exitOf } from './guardian';
+import { type Moment, newCheckpoint, type Wishes } from './moment';
+import { NbdPipeline } from './nbd-pipeline';
 import { type Subject } from './subject';
 
 /** Milliseconds between SIGTERM and SIGKILL. */
@@ -12,13 +20,42 @@ const PATIENCE = 5000;
 const uriOf = (socket: string): string =>
   `nbd+unix:///?socket=${socket.split('/').map(encodeURIComponent).join('/')}`;
 
+export interface ProgramOptions {
+  readonly incremental?: boolean;
+  readonly since?: string;
+  readonly unchecked?: boolean;
+}
+
+/** The first byte of data that no client has read; 0 if none has even looked. Undefined if all is read. */
+async function firstUnread(socket: string): Promise<number | undefined> {
+  const bitmap = await NbdPipeline.open(socket, READ_BITMAP);
+  const image = await NbdPipeline.open(socket);
+  for await (const { offset, length, flags } of bitmap.status()) {
+    if (flags !== 0) continue;
+    if (length === image.size) return 0;
+    for await (const range of image.ranges(offset, offset + length)) if (!range.isHole) return range.offset;
+  }
+  return undefined;
+}
+
 export class ToProgram implements Destination {
+  readonly wishes: Wishes;
   readonly name: string;
   private readonly words: readonly string[];
   private readonly variables: Record<string, string> = {};
   private running: { readonly child: ChildProcess; readonly exit: Promise<unknown> } | undefined;
 
-  constructor({ directory, devices, resource }: Subject, [name = '', ...words]: readonly string[]) {
+  constructor(
+    private readonly subject: Subject,
+    [name = '', ...words]: readonly string[],
+    private readonly options: ProgramOptions,
+  ) {
+    const { directory, devices, resource } = subject;
+    const { since } = options;
+    const checkpoint = options.incremental === true ? newCheckpoint() : undefined;
+    const wanted = since === undefined ? [] : devices.map(({ volume }) => [volume, since] as const);
+    this.wishes = { since: Object.fromEntries(wanted), checkpoint, watchesReads: true };
+    if (checkpoint !== undefined) this.variables['UDRBD_BACKUP_CHECKPOINT'] = checkpoint;
     this.name = name;
     const uris = new Map<string, string>();
     for (const { volume, minor } of devices) {
@@ -34,7 +71,27 @@ export class ToProgram implements Destination {
     this.words = words.map((word) => uris.get(word) ?? word);
   }
 
-  async read(): Promise<void> {
+  private offerChanges({ volume, since, changesUnknown, untracked }: ImageFacts): void {
+    const name = `${this.subject.resource.name}/${volume}`;
+    if (untracked !== undefined) say(2, `${name}: the next backup will be a full one: ${untracked}.`);
+    if (since === undefined && this.options.since !== undefined)
+      say(2, `${name}: there is no dirty bitmap since ${this.options.since}: ${changesUnknown}.`);
+    if (since === undefined) return;
+    this.variables[`UDRBD_BACKUP_BITMAP_${volume}`] = dirtyBitmap(since);
+    if (this.subject.devices.length === 1) this.variables['UDRBD_BACKUP_BITMAP'] = dirtyBitmap(since);
+  }
+  private async checkRead({ volume, minor }: ImageFacts): Promise<void> {
+    const { directory, resource } = this.subject;
+    const unread = await firstUnread(imageSocketPath(directory, minor));
+    if (unread === undefined) return;
+    throw new SetupError(
+      `${this.name} has not read ${resource.name}/${volume}${unread === 0 ? '' : ` at byte ${unread}`}. ` +
+        `It finds the export at {${volume}}, or with --pipe the image on standard input; if it leaves out unused blocks, give --unchecked`,
+    );
+  }
+
+  async read({ images }: Moment): Promise<void> {
+    for (const image of images) this.offerChanges(image);
     const child = spawn(this.name, this.words, {
       stdio: 'inherit',
       env: { ...process.env, ...this.variables },
@@ -43,6 +100,7 @@ export class ToProgram implements Destination {
     this.running = { child, exit };
     const problem = await exit;
     if (problem !== undefined) throw new SetupError(`${this.name} ${problem}`);
+    if (this.options.unchecked !== true) for (const image of images) await this.checkRead(image);
   }
   commit(): Promise<void> {
     return Promise.resolve();

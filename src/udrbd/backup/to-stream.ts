@@ -1,18 +1,21 @@
 /** A backup as one stream of bytes: on standard output, or on the standard input of a program. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { type Writable } from 'node:stream';
+import net from 'node:net';
 import { errorCode, errorText } from '../../control/program/system-error';
 import { isTerminal } from '../../control/program/terminal';
+import { openPipe } from '../../system/descriptors';
 import { pause } from '../join/resource-state';
 import { SetupError } from '../setup-error';
+import { ARCHIVE_END, archiveHeader, archiveMember, OPENING_NAME } from './archive';
+import { type Description, DESCRIPTION_NAME, descriptionText, withChecksums } from './description';
 import { type Destination } from './destination';
 import { exitOf, Guardian } from './guardian';
 import { type Moment } from './moment';
 import { type Range } from './nbd-pipeline';
 import { PIECE, piecesOf, ZEROS } from './pieces';
-import { type ImageSink, readImage } from './read-image';
-import { SECTOR, type Subject } from './subject';
+import { type ImageSink, readImage, readSummed } from './read-image';
+import { imageName, SECTOR, type Subject } from './subject';
 
 /**
  * The first byte goes alone, and whole sectors follow. So the length of the stream is a multiple of SECTOR only when the
@@ -24,13 +27,38 @@ class ImageStream implements ImageSink {
   /** Bytes at the beginning of the buffer that are not written yet. */
   private kept = 0;
   private last = Promise.resolve();
+  /** Of an archive. It is written when the daemon has confirmed the images. */
+  private ending = Buffer.alloc(0);
 
   constructor(private readonly output: (bytes: Uint8Array) => Promise<void>) {}
 
+  async copy(subject: Subject, moment: Moment, isArchive: boolean): Promise<void> {
+    if (!isArchive) {
+      for (const image of moment.images) await readImage(subject, moment, image, this);
+      return;
+    }
+    const time = moment.time.getTime();
+    const member = (name: string, description: Description): Buffer =>
+      archiveMember(name, Buffer.from(descriptionText(description)), time);
+    const description = await moment.describe();
+    const checksums: string[] = [];
+    await this.put(member(OPENING_NAME, description));
+    for (const image of moment.images) {
+      await this.put(archiveHeader(imageName(image.volume), image.size, time));
+      checksums.push(await readSummed(subject, moment, image, this));
+    }
+    this.ending = Buffer.concat([
+      member(DESCRIPTION_NAME, withChecksums(description, checksums)),
+      ARCHIVE_END,
+    ]);
+  }
+  private put(bytes: Uint8Array): Promise<void> {
+    return this.take({ offset: 0, length: bytes.length, isHole: false }, bytes);
+  }
   take(range: Range, bytes: Uint8Array | undefined): Promise<void> {
     this.last = this.last.then(async () => {
-      for (const { length } of piecesOf(range)) {
-        this.buffer.set(bytes ?? ZEROS.subarray(0, length), this.kept);
+      for (const { offset, length } of piecesOf({ ...range, offset: 0 })) {
+        this.buffer.set(bytes?.subarray(offset, offset + length) ?? ZEROS.subarray(0, length), this.kept);
         this.kept += length;
         if (!this.hasBegun) await this.write(1);
         await this.write(this.kept - (this.kept % SECTOR));
@@ -38,8 +66,9 @@ class ImageStream implements ImageSink {
     });
     return this.last;
   }
-  complete(): Promise<void> {
-    return this.write(this.kept);
+  async complete(): Promise<void> {
+    await this.put(this.ending);
+    await this.write(this.kept);
   }
   private async write(length: number): Promise<void> {
     try {
@@ -65,7 +94,7 @@ async function toStandardOutput(bytes: Uint8Array): Promise<void> {
   }
 }
 
-function toInputOf({ stdin }: { readonly stdin: Writable }): (bytes: Uint8Array) => Promise<void> {
+function toInputOf(stdin: net.Socket): (bytes: Uint8Array) => Promise<void> {
   stdin.on('error', () => undefined);
   return (bytes) =>
     new Promise((resolve, reject) => stdin.write(bytes, (error) => (error ? reject(error) : resolve())));
@@ -74,7 +103,7 @@ function toInputOf({ stdin }: { readonly stdin: Writable }): (bytes: Uint8Array)
 function onlyOneVolume({ devices, resource: { name } }: Subject): void {
   if (devices.length > 1)
     throw new SetupError(
-      `${name} has ${devices.length} volumes, and a stream holds one. Name it as ${name}/VOLUME, or write all into a folder`,
+      `${name} has ${devices.length} volumes, and a raw stream holds one. Name it as ${name}/VOLUME, or give --archive`,
     );
 }
 
@@ -82,15 +111,20 @@ export class ToOutput implements Destination {
   readonly name = 'standard output';
   private readonly stream = new ImageStream(toStandardOutput);
 
-  constructor(private readonly subject: Subject) {
-    onlyOneVolume(subject);
+  constructor(
+    private readonly subject: Subject,
+    private readonly isArchive: boolean,
+  ) {
+    if (!isArchive) onlyOneVolume(subject);
     if (isTerminal(1)) throw new SetupError('an image is not written to a terminal: redirect the output');
   }
-  async read(moment: Moment): Promise<void> {
-    for (const image of moment.images) await readImage(this.subject, moment, image, this.stream);
+  read(moment: Moment): Promise<void> {
+    return this.stream.copy(this.subject, moment, this.isArchive);
   }
-  commit(): Promise<void> {
-    return this.stream.complete();
+  async commit(): Promise<void> {
+    await this.stream.complete();
+    const output = fs.fstatSync(1);
+    if (output.isFile() || output.isBlockDevice()) fs.fsyncSync(1);
   }
   abort(): Promise<string> {
     // A full file system ends a file with a whole block.
@@ -107,7 +141,7 @@ while kill -s 0 -- "-$1" && [ $((count += 1)) -le 50 ]; do sleep 0.1; done
 kill -s KILL -- "-$1"`;
 
 interface Reader {
-  readonly child: ChildProcess;
+  readonly input: net.Socket;
   readonly exit: Promise<string | undefined>;
   readonly stream: ImageStream;
   /** Holds the stream open, and ends the program first. */
@@ -122,35 +156,35 @@ export class ToPipe implements Destination {
   constructor(
     private readonly subject: Subject,
     private readonly command: readonly string[],
+    private readonly isArchive: boolean,
   ) {
-    onlyOneVolume(subject);
+    if (!isArchive) onlyOneVolume(subject);
     this.name = command[0] ?? '';
   }
   async read(moment: Moment): Promise<void> {
+    const { reading, writing } = openPipe();
     const child = spawn(this.name, this.command.slice(1), {
-      stdio: ['pipe', 'inherit', 'inherit'],
+      stdio: [reading, 'inherit', 'inherit'],
       detached: true,
     });
+    fs.closeSync(reading);
     const exit = exitOf(child);
     const early = exit.then((problem) => {
       throw new SetupError(`${this.name} ${problem ?? 'has ended before the image did'}`);
     });
     if (child.pid === undefined) return early;
-    const stream = new ImageStream(toInputOf(child));
-    this.reader = {
-      child,
-      exit,
-      stream,
-      guardian: new Guardian(END_GROUP, [String(child.pid)], child.stdin),
-    };
-    for (const image of moment.images)
-      await Promise.race([early, readImage(this.subject, moment, image, stream)]);
+    const guardian = new Guardian(END_GROUP, [String(child.pid)], writing);
+    const input = new net.Socket({ fd: writing, readable: false, writable: true });
+    const stream = new ImageStream(toInputOf(input));
+    this.reader = { input, exit, stream, guardian };
+    await Promise.race([early, stream.copy(this.subject, moment, this.isArchive)]);
   }
   async commit(): Promise<void> {
     const { reader } = this;
     if (reader === undefined) return;
     await reader.stream.complete();
-    reader.child.stdin?.end();
+    reader.input.destroy();
+    reader.guardian.letGo();
     const problem = await reader.exit;
     if (problem !== undefined) throw new SetupError(`${this.name} ${problem}`);
     await reader.guardian.dismiss();

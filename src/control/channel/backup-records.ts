@@ -1,0 +1,26 @@
+/** When the volumes of this node were last backed up, for the metrics: a file for each, which holds the time in milliseconds. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { stateFolderOf } from './last-known-disk';
+
+/** 0: it was tried, and has never succeeded. */
+export type BackupTimes = (resource: string, volume: number) => number | undefined;
+
+const folderOf = (runDirectory: string): string => path.join(stateFolderOf(runDirectory), 'backups');
+const nameOf = (resource: string, volume: number): string => `${encodeURIComponent(resource)}.${volume}`;
+
+/** Without a time, only the attempt. Throws what the file system throws. */
+export function recordBackup(runDirectory: string, resource: string, volume: number, time?: number): void {
+  const file = path.join(folderOf(runDirectory), nameOf(resource, volume));
+  if (time === undefined && fs.existsSync(file)) return;
+  fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+  fs.writeFileSync(`${file}.new`, `${time ?? 0}\n`, { mode: 0o600, flush: true });
+  fs.renameSync(`${file}.new`, file);
+}
+
+export async function readBackupTimes(runDirectory: string): Promise<BackupTimes> {
+  const [folder, times] = [folderOf(runDirectory), new Map<string, number>()];
+  for (const name of await fs.promises.readdir(folder).catch(() => []))
+    times.set(name, Number(await fs.promises.readFile(path.join(folder, name), 'utf8').catch(() => '')) || 0);
+  return (resource, volume) => times.get(nameOf(resource, volume));
+}

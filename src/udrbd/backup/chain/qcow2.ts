@@ -1,0 +1,94 @@
+/** qemu-img and qemu-nbd do all that touches a qcow2 file. */
+import { spawn, spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { isInstalled } from '../../join/programs';
+import { pause } from '../../join/resource-state';
+import { SetupError } from '../../setup-error';
+import { exitOf } from '../guardian';
+import { NbdPipeline } from '../nbd-pipeline';
+
+/** Its flags are the number of the file in the chain that has the range, from 1; 0 if none has. */
+export const DEPTH_CONTEXT = 'qemu:allocation-depth';
+/** Bytes. qcow2 has no room for the tables of small clusters beyond that. */
+const LARGEST_WITH_SMALL_CLUSTERS = 16 * 1024 ** 4;
+
+export function requireQemu(): void {
+  const missing = ['qemu-img', 'qemu-nbd'].find((program) => !isInstalled(program));
+  if (missing !== undefined)
+    throw new SetupError(`a chain of backups needs ${missing}: install the package qemu-utils or qemu-img`);
+}
+
+function qemuImg(...words: readonly string[]): string {
+  const { status, stdout, stderr, error } = spawnSync('qemu-img', words, { encoding: 'utf8' });
+  if (status !== 0)
+    throw new SetupError(error?.message ?? (stderr.trim() || `qemu-img ${words[0]} has failed`));
+  return stdout;
+}
+
+/** `backing`: a file in the same folder. Small clusters keep scattered changes small. */
+export function createImage(file: string, size: number, backing: string | undefined): void {
+  const cluster = backing === undefined || size > LARGEST_WITH_SMALL_CLUSTERS ? '64k' : '8k';
+  const below = backing === undefined ? [] : ['-F', 'qcow2', '-b', path.basename(backing)];
+  fs.writeFileSync(file, '', { mode: 0o600 });
+  qemuImg('create', '-q', '-f', 'qcow2', '-o', `cluster_size=${cluster}`, ...below, file, String(size));
+}
+
+/** The file and those that it is based on. Throws if one is missing. */
+export const filesOfChain = (file: string): readonly string[] =>
+  (
+    JSON.parse(qemuImg('info', '-f', 'qcow2', '--backing-chain', '--output=json', file)) as {
+      filename: string;
+    }[]
+  ).map(({ filename }) => filename);
+
+/** Afterwards `base` has the contents of `file`. All files above it keep theirs, also if this is interrupted. */
+export function commitInto(base: string, file: string): void {
+  qemuImg('commit', '-q', '-f', 'qcow2', '-t', 'writeback', '-d', '-b', base, file);
+}
+
+/** qemu-nbd ends with its only connection, and so with this process. */
+export class ServedImage {
+  static async open(file: string, access: 'read' | 'write', context?: string): Promise<ServedImage> {
+    const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-nbd-'));
+    const socket = path.join(folder, 'socket');
+    const options = [
+      '-f',
+      'qcow2',
+      '--allocation-depth',
+      access === 'read' ? '--read-only' : '--discard=unmap',
+    ];
+    const child = spawn('qemu-nbd', [...options, '-k', socket, path.resolve(file)], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    let complaint = '';
+    child.stderr.on('data', (text: Buffer) => (complaint ||= text.toString().trim()));
+    const closed = new Promise((resolve) => child.once('close', resolve));
+    let outcome: string | undefined;
+    const ended = exitOf(child).then(async (problem) => {
+      await closed;
+      outcome = complaint || `qemu-nbd ${problem ?? 'has ended'}`;
+      return problem === undefined ? undefined : outcome;
+    });
+    try {
+      for (; ; await pause(5)) {
+        const image = await NbdPipeline.open(socket, context, file).catch(() => undefined);
+        if (image !== undefined) return new ServedImage(image, ended);
+        if (outcome !== undefined) throw new SetupError(outcome);
+      }
+    } finally {
+      fs.rmSync(folder, { recursive: true, force: true });
+    }
+  }
+  private constructor(
+    readonly image: NbdPipeline,
+    private readonly ended: Promise<string | undefined>,
+  ) {}
+
+  async close(): Promise<void> {
+    await this.image.close();
+    const problem = await this.ended;
+    if (problem !== undefined) throw new SetupError(problem);
+  }
+}

@@ -1,0 +1,197 @@
+/** `udrbd restore`: writes images through the Primary's devices, so that every node gets them. */
+import { Command } from 'commander';
+import { type PeerDeviceSnapshot } from '../../../control/contract/snapshot';
+import { DiskState, Role } from '../../../control/contract/states';
+import { drbdadm } from '../../../control/diagnosis/commands';
+import { listed, peerName } from '../../../control/diagnosis/finding';
+import { say } from '../../../lab/say';
+import { confirmPlan, type PlanOptions } from '../../apply/ask-all';
+import { pause } from '../../join/resource-state';
+import { SetupError } from '../../setup-error';
+import { originOf } from '../description';
+import { type Subject, subjectOf } from '../subject';
+import { checkForm, checkImages, checkReading, Damaged, limitOfCheck, type Reading } from './check-image';
+import { VolumeRestore } from './restore-volume';
+import { openBackup, type StoredBackup, type StoredImage } from './stored-backup';
+import { WaitNotice } from './wait-notice';
+
+interface RestoreOptions extends PlanOptions {
+  readonly unchecked?: boolean;
+}
+
+/** Milliseconds: the daemon notices an unmount a little later. */
+const OPENERS_LEAVE = 1500;
+
+async function mustBeFree({ control, resource: { name }, devices, host }: Subject): Promise<void> {
+  const [resource] = await control.dump(name);
+  if (resource?.info.role !== Role.Primary)
+    throw new SetupError(
+      `${name} is not Primary on ${host}. Restore on the Primary, or run '${drbdadm('primary', name)}'`,
+    );
+  const rival = resource.connections.find(({ info }) => info.role === Role.Primary);
+  if (rival !== undefined)
+    throw new SetupError(
+      `${name} may be in use on ${peerName(rival)}, which is Primary, too. Demote that first`,
+    );
+  for (const deadline = Date.now() + OPENERS_LEAVE; ; await pause(100)) {
+    const openers = (await control.openers()).filter((opener) =>
+      devices.some(({ minor }) => minor === opener.minor),
+    );
+    if (openers.length === 0) return;
+    const names = listed(openers.map(({ command, pid }) => `${command} (pid ${pid})`));
+    if (Date.now() > deadline)
+      throw new SetupError(`${name} is in use on ${host} by ${names}. Stop that, or unmount`);
+  }
+}
+
+/** In the order of the images. Every volume gets one, and no image is left out unless a volume is named. */
+function pair(subject: Subject, name: string, given: string, { images }: StoredBackup) {
+  const { devices, resource } = subject;
+  const [only] = images.length === 1 ? images : [];
+  if (only !== undefined && only.volume === undefined && devices.length > 1)
+    throw new SetupError(
+      `${resource.name} has ${devices.length} volumes. Name one as ${resource.name}/VOLUME, or give the folder of a backup`,
+    );
+  const isForAny = only !== undefined && (only.volume === undefined || resource.devices.length === 1);
+  const deviceOf = (image: StoredImage) => devices.find(({ volume }) => isForAny || volume === image.volume);
+  const pairs = images.flatMap((image) =>
+    [deviceOf(image) ?? []].flat().map((device) => ({ device, image })),
+  );
+  const empty = devices.find((device) => !pairs.some((one) => one.device === device));
+  if (empty !== undefined)
+    throw new SetupError(
+      `${given} has no image of volume ${empty.volume}. To restore another one, name it as ${resource.name}/VOLUME`,
+    );
+  const extra = images.find((image) => deviceOf(image) === undefined);
+  if (extra !== undefined && name === resource.name)
+    throw new SetupError(
+      `${extra.name} would be left out: ${name} has no volume ${extra.volume}. Add that, or name a volume as ${name}/VOLUME`,
+    );
+  return pairs;
+}
+
+/** Runs checks. With --unchecked, what they find is a warning. */
+class Checks {
+  readonly overruled = new Set<string>();
+  constructor(private readonly isUnchecked: boolean) {}
+
+  async run(check: () => unknown): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error;
+      if (!this.isUnchecked) throw new SetupError(`${error.message} (--unchecked restores it as it is)`);
+      this.overruled.add(`${error.message}.`);
+    }
+  }
+}
+
+function warningsOf(
+  { resource }: Subject,
+  backup: StoredBackup,
+  volumes: readonly VolumeRestore[],
+): string[] {
+  const { description, warnings = [] } = backup;
+  const peers = resource.connections.map(peerName);
+  const isOther = description !== undefined && description.resource !== resource.name;
+  return [
+    ...(peers.length === 0
+      ? []
+      : [`this is replicated to ${listed(peers)}: no node keeps the present data.`]),
+    ...(isOther ? [`this is a backup of ${description.resource}, not of ${resource.name}.`] : []),
+    ...warnings,
+    ...volumes.flatMap((volume) => [volume.warnings(), limitOfCheck(volume.image) ?? []].flat()),
+  ];
+}
+
+async function write(
+  subject: Subject,
+  backup: StoredBackup,
+  volumes: readonly VolumeRestore[],
+  checks: Checks,
+): Promise<void> {
+  const readings = new Map<StoredImage, Reading>();
+  for (const volume of volumes) await volume.clearHead();
+  for (const volume of volumes) {
+    const reading = await volume.writeBody((size) =>
+      checkForm({ ...volume.image, formatAdvice: undefined }, size),
+    );
+    await checks.run(() => checkForm(volume.image, reading.size));
+    readings.set(volume.image, reading);
+  }
+  await checks.run(async () => {
+    const ending = await backup.ending?.();
+    for (const [image, reading] of readings) checkReading(image, reading, ending);
+  });
+  await mustBeFree(subject);
+  for (const volume of volumes) await volume.writeHead();
+}
+
+async function peersBehind({ control, resource, devices }: Subject): Promise<readonly string[]> {
+  const [now] = await control.dump(resource.name);
+  const lacks = ({ volume, info }: PeerDeviceSnapshot): boolean =>
+    devices.some((device) => device.volume === volume) &&
+    ![DiskState.UpToDate, DiskState.Diskless].some((state) => state === info.disk);
+  return (now?.connections ?? []).filter(({ peerDevices }) => peerDevices.some(lacks)).map(peerName);
+}
+
+async function restore(name: string, given: string, options: RestoreOptions): Promise<void> {
+  if (given === '-' && options.yes !== true && options.dryRun !== true)
+    throw new SetupError(
+      'standard input holds the image, so nobody can be asked: look with --dry-run, then give --yes',
+    );
+  const subject = await subjectOf(name);
+  await mustBeFree(subject);
+  const backup = await openBackup(given, options.unchecked);
+  const [notice, checks] = [new WaitNotice(subject, backup.stream), new Checks(options.unchecked === true)];
+  const volumes = pair(subject, name, given, backup).map(
+    ({ device, image }) => new VolumeRestore(subject, device, image, notice.onProgress),
+  );
+  for (const volume of volumes) {
+    await checks.run(() => checkForm(volume.image, volume.image.size));
+    await notice.during(() => volume.prepare());
+    await checks.run(() => volume.checkUsable());
+  }
+  if (backup.stream === undefined)
+    await checks.run(() =>
+      checkImages(
+        backup,
+        volumes.map(({ image }) => image),
+      ),
+    );
+  if (backup.description !== undefined) say(1, `This is the backup of ${originOf(backup.description)}.`);
+  const lines = volumes.map(
+    (volume) => [subject.host, { text: volume.describe(), destroysData: true }] as const,
+  );
+  if (!(await confirmPlan(lines, [...warningsOf(subject, backup, volumes), ...checks.overruled], options)))
+    return;
+  await mustBeFree(subject);
+  try {
+    await notice.during(() => write(subject, backup, volumes, checks));
+  } catch (error) {
+    if (!(error instanceof SetupError)) throw error;
+    throw new SetupError(
+      `the restore FAILED: ${error.message}. ${name} is partly overwritten, and of no use until a restore succeeds.`,
+    );
+  }
+  const behind = await peersBehind(subject);
+  if (behind.length > 0) say(1, `Warning: ${listed(behind)} will have it only after a resync.`);
+  const limits = [...checks.overruled, ...volumes.flatMap(({ image }) => limitOfCheck(image) ?? [])];
+  say(
+    1,
+    `${name} is restored.${limits.length === 0 ? ' The checksums are right.' : ` Note: ${limits.join(' ')}`}`,
+  );
+}
+
+export const restoreCommand = (): Command =>
+  new Command('restore')
+    .description('on the Primary: overwrite a resource that is not in use with a backup')
+    .argument('<resource>', 'all of its volumes, or RESOURCE/VOLUME')
+    .argument(
+      '<image>',
+      'a raw image, an archive, the folder of a backup, a chain or one of its points, or - for standard input',
+    )
+    .option('--dry-run', 'only check the image and show what would be overwritten')
+    .option('--yes', 'do not ask')
+    .option('--unchecked', 'restore it even if it is damaged, cut off, or looks like another format')
+    .action(restore);

@@ -1,0 +1,87 @@
+/** What `udrbd backup` and `restore` check before they exit with 0. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { type Description } from '../../src/udrbd/backup/description';
+import { withPrograms } from '../programs';
+import { until } from '../until';
+import { fails, fill, folder, image, lab, MiB, Script, succeeds } from './backup-lab';
+
+const flip = (file: string, at: number): string => `printf x | dd of=${file} bs=1 seek=${at} conv=notrunc`;
+
+test('a file describes itself, and is checked before a byte is written', async () => {
+  await fill(1, 3);
+  await succeeds(
+    'beta',
+    'udrbd backup r0/0 file && udrbd backup --check file',
+    /backup of r0 on beta[^]*checksums are right/,
+  );
+  const description = JSON.parse(image('file.json').toString()) as Description;
+  expect(description.volumes).toMatchObject([{ volume: 0, size: image('file').length, sectorSize: 512 }]);
+  expect(description.configuration).toMatch(/^resource r0 \{/m);
+  const recorded = fs.readFileSync(path.join(lab.host('beta').runDirectory, 'lib/backups/r0.0'), 'utf8');
+  expect(Number(recorded)).toBe(Date.parse(description.time));
+
+  await fill(2, 3);
+  await fails('alpha', `${flip('file', 2 * MiB)}; udrbd restore --yes r0/0 file`, /file is damaged/);
+  await fails('alpha', 'truncate -s 8M file; udrbd restore --yes r0/0 file', /file is cut off/);
+  expect(lab.onDisk('alpha', 1)).toEqual([2]);
+  await succeeds('alpha', 'udrbd restore --yes --unchecked r0/0 file', /is restored. Note: file is cut off/);
+  await succeeds('alpha', 'udrbd restore --yes r0/0 - < file', /is restored. Note: could not check/);
+  await fails('alpha', 'udrbd backup --check - < file', /could not check/);
+});
+
+test('an archive carries all volumes through a pipe, and is checked at its end', async () => {
+  await fill(3, 3);
+  await lab.write('alpha', 700, 4, 1);
+  await succeeds('beta', 'udrbd backup r0 --archive --pipe -- dd if=/dev/stdin of=archive bs=1M');
+  await succeeds('beta', 'mkdir unpacked && tar -C unpacked -xf archive && udrbd backup --check unpacked');
+  await fill(5, 3);
+  await fails('alpha', 'head -c -2048 archive | udrbd restore --yes r0 -', /is cut off.*partly overwritten/);
+  expect(lab.onDisk('alpha', 1)).toEqual([0]);
+  await succeeds('alpha', 'cat archive | udrbd restore --yes r0/1 -', /checksums are right/);
+  await succeeds('alpha', 'cat archive | udrbd restore --yes r0 -', /checksums are right/);
+  expect(lab.onDisk('beta', 1)).toEqual([3]);
+  await fails(
+    'alpha',
+    `${flip('archive', 2 * MiB)}; cat archive | udrbd restore --yes r0 -`,
+    /0.img in standard input is damaged/,
+  );
+  await fails('alpha', 'cp unpacked/{1,2}.img && udrbd restore --yes r0 unpacked', /2.img would be left out/);
+});
+
+withPrograms('nbdcopy', 'qemu-io')('a command that leaves data unread has made no backup', async () => {
+  await fill(6, 2);
+  await fails('beta', 'udrbd backup r0/0 -- dd of=nothing < /dev/null', /dd has not read r0\/0\. /);
+  await fails('beta', 'udrbd backup r0 -- nbdcopy {0} null:', /has not read r0\/1/);
+  await fails(
+    'beta',
+    `udrbd backup r0/0 -- qemu-io -r -f raw -c 'read 0 1M' {}`,
+    /not read r0\/0 at byte 1048576/,
+  );
+  await succeeds('beta', 'udrbd backup r0/0 -- qemu-img convert -O qcow2 {} converted');
+});
+
+test('damage that a scrub has found is named, and travels with the backup', async () => {
+  await fill(7, 1);
+  await succeeds('beta', `${flip('"$UDRBD_RUN_DIR/../disk"', 12288)}; udrbd scrub r0/0; [ $? = 2 ]`);
+  await succeeds(
+    'beta',
+    'udrbd backup r0/0 file',
+    /scrub has found damage in r0\/0 on beta[^]*may be DAMAGED/,
+  );
+  await succeeds('alpha', 'udrbd restore --dry-run r0/0 file', /Warning: when file was taken: A scrub/);
+  await fill(7, 1);
+  await succeeds('beta', 'udrbd scrub r0/0');
+});
+
+test('a restore says what it waits for', async () => {
+  fs.writeFileSync(path.join(folder, 'file'), Buffer.alloc(MiB, 8));
+  await lab.drbdadm('alpha', 'suspend-io', 'r0');
+  const restore = new Script('alpha', 'udrbd restore --yes r0/0 file');
+  await until(
+    () => restore.output,
+    () => restore.output.includes('The restore waits: I/O of r0 is suspended'),
+  );
+  await lab.drbdadm('alpha', 'resume-io', 'r0');
+  await restore.ends(0);
+});
