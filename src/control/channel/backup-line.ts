@@ -50,6 +50,8 @@ export interface ImageFacts {
   readonly disk: DiskState;
   readonly currentUuid: string;
   readonly sectorSize: number;
+  /** Sectors that no resync could bring. The image has the old data there. */
+  readonly lost: readonly { readonly sector: number; readonly sectors: number }[];
   /** The checkpoint of the dirty bitmap, or why there is none. */
   readonly since?: string | undefined;
   readonly changesUnknown?: string | undefined;

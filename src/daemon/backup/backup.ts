@@ -3,6 +3,7 @@ import {
   type BackupAnswer,
   type BackupRequest,
   dirtyBitmap,
+  type ImageFacts,
   imageSocketPath,
   READ_BITMAP,
 } from '../../control/channel/backup-line';
@@ -32,6 +33,7 @@ interface Volume {
   readonly minor: number;
   readonly copier: CopyBeforeWrite;
   readonly sectorSize: number;
+  readonly lost: ImageFacts['lost'];
   tracking?: Tracking | 'asked';
 }
 
@@ -55,6 +57,13 @@ function directoryOf(image: Image): DeviceDirectory {
       return facts && { ...facts, bitmaps: [...image.bitmaps.keys()] };
     },
   };
+}
+
+/** Returns what the command is told of them. */
+function offerChanges(image: Image, { changes, untracked }: Tracking): Partial<ImageFacts> {
+  if ('unknown' in changes) return { changesUnknown: changes.unknown, untracked };
+  image.bitmaps.set(dirtyBitmap(changes.since), changes.blocks);
+  return { since: changes.since, untracked };
 }
 
 /** Its methods are called within inputs. */
@@ -97,6 +106,7 @@ export class Backup {
         volume,
         minor,
         sectorSize: logicalBlockSize(live),
+        lost: live.backing?.superblock.lostSectors ?? [],
         copier: new CopyBeforeWrite(disk, sizeOf(device), scratch, queue, this.fail),
       });
     }
@@ -192,11 +202,9 @@ export class Backup {
   private serve(): void {
     const { directory, queue } = this.context;
     const { resource: resourceName } = this.order;
-    for (const { volume, minor, copier, sectorSize, tracking } of this.volumes) {
-      const { changes, untracked } = typeof tracking === 'object' ? tracking : ({} as Partial<Tracking>);
-      const known = changes !== undefined && 'since' in changes ? changes : undefined;
+    for (const { volume, minor, copier, tracking, ...facts } of this.volumes) {
       const image = new Image({ volume, minor, resourceName }, copier, queue);
-      if (known !== undefined) image.bitmaps.set(dirtyBitmap(known.since), known.blocks);
+      const changes = typeof tracking === 'object' ? offerChanges(image, tracking) : {};
       if (this.order.watchesReads === true) image.bitmaps.set(READ_BITMAP, new BlockSet());
       const server = new NbdServer(queue, queue, directoryOf(image), this.fail);
       this.servers.push(server);
@@ -207,20 +215,9 @@ export class Backup {
       }
       const device = this.atCut?.devices.find((each) => each.volume === volume);
       if (this.atCut === undefined || device === undefined) return this.end(`volume ${volume} is gone`);
-      const state = { role: this.atCut.info.role, disk: device.info.disk };
       const currentUuid = device.statistics?.currentUuid ?? '';
-      this.tell({
-        type: 'image',
-        volume,
-        minor,
-        size: image.size,
-        ...state,
-        currentUuid,
-        sectorSize,
-        since: known?.since,
-        changesUnknown: changes && 'unknown' in changes ? changes.unknown : undefined,
-        untracked,
-      });
+      const state = { role: this.atCut.info.role, disk: device.info.disk, currentUuid };
+      this.tell({ type: 'image', volume, minor, size: image.size, ...state, ...facts, ...changes });
     }
     this.phase = 'served';
     this.context.log.write('info', `drbd ${resourceName}: backup begun`);

@@ -72,9 +72,7 @@ function record({ directory, resource, devices }: Subject, time?: number): void 
 
 async function backup(given: string, words: readonly string[], options: BackupOptions): Promise<void> {
   const subject = await subjectOf(given);
-  const damage = (
-    await Promise.all(subject.devices.map(({ volume }) => knownDamageOf(subject, volume)))
-  ).flat();
+  const damage: string[] = [];
   record(subject);
   const destination = destinationOf(subject, words, options);
   try {
@@ -82,6 +80,7 @@ async function backup(given: string, words: readonly string[], options: BackupOp
     const mounts = options.freeze === true ? await fileSystemsToFreeze(subject) : [];
     await whileFrozen(mounts, () => moment.begin(options.inconsistent === true, destination.wishes));
     for (const image of moment.images) say(2, stateLine(subject, image));
+    for (const image of moment.images) damage.push(...(await knownDamageOf(subject, image)));
     await moment.confirm(destination.read(moment));
     await destination.commit(moment);
     if (damage.length === 0) record(subject, moment.time.getTime());

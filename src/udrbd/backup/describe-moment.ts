@@ -11,7 +11,7 @@ import { type Contents, contentsOf } from './contents';
 import { type Description } from './description';
 import { NbdPipeline } from './nbd-pipeline';
 import { PIECE } from './pieces';
-import { type Subject } from './subject';
+import { SECTOR, type Subject } from './subject';
 
 const DOUBTS: Readonly<Partial<Record<DiskState, string>>> = {
   [DiskState.Inconsistent]:
@@ -37,8 +37,11 @@ export function stateLine(subject: Subject, image: ImageFacts): string {
   return `${subject.resource.name}/${volume} on ${subject.host}: ${facts}.${doubt === undefined ? '' : ` ${doubt}`}`;
 }
 
-/** Sentences on what scrubs and verifies have found of this node's disk. */
-export async function knownDamageOf(subject: Subject, volume: number): Promise<readonly string[]> {
+/** Sentences on what scrubs, verifies and resyncs have found of this node's disk. */
+export async function knownDamageOf(
+  subject: Subject,
+  { volume, lost }: ImageFacts,
+): Promise<readonly string[]> {
   const { directory, resource, host, control } = subject;
   const { scrub = [], scrubProblem } = await readScrubRecords(directory, resource.name);
   const here = (scrub.find((record) => record.volume === volume)?.damaged ?? []).filter(
@@ -51,6 +54,8 @@ export async function knownDamageOf(subject: Subject, volume: number): Promise<r
   return [
     here.length > 0 &&
       `A scrub has found damage in ${name}: ${blocksIn(here)} of its blocks, the first at byte ${here[0]?.offset}.`,
+    lost[0] !== undefined &&
+      `${name} has damaged sectors that no resync could bring, the first at byte ${lost[0].sector * SECTOR}: the image has old data there.`,
     others.length > 0 && `A verify has found that ${name} differs from ${listed(others.map(peerName))}.`,
     scrubProblem !== undefined && `What scrubs have found in ${name} is not known: ${scrubProblem}.`,
   ].filter((sentence) => sentence !== false);
@@ -78,7 +83,7 @@ export async function describeMoment(
     const { volume, size, sectorSize, currentUuid } = image;
     const state = { role: roleName(image.role), disk: diskStateName(image.disk), currentUuid };
     const contents = await contentsOfImage(subject.directory, image);
-    const warnings = [doubtOf(subject, image) ?? [], await knownDamageOf(subject, volume)].flat();
+    const warnings = [doubtOf(subject, image) ?? [], await knownDamageOf(subject, image)].flat();
     volumes.push({ volume, size, sectorSize, ...state, contents, warnings });
   }
   const { name: resource } = subject.resource;
