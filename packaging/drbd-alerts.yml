@@ -30,6 +30,29 @@ groups:
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: I/O hangs'
           description: "The disk or a peer does not complete requests. 'drbdadm why --cluster {{ $labels.name }}' says which."
+      - alert: DrbdBadBlocks
+        expr: udrbd_device_bad_blocks > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: {{ $value }} blocks cannot be read'
+          description: "No disk has a copy, and reads of them fail until they are written. 'drbdadm why {{ $labels.name }}' names them."
+      - alert: DrbdDamagedBlocks
+        expr: udrbd_scrub_damaged_blocks > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: a scrub has found {{ $value }} damaged blocks'
+          description: "They can be read, and a resync can copy them. 'drbdadm why {{ $labels.name }}' prints the command that repairs them."
+      - alert: DrbdScrubOverdue
+        # Any node may have done it. Where none has ever ended, the time counts from the start of the first.
+        expr: >-
+          time() - (max without (instance, minor) (udrbd_scrub_last_finished_timestamp_seconds)
+          or min without (instance, minor) (udrbd_scrub_started_timestamp_seconds)) > 40 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.name }}: no scrub of volume {{ $labels.volume }} has ended for 40 days'
+          description: "The timer scrubs every 30 days. 'journalctl -u drbd-scrub@{{ $labels.name }}' on the Primary says what has stopped it."
       - alert: DrbdSpaceLow
         expr: udrbd_resource_problem{problem="low-space"} == 1
         for: 1m

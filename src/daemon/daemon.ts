@@ -37,6 +37,7 @@ import { type SupervisorLink } from './restart/supervisor-link';
 import { PLACE } from './supervisor/messages';
 import { type RestartSettings, Restarts } from './restart/restarts';
 import { scrubJobs } from './scrub/scrub-job';
+import { ScrubNotes } from './scrub/scrub-notes';
 import { JobServer } from './jobs/job-server';
 import { StackedDisks } from './disk/stacked-disks';
 import { HostVotes } from './votes/host-votes';
@@ -86,7 +87,7 @@ export class Daemon {
   /** Undefined if another daemon serves the run directory. Throws ControlError if that cannot be used. */
   static async start(settings: DaemonSettings): Promise<Daemon | undefined> {
     const { directory, nodeName, release, log, supervisor } = settings;
-    const { longTurns, lab, ports, ask, parts } = assemble(settings, () => restarts.records);
+    const { longTurns, lab, ports, ask, parts, notes } = assemble(settings, () => restarts.records);
     const { host, queue, exports, blockDevices, namespaces, votes } = parts;
     if (!settings.restart.isTrial) await votes.load();
     const removeParameter = await setUpResyncLimit(settings, host, queue);
@@ -127,7 +128,7 @@ export class Daemon {
     }
     ports.helpers.publish(directory);
     lab?.listen();
-    const jobs: JobServer = new JobServer(parts, [backupJobs(parts), scrubJobs(parts)]);
+    const jobs: JobServer = new JobServer(parts, [backupJobs(parts), scrubJobs(parts, notes)]);
     const restarts: Restarts = new Restarts({ ...parts, control }, settings.restart);
     await restarts.begin();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
@@ -239,6 +240,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
         records()?.updateSoon(nameOf(minor));
       },
       onPeerAway: settings.restart.wait > 0 ? awaitPeer : undefined,
+      onScrubNote: (name, volume, note) => void notes.exchange(name, volume, note),
       onRecordChanged: (name) => records()?.updateSoon(name),
       ...(blockDevices && {
         lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),
@@ -251,7 +253,8 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
   if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);
   const resourceBelow = (path: string): string | undefined => layers.stackedOn.get(path)?.resourceName;
   const parts = { directory, host, queue, log, exports, blockDevices, supervisor, disks, namespaces };
-  return { longTurns, lab, ports, ask, parts: { ...parts, votes, resourceBelow } };
+  const notes: ScrubNotes = new ScrubNotes(parts);
+  return { longTurns, lab, ports, ask, notes, parts: { ...parts, votes, resourceBelow } };
 }
 
 /** What lies between the engine and the machine's disks. */

@@ -35,7 +35,10 @@ export class QuickLab {
   /** How long the log of each host was when the scene began. */
   private logged: ReadonlyMap<string, number> = new Map();
 
-  constructor(private readonly wishes: Partial<Wishes> = {}) {}
+  constructor(
+    private readonly wishes: Partial<Wishes> = {},
+    private readonly parent?: string,
+  ) {}
 
   /** It comes up with its first scene. */
   async beginScene(): Promise<void> {
@@ -43,7 +46,7 @@ export class QuickLab {
     this.logged = new Map(this.lab.hosts.map(({ name }) => [name, this.wholeLog(name).length]));
   }
   private async up(): Promise<void> {
-    const directory = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-quick-')), 'lab');
+    const directory = path.join(fs.mkdtempSync(path.join(this.parent ?? os.tmpdir(), 'udrbd-quick-')), 'lab');
     const option = [...patience, ...(this.wishes.option ?? [])];
     await newLab(directory, { ...plain, ...this.wishes, option });
     this.directory = directory;

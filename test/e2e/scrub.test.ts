@@ -34,13 +34,15 @@ function start(host: string, script: string) {
 const run = (host: string, script: string) => start(host, script).ended;
 
 const diskOf = (host: string): string => disksOf(lab.host(host))[0] ?? '';
-function rot(host: string, at: number): void {
+function rot(host: string, at: number, fill = ROT): void {
   const fd = fs.openSync(diskOf(host), 'r+');
-  fs.writeSync(fd, block(ROT), 0, BLOCK, at * BLOCK);
+  fs.writeSync(fd, block(fill), 0, BLOCK, at * BLOCK);
   fs.fsyncSync(fd);
   fs.closeSync(fd);
 }
 const rotten = (): string[] => HOSTS.filter((host) => lab.onDisk(host, BLOCKS).includes(ROT));
+const untilWhy = (host: string, holds: (text: string) => boolean): Promise<void> =>
+  until(`why on ${host}`, async () => holds((await run(host, 'drbdadm why r0')).stdout));
 const untilBegun = (): Promise<void> =>
   until('the scrub has begun', async () => {
     const [record] = (await readScrubRecords(lab.host('alpha').runDirectory, 'r0')).scrub ?? [];
@@ -64,16 +66,56 @@ test('a Secondary finds the damage, why reports it, and its commands repair it a
   expect([found.status, rotten()]).toEqual([2, ['alpha']]);
   expect(found.stdout).toContain(`12288+4096: wrong on alpha; beta and gamma agree\nOn alpha: ${repair}\n`);
   expect((await run('beta', 'drbdadm why r0')).stdout).toContain(repair);
+  for (const host of ['alpha', 'gamma']) {
+    await lab.untilLogged(host, /scrub: 1 block damaged; at byte 12288 wrong on alpha/);
+    await untilWhy(host, (text) => text.includes(repair));
+  }
   const repaired = await run('alpha', `${repair} --json`);
   const { result, saved = '' } = JSON.parse(repaired.stdout) as Report;
   expect([repaired.status, result, rotten()]).toEqual([0, 'repaired', []]);
   expect(execFileSync('tar', ['xOf', saved, 'alpha/0/12288']).equals(block(ROT))).toBe(true);
+  for (const host of HOSTS) await untilWhy(host, (text) => !text.includes('scrub'));
+});
+
+test('a node that was away learns of a finding, and its timer sees that a write has ended it', async () => {
+  rot('alpha', 4);
+  await lab.drbdadm('gamma', 'down', 'r0');
+  expect((await run('alpha', 'udrbd scrub r0')).status).toBe(2);
+  await lab.drbdadm('gamma', 'up', 'r0');
+  await untilWhy('gamma', (text) => text.includes('disks differ'));
+  await lab.until(...well);
+  await lab.write('alpha', 4, 1);
   // The timer's command scrubs only on the Primary, and elsewhere looks at what was found.
-  expect(await run('beta', 'udrbd scrub --every 30 -- r0')).toMatchObject({
+  expect(await run('gamma', 'udrbd scrub --every 30 -- r0')).toMatchObject({
     status: 0,
     stdout: expect.stringContaining('compared 4 KiB'),
   });
-  expect((await run('beta', 'drbdadm why r0')).stdout).not.toContain('scrub');
+  await untilWhy('alpha', (text) => !text.includes('scrub'));
+});
+
+test('the host that --keep names is not overwritten, also against a majority', async () => {
+  rot('beta', 6);
+  const { status, stderr } = await run('alpha', 'udrbd scrub r0 --repair --keep beta');
+  expect([status, rotten(), stderr]).toEqual([2, ['beta'], expect.stringContaining('never overwritten')]);
+  expect([(await run('alpha', 'udrbd scrub r0 --repair')).status, rotten()]).toEqual([0, []]);
+});
+
+test('without a Primary and without auto-promote, the printed commands repair every disk', async () => {
+  await lab.on('alpha', 'secondary', 'r0');
+  for (const host of HOSTS) await lab.on(host, 'resource-options', 'r0', '--auto-promote=no');
+  rot('beta', 7);
+  rot('gamma', 8);
+  // No majority.
+  rot('beta', 9);
+  rot('gamma', 9, ROT + 1);
+  const { stdout } = await run('alpha', 'udrbd scrub r0 --json');
+  const commands = (JSON.parse(stdout) as Report).volumes[0]?.commands ?? [];
+  const chosen = commands.filter(({ command }) => !/--keep (beta|gamma)/.test(command));
+  for (const { where = 'alpha', command } of chosen) await run(where, `sh -c '${command}'`);
+  for (const host of HOSTS) await lab.on(host, 'resource-options', 'r0', '--auto-promote=yes');
+  expect([chosen.length, rotten()]).toEqual([3, []]);
+  expect(await lab.on('alpha', 'role', 'r0')).toBe('Secondary\n');
+  expect((await run('alpha', 'udrbd scrub r0')).status).toBe(0);
 });
 
 test('damage that was found wins no majority by a resync', async () => {

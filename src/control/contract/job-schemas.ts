@@ -12,11 +12,13 @@ export const jobRequestSchema: Schema = tagged('type', {
     ranges: list(object(range)),
     repair: flag,
     'keep?': text,
+    'zeroLost?': flag,
     'known?': list(object({ ...range, hosts: list(text) })),
     'rate?': { ...bytes, minimum: 1 },
     awaited: list(text),
   },
   saved: {},
+  share: { resource: text, volume: count },
 
   backup: {
     resource: text,

@@ -1,4 +1,5 @@
 /** All that is to say about a resource on its host, worst first. */
+import { badBlockFindings } from './bad-blocks';
 import { drbdadm } from './commands';
 import { driftFindings } from './configuration-drift';
 import { connectionFindings } from './connections';
@@ -34,6 +35,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...driftFindings(subject),
     ...connectionFindings(subject),
     ...resyncFindings(subject),
+    ...badBlockFindings(subject),
     ...scrubFindings(subject),
     ...sectorSizeFindings(subject),
     ...lateGrowthFindings(subject),

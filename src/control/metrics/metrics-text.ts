@@ -13,6 +13,7 @@ import {
   Role,
   roleName,
 } from '../contract/states';
+import { blocksOf } from '../diagnosis/bad-blocks';
 import { type VolumeSpace } from '../diagnosis/disk-space';
 import { type Case, type Finding } from '../diagnosis/finding';
 import { blocksIn, type VolumeRecord } from '../scrub/findings';
@@ -49,6 +50,10 @@ const descriptions = {
   drbd_device_lowerpending: ['gauge', 'Pending requests to the local disk'],
   drbd_device_alsuspended: ['gauge', '1 while activity log updates are suspended'],
   udrbd_device_disk_wait_seconds: ['gauge', 'Age of the oldest request to the local disk'],
+  udrbd_device_bad_blocks: [
+    'gauge',
+    'Blocks that the local disk cannot give, and that no peer had a copy of',
+  ],
   udrbd_device_filesystem_free_bytes: [
     'gauge',
     'Free space of the file system that holds a disk which is a file',
@@ -63,8 +68,9 @@ const descriptions = {
     'The moment of the last good backup on this node; 0 if all have failed',
   ],
   udrbd_scrub_last_finished_timestamp_seconds: ['gauge', 'When the last whole scrub on this node ended'],
-  udrbd_scrub_found_blocks: ['gauge', 'Damaged blocks that it found'],
-  udrbd_scrub_damaged_blocks: ['gauge', 'Blocks that scrubs on this node have found, and not seen repaired'],
+  udrbd_scrub_started_timestamp_seconds: ['gauge', 'When the scrub began that has not ended on this node'],
+  udrbd_scrub_found_blocks: ['gauge', 'Damaged blocks that the last whole scrub on this node found'],
+  udrbd_scrub_damaged_blocks: ['gauge', 'Blocks that scrubs on any node have found, and not seen repaired'],
   udrbd_scrub_repaired_blocks_total: ['counter', 'Blocks that scrubs on this node have repaired'],
   udrbd_resource_problem: ['gauge', "1 for each problem that 'drbdadm why' explains"],
 } as const;
@@ -102,8 +108,9 @@ export class MetricsText {
       const { volume, minor } = device;
       const ofDevice = labelsOf({ name, volume, minor });
       this.device(ofDevice, device);
-      const wait = facts?.volumes.find((one) => one.volume === volume)?.diskWait ?? 0;
-      this.put('udrbd_device_disk_wait_seconds', ofDevice, wait / 1000);
+      const { diskWait = 0, badBlocks = [] } = facts?.volumes.find((one) => one.volume === volume) ?? {};
+      this.put('udrbd_device_disk_wait_seconds', ofDevice, diskWait / 1000);
+      this.put('udrbd_device_bad_blocks', ofDevice, blocksOf(badBlocks));
       for (const one of space ?? []) if (one.volume === volume) this.space(ofDevice, one);
       for (const one of scrub ?? []) if (one.volume === volume) this.scrub(ofDevice, one);
       const backup = backups?.(name, volume);
@@ -149,9 +156,10 @@ export class MetricsText {
     this.put('udrbd_device_filesystem_promised_bytes', labels, promised);
   }
 
-  private scrub(labels: string, { last, damaged, repairedTotal }: VolumeRecord): void {
+  private scrub(labels: string, { last, unfinished, damaged, repairedTotal }: VolumeRecord): void {
     this.put('udrbd_scrub_damaged_blocks', labels, blocksIn(damaged));
     this.put('udrbd_scrub_repaired_blocks_total', labels, repairedTotal);
+    if (unfinished) this.put('udrbd_scrub_started_timestamp_seconds', labels, unfinished.startedAt / 1000);
     if (last === undefined) return;
     this.put('udrbd_scrub_last_finished_timestamp_seconds', labels, last.finishedAt / 1000);
     this.put('udrbd_scrub_found_blocks', labels, last.found);

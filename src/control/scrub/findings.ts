@@ -9,14 +9,20 @@ export interface Range {
 }
 
 export interface Damage extends Range {
-  /** Fewer than the range has, if it stands for more ranges than a record takes. */
+  /** Fewer than the range has, if it stands for several. */
   readonly blocks: number;
+  /** If it does: so many blocks are damaged, then healthy, then damaged, and so on. Earlier releases did not keep that. */
+  readonly runs?: readonly number[] | undefined;
   /** The hosts that have the same data there, the largest group first. */
   readonly groups: readonly (readonly string[])[];
   /** Empty: there is no majority. */
   readonly wrong: readonly string[];
   /** Only without a majority: the hosts that an earlier scrub found wrong there. */
   readonly wasWrong?: readonly string[] | undefined;
+  /** `wrong` follows from no majority, but from the choice of this host. */
+  readonly kept?: string | undefined;
+  /** They cannot read it, and are in no group. */
+  readonly unreadable?: readonly string[] | undefined;
 }
 
 /** These disks have no vote there: a resync may have copied their damage since it was found. */
@@ -58,19 +64,21 @@ export interface VolumeRecord {
   readonly last?: (Pass & { readonly finishedAt: number; readonly found: number }) | undefined;
   /** Found, and not seen repaired; ascending. */
   readonly damaged: readonly Damage[];
+  /** By host: how often its scrubs have changed `damaged` (shared-findings.ts). */
+  readonly versions?: Readonly<Record<string, number>> | undefined;
   /** Blocks, ever. */
   readonly repairedTotal: number;
 }
 
-/** What a host knows of the scrubs of a resource that ran there. */
+/** What a host knows of the scrubs of a resource: passes that ran there, and the findings of all nodes. */
 export interface ScrubRecords {
   readonly scrub?: readonly VolumeRecord[] | undefined;
   /** Why findings may be missing. */
   readonly scrubProblem?: string | undefined;
 }
 
-/** Ranges that a list of damage has at most. */
-const MOST_RANGES = 4096;
+/** In a list of damage with more ranges, those of one verdict are packed: up to so many runs into one. */
+const [MOST_RANGES, MOST_RUNS] = [4096, 8192];
 
 export const endOf = ({ offset, length }: Range): number => offset + length;
 export const blocksIn = (damage: readonly Damage[]): number =>
@@ -79,30 +87,61 @@ export const union = (...lists: readonly (readonly string[])[]): string[] =>
   [...new Set(lists.flat())].sort();
 const byOffset = (one: Range, two: Range): number => one.offset - two.offset;
 const between = (offset: number, end: number): Range => ({ offset, length: end - offset });
-const verdictOf = ({ groups, wrong, wasWrong }: Damage): string => JSON.stringify([groups, wrong, wasWrong]);
+/** No disk can read it. */
+export const isLost = ({ groups }: Damage): boolean => groups.length === 0;
+
+const verdicts = new WeakMap<Damage, string>();
+function verdictOf(damage: Damage): string {
+  const { groups, wrong, wasWrong, kept, unreadable } = damage;
+  const verdict = verdicts.get(damage) ?? JSON.stringify([groups, wrong, wasWrong, kept, unreadable]);
+  verdicts.set(damage, verdict);
+  return verdict;
+}
 
 export const knownDamage = ({ damaged }: VolumeRecord): KnownDamage[] =>
   damaged
-    .map(({ offset, length, wrong, wasWrong = wrong }) => ({ offset, length, hosts: wasWrong }))
+    .map(({ offset, length, wrong, kept, unreadable = [], wasWrong = kept === undefined ? wrong : [] }) => ({
+      offset,
+      length,
+      hosts: wasWrong.filter((host) => !unreadable.includes(host)),
+    }))
     .filter(({ hosts }) => hosts.length > 0);
 
-/** Ascending, with neighbours of one verdict as one range. Where there are too many, the last one covers the rest. */
+const blocksOf = ({ length }: Range): number => Math.ceil(length / BLOCK);
+const isPlain = (damage: Damage): boolean => damage.blocks === blocksOf(damage);
+
+/** A range for each of its runs. */
+export function unpacked(damage: Damage): Damage[] {
+  const { runs, ...rest } = damage;
+  if (runs === undefined) return [damage];
+  let end = damage.offset;
+  return runs.flatMap((blocks, index) => {
+    const offset = end;
+    end = Math.min(endOf(damage), offset + blocks * BLOCK);
+    return index % 2 === 0 ? [{ ...rest, ...between(offset, end), blocks }] : [];
+  });
+}
+
+/** Ascending, with neighbours of one verdict as one range. */
 export function joined(damage: readonly Damage[]): Damage[] {
   const ranges: Damage[] = [];
+  /** Of the last range, once this call has added to it. */
+  let runs: number[] | undefined;
   for (const next of damage.toSorted(byOffset)) {
     const last = ranges.at(-1);
-    const isAlike = last !== undefined && verdictOf(last) === verdictOf(next);
-    if (last === undefined || (ranges.length < MOST_RANGES && !(isAlike && endOf(last) === next.offset))) {
+    const gap = last === undefined ? -1 : (next.offset - endOf(last)) / BLOCK;
+    const hasRoom = (last?.runs?.length ?? 1) < MOST_RUNS && ranges.length >= MOST_RANGES;
+    const fits = last !== undefined && isPlain(next) && (isPlain(last) || last.runs !== undefined);
+    if (!fits || !(gap === 0 || (gap > 0 && hasRoom)) || verdictOf(last) !== verdictOf(next)) {
       ranges.push(next);
+      runs = undefined;
       continue;
     }
-    const mixed = { groups: union(...last.groups, ...next.groups).map((host) => [host]), wrong: [] };
-    ranges[ranges.length - 1] = {
-      ...last,
-      ...(!isAlike && mixed),
-      length: endOf(next) - last.offset,
-      blocks: last.blocks + next.blocks,
-    };
+    runs ??= [...(last.runs ?? [last.blocks])];
+    if (gap === 0) runs.push((runs.pop() ?? 0) + next.blocks);
+    else runs.push(gap, next.blocks);
+    const together = { length: endOf(next) - last.offset, blocks: last.blocks + next.blocks };
+    ranges[ranges.length - 1] = { ...last, ...together, ...(runs.length > 1 && { runs }) };
   }
   return ranges;
 }
@@ -121,24 +160,44 @@ function without(range: Range, others: readonly Range[]): Range[] {
 
 /** Ascending ranges that cover `ranges`, and no more than `most` of them: the smallest gaps are closed. */
 export function covering(ranges: readonly Range[], most = Infinity): Range[] {
-  const first = Math.min(...ranges.map(({ offset }) => offset));
-  const whole = between(first, Math.max(...ranges.map(endOf)));
   if (ranges.length === 0) return [];
+  const first = ranges.reduce((least, { offset }) => Math.min(least, offset), Infinity);
+  const whole = between(
+    first,
+    ranges.reduce((end, range) => Math.max(end, endOf(range)), 0),
+  );
   const gaps = without(whole, ranges).sort((one, two) => two.length - one.length);
   return without(whole, gaps.slice(0, most - 1));
+}
+
+export const overlaps =
+  (one: Range) =>
+  (two: Range): boolean =>
+    one.offset < endOf(two) && two.offset < endOf(one);
+
+/** What is left of the damage outside of `ranges`. Where its runs are unknown, the parts share its count. */
+export function outside(damage: readonly Damage[], ranges: readonly Range[]): Damage[] {
+  return damage.flatMap((whole) => {
+    const near = ranges.filter(overlaps(whole));
+    if (near.length === 0) return [whole];
+    return unpacked(whole).flatMap((old) => {
+      let left = old.blocks;
+      return without(old, near.filter(overlaps(old))).map((part) => {
+        const blocks = Math.min(left, blocksOf(part));
+        left -= blocks;
+        return { ...old, ...part, blocks };
+      });
+    });
+  });
 }
 
 /** An earlier finding stays where nothing new is known: the block was busy, or the disk in question was missing. */
 export function withStretch(record: VolumeRecord, stretch: Stretch): VolumeRecord {
   const [judged, found] = [without(stretch, stretch.busy), [...stretch.damaged, ...stretch.repaired]];
   const kept = record.damaged.flatMap((old) => {
-    const suspects = old.wrong.length > 0 ? old.wrong : old.groups.flat();
-    const replaced = suspects.some((host) => stretch.missing.includes(host)) ? found : judged;
-    return without(old, replaced).map((part) => ({
-      ...old,
-      ...part,
-      blocks: Math.min(old.blocks, Math.ceil(part.length / BLOCK)),
-    }));
+    if (!overlaps(stretch)(old)) return [old];
+    const suspects = old.wrong.length > 0 ? old.wrong : [...old.groups.flat(), ...(old.unreadable ?? [])];
+    return outside([old], suspects.some((host) => stretch.missing.includes(host)) ? found : judged);
   });
   return {
     ...record,

@@ -4,6 +4,8 @@
  *   command  `scrub`, with the order
  *   daemon   `stretch` as it goes, and `waiting` when it cannot; `save` before it overwrites anything, to which the
  *            command answers `saved`; at last `done` or `failed`
+ *
+ * `share` is a job of its own: the daemon reads the stored findings, sends them to the peers, and answers `done`.
  */
 import { type KnownDamage, type Range, type Stretch } from './findings';
 
@@ -13,8 +15,10 @@ export interface ScrubOrder {
   /** Ascending, and beginning with a block. What lies beyond the volume is left out. */
   readonly ranges: readonly Range[];
   readonly repair: boolean;
-  /** The host whose data count where there is no majority. */
+  /** The host whose data count where there is no majority. Its disk is never overwritten. */
   readonly keep?: string | undefined;
+  /** Blocks that no disk can read get zeros. */
+  readonly zeroLost?: boolean | undefined;
   readonly known?: readonly KnownDamage[] | undefined;
   /** Bytes a second, at most. */
   readonly rate?: number | undefined;
@@ -36,4 +40,7 @@ export type ScrubNews =
   | { readonly type: 'failed'; readonly reason: string };
 
 /** Their schema is in contract/job-schemas.ts. */
-export type ScrubRequest = ({ readonly type: 'scrub' } & ScrubOrder) | { readonly type: 'saved' };
+export type ScrubRequest =
+  | ({ readonly type: 'scrub' } & ScrubOrder)
+  | { readonly type: 'saved' }
+  | { readonly type: 'share'; readonly resource: string; readonly volume: number };

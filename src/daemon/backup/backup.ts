@@ -181,7 +181,7 @@ export class Backup {
   }
   /** All volumes in one input, so no write comes between them. */
   private cut(resource: ResourceSnapshot): void {
-    const obstacle = obstacleToCut(resource);
+    const obstacle = obstacleToCut(resource, this.context.host.facts(resource.name), this.order.scratch);
     if (obstacle !== undefined) return this.end(obstacle);
     for (const volume of this.volumes) {
       volume.copier.cut();

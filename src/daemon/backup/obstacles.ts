@@ -1,4 +1,5 @@
 /** When a disk can be backed up, and how long a write may wait for that. */
+import { type ResourceFacts } from '../../control/contract/refusals';
 import { type DeviceSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
 import {
   DiskState,
@@ -7,6 +8,7 @@ import {
   Role,
   WriteOrdering,
 } from '../../control/contract/states';
+import { badBlocksText } from '../../control/diagnosis/bad-blocks';
 
 const AS_TARGET: readonly Repl[] = [
   Repl.StartingSyncT,
@@ -51,11 +53,19 @@ export function obstacleTo(
   return sizeOf(device) < (size ?? 0) ? `${name} has shrunk` : undefined;
 }
 
-/** Besides those, at the moment of the backup. */
-export const obstacleToCut = (resource: ResourceSnapshot): string | undefined =>
-  mixesEpochs(resource)
+/** Besides those, at the moment of the backup. It reads the disk itself, which has old data in a block that a resync has lost. */
+export function obstacleToCut(
+  resource: ResourceSnapshot,
+  facts: readonly ResourceFacts[],
+  wanted: ReadonlyMap<number, unknown>,
+): string | undefined {
+  for (const { volume, badBlocks } of facts.flatMap(({ volumes }) => volumes))
+    if (badBlocks !== undefined && wanted.has(volume))
+      return `the disk of ${resource.name}/${volume} cannot give ${badBlocksText(badBlocks)}: see 'drbdadm why'`;
+  return mixesEpochs(resource)
     ? "with 'disk-drain no' and protocol A or B, a Secondary writes out of order. Take the backup on the Primary"
     : undefined;
+}
 
 /** Milliseconds that a write may be held back: well below what makes the engine drop the disk, or a peer drop this node. */
 export function holdLimit({ devices, connections }: ResourceSnapshot): number {

@@ -1,5 +1,5 @@
 /** A piece that was not equal at first sight: block by block, until each is equal, or known to be damaged, or too busy to tell. */
-import { BLOCK, covering, type Damage, endOf, type Range } from '../../control/scrub/findings';
+import { BLOCK, covering, type Damage, endOf, overlaps, type Range } from '../../control/scrub/findings';
 import { type OldData, type ScrubOrder } from '../../control/scrub/scrub-line';
 import { type ErrnoCode, type Scheduler } from '../../engine/ports';
 import { type Copies, type CopyWatch, type VolumeCopies } from '../../engine/volume-copies';
@@ -9,13 +9,15 @@ import { type Verdict, verdictOn } from './verdict';
 
 /** Looks at a block, and milliseconds between two: longer than a Secondary waits for a peer ack. */
 const [LOOKS, PAUSE] = [30, 150];
+/** Looks after which a range with a read error is read block by block, and after which such a block counts as unreadable. */
+const [WHOLE_LOOKS, FAILED_LOOKS] = [2, 6];
 /** Milliseconds. A kernel module's reply may overtake the writes in its transfer log. */
 const KERNEL_SENDS_WITHIN = 200;
 
 export interface Inspector {
   readonly volume: VolumeCopies;
   readonly scheduler: Scheduler;
-  readonly order: Pick<ScrubOrder, 'repair' | 'keep' | 'known'>;
+  readonly order: Pick<ScrubOrder, 'repair' | 'keep' | 'zeroLost' | 'known'>;
   readonly rewriter: Rewriter;
   /** Waits until differences mean something; then the hosts to compare. */
   awaitJudgement(): Steps<readonly string[]>;
@@ -28,31 +30,35 @@ export interface Inspector {
 interface Block extends Range {
   /** At the last look at which it was quiet. */
   verdict?: Verdict;
+  /** Looks in a row at which a disk could not read it. Until then that disk may still repair it by itself. */
+  failures: number;
   outcome: 'open' | 'rewritten' | 'equal' | 'damaged';
 }
 interface Repair {
   readonly block: Block;
   readonly wrong: readonly string[];
-  readonly copies: ReadonlyMap<string, Uint8Array>;
+  readonly copies: Copies;
+  readonly data: Uint8Array;
 }
 
 const damageOf = ({ offset, length, verdict }: Block): Damage[] =>
   verdict === undefined ? [] : [{ offset, length, blocks: 1, ...verdict }];
 
-const overlaps =
-  (one: Range) =>
-  (two: Range): boolean =>
-    one.offset < endOf(two) && two.offset < endOf(one);
-
 export class Inspection {
   private readonly blocks: Block[] = [];
+  private failedLooks = 0;
 
   constructor(
     private readonly inspector: Inspector,
     piece: Range,
   ) {
     for (let offset = piece.offset; offset < endOf(piece); offset += BLOCK)
-      this.blocks.push({ offset, length: Math.min(BLOCK, endOf(piece) - offset), outcome: 'open' });
+      this.blocks.push({
+        offset,
+        length: Math.min(BLOCK, endOf(piece) - offset),
+        outcome: 'open',
+        failures: 0,
+      });
   }
 
   /** Also what the application has overwritten since it was found. */
@@ -89,12 +95,11 @@ export class Inspection {
   /** True if it has done something that is to be looked at at once. */
   private *look(watch: CopyWatch, span: Range, hosts: readonly string[]): Steps<boolean> {
     const { volume, scheduler, rewriter } = this.inspector;
-    const copies = yield* wait<Copies>((done) => volume.readWhole(span, done));
-    this.inspector.noteReads(span, copies);
-    if (hosts.some((host) => copies.get(host) === undefined)) return false;
+    const read = yield* this.failedLooks < WHOLE_LOOKS ? this.readWhole(span, hosts) : this.readSingly();
+    if (read.size === 0) return false;
     if (volume.otherPrimaries.some(({ mayReorder }) => mayReorder))
       yield* sleep(scheduler, KERNEL_SENDS_WITHIN);
-    const repairs = this.judge(watch, span, copies);
+    const repairs = this.judge(watch, span, hosts, read);
     // A promotion ends the quiet: the blocks are read again.
     if (repairs.some(({ wrong }) => !rewriter.reaches(wrong)) && (yield* rewriter.reachPeers())) return true;
     for (const { block, wrong } of repairs) if (!rewriter.reaches(wrong)) block.outcome = 'damaged';
@@ -102,42 +107,80 @@ export class Inspection {
     if (possible.length > 0) yield* this.repair(watch, possible);
     return possible.length > 0;
   }
-  private judge(watch: CopyWatch, span: Range, whole: Copies): Repair[] {
+  /** Empty if a disk could not read all of it. */
+  private *readWhole(span: Range, hosts: readonly string[]): Steps<ReadonlyMap<Block, Copies>> {
+    const whole = yield* wait<Copies>((done) => this.inspector.volume.readWhole(span, done));
+    this.inspector.noteReads(span, whole);
+    const isRead = hosts.every((host) => whole.get(host) !== undefined);
+    if (!isRead) this.failedLooks++;
+    const partOf = ({ offset, length }: Block): Copies =>
+      new Map(
+        [...whole].map(([host, data]) => [host, data?.subarray(offset - span.offset).subarray(0, length)]),
+      );
+    return new Map((isRead ? this.having('open', 'rewritten') : []).map((block) => [block, partOf(block)]));
+  }
+  private *readSingly(): Steps<ReadonlyMap<Block, Copies>> {
+    const reads = this.having('open', 'rewritten').map(
+      (block) =>
+        [block, new Pending<Copies>((done) => this.inspector.volume.readWhole(block, done))] as const,
+    );
+    const read = new Map<Block, Copies>();
+    for (const [block, pending] of reads) {
+      const copies = yield* pending.value();
+      this.inspector.noteReads({ offset: block.offset, length: block.length }, copies);
+      read.set(block, copies);
+    }
+    return read;
+  }
+  private judge(
+    watch: CopyWatch,
+    span: Range,
+    hosts: readonly string[],
+    read: ReadonlyMap<Block, Copies>,
+  ): Repair[] {
     const { volume, order } = this.inspector;
     const [isQuiet, disks] = [watch.quietness(), volume.diskful.length];
     const known = order.known?.filter(overlaps(span));
-    return this.having('open', 'rewritten').flatMap((block) => {
-      const at = block.offset - span.offset;
-      const copies = new Map<string, Uint8Array>();
-      for (const [host, data] of whole) if (data) copies.set(host, data.subarray(at, at + block.length));
+    return [...read].flatMap(([block, copies]) => {
+      if (hosts.some((host) => !copies.has(host))) return [];
       const verdict = verdictOn(copies, disks, known?.find(overlaps(block))?.hosts, order.keep);
       if (verdict === undefined) block.outcome = 'equal';
-      if (verdict === undefined || !isQuiet(block)) return [];
+      block.failures = verdict?.unreadable !== undefined && isQuiet(block) ? block.failures + 1 : 0;
+      if (verdict === undefined || !isQuiet(block) || (verdict.unreadable && block.failures < FAILED_LOOKS))
+        return [];
       block.verdict = verdict;
       // A disk that has not kept what it was given gets it no second time.
-      if (order.repair && verdict.wrong.length > 0 && block.outcome === 'open')
-        return [{ block, wrong: verdict.wrong, copies }];
-      block.outcome = 'damaged';
-      return [];
+      const repair = block.outcome === 'open' ? this.repairOf(block, verdict, copies) : undefined;
+      if (repair === undefined) block.outcome = 'damaged';
+      return repair ?? [];
     });
+  }
+  private repairOf(
+    block: Block,
+    { groups, wrong, unreadable = [] }: Verdict,
+    copies: Copies,
+  ): Repair | undefined {
+    const { order, volume } = this.inspector;
+    const right = groups.flat().filter((host) => wrong.length > 0 && !wrong.includes(host));
+    // Also a disk that is missing now would get the write, with its next resync.
+    if (!order.repair || (order.keep !== undefined && !right.includes(order.keep))) return undefined;
+    const data = copies.get(right[0] ?? '');
+    if (data !== undefined) return { block, wrong, copies, data };
+    const isZeroed = order.zeroLost === true && unreadable.length === volume.diskful.length;
+    return isZeroed ? { block, wrong: unreadable, copies, data: new Uint8Array(block.length) } : undefined;
   }
   private *repair(watch: CopyWatch, repairs: readonly Repair[]): Steps {
     const { rewriter } = this.inspector;
-    yield* this.inspector.save(
-      repairs.flatMap(({ block: { offset }, wrong, copies }) =>
-        [...copies]
-          .filter(([host]) => wrong.includes(host))
-          .map(([host, data]) => ({ host, offset, base64: Buffer.from(data).toString('base64') })),
+    const old = repairs.flatMap(({ block: { offset }, wrong, copies }) =>
+      [...copies].flatMap(([host, data]) =>
+        data && wrong.includes(host) ? { host, offset, base64: Buffer.from(data).toString('base64') } : [],
       ),
     );
-    const writes = repairs.flatMap(({ block, wrong, copies }) => {
-      const [, data] = [...copies].find(([host]) => !wrong.includes(host)) ?? [];
-      if (data === undefined) return [];
-      return {
-        block,
-        error: new Pending<ErrnoCode>((done) => rewriter.write(watch, block, data, wrong, done)),
-      };
-    });
+    if (old.length > 0) yield* this.inspector.save(old);
+    const writes = repairs.map(({ block, wrong, data }) => ({
+      block,
+      error: new Pending<ErrnoCode>((done) => rewriter.write(watch, block, data, wrong, done)),
+    }));
     for (const { block, error } of writes) if ((yield* error.value()) === 0) block.outcome = 'rewritten';
   }
 }

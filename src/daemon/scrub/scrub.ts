@@ -3,7 +3,7 @@
  * resource and uses only packets of reads and writes, so it can end at any moment. It does no I/O but the engine's.
  */
 import { listed } from '../../control/diagnosis/finding';
-import { BLOCK, endOf, joined, type Range, type ReadError } from '../../control/scrub/findings';
+import { BLOCK, endOf, joined, overlaps, type Range, type ReadError } from '../../control/scrub/findings';
 import { type OldData, type ScrubNews, type ScrubOrder } from '../../control/scrub/scrub-line';
 import { type Host } from '../../engine/host';
 import { type Scheduler } from '../../engine/ports';
@@ -111,15 +111,20 @@ class Run implements Inspector {
       ended();
     }
     this.rewriter.release();
+    const repaired = joined(inspections.flatMap((one) => one.repaired));
+    const damaged = joined(inspections.flatMap((one) => one.damaged));
+    const unreadable = [...repaired, ...damaged].filter((one) => one.unreadable !== undefined);
+    const hasPassed = (error: ReadError): boolean =>
+      !unreadable.some((one) => overlaps(one)(error) && one.unreadable?.includes(error.host) === true);
     this.tell({
       type: 'stretch',
       offset,
       length: reached - offset,
       compared: this.hosts,
       missing: [...this.missing].sort(),
-      repaired: joined(inspections.flatMap(({ repaired }) => repaired)),
-      damaged: joined(inspections.flatMap(({ damaged }) => damaged)),
-      readErrors: this.readErrors.splice(0),
+      repaired,
+      damaged,
+      readErrors: this.readErrors.splice(0).filter(hasPassed),
       busy: inspections.flatMap(({ busy }) => busy),
     });
     this.refused = [];

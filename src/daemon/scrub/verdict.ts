@@ -1,29 +1,41 @@
 /** Which copy of a block is right? */
 import { type Damage } from '../../control/scrub/findings';
+import { type Copies } from '../../engine/volume-copies';
 
-export type Verdict = Pick<Damage, 'groups' | 'wrong' | 'wasWrong'>;
+export type Verdict = Pick<Damage, 'groups' | 'wrong' | 'wasWrong' | 'kept' | 'unreadable'>;
 
 /**
  * More than half of all `disks` have to agree, missing ones included: these may side with the others. One that `wasWrong`
- * has no vote. Only without such a majority does `keep` decide. Undefined: the copies are equal.
+ * has no vote, and one that cannot read the block does not count. Only without such a majority does `keep` decide.
+ * Undefined: the copies are equal.
  */
 export function verdictOn(
-  copies: ReadonlyMap<string, Uint8Array>,
+  copies: Copies,
   disks: number,
   wasWrong: readonly string[] | undefined,
   keep?: string,
 ): Verdict | undefined {
   const kinds: { readonly data: Uint8Array; readonly hosts: string[] }[] = [];
+  const unreadable: string[] = [];
   for (const [host, data] of [...copies].sort(([one], [two]) => (one < two ? -1 : 1))) {
-    const same = kinds.find((kind) => Buffer.compare(kind.data, data) === 0);
-    if (same === undefined) kinds.push({ data, hosts: [host] });
+    const same = data && kinds.find((kind) => Buffer.compare(kind.data, data) === 0);
+    if (data === undefined) unreadable.push(host);
+    else if (same === undefined) kinds.push({ data, hosts: [host] });
     else same.hosts.push(host);
   }
-  if (kinds.length < 2) return undefined;
+  if (kinds.length < 2 && unreadable.length === 0) return undefined;
   const groups = kinds.map(({ hosts }) => hosts).sort((one, two) => two.length - one.length);
-  const right =
-    groups.find((hosts) => 2 * hosts.filter((host) => !wasWrong?.includes(host)).length > disks) ??
-    groups.find((hosts) => keep !== undefined && hosts.includes(keep));
-  if (right === undefined) return { groups, wrong: [], wasWrong };
-  return { groups, wrong: groups.filter((hosts) => hosts !== right).flat() };
+  const seen = { groups, ...(unreadable.length > 0 && { unreadable }) };
+  const against = (right: readonly string[]): string[] => [
+    ...groups.filter((hosts) => hosts !== right).flat(),
+    ...unreadable,
+  ];
+  const majority = groups.find(
+    (hosts) => 2 * hosts.filter((host) => !wasWrong?.includes(host)).length > disks - unreadable.length,
+  );
+  if (majority !== undefined) return { ...seen, wrong: against(majority) };
+  const chosen = groups.find((hosts) => keep !== undefined && hosts.includes(keep));
+  return chosen === undefined
+    ? { ...seen, wrong: [], wasWrong }
+    : { ...seen, wrong: against(chosen), wasWrong, kept: keep };
 }

@@ -5,7 +5,7 @@ import { sameHost } from '../../config/host-names';
 import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
-import { scrubFileOf, SET_ASIDE } from '../../control/scrub/records';
+import { scrubFileOf, SET_ASIDE, SHARED } from '../../control/scrub/records';
 import { voteFilesOf, votesFolderOf } from '../../control/votes/vote-files';
 import { type Change, type Survey } from '../apply/node-messages';
 import { besides, type Cluster, type ClusterNode } from '../cluster';
@@ -127,7 +127,7 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
     ...voteFilesOf(votesFolderOf(process.env), name),
-    ...['.json', '.lock', SET_ASIDE].map((suffix) =>
+    ...['.json', '.lock', SET_ASIDE, SHARED].map((suffix) =>
       scrubFileOf(runDirectoryPath(process.env), name, suffix),
     ),
   );

@@ -9,7 +9,7 @@ import { type OldData, type ScrubNews, type ScrubOrder } from '../../control/scr
 import { SetupError } from '../setup-error';
 
 /** Milliseconds. */
-const [RETURN_PATIENCE, LOOK] = [30_000, 200];
+const [RETURN_PATIENCE, SHARE_PATIENCE, LOOK] = [30_000, 5000, 200];
 
 /** What its methods throw ends the order. */
 export interface Listener {
@@ -88,4 +88,14 @@ export async function carryOut(directory: string, first: ScrubOrder, listener: L
       await pause(LOOK);
     } while (!(await isServing(directory, order.resource)));
   }
+}
+
+/** Never fails: a daemon that is not there sends the findings when it next connects to its peers. */
+export function shareFindings(directory: string, resource: string, volume: number): Promise<void> {
+  if (!trustedSocketExists(directory, jobSocketPath(directory))) return Promise.resolve();
+  return new Promise((resolve) => {
+    const line = connectJob<ScrubNews>(directory, () => line.destroy(), resolve);
+    line.send({ type: 'share', resource, volume });
+    setTimeout(() => line.destroy(), SHARE_PATIENCE).unref();
+  });
 }

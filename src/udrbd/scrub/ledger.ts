@@ -5,13 +5,16 @@ import { errorText } from '../../control/program/system-error';
 import { type VolumeRecord } from '../../control/scrub/findings';
 import {
   readRecordFile,
+  readScrubRecords,
   scrubFileOf,
   scrubFolderOf,
   SET_ASIDE,
   writeScrubRecords,
 } from '../../control/scrub/records';
+import { emptyRecord, versionsAfter } from '../../control/scrub/shared-findings';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
+import { shareFindings } from './ask-daemon';
 
 /** Milliseconds of work that a power cut may undo. */
 const STORE_EVERY = 2000;
@@ -26,15 +29,22 @@ function changing<Result>(file: string, change: () => Result): Result {
 
 export class Ledger {
   private storedAt = -Infinity;
+  /** As of the last store. */
+  private stored: ReadonlyMap<number, VolumeRecord>;
+  /** Resolves when the daemon has sent the stored findings to the peers. */
+  shared: Promise<unknown> = Promise.resolve();
 
   private constructor(
     private readonly directory: string,
     private readonly resource: string,
+    private readonly host: string,
     private readonly volumes: Map<number, VolumeRecord>,
-  ) {}
+  ) {
+    this.stored = new Map(volumes);
+  }
 
   /** The lock lasts as long as this process. */
-  static async open(directory: string, resource: string): Promise<Ledger> {
+  static async open(directory: string, resource: string, host: string): Promise<Ledger> {
     const lock = changing(scrubFolderOf(directory), () => {
       fs.mkdirSync(scrubFolderOf(directory), { recursive: true, mode: 0o700 });
       return fs.openSync(scrubFileOf(directory, resource, '.lock'), 'a', 0o600);
@@ -42,16 +52,17 @@ export class Ledger {
     if (lockNow(lock) === 'held')
       throw new SetupError(`another scrub of ${resource} is running on this node`);
     const file = scrubFileOf(directory, resource);
-    const { scrub: records = [], scrubProblem } = await readRecordFile(file);
+    const { scrubProblem } = await readRecordFile(file);
     if (scrubProblem !== undefined) {
       say(2, `${resource}: ${scrubProblem}. Only a whole scrub here finds again what it held.`);
       changing(file, () => fs.renameSync(file, scrubFileOf(directory, resource, SET_ASIDE)));
     }
-    return new Ledger(directory, resource, new Map(records.map((record) => [record.volume, record])));
+    const { scrub: records = [] } = await readScrubRecords(directory, resource);
+    return new Ledger(directory, resource, host, new Map(records.map((record) => [record.volume, record])));
   }
 
   of(volume: number): VolumeRecord {
-    return this.volumes.get(volume) ?? { volume, damaged: [], repairedTotal: 0 };
+    return this.volumes.get(volume) ?? emptyRecord(volume);
   }
   put(record: VolumeRecord): void {
     this.volumes.set(record.volume, record);
@@ -59,10 +70,24 @@ export class Ledger {
   }
   store(): void {
     const { directory, resource, volumes } = this;
+    const changed: number[] = [];
+    for (const [volume, record] of volumes) {
+      const before = this.stored.get(volume) ?? emptyRecord(volume);
+      const isChanged = JSON.stringify(record.damaged) !== JSON.stringify(before.damaged);
+      volumes.set(volume, {
+        ...record,
+        versions: isChanged ? versionsAfter(before, this.host) : before.versions,
+      });
+      if (isChanged || this.storedAt === -Infinity) changed.push(volume);
+    }
     changing(scrubFileOf(directory, resource), () =>
       writeScrubRecords(directory, resource, [...volumes.values()]),
     );
-    this.storedAt = performance.now();
+    [this.storedAt, this.stored] = [performance.now(), new Map(volumes)];
+    this.shared = Promise.all([
+      this.shared,
+      ...changed.map((volume) => shareFindings(directory, resource, volume)),
+    ]);
   }
   /** A record that was set aside is replaced once all disks of all `volumes` have been compared. */
   dropReplacedRecord(volumes: readonly { readonly volume: number }[]): void {

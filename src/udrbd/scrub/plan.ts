@@ -79,7 +79,9 @@ export function planScrub(
       last === undefined || last.missing.some(isBack) || Math.abs(now - last.startedAt) >= (every ?? 0);
     const fresh = isDue ? { startedAt: now, position: 0, repaired: 0, missing: [] } : undefined;
     const pass = mayPass ? (goesOn ? unfinished : fresh) : undefined;
-    if (pass === undefined) return { volume, size, ranges: within(size, damaged) };
+    // A node without a disk has heard of the findings, and cannot look at them.
+    const mayLook = mayPass || isGood(devices);
+    if (pass === undefined) return { volume, size, ranges: mayLook ? within(size, damaged) : [] };
     const offset = Math.min(size, pass.position) - (Math.min(size, pass.position) % BLOCK);
     return { volume, size, pass, ranges: within(size, [...damaged, { offset, length: size - offset }]) };
   });

@@ -22,7 +22,7 @@ export interface VolumeReport {
   /** Left, also from earlier scrubs. */
   damaged: readonly Damage[];
   busyBlocks: number;
-  commands: readonly Pick<Step, 'where' | 'command' | 'effect'>[];
+  commands: readonly Pick<Step, 'where' | 'first' | 'command' | 'effect'>[];
 }
 
 export interface Report {
@@ -75,9 +75,9 @@ function volumeLines(subject: Subject, report: VolumeReport, isWhole: boolean): 
       `DAMAGED, and not repaired: ${blocksText(blocksIn(damaged))} of ${volumeName(subject, report)} (offset+length in bytes):`,
       rangeLines(damaged, verdictText),
     ),
-    ...commands.flatMap(({ where, command, effect }) => [
+    ...commands.flatMap(({ where, first, command, effect }) => [
       `${where === undefined ? 'Here' : `On ${where}`}: ${command}`,
-      `  ${effect}`,
+      `  ${effect}${first === undefined ? '' : `. First ${first}`}`,
     ]),
   ];
 }

@@ -5,7 +5,8 @@ import { Command } from 'commander';
 import { sameHost } from '../../config/host-names';
 import { ControlError } from '../../control/channel/control-error';
 import { listed, peerName } from '../../control/diagnosis/finding';
-import { repairSteps } from '../../control/diagnosis/scrub-findings';
+import { repairSteps } from '../../control/diagnosis/repair-steps';
+import { unpacked } from '../../control/scrub/findings';
 import { scrubFolderOf } from '../../control/scrub/records';
 import { say } from '../../lab/say';
 import { parseSize } from '../../lab/size-text';
@@ -22,6 +23,7 @@ import { VolumeScrub } from './volume-scrub';
 interface ScrubOptions {
   readonly repair?: boolean;
   readonly keep?: string;
+  readonly zeroLost?: boolean;
   readonly only?: string;
   readonly save?: string;
   readonly rate?: string;
@@ -99,10 +101,13 @@ async function scrub(given: string, options: ScrubOptions): Promise<void> {
   const wishes = {
     repair: options.repair === true,
     keep: keptHost(subject, options),
+    zeroLost: options.zeroLost,
     rate: rateOf(options.rate),
   };
+  if (wishes.zeroLost === true && (!wishes.repair || wishes.keep !== undefined))
+    throw new SetupError('--zero-lost needs --repair, and does not go with --keep');
   const saved = new SavedBlocks(saveFolder(subject, options.save), name);
-  const ledger = await Ledger.open(subject.directory, name);
+  const ledger = await Ledger.open(subject.directory, name, subject.host);
   const scrubs = tasksOf(subject, ledger, options).map(
     (task) => new VolumeScrub(subject, task, ledger, saved),
   );
@@ -111,11 +116,14 @@ async function scrub(given: string, options: ScrubOptions): Promise<void> {
     for (const { report } of scrubs) await settleVerify(subject, report);
   });
   ledger.store();
+  await ledger.shared;
   ledger.dropReplacedRecord(subject.resource.devices);
   // Roles may have changed meanwhile.
   const now = error === undefined ? await subjectOf(given).catch(() => subject) : subject;
   const volumes = scrubs.map(({ report }) => ({
     ...report,
+    repaired: report.repaired.flatMap(unpacked),
+    damaged: report.damaged.flatMap(unpacked),
     commands: repairSteps(now, report.volume, report.damaged),
   }));
   const report: Report = {
@@ -129,6 +137,12 @@ async function scrub(given: string, options: ScrubOptions): Promise<void> {
     ? [JSON.stringify(report, undefined, 2)]
     : reportLines(subject, report))
     say(1, line);
+  const { keep } = wishes;
+  if (keep !== undefined && volumes.some(({ damaged }) => damaged.some(({ wrong }) => wrong.includes(keep))))
+    say(
+      2,
+      `${name}: where the other disks outvote ${keep}, nothing was changed: a disk that --keep names is never overwritten.`,
+    );
   const goesOn = volumes.some(({ volume }) => (ledger.of(volume).unfinished?.position ?? 0) > 0);
   if (error !== undefined)
     say(
@@ -145,7 +159,11 @@ export const scrubCommand = (): Command =>
     )
     .argument('<resource>', 'all of its volumes, or RESOURCE/VOLUME')
     .option('--repair', 'rewrite damaged blocks from the majority, and save their old data in a file')
-    .option('--keep <host>', "with --repair: where there is no majority, this host's data are right")
+    .option(
+      '--keep <host>',
+      "with --repair: where there is no majority, this host's data are right; it is never overwritten",
+    )
+    .option('--zero-lost', 'with --repair: write zeros to the blocks that no disk can read')
     .option('--save <folder>', 'where that file goes (default: /var/lib/drbd/scrub)')
     .option('--only <ranges>', 'only these bytes of one volume, such as 8192+4096,1G+64M')
     .option('--rate <bytes>', 'at most so many a second, such as 50M; it always gives way to the application')

@@ -51,7 +51,7 @@ export class VolumeScrub implements Listener {
     if (pass !== undefined) ledger.put({ ...ledger.of(volume), unfinished: pass });
   }
 
-  async run(wishes: Pick<ScrubOrder, 'repair' | 'keep' | 'rate'>): Promise<void> {
+  async run(wishes: Pick<ScrubOrder, 'repair' | 'keep' | 'zeroLost' | 'rate'>): Promise<void> {
     const { subject, task, ledger } = this;
     const { volume, ranges, pass } = task;
     if (ranges.length === 0 && pass === undefined) return;

@@ -84,6 +84,41 @@ test('a verify that begins during a scrub ends on both sides, and so does the sc
   expect(world.runUntil(() => run.end === 'done' && cluster.isInSync, 120_000, 5)).toBe(true);
 });
 
+test('holes that all disks have are not read, and data in the hole of another disk are found', () => {
+  const { world, a, b } = clusterOf({ disks: 2 }, 0);
+  b.rot(590);
+  const began = world.now();
+  // Reading all of it would take 37 s.
+  expect(blocksIn(a.scrub({ rate: 65536 }).all('damaged'))).toEqual([590]);
+  expect(world.now() - began).toBeLessThan(5000);
+});
+
+describe('a block that no disk can read', () => {
+  function withLostBlock(disks: number) {
+    const all = clusterOf({ disks, hasChecksums: true }, 0);
+    for (const host of all.cluster.disks) host.rot(9);
+    return all;
+  }
+  test('is named, and gets zeros only on request', () => {
+    const { a, b, rotten } = withLostBlock(2);
+    b.rot(11, 0, 1);
+    const found = a.scrub({ repair: true });
+    expect(found.all('damaged')).toMatchObject([
+      { offset: 9 * BLOCK, blocks: 1, groups: [], unreadable: ['alpha', 'bravo'] },
+      { offset: 11 * BLOCK, groups: [['alpha'], ['bravo']] },
+    ]);
+    expect([found.all('readErrors'), found.all('busy'), rotten()]).toEqual([[], [], [[9], [9]]]);
+    expect(blocksIn(a.scrub({ repair: true, zeroLost: true }).all('damaged'))).toEqual([11]);
+    expect([rotten(), a.badBlocks, b.badBlocks]).toEqual([[[], []], [], []]);
+  });
+  test('gets no zeros while a disk is missing, which may have it', () => {
+    const { cluster, world, a } = withLostBlock(3);
+    cluster.host(2).machine.stop('power-lost');
+    world.run(15_000);
+    expect(blocksIn(a.scrub({ repair: true, zeroLost: true }).all('damaged'))).toEqual([9]);
+  });
+});
+
 describe('a read error', () => {
   function withBadBlocks(shape: Shape, ...blocks: readonly number[]) {
     const all = clusterOf(shape, 0);

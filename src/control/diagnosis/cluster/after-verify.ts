@@ -11,8 +11,10 @@ export function afterScrub(view: ClusterView): { notes: string[]; steps: PlanSte
   for (const subject of view.hosts.flatMap((host) => caseOf(host) ?? [])) {
     const [finding] = scrubFindings(subject);
     if (finding === undefined) continue;
-    const steps = finding.steps.filter(({ command }) => !command.includes(' --keep '));
-    const choice = `Where there is no majority, 'drbdadm why' on ${subject.host} prints a command for each choice.`;
+    const steps = finding.steps.filter(
+      ({ command, loses }) => !command.includes(' --keep ') && loses === undefined,
+    );
+    const choice = `Where there is no majority or no copy, 'drbdadm why' on ${subject.host} prints a command for each choice.`;
     return {
       notes: [
         `On ${subject.host}, ${finding.meaning}`,

@@ -1,0 +1,184 @@
+/** Real daemons whose disks are files on btrfs, which turns a damaged block into a read error. The release check plays more rounds. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { forgetConnections } from '../../src/drbdsetup/connections';
+import { disksOf, hostEnvironment } from '../../src/lab/lab-host';
+import { RandomStream } from '../../src/simulation/world/random-stream';
+import { isRelease } from '../depth';
+import { complaintOfPromtool, exportedBy } from '../e2e/alerts';
+import { block, outcome, QuickLab, well } from '../e2e/quick-lab';
+import { mountsFileSystems } from '../mount-turns';
+import { areInstalled } from '../programs';
+import { until } from '../until';
+
+mountsFileSystems();
+
+const [BLOCK, BLOCKS] = [4096, 512];
+const ROUNDS = Number(process.env.UDRBD_BTRFS_ROUNDS ?? (isRelease ? 40 : 3));
+const HOSTS = ['alpha', 'beta', 'gamma'] as const;
+const canRun =
+  areInstalled('mkfs.btrfs', 'btrfs-map-logical', 'filefrag', 'promtool') && process.getuid?.() === 0;
+const onBtrfs = canRun ? test : test.skip;
+jest.setTimeout(120_000 + 60_000 * ROUNDS);
+
+let folder: string;
+let lab: QuickLab;
+/** What each block is filled with. */
+const expected = Array.from({ length: BLOCKS }, () => 1);
+
+const tool = (program: string, ...words: readonly string[]): string =>
+  execFileSync(program, words, { encoding: 'utf8', stdio: 'pipe' });
+const run = (host: string, script: string) =>
+  spawnSync('sh', ['-c', script], { env: hostEnvironment(lab.host(host), lab.configFile), encoding: 'utf8' });
+
+/** Changes a byte behind the back of btrfs. Nothing may write meanwhile: that moves blocks. */
+function damage(host: string, at: number): void {
+  const [disk = '', image] = [disksOf(lab.host(host))[0], path.join(folder, 'image')];
+  tool('sync', '-f', disk);
+  const extents = [...tool('filefrag', '-b4096', '-v', disk).matchAll(/^ *\d+: +(\d+)\.\. *(\d+): +(\d+)/gm)];
+  const [, first, , place] = extents.find(([, from, to]) => Number(from) <= at && at <= Number(to)) ?? [];
+  const logical = (Number(place) + at - Number(first)) * BLOCK;
+  const physical = Number(
+    /physical (\d+)/.exec(tool('btrfs-map-logical', '-l', String(logical), image))?.[1],
+  );
+  const fd = fs.openSync(image, 'r+');
+  fs.writeSync(fd, Buffer.from([0xee]), 0, 1, physical);
+  fs.fsyncSync(fd);
+  fs.closeSync(fd);
+  tool('dd', `if=${disk}`, 'iflag=nocache', 'count=0');
+  expect(() =>
+    tool('dd', `if=${disk}`, 'of=/dev/null', 'bs=4k', `skip=${at}`, 'count=1', 'iflag=direct'),
+  ).toThrow(/Input\/output error/);
+}
+
+/** Reads and writes single blocks for as long as `fault` takes. */
+async function underLoad(host: string, random: RandomStream, fault: () => Promise<void>): Promise<void> {
+  const device = await lab.open(host);
+  let isOver = false;
+  const load = async (): Promise<void> => {
+    for (let requests = 0; requests < 50 || !isOver; requests++) {
+      const at = random.below(BLOCKS);
+      if (random.chance(0.1)) await device.write(at * BLOCK, block((expected[at] = random.below(200))));
+      else expect(await device.read(at * BLOCK, BLOCK)).toEqual(block(expected[at] ?? 0));
+    }
+  };
+  await Promise.all([load(), fault().finally(() => (isOver = true))]);
+  await device.flush();
+  await device.close();
+}
+
+beforeAll(async () => {
+  if (!canRun) return;
+  folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-btrfs-'));
+  const [image, mounted] = [path.join(folder, 'image'), path.join(folder, 'mounted')];
+  fs.mkdirSync(mounted);
+  tool('truncate', '-s', '1G', image);
+  tool('mkfs.btrfs', '-q', '-d', 'single', image);
+  tool('mount', '-o', 'loop', image, mounted);
+  process.env.UDRBD_METRICS = 'socket';
+  lab = new QuickLab({ size: (BLOCKS + 256) * BLOCK, option: ['verify-alg=crc32c'] }, mounted);
+  await lab.beginScene();
+  await lab.on('alpha', 'primary', 'r0');
+  const device = await lab.open('alpha');
+  await device.write(0, Buffer.alloc(BLOCKS * BLOCK, 1));
+  await device.flush();
+  await device.close();
+});
+afterAll(async () => {
+  if (!canRun) return;
+  delete process.env.UDRBD_METRICS;
+  await lab.down();
+  forgetConnections();
+  tool('umount', '-l', path.join(folder, 'mounted'));
+  fs.rmSync(folder, { recursive: true });
+});
+
+onBtrfs('random damage under load, crashes and resyncs is never read, and costs no block', async () => {
+  const random = RandomStream.fromSeed(1);
+  const restart = async (host: string): Promise<void> => {
+    await lab.do('start', host);
+    await lab.until(...well);
+  };
+  const faults: readonly ((other: string) => Promise<void>)[] = [
+    async () => {
+      await lab.do('power-off', 'alpha');
+      await until('beta is promoted', async () => (await lab.ask('beta', 'primary', 'r0')).exitCode === 0);
+      await underLoad('beta', random, () => restart('alpha'));
+      await lab.on('beta', 'secondary', 'r0');
+      await lab.on('alpha', 'primary', 'r0');
+    },
+    (other) =>
+      underLoad('alpha', random, async () => {
+        await lab.drbdadm(other, 'invalidate', 'r0');
+        await lab.until(...well);
+      }),
+    (other) => underLoad('alpha', random, () => lab.do('power-off', other).then(() => restart(other))),
+  ];
+  for (let round = 0; round < ROUNDS; round++) {
+    // One disk for each block, so that a good copy is left whichever host fails. Fewer than would detach a disk.
+    const blocks = new Set(Array.from({ length: 6 }, () => random.below(BLOCKS)));
+    for (const at of blocks) damage(random.pick(HOSTS), at);
+    await faults[round % faults.length]?.(random.pick(['beta', 'gamma']));
+    await lab.until(...well);
+    expect(run('alpha', 'udrbd scrub r0')).toMatchObject({ status: 0 });
+    for (const host of HOSTS) expect(lab.onDisk(host, BLOCKS)).toEqual(expected);
+  }
+  expect(lab.logs()).toContain('Read error repaired from a peer');
+  expect(lab.logs()).not.toContain('Block lost');
+});
+
+onBtrfs('a block without a good copy is named everywhere, and the printed command ends that', async () => {
+  damage('alpha', 4);
+  damage('beta', 4);
+  await lab.drbdadm('gamma', 'invalidate', 'r0');
+  await lab.untilLogged('gamma', /Block lost/);
+  await lab.until(...well);
+  await lab.do('power-off', 'gamma');
+  await lab.do('start', 'gamma');
+  await lab.until(...well);
+  const device = await lab.open('alpha');
+  expect(await outcome(device.read(4 * BLOCK, BLOCK))).not.toBe('done');
+  expect(await device.read(5 * BLOCK, BLOCK)).toEqual(block(expected[5] ?? 0));
+  await device.close();
+  expect(run('gamma', `udrbd backup r0 ${folder}/backup`)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('16384+4096'),
+  });
+  const advice = run('gamma', 'drbdadm why r0').stdout;
+  expect(run('alpha', 'udrbd scrub r0 --repair')).toMatchObject({
+    status: 2,
+    stdout: expect.stringContaining('16384+4096: unreadable on alpha, beta and gamma'),
+  });
+  await lab.untilLogged('gamma', /scrub: 1 block damaged/);
+  let metrics = '';
+  await until('the finding is exported', async () =>
+    /^udrbd_scrub_damaged_blocks.* 1$/m.test((metrics = await exportedBy(lab.host('gamma')))),
+  );
+  const alerts = ['DrbdBadBlocks', 'DrbdDamagedBlocks'];
+  // The clock of promtool begins in 1970.
+  const scrubbed = (days: number): string =>
+    `udrbd_scrub_last_finished_timestamp_seconds{name="r0",volume="0"} ${-days * 86400}`;
+  const cases = [
+    { metrics, alerts },
+    { metrics: scrubbed(31), alerts: [] },
+    { metrics: scrubbed(41), alerts: ['DrbdScrubOverdue'] },
+  ];
+  expect(
+    complaintOfPromtool(
+      folder,
+      cases.map((one) => ({ ...one, resource: 'r0' })),
+    ),
+  ).toBe('');
+  const [, where = '', command = ''] = /^ +on (\w+):\n(?:.*\n)*? *\$ (udrbd scrub .*--zero-lost.*)/m.exec(
+    advice,
+  ) ?? [advice];
+  expect(run(where, command)).toMatchObject({ status: 0 });
+  for (const host of HOSTS) {
+    await until(`all is well on ${host}`, () =>
+      run(host, 'drbdadm why r0').stdout.includes('all is as it should be'),
+    );
+    expect(lab.onDisk(host, 5)[4]).toBe(0);
+  }
+});
