@@ -19,6 +19,7 @@ import { factsOf, withBlockDevices } from './block-device/engine-facts';
 import { afterClosing } from './exports/closing-devices';
 import { type DaemonLog } from './logs/daemon-log';
 import { DeviceExports } from './exports/device-exports';
+import { down, downWithoutPeers } from './process/down-at-shutdown';
 import { enginePorts } from './engine-ports';
 import { FaultParameters, FaultyDisks } from './disk/fault-injection';
 import { rememberMovedMetaData } from './disk/moved-meta-data';
@@ -100,6 +101,7 @@ export class Daemon {
         onRequest: (request, respond, from) => {
           restarts.onRequest(request);
           if (request.command === 'new-path') namespaces.newPath(request, from, respond);
+          else if (request.command === 'down') void down(parts, request, ask).then(respond);
           else ask(request, respond);
         },
         snapshots: (scope) => {
@@ -171,7 +173,7 @@ export class Daemon {
         `drbd ${resource}: 'down' failed while the daemon was stopping: ${text}`,
       );
     await this.request({ command: 'secondary', resource, force: true });
-    const second = await this.request({ command: 'down', resource });
+    const second = await downWithoutPeers(this.host, resource, (request) => this.request(request));
     return second !== undefined && isSuccess(second.code);
   }
   private request(request: ControlRequest): Promise<ControlReply | undefined> {

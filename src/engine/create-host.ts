@@ -5,6 +5,7 @@ import { handlerTable } from './connection/handlers';
 import { Receiver } from './connection/receiver';
 import { dataConnectionHandlers, dataVolumeHandlers } from './data/packet-handlers';
 import { awaitUuidConfirmation } from './data/writes/confirm-uuid';
+import { createNeededUuid } from './uuid/create-needed-uuid';
 import { goOnSoon, newCurrentUuidSettled, newUuidStored } from './data/writes/resume-requests';
 import { restartAllWrites } from './data/writes/retained-writes';
 import { drbd84Actions } from './drbd84/drbd84-actions';
@@ -38,6 +39,7 @@ export function createHost(ports: EnginePorts, settings: HostSettings): Host {
       newCurrentUuidSettled,
       newUuidAnnounced: awaitUuidConfirmation,
       newUuidStored,
+      createNeededUuid,
       restartAllWrites,
     },
   );

@@ -34,7 +34,7 @@ function stemOf(resource: string): string {
 export const voteFileName = (resource: string, volume: number): string =>
   `${stemOf(resource)}${volume}${VOTE_SUFFIX}`;
 
-/** The lowest bit of a UUID is the role. */
+/** The lowest bit is a flag in both. */
 export const isVoteFor = (vote: Vote, uuid: bigint): boolean => (vote.uuid | 1n) === (uuid | 1n);
 
 export const voteText = (vote: Vote): string =>

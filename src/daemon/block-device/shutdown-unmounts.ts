@@ -12,7 +12,7 @@ import { runProgram } from './run-program';
 /** Milliseconds between two attempts. */
 const PAUSE = 500;
 
-async function isShuttingDown(): Promise<boolean> {
+export async function isShuttingDown(): Promise<boolean> {
   // There if systemd is process 1.
   if (!fs.existsSync('/run/systemd/system')) return false;
   const state = await runProgram('systemctl', ['show', '--property=SystemState']).catch(() => '');

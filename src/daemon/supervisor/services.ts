@@ -13,7 +13,7 @@ import {
 } from '../block-device/loop-device';
 import { isReadOnly, type KernelDevice, setReadOnly } from '../block-device/kernel-device';
 import { isUblkClaimed, removeUblk, tuneUblk } from '../block-device/ublk-device';
-import { ShutdownUnmounts } from '../block-device/shutdown-unmounts';
+import { isShuttingDown, ShutdownUnmounts } from '../block-device/shutdown-unmounts';
 import { whereConfigured } from '../handlers/container-handlers';
 import { HandlerPrograms, ownHelper } from '../handlers/handler-programs';
 import { ResidentTools } from '../process/resident-tools';
@@ -53,6 +53,7 @@ export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.Process
     ...{ flushPageCache, writeBack, thaw },
     freeze: (device: KernelDevice, mounts: readonly Holder[]) =>
       freeze(device, mounts, openerSearch.deviceOfMount),
+    isShuttingDown,
     unmountAtShutdown: (devices: readonly KernelDevice[]) => unmounts.attempt(devices),
     ...openerSearch,
   };

@@ -20,10 +20,13 @@ const KEPT_FOR = 24 * 3_600_000;
 /** Milliseconds. A daemon that has just started leaves time for its resources to come up. */
 const SWEEP_EVERY = 3_600_000;
 
+/** With its lowest bit set, a vote also corrects the disk's meta-data, and so is more than the disk knows. */
 const hasNoOlderDisk = (vote: Vote, { disk, info, statistics }: DeviceSnapshot): boolean =>
   disk === undefined
     ? info.intentionalDiskless === true
-    : statistics !== undefined && isVoteFor(vote, BigInt(`0x${statistics.currentUuid}`));
+    : statistics !== undefined &&
+      (vote.uuid & 1n) === 0n &&
+      isVoteFor(vote, BigInt(`0x${statistics.currentUuid}`));
 
 export class HostVotes implements StoredVotes {
   private readonly votes: VoteStore;

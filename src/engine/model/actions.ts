@@ -39,6 +39,8 @@ export interface Actions {
   /** A diskless Primary has created a new current UUID (engine.md 4.5), and that peer has stored it. */
   newUuidAnnounced(device: Device): void;
   newUuidStored(peerDevice: PeerDevice): void;
+  /** Without waiting for the next write. */
+  createNeededUuid(device: Device): void;
   /** Writes that have not completed, or are durable nowhere, start afresh. */
   restartAllWrites(resource: Resource): void;
 }

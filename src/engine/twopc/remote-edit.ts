@@ -2,6 +2,7 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { hasReconcileHold, isDetached } from '../facts/data-trust';
+import { disksOutdatedBy } from '../facts/left-in-order';
 import { isStartingSync } from '../facts/derived';
 import { changedField } from '../model/change-words';
 import { sameUuid } from '../model/lineage';
@@ -141,6 +142,8 @@ function editNeighbour(edit: RemoteEdit, connection: Connection): void {
     if (disk !== undefined && disk !== DiskState.UpToDate)
       peerDevice.device.next.disk = outdatedOr(disk, peerDevice.device.next.disk);
     if (peerDisk !== undefined) peerDevice.next.pdsk = outdatedOr(peerDisk, peerDevice.next.pdsk);
+    if (conn === ConnectionState.TearDown && peerDisk === DiskState.Outdated)
+      for (const behind of disksOutdatedBy(peerDevice)) behind.next.pdsk = DiskState.Outdated;
     if (conn !== undefined && packet.volume !== NO_VOLUME) peerDevice.next.repl = asReplicationState(conn);
   }
 }

@@ -1,6 +1,7 @@
 /** A participant's own vote. */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
-import { DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { isAboutToLeaveBehind } from '../facts/left-in-order';
 import { openersInShort } from '../facts/opener-texts';
 import { changedField } from '../model/change-words';
 import { logLine } from '../model/object-log';
@@ -29,6 +30,7 @@ export function validate(remote: RemoteTransaction): Vote {
     { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
     () => editRemoteChange(remote.edit, 'prepare', undefined),
   );
+  if (code === StateCode.NoQuorum && createsUuidFirst(remote)) return 'retry';
   if (code === StateCode.NoQuorum && affected === undefined && waitsForResyncOfPeers(remote.edit))
     return 'yes';
   if (!remote.isConnect || affected === undefined) return vote(remote, code);
@@ -43,6 +45,15 @@ export function validate(remote: RemoteTransaction): Vote {
     yieldToNewerData(affected.peerDevices[0]);
   return vote(remote, code);
 }
+
+/** A Primary that has not written yet can let a peer go when that has a newer UUID than the disks that left before. */
+function createsUuidFirst({ resource, affected, edit }: RemoteTransaction): boolean {
+  if (affected === undefined || changedField(edit.word, 'conn') !== ConnectionState.TearDown) return false;
+  const devices = resource.devices.filter(isAboutToLeaveBehind);
+  for (const device of devices) resource.host.actions.createNeededUuid(device);
+  return devices.length > 0;
+}
+
 const isFarPromotion = (remote: RemoteTransaction): boolean =>
   changedField(remote.packet, 'role') === Role.Primary && !remote.isConnect;
 
