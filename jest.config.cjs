@@ -25,6 +25,7 @@ const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/',
   .map((name) => `test/${name}`);
 const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
 const RELEASE_ONLY = [
+  'test/clients/administrators',
   'test/clients/changes',
   'test/clients/debian',
   'test/simulation/two-nodes',

@@ -42,8 +42,9 @@ function othersWrite({ uid, gid, mode }) {
   return (mode & OTHERS) !== 0 || ((mode & GROUP) !== 0 && (uid === 0 || !isPrivate(gid, uid)));
 }
 
-function faultOf(name, stat, isAbove) {
-  if (stat.uid !== process.geteuid() && !isRoot(stat.uid)) return `${name} belongs to user ${stat.uid}`;
+function faultOf(name, stat, isAbove, trusted) {
+  if (![process.geteuid(), trusted].includes(stat.uid) && !isRoot(stat.uid))
+    return `${name} belongs to user ${stat.uid}`;
   if (stat.isSymbolicLink() || !othersWrite(stat)) return undefined;
   // Others may add something there, but not replace what is ours.
   if (isAbove && (stat.mode & STICKY) !== 0 && isRoot(stat.uid)) return undefined;
@@ -52,9 +53,10 @@ function faultOf(name, stat, isAbove) {
 
 /**
  * Why `file` may not be used, and undefined if it may. What does not exist is nobody's: it can be made if there is nothing
- * to say against the folders above. Throws what the system says of a folder that cannot be looked at.
+ * to say against the folders above. Throws what the system says of a folder that cannot be looked at. `trusted`: one more
+ * user whose files count.
  */
-exports.whyNotOurs = function (file) {
+exports.whyNotOurs = function (file, trusted) {
   let parts = path.resolve(file).split('/').slice(1);
   let folder = '';
   for (let links = 0; parts.length > 0;) {
@@ -62,7 +64,7 @@ exports.whyNotOurs = function (file) {
     const place = `${folder}/${name}`;
     const stat = fs.lstatSync(place, { throwIfNoEntry: false });
     if (stat === undefined) return undefined;
-    const fault = faultOf(place, stat, rest.length > 0);
+    const fault = faultOf(place, stat, rest.length > 0, trusted);
     if (fault !== undefined) return fault;
     if (stat.isSymbolicLink()) {
       if (++links > MOST_LINKS) return `${file} has too many symbolic links`;

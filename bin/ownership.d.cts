@@ -1,2 +1,2 @@
-export function whyNotOurs(file: string): string | undefined;
+export function whyNotOurs(file: string, trusted?: number): string | undefined;
 export function isOurs(file: string): boolean;

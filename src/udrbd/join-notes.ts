@@ -7,7 +7,8 @@ import { SetupError } from './setup-error';
 const NOTE = /^[ \t]*#[ \t]*udrbd:[ \t]*(\S+)[ \t]*(.*)$/gm;
 
 /** The parser of drbd.conf leaves comments as they are. */
-const withPlainSpaces = (text: string): string => text.replace(/\p{Cf}/gu, '').replace(/\p{Zs}/gu, ' ');
+export const withPlainSpaces = (text: string): string =>
+  text.replace(/\p{Cf}/gu, '').replace(/\p{Zs}/gu, ' ');
 
 const notesIn = (text: string): readonly (readonly [key: string, value: string])[] =>
   [...withPlainSpaces(text).matchAll(NOTE)].map(([, key = '', value = '']) => [key, value.trim()]);
@@ -29,21 +30,30 @@ export function noteLines({ revision, size, mount, services, manager, scrub, rem
   ].map((note) => `# udrbd: ${note}`);
 }
 
+/** Words, punctuation and comments. */
+export const tokensOf = (text: string): string[] =>
+  text.match(/"(?:\\.|[^"\\])*"|#.*|[;{}]|[^\s"#;{}]+/g) ?? [];
+
+export const shortHash = (value: unknown): string =>
+  createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12);
+
 /** Of what a file means: other comments, blanks and line ends do not count. */
 export function checksumOf(text: string): string {
-  const tokens = text.match(/"(?:\\.|[^"\\])*"|#.*|[;{}]|[^\s"#;{}]+/g) ?? [];
-  const meaning = [
-    tokens.filter((token) => !token.startsWith('#')),
+  return shortHash([
+    tokensOf(text).filter((token) => !token.startsWith('#')),
     notesIn(text).filter(([key]) => key !== 'checksum'),
-  ];
-  return createHash('sha256').update(JSON.stringify(meaning)).digest('hex').slice(0, 12);
+  ]);
 }
+
+/** As `init` or `apply` has last written it. */
+export const statedChecksum = (text: string): string | undefined =>
+  notesIn(text).find(([key]) => key === 'checksum')?.[1];
 
 /** False also for a file that `init` did not write. */
 export const isEdited = (text: string): boolean =>
   notesIn(text).some(([key, value]) => key === 'checksum' && value !== checksumOf(text));
 
-export const isFromInit = (text: string): boolean => notesIn(text).some(([key]) => key === 'checksum');
+export const isFromInit = (text: string): boolean => statedChecksum(text) !== undefined;
 
 const KEYS = ['revision', 'size', 'mount', 'service', 'manager', 'scrub', 'removed', 'checksum'];
 

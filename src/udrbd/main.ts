@@ -38,6 +38,10 @@ function report(given: string | undefined): void {
   }
 }
 
+/** Folders and files that these commands make, also through other programs, do not depend on the caller's umask. */
+const withUsualModes = (command: Command): Command =>
+  command.hook('preAction', () => void process.umask(0o022));
+
 function describe(): Command {
   const program = new Command('udrbd')
     .description(
@@ -45,11 +49,12 @@ function describe(): Command {
     )
     .version(typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown')
     .enablePositionalOptions();
-  program.addCommand(initCommand());
-  for (const command of [applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
-    program.addCommand(command);
+  for (const command of [initCommand(), applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
+    program.addCommand(withUsualModes(command));
   program.addCommand(backupCommand()).addCommand(restoreCommand()).addCommand(scrubCommand());
-  program.addCommand(nodeCommand(), { hidden: true }).addCommand(scratchCommand(), { hidden: true });
+  program
+    .addCommand(withUsualModes(nodeCommand()), { hidden: true })
+    .addCommand(scratchCommand(), { hidden: true });
   program
     .command('demo')
     .description('show two hosts on this machine that replicate, fail over and resync')

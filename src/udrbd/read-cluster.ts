@@ -10,6 +10,7 @@ import { fromBytes, toBytes } from '../language/characters';
 import { shownText } from '../language/diagnostic';
 import { machineFiles } from '../language/read-files';
 import { type Cluster, type ClusterNode, resourceFolder, type TlsFiles } from './cluster';
+import { checkSafe, whyUnsafe } from './join/put-file';
 import { readNotes } from './join-notes';
 import { SetupError } from './setup-error';
 
@@ -72,12 +73,18 @@ export function installedFile(name: string): string {
 
 /** A file, or else the name of a resource that this node has. */
 export function fileOrInstalled(given: string): string {
-  if (!/^\w[\w.-]*$/.test(given) || fs.statSync(given, { throwIfNoEntry: false })?.isFile() === true)
-    return given;
+  if (!/^\w[\w.-]*$/.test(given)) return given;
+  const isFile = fs.statSync(given, { throwIfNoEntry: false })?.isFile() === true;
+  if (isFile && whyUnsafe(given) === undefined) return given;
+  // A stranger's file with the name of a resource is not what was meant.
   const file = installedFile(given);
-  if (fs.existsSync(file)) return file;
+  if (fs.existsSync(file)) {
+    checkSafe(file);
+    return file;
+  }
+  if (isFile) return given;
   throw new SetupError(
-    `cannot read ${given}: there is no such file, and this node has no resource of that name`,
+    `cannot read ${given}: there is no such file, and this node has no resource of that name. Run the command on a node that has it.`,
   );
 }
 

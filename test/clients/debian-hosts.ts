@@ -84,6 +84,10 @@ export class DebianHosts {
   async kill(name: string): Promise<void> {
     await this.hosts('kill', name);
   }
+  /** A host that is off loses all that was ever written on it. */
+  async wipe(name: string): Promise<void> {
+    await this.hosts('wipe', name);
+  }
   async ask(host: string, script: string): Promise<Answer> {
     try {
       return { status: 0, output: (await this.hosts('in', host, 'sh', '-ec', script)).stdout };

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Hosts with systemd, each made of the root file system ROOT with its own changes, names, processes, /dev, /run and address
 # in a network of their own.
-# usage: hosts.sh BASE open | boot ROOT NAME ADDRESS | in NAME COMMAND... | kill NAME | close
+# usage: hosts.sh BASE open | boot ROOT NAME ADDRESS | in NAME COMMAND... | kill NAME | wipe NAME | close
 set -e
 base=$1 command=$2
 id=$(basename "$base")
@@ -90,6 +90,10 @@ in)
     env -i -C / PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C HOME=/root "$@"
   ;;
 kill) cut_power "$1" ;;
+wipe)
+  rm -rf "${base:?}/${1:?}/upper" "${base:?}/${1:?}/work"
+  mkdir "$base/$1/upper" "$base/$1/work"
+  ;;
 close)
   for init in "$base"/*/init; do
     [ ! -e "$init" ] || cut_power "$(basename "${init%/init}")"

@@ -1,23 +1,17 @@
-/** `apply` and `remove` on hosts of this machine. A script stands for ssh; test/clients has the real one. */
+/** `apply` and `remove` on hosts of this machine. */
+import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { Machines } from '../udrbd/machines';
+import { isRelease } from '../depth';
+import { type Machines } from '../udrbd/machines';
+import { machinesWithSsh, typed } from '../udrbd/over-ssh';
+import { until } from '../until';
 
 let machines: Machines;
 beforeEach(async () => {
-  machines = await Machines.make();
-  const ssh = `#!/bin/sh
-    [ ! -e "$2.off" ] || { echo 'No route to host' >&2; exit 255; }
-    export __DRBD_NODE__=$2 UDRBD_RUN_DIR=$PWD/run-$2 UDRBD_CONFIG=$PWD/$2/drbd.conf UDRBD_DEVICE_DIR=$PWD/dev-$2
-    request=$(cat)
-    case $request in *'"step":"'$(cat "$2.cut" 2>/dev/null)'"'*) exit 255 ;; esac
-    printf %s "$request" | $3`;
-  fs.writeFileSync(machines.file('ssh'), ssh, { mode: 0o755 });
-  // So that their daemons are ended.
-  for (const host of 'bcd') await machines.must(host, 'true');
+  machines = await machinesWithSsh();
 });
 afterEach(() => machines.destroy());
 
-const typed = (line: string): string[] => ['UDRBD_SSH=./ssh', 'udrbd', ...line.split(' ')];
 const udrbd = (line: string): Promise<string> => machines.must('a', 'env', ...typed(line));
 async function refusal(line: string): Promise<string> {
   const { status, output } = await machines.on('a', 'sh', '-c', 'env "$@" </dev/null', 'sh', ...typed(line));
@@ -98,3 +92,69 @@ test('a node that was off catches up on a larger size', async () => {
   await udrbd('remove --yes --delete-data r0');
   expect(['a.img', 'b.img', 'other.img'].filter(has)).toEqual(['b.img']);
 }, 240_000);
+
+test('a rival waits for the lock of a run, which a kill does not leave behind; stale files and edits are refused', async () => {
+  await machines.init('ab', '--size=16M');
+  await udrbd('apply --yes r0.res');
+  await udrbd('init --from r0 --size=24M --output=rival/r0.res');
+  await udrbd('init --from r0 --option=max-buffers=8000');
+  expect(await refusal('init --from r0 --scrub')).toMatch(/max-buffers 8000[^]*udrbd apply r0.res/);
+
+  const asking = spawn('env', typed('apply rival/r0.res'), {
+    env: machines.environment('a'),
+    cwd: machines.folder,
+  });
+  let said = '';
+  asking.stderr.on('data', (more: Buffer) => (said += more.toString()));
+  await until('it asks', () => said.includes('Type yes'));
+  const waiting = udrbd('apply --yes r0.res');
+  expect(await udrbd('apply --dry-run r0.res')).toMatch(/all +set net: max-buffers 8000\n/);
+  expect(await machines.must('b', 'drbdsetup', 'show')).not.toContain('max-buffers');
+  asking.kill('SIGKILL');
+  expect(await waiting).not.toMatch(/title|logout/);
+  expect(await refusal('apply --yes rival/r0.res')).toContain('udrbd init --from r0');
+
+  await machines.must('b', 'sed', '-i', 's/8000;/9000; # mine/', 'b/drbd.d/r0.res');
+  expect(await refusal('apply --yes r0')).toContain("run 'udrbd apply r0' on b");
+  expect(await machines.must('b', 'env', ...typed('apply --yes r0'))).toContain('max-buffers 8000 -> 9000');
+  expect(fs.readFileSync(machines.file('a/drbd.d/r0.res'), 'utf8')).toContain('9000; # mine');
+}, 240_000);
+
+const forRelease = isRelease && process.geteuid?.() === 0 ? test : test.skip;
+
+forRelease(
+  'TLS is turned on under a Primary, and a reinstalled node gets all its resources back',
+  async () => {
+    // Typed on x, which is no node; each node sees its own folder where x has its certificates.
+    const onX = (line: string): Promise<string> => machines.must('x', 'env', ...typed(line));
+    fs.mkdirSync(machines.file('x/drbd.d'), { recursive: true });
+    await machines.init('ab', `--tiebreaker=c=${machines.address('c')}`, '--size=16M');
+    await onX('apply --yes r0.res');
+    await machines.must('a', 'drbdadm', 'primary', 'r0');
+    const log = (): string => fs.readFileSync(machines.file('run-a/drbdd.log'), 'utf8');
+    const before = log().length;
+    await onX('init --from r0.res --tls');
+    fs.writeFileSync(machines.file('a.cut'), 'switch-tls');
+    await expect(onX('apply --yes r0.res')).rejects.toThrow('again to continue');
+    fs.rmSync(machines.file('a.cut'));
+    expect(await onX('apply --yes r0.res')).toContain('one at a time, with TLS');
+    expect(log().slice(before)).toContain('conn( Connected -> ');
+    expect(log().slice(before)).not.toContain('quorum( yes -> no )');
+    expect((await machines.must('b', 'drbdsetup', 'show')).match(/tls\s+yes/g)).toHaveLength(2);
+
+    await onX(
+      `init r1 --from r0.res --size=16M --disk=a=${machines.disk('a1')} --disk=b=${machines.disk('b1')}`,
+    );
+    await onX('apply --yes r1.res');
+    await machines.must('b', 'sh', '-ec', 'drbdsetup down all; rm b/drbd.conf b/drbd.d/* b.img b1.img');
+    expect(await machines.must('a', 'env', 'UDRBD_SSH=./ssh', 'drbdadm', 'why', '--cluster', 'r1')).toContain(
+      'udrbd apply r1',
+    );
+    // As on a node: without the files that init has written.
+    await machines.must('x', 'sh', '-ec', 'cp a/drbd.d/*.res x/drbd.d; cp a/drbd.conf x');
+    expect(await onX('apply --yes r1')).toMatch(/r0 here +make a new authority/);
+    await machines.untilUpToDate('b', 4);
+    expect(await onX('apply r0')).toContain('There is nothing to change.');
+  },
+  240_000,
+);

@@ -143,3 +143,11 @@ test("a daemon that takes longer to start than drbdadm's limit is waited for", a
   );
   expect(await machines.must('a', 'drbdsetup', 'status')).toContain('r0 role:Secondary');
 });
+
+test('a port that firewalld has not opened is named, with the command', async () => {
+  await machines.init('ab', '--size=16M');
+  fs.writeFileSync(machines.file('firewall-cmd'), '#!/bin/sh\n[ "$1" = --state ]', { mode: 0o755 });
+  expect(await machines.must('a', 'sh', '-c', 'PATH=$PATH:$PWD udrbd join r0.res')).toContain(
+    `firewall-cmd --permanent --add-port=${PORT}/tcp`,
+  );
+});

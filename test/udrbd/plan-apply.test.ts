@@ -2,7 +2,8 @@ import { type Survey } from '../../src/udrbd/apply/node-messages';
 import { planApply } from '../../src/udrbd/apply/plan-apply';
 import { managerFiles } from '../../src/udrbd/init/manager-files';
 import { changedCluster, newCluster, onSameNodes } from '../../src/udrbd/init/plan-cluster';
-import { joinedNodes, withFileSystemType } from '../../src/udrbd/join/pacemaker';
+import { joinedNodes } from '../../src/udrbd/join/pacemaker';
+import { withFileSystemType } from '../../src/udrbd/join/pacemaker-resources';
 import { checkReactorVersion } from '../../src/udrbd/join/reactor';
 import { sparseWarning } from '../../src/udrbd/sparse-files';
 
@@ -17,7 +18,7 @@ const fresh: Survey = {
   isInstalled: false,
   isUp: false,
   isPrimary: false,
-  changes: [],
+  changes: [{ text: 'install the file' }],
   warnings: [],
   room: { now: GIB, grown: GIB },
 };
@@ -33,7 +34,7 @@ const primary = { ...good, isPrimary: true };
 
 const order = (cluster: typeof three, surveys: Record<string, Survey>): string =>
   planApply(cluster, new Map(Object.entries(surveys)))
-    .steps.map((one) => `${one.step} ${one.node}`)
+    .setUp.map((one) => `${one.step} ${one.node}`)
     .join(', ');
 
 test('running nodes come before a new one, and the Primary is the last of them', () =>

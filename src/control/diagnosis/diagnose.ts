@@ -10,6 +10,7 @@ import { type Case, type Finding, Weight } from './finding';
 import { hangingFindings } from './hanging-io';
 import { caseOf, type HostState, isStandby } from './host-state';
 import { lateGrowthFindings } from './late-growth';
+import { keptDown, pacemakerFindings } from './pacemaker-findings';
 import { promotionFindings } from './promotion';
 import { readerFindings } from './readers';
 import { refusedCommandFindings } from './refused-commands';
@@ -70,6 +71,11 @@ const standby = (lower: string): Finding => ({
 
 export function diagnoseHost(state: HostState): readonly Finding[] {
   const subject = caseOf(state);
-  if (subject !== undefined) return diagnose(subject);
-  return [isStandby(state) ? standby(state.configured?.lower?.name ?? '') : notUp(state.name)];
+  const hold = state.pacemaker?.keptDown;
+  const down = (): Finding => {
+    if (isStandby(state)) return standby(state.configured?.lower?.name ?? '');
+    return hold === undefined ? notUp(state.name) : keptDown(hold);
+  };
+  const own = subject === undefined ? [down()] : diagnose(subject);
+  return [...own, ...pacemakerFindings(state)].sort((a, b) => b.weight - a.weight);
 }

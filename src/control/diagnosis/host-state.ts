@@ -1,5 +1,6 @@
 /** All that one host says of one resource: the input of a plan for the cluster. Plain JSON, without secrets. */
 import { type Hex64 } from '../contract/snapshot';
+import { type Management } from '../pacemaker/cib';
 import { type Case } from './finding';
 
 export interface NamedNode {
@@ -38,12 +39,16 @@ export interface Configured {
   readonly volumes: readonly ConfiguredVolume[];
   /** Options of the resource and of its connections that run with another value: `quorum (off, not majority)`. */
   readonly otherOptions?: readonly string[];
+  /** Its file was written by `udrbd init`. */
+  readonly isOfInit?: boolean;
   /** The resource that it is stacked on here. */
   readonly lower?: { readonly name: string; readonly isPrimary: boolean };
 }
 
 export interface HostState extends Omit<Case, 'resource'> {
   readonly name: string;
+  /** Absent where Pacemaker does not manage it, or was not asked. */
+  readonly pacemaker?: Management | undefined;
   /** Absent where it is not up. */
   readonly resource?: Case['resource'] | undefined;
 }
@@ -52,6 +57,8 @@ export interface HostState extends Omit<Case, 'resource'> {
 export interface SilentHost {
   readonly host: string;
   readonly problem: string;
+  /** It has answered, and knows nothing of the resource. */
+  readonly lacksResource?: boolean;
 }
 
 export function caseOf(state: HostState): Case | undefined {

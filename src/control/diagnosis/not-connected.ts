@@ -1,10 +1,19 @@
 /** A peer that this host does not try to reach, or does not get to. */
 import { type ConnectionRefusal } from '../contract/refusals';
 import { type ConnectionSnapshot } from '../contract/snapshot';
-import { ConnectionState, connectionStateName, Role } from '../contract/states';
-import { drbdadm, inTurn, onConnection } from './commands';
+import { ConnectionState, connectionStateName, DiskState, Role } from '../contract/states';
+import { drbdadm, inTurn, onConnection, shellWord } from './commands';
 import { demoteStep, isOpen, openerNames, stopReaders } from './demote';
-import { askCluster, type Case, changedHere, type Finding, peerName, type Step, Weight } from './finding';
+import {
+  askCluster,
+  type Case,
+  changedHere,
+  type Finding,
+  isConnected,
+  peerName,
+  type Step,
+  Weight,
+} from './finding';
 import { isLater, lastLine, lastRequest, sinceDown } from './history';
 import { clock, sizeText } from './quantities';
 import { connectionRefusalWords } from './refusal-words';
@@ -16,7 +25,8 @@ const DISCONNECTED_HERE = /^conn\( \w+ -> Disconnecting \).*\[disconnect\]/;
 const TURNED_AWAY = /^conn\( Connecting -> (?:NetworkFailure|BrokenPipe|TearDown) \)/;
 
 /** What each side may have that the other one lacks. */
-function apart({ events, resource }: Case, connection: ConnectionSnapshot): string {
+function apart(subject: Case, connection: ConnectionSnapshot): string {
+  const { events, resource } = subject;
   const sectors = changedHere(connection);
   const peer = peerName(connection);
   if (connection.peerDevices.every(({ info }) => info.intentionalDiskless === true))
@@ -26,11 +36,40 @@ function apart({ events, resource }: Case, connection: ConnectionSnapshot): stri
       ? `This host has no out-of-sync blocks for ${peer}.`
       : `${sizeText(sectors)} here may differ from ${peer}.`;
   const wasPrimary = /peer\( Primary -> /.test(lastLine(events, LOST, { peer: connection.name })?.text ?? '');
-  const risk = resource.info.role === Role.Primary ? '' : ' Promoting this host now risks a split brain.';
-  return wasPrimary
-    ? `${here} ${peer} was Primary when the connection ended, and may have newer data.${risk}`
-    : `${here} Whether ${peer} has newer data is unknown until they are connected.`;
+  if (!wasPrimary) return `${here} Whether ${peer} has newer data is unknown until they are connected.`;
+  const was = `${peer} was Primary when the connection ended`;
+  const successor = primaryInReach(subject);
+  if (successor === undefined)
+    return `${here} ${was}, and may have newer data. Promoting this host now risks a split brain.`;
+  const serves = `${successor} is Primary now, and serves ${resource.name}.`;
+  return isShutOut(subject, connection)
+    ? `${here} ${was}. ${serves} ${peer} cannot write meanwhile, and is resynced when it returns.`
+    : `${here} ${was}, and may have newer data. ${serves}`;
 }
+
+function primaryInReach({ host, resource }: Case): string | undefined {
+  if (resource.info.role === Role.Primary) return host;
+  const primary = resource.connections.find((one) => isConnected(one) && one.info.role === Role.Primary);
+  return primary && peerName(primary);
+}
+
+/** This side has the quorum that only one side can have, or the peer was fenced. */
+function isShutOut({ resource }: Case, { options, peerDevices }: ConnectionSnapshot): boolean {
+  const { quorum } = resource.options;
+  const isExclusive =
+    quorum === 'majority' ||
+    quorum === 'all' ||
+    (typeof quorum === 'number' && 2 * quorum > resource.connections.length + 1);
+  const isFenced =
+    (options.fencing ?? 'dont-care') !== 'dont-care' &&
+    peerDevices.every(({ info }) => info.disk === DiskState.Outdated);
+  return isFenced || (isExclusive && resource.devices.every(({ info }) => info.hasQuorum));
+}
+
+export const applyStep = (name: string, peer: string): Step => ({
+  command: `udrbd apply ${shellWord(name)}`,
+  effect: `sets ${peer} up anew if it was reinstalled, with all its resources and certificates; shows its plan and asks first`,
+});
 
 const askThere = (subject: Case, where: string): Step => ({
   where,
@@ -236,6 +275,7 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
         effect:
           'brings up and connects the resource there; out-of-sync blocks are resynced from the newer data',
       },
+      ...(subject.configured?.isOfInit === true ? [applyStep(resource.name, peer)] : []),
     ],
   };
 }

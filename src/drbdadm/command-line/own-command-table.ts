@@ -28,9 +28,9 @@ export const extraCommands = [
   },
   {
     name: 'plan',
-    usage: 'COMMAND... [--json]',
+    usage: 'COMMAND... [--json|--text]',
     summary: 'show what a command would do and what that interrupts, as JSON with --json and in a pipe',
-    options: { json: 'alone' },
+    options: { json: 'alone', text: 'alone' },
     words: 'commands',
   },
   {

@@ -133,15 +133,16 @@ function graph(extra: ExtraCommandLine, io: ExtraIo, services: ExtraServices): n
 }
 
 async function plan(extra: ExtraCommandLine, io: ExtraIo, services: ExtraServices): Promise<number> {
-  const words = extra.after.filter((word) => word !== '--json');
+  const words = extra.after.filter((word) => word !== '--json' && word !== '--text');
   const made = await services.plan([...extra.before, ...words]);
   if (typeof made === 'number') return made;
-  if (words.length < extra.after.length || io.columns?.() === undefined) {
+  const isShown = io.columns?.() !== undefined;
+  if (extra.after.includes('--json') || !(isShown || extra.after.includes('--text'))) {
     const destroys = lossesOf(made.plan, made.running);
     io.stdout(`${JSON.stringify({ ...made.plan, ...(destroys.length > 0 && { destroys }) }, null, 2)}\n`);
     return 0;
   }
-  const { text, complaints, exitCode } = planInWords(made.plan, made.running, !io.env.NO_COLOR);
+  const { text, complaints, exitCode } = planInWords(made.plan, made.running, isShown && !io.env.NO_COLOR);
   io.stderr(complaints);
   io.stdout(text);
   return exitCode;

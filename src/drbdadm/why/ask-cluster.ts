@@ -97,7 +97,13 @@ function sideBySide(own: HostState, answers: ReadonlyMap<string, Answer>): Clust
     const state = typeof answer === 'string' ? undefined : answer.find(({ name }) => name === own.name);
     const lacks = (problem: string): void => void silent.push({ host, problem, nodeId });
     if (typeof answer === 'string') lacks(answer);
-    else if (state === undefined) lacks(`${own.name} is neither configured nor running there`);
+    else if (state === undefined)
+      silent.push({
+        host,
+        nodeId,
+        problem: `${own.name} is neither configured nor running there`,
+        lacksResource: true,
+      });
     else if (nodeIdOf(state) !== nodeId && hosts.some((one) => nodeIdOf(one) === nodeIdOf(state)))
       lacks(`the host that answered has node-id ${nodeIdOf(state)}, not ${nodeId}`);
     else hosts.push({ ...state, host });
@@ -107,9 +113,7 @@ function sideBySide(own: HostState, answers: ReadonlyMap<string, Answer>): Clust
   return {
     name: own.name,
     hosts: withoutStandbys(hosts).toSorted((a, b) => nodeIdOf(a) - nodeIdOf(b)),
-    silent: silent
-      .filter(({ nodeId }) => !runsElsewhere(nodeId))
-      .map(({ host, problem }) => ({ host, problem })),
+    silent: silent.filter(({ nodeId }) => !runsElsewhere(nodeId)).map(({ nodeId: _, ...rest }) => rest),
   };
 }
 

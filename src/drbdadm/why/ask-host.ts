@@ -11,6 +11,7 @@ import { spaceFinder } from '../../control/diagnosis/disk-space';
 import { hangingDisks } from '../../control/diagnosis/hanging-io';
 import { type HostState } from '../../control/diagnosis/host-state';
 import { readScrubRecords } from '../../control/scrub/records';
+import { askPacemaker } from './ask-pacemaker';
 import { configuredOf, mayHang, utf8 } from './configured';
 import { fileSpace } from './file-space';
 import { type runDrbdmeta } from '../../drbdmeta/run';
@@ -107,6 +108,7 @@ export class HostQuestions {
     const openers = byResource((await this.ask((client) => client.openers())) ?? []);
     const configured = configuredResources(this.host);
     const space = drbdmeta && spaceOf([...running.values()], configured, [...facts.values()]);
+    const managementOf = drbdmeta && askPacemaker(host, env);
     const states: HostState[] = [];
     for (const name of new Set(names.length > 0 ? names : [...running.keys(), ...configured.keys()])) {
       const [resource, wanted] = [running.get(name), configured.get(name)];
@@ -119,6 +121,7 @@ export class HostQuestions {
         facts: facts.get(name),
         openers: openers.get(name),
         space: space?.get(name),
+        pacemaker: managementOf?.(name),
         ...(resource && (await readScrubRecords(runDirectoryPath(env), name))),
         at: Date.now(),
         configured:

@@ -146,6 +146,7 @@ export async function configuredOf(
     peers: resource.connections.flatMap(peerOf),
     volumes,
     ...(lower && { lower }),
+    ...(resource.maxPeers !== undefined && { isOfInit: true }),
     ...(running && { otherOptions: otherOptions(resource, running) }),
   };
 }

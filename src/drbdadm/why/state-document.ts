@@ -54,7 +54,9 @@ const isSpace = shape({
   total: Number.isFinite,
   promised: Number.isFinite,
 });
+const isHold = optional(shape({ reason: isText, command: isText }));
 const isState = shape({
+  pacemaker: optional(shape({ keptDown: isHold, servicesStopped: isHold, failed: optional(isText) })),
   name: isText,
   host: isText,
   resource: optional(sentAs((snapshot) => ({ type: 'part', snapshot }))),
@@ -72,18 +74,17 @@ const isState = shape({
       peers: listOf(isPeer),
       volumes: listOf(isVolume),
       otherOptions: optional(listOf(isText)),
+      isOfInit: optional(isFlag),
       lower: optional(shape({ name: isText, isPrimary: isFlag })),
     }),
   ),
 });
 const isDocument = shape({ format: (value) => value === FORMAT, states: listOf(isState) });
 
-/** Undefined: it is not such a document. A login script may have printed lines before it. */
+/** Undefined: it is not such a document. A login script may have printed anything before it. */
 export function readStateDocument(text: string): readonly HostState[] | undefined {
   try {
-    const document: unknown = JSON.parse(
-      text.split('\n').findLast((line) => line.startsWith('{"format"')) ?? '',
-    );
+    const document: unknown = JSON.parse(/\{"format":\d+,"states":.*/.exec(text)?.[0] ?? '');
     return isDocument(document) ? (document as { states: readonly HostState[] }).states : undefined;
   } catch {
     return undefined;

@@ -1,75 +1,189 @@
 /** `udrbd apply`: does on all nodes what `join` does on one. */
+import fs from 'node:fs';
 import { Command } from 'commander';
+import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
-import { besides, type Cluster, listed } from '../cluster';
-import { readIfThere } from '../join/put-file';
-import { fileOrInstalled, readCluster } from '../read-cluster';
-import { chosenNodes, confirmPlan, type PlanOptions, surveyAll, withPlanOptions } from './ask-all';
-import { type NodeRequest, type NodeStep, type Survey } from './node-messages';
-import { planApply } from './plan-apply';
+import { listed } from '../cluster';
+import { replaceFile, whyUnsafe } from '../join/put-file';
+import { type ClusterFile, fileOrInstalled, installedFile, readCluster } from '../read-cluster';
+import { SetupError } from '../setup-error';
+import { shellWord } from '../shell-word';
+import {
+  askAll,
+  chosenNodes,
+  confirmPlan,
+  type PlanLines,
+  planText,
+  type PlanOptions,
+  withPlanOptions,
+} from './ask-all';
+import { withClusterLock } from './cluster-lock';
+import { type ApplyPlan, planApply, type PlannedStep } from './plan-apply';
 import { tellNode } from './reach-node';
+import { corosyncOf, lostAlongWith, removedNames, requestFor, type Subject, subjectOf } from './subject';
 
 interface ApplyOptions extends PlanOptions {
   readonly dataOn?: string;
 }
 
-const AUTHORITY = '.ca.pem';
-
-/** A node gets no other node's key, and an authority only with its certificate. */
-function companionsFor(file: string, node: string): Record<string, string> {
-  const read = (suffixes: readonly string[]): (readonly [string, string])[] =>
-    suffixes.flatMap((suffix) => {
-      const content = file === '-' ? undefined : readIfThere(besides(file, suffix));
-      return content === undefined ? [] : [[suffix, content.toString()] as const];
-    });
-  const certificates = read([AUTHORITY, `.node-${node}.pem`, `.node-${node}.key`]);
-  const ofManager = read(['.crm', '.corosync.conf', '.toml', '.mount']);
-  return Object.fromEntries([...ofManager, ...(certificates.length === 3 ? certificates : [])]);
+interface Job {
+  readonly subject: Subject;
+  readonly plan: ApplyPlan;
+  /** Another resource of this run makes new nodes members of the Pacemaker cluster. */
+  readonly hasCluster: boolean;
 }
 
-/** While certificates are replaced, every node trusts the old authority and the new. Undefined if they are the same. */
-function allAuthorities(fresh: string | undefined, surveys: ReadonlyMap<string, Survey>): string | undefined {
-  const texts = [fresh, ...[...surveys.values()].map(({ authority }) => authority)];
-  const certificates = new Set(texts.flatMap((text) => text?.match(/-----BEGIN [^]*?-----END .*/g) ?? []));
-  return fresh === undefined || certificates.size < 2 ? undefined : `${[...certificates].join('\n')}\n`;
+async function jobOf(subject: Subject, hasCluster: boolean): Promise<Job> {
+  const requests = [
+    ...[...subject.looks.keys()].map((node) => requestFor(subject, node, 'survey')),
+    ...subject.removed.map((node) => requestFor(subject, node, 'survey-removal')),
+  ];
+  const surveys = await askAll(
+    requests.map((one) => ({ ...one, hasCluster })),
+    'survey',
+  );
+  return { subject, plan: planApply(subject.cluster, surveys), hasCluster };
 }
 
-const removedNames = ({ nodes, removed }: Cluster): string[] =>
-  [...new Set(removed.map(({ name }) => name))].filter((name) => !nodes.some((node) => node.name === name));
+/** Undefined if another resource than the one that was named cannot be brought back: that is a warning. */
+async function unlessRefused<T>(
+  file: string,
+  warnings: string[],
+  make: () => Promise<T>,
+): Promise<T | undefined> {
+  try {
+    return await make();
+  } catch (error) {
+    if (!(error instanceof SetupError)) throw error;
+    warnings.push(`a node lacks ${file}, too, which is left out: ${error.message}`);
+    return undefined;
+  }
+}
+
+/** In the order of their set-up. The resource that Pacemaker's cluster was made for is the last: Pacemaker then finds all. */
+async function jobsOf(named: Subject, others: readonly Subject[], warnings: string[]): Promise<Job[]> {
+  const ownsCluster = (subject: Subject): number => Number(corosyncOf(subject) !== undefined);
+  const jobs: Job[] = [];
+  for (const subject of [named, ...others].toSorted((a, b) => ownsCluster(b) - ownsCluster(a))) {
+    const make = (): Promise<Job> =>
+      jobOf(
+        subject,
+        jobs.some((job) => ownsCluster(job.subject) === 1),
+      );
+    const job = await (subject === named ? make() : unlessRefused(subject.file, warnings, make));
+    if (job !== undefined) jobs.unshift(job);
+  }
+  return jobs;
+}
+
+/** The installed file gets its new revision by the set-up. */
+const isWrittenBack = ({ isEdited, file, cluster }: Subject): boolean =>
+  isEdited &&
+  fs.statSync(file, { throwIfNoEntry: false })?.isFile() === true &&
+  !file.startsWith('/dev/') &&
+  fs.realpathSync(file) !== installedFile(cluster.name);
+
+/** So that the next edit of that file is known to come after this one. */
+function writeBack({ file, text, cluster }: Subject, read: ClusterFile): void {
+  if (readCluster(file).text !== read.text)
+    throw new SetupError(
+      `${file} has changed since the plan was made, and nothing was changed. Apply it again.`,
+    );
+  try {
+    const real = fs.realpathSync(file);
+    const { mode, uid, gid } = fs.statSync(real);
+    const reason = whyUnsafe(`${real}.new`);
+    if (reason !== undefined) throw new Error(reason);
+    replaceFile(real, text, mode & 0o777);
+    if (process.geteuid?.() === 0) fs.chownSync(real, uid, gid);
+  } catch (error) {
+    say(
+      1,
+      `Warning: cannot write ${file}: ${errorText(error)}. Begin the next change with 'udrbd init --from ${cluster.name}'.`,
+    );
+  }
+}
+
+function linesOf({ subject, plan }: Job): PlanLines {
+  const { file, cluster, companions } = subject;
+  const texts = [
+    isWrittenBack(subject) && `note in ${file} that its edits are revision ${cluster.revision}`,
+    companions.areIssued && 'make a new authority and certificates: a node has none that the others accept',
+  ];
+  return [...texts.flatMap((text) => (text === false ? [] : [['here', { text }] as const])), ...plan.lines];
+}
+
+const warningsOf = ({ subject: { silent, cluster }, plan }: Job): string[] => [
+  ...plan.warnings,
+  ...(plan.lines.length === 0 ? [] : silent).map(
+    (node) => `${node} does not answer. Should it return with ${cluster.name}, apply again.`,
+  ),
+];
+
+async function carryOut(jobs: readonly Job[], holder: string, command: string): Promise<void> {
+  const tell = async (
+    { subject, plan, hasCluster }: Job,
+    steps: readonly PlannedStep[],
+    authority?: string,
+  ): Promise<void> => {
+    for (const { node, step, ...details } of steps) {
+      const request = requestFor(subject, node, step, authority);
+      await tellNode({ ...request, ...details, leader: plan.leader, hasCluster, holder }, command);
+    }
+  };
+  const trusting = ({ subject: { companions, looks }, plan }: Job): PlannedStep[] =>
+    companions.allAuthorities === undefined || plan.lines.length === 0
+      ? []
+      : [...looks.keys()].map((node) => ({ node, step: 'trust' }));
+  for (const job of jobs) {
+    await tell(job, [...trusting(job), ...job.plan.setUp], job.subject.companions.allAuthorities);
+    await tell(job, trusting(job));
+  }
+  for (const job of jobs) await tell(job, job.plan.finish);
+}
+
+async function checkResult({ subject, plan }: Job, command: string): Promise<void> {
+  if (plan.lines.length === 0) return;
+  const { unmet } = (await jobOf(subject, false)).plan;
+  if (unmet.length > 0)
+    throw new SetupError(
+      `all steps are done, but ${subject.cluster.name} is not yet as its file says. What is left:\n${planText(unmet)}\n` +
+        `'drbdadm why --cluster ${subject.cluster.name}' may say why; then run '${command}' again.`,
+    );
+}
 
 async function apply(given: string, options: ApplyOptions): Promise<void> {
-  const file = fileOrInstalled(given);
-  const { cluster, text } = readCluster(file);
-  const [all, removed] = [cluster.nodes.map(({ name }) => name), removedNames(cluster)];
-  const chosen = chosenNodes(cluster, [...all, ...removed], options);
-  const members = chosen.filter((node) => all.includes(node));
-  const request = (node: string, step: NodeStep, authority?: string): Omit<NodeRequest, 'format'> => {
-    const companions = {
-      ...companionsFor(file, node),
-      ...(authority !== undefined && { [AUTHORITY]: authority }),
-    };
-    return { node, step, text, companions, dataOn: options.dataOn };
+  const [file, command, { without = [] }] = [
+    fileOrInstalled(given),
+    `udrbd apply ${shellWord(given)}`,
+    options,
+  ];
+  const read = readCluster(file);
+  const all = read.cluster.nodes.map(({ name }) => name);
+  const chosen = chosenNodes(read.cluster, [...all, ...removedNames(read.cluster)], options);
+  const named = { ...(await subjectOf(file, read, without)), dataOn: options.dataOn };
+  const [others, warnings]: [Subject[], string[]] = [[], []];
+  for (const other of lostAlongWith(named)) {
+    const subject = await unlessRefused(other, warnings, () => subjectOf(other, readCluster(other), without));
+    if (subject !== undefined) others.push(subject);
+  }
+  const work = async (holder = ''): Promise<void> => {
+    const jobs = await jobsOf(named, others, warnings);
+    const label = ({ subject }: Job, node: string): string =>
+      jobs.length > 1 ? `${subject.cluster.name} ${node}` : node;
+    const lines = jobs.flatMap((job) =>
+      linesOf(job).map(([node, change]) => [label(job, node), change] as const),
+    );
+    if (!(await confirmPlan(lines, [...jobs.flatMap(warningsOf), ...warnings], options))) return;
+    if (isWrittenBack(named)) writeBack(named, read);
+    await carryOut(jobs, holder, command);
+    for (const job of jobs) await checkResult(job, command);
+    const left = all.filter((node) => !chosen.includes(node));
+    if (left.length > 0)
+      say(1, `Left out: ${listed(left)}. Run 'udrbd apply' again when all nodes are back.`);
   };
-  const surveys = await surveyAll(
-    chosen.map((node) => request(node, removed.includes(node) ? 'survey-removal' : 'survey')),
-    removed,
-  );
-  const { leader, lines, warnings, steps } = planApply(cluster, surveys);
-  const silent = lines.length === 0 ? [] : removed.filter((node) => !surveys.has(node));
-  const aboutSilent = silent.map(
-    (node) => `${node} does not answer. Should it return with ${cluster.name}, apply again.`,
-  );
-  if (!(await confirmPlan(lines, [...warnings, ...aboutSilent], options))) return;
-
-  const tell = (one: Omit<NodeRequest, 'format'>): Promise<void> =>
-    tellNode({ ...one, leader }, 'udrbd apply');
-  const both = allAuthorities(companionsFor(file, leader)[AUTHORITY], surveys);
-  const trusting = both === undefined ? [] : members;
-  for (const node of trusting) await tell(request(node, 'trust', both));
-  for (const { node, step, ...details } of steps) await tell({ ...request(node, step, both), ...details });
-  for (const node of trusting) await tell(request(node, 'trust'));
-  const left = all.filter((node) => !members.includes(node));
-  if (left.length > 0) say(1, `Left out: ${listed(left)}. Run 'udrbd apply' again when all nodes are back.`);
+  const nodes = [named, ...others].flatMap(({ looks, removed }) => [...looks.keys(), ...removed]);
+  await (options.dryRun === true ? work() : withClusterLock(command, nodes, work));
 }
 
 export function applyCommand(): Command {

@@ -5,8 +5,8 @@ import { sameHost } from '../../config/host-names';
 import { say } from '../../lab/say';
 import { type Cluster } from '../cluster';
 import { SetupError } from '../setup-error';
-import { type Change, type NodeRequest, type Survey } from './node-messages';
-import { askNode } from './reach-node';
+import { type Change, type Request } from './node-messages';
+import { askNode, type Outcome } from './reach-node';
 
 export interface PlanOptions {
   readonly without?: readonly string[];
@@ -36,14 +36,11 @@ export function chosenNodes(
   return names.filter((one) => !without.some((host) => sameHost(one, host)));
 }
 
-/** Fails unless every node is ready. Nodes in `mayBeGone` are left out if ssh does not reach them. */
-export async function surveyAll(
-  requests: readonly Omit<NodeRequest, 'format'>[],
+/** Fails unless every node is ready. Nodes in `mayBeGone` need not be within the reach of ssh. */
+export function checkReady(
+  outcomes: readonly (Outcome & { readonly node: string })[],
   mayBeGone: readonly string[] = [],
-): Promise<ReadonlyMap<string, Survey>> {
-  const outcomes = await Promise.all(
-    requests.map(async (one) => ({ node: one.node, ...(await askNode(one)) })),
-  );
+): void {
   const faults = outcomes
     .filter(
       ({ node, error, isSilent }) => error !== undefined && !(isSilent === true && mayBeGone.includes(node)),
@@ -54,10 +51,37 @@ export async function surveyAll(
     });
   if (faults.length > 0)
     throw new SetupError(`not every node is ready, and nothing was changed:\n${faults.join('\n')}`);
-  return new Map(outcomes.flatMap(({ node, survey }) => (survey === undefined ? [] : [[node, survey]])));
+}
+
+/** By node: that `part` of its answer. */
+export async function askAll<Part extends 'look' | 'survey'>(
+  requests: readonly Request[],
+  part: Part,
+  mayBeGone: readonly string[] = [],
+): Promise<ReadonlyMap<string, NonNullable<Outcome[Part]>>> {
+  const outcomes = await Promise.all(
+    requests.map(async (one) => ({ node: one.node, ...(await askNode(one)) })),
+  );
+  checkReady(outcomes, mayBeGone);
+  return new Map(
+    outcomes.flatMap((outcome) => {
+      const found = (outcome as Outcome)[part];
+      return found === undefined ? [] : [[outcome.node, found] as const];
+    }),
+  );
 }
 
 export type PlanLines = readonly (readonly [node: string, change: Change])[];
+
+export function planText(lines: PlanLines): string {
+  const width = Math.max(...lines.map(([node]) => node.length));
+  return lines
+    .map(
+      ([node, { text, destroysData }]) =>
+        `  ${node.padEnd(width)}  ${destroysData === true ? 'DESTROYS DATA: ' : ''}${text}`,
+    )
+    .join('\n');
+}
 
 async function answer(question: string): Promise<string | undefined> {
   process.stderr.write(question);
@@ -73,10 +97,7 @@ export async function confirmPlan(
   warnings: readonly string[],
   options: PlanOptions,
 ): Promise<boolean> {
-  const width = Math.max(...lines.map(([node]) => node.length));
-  say(1, lines.length === 0 ? 'There is nothing to change.' : 'The plan:');
-  for (const [node, { text, destroysData }] of lines)
-    say(1, `  ${node.padEnd(width)}  ${destroysData === true ? 'DESTROYS DATA: ' : ''}${text}`);
+  say(1, lines.length === 0 ? 'There is nothing to change.' : `The plan:\n${planText(lines)}`);
   for (const warning of warnings) say(1, `Warning: ${warning}`);
   if (options.dryRun === true) return false;
   if (options.yes === true || lines.length === 0) return true;

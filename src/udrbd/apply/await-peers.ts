@@ -20,13 +20,19 @@ export async function awaitPeers(joining: Joining, names: readonly string[]): Pr
     ...peersOf(state).flatMap(({ isDiskful, disk }) => (isDiskful ? [disk] : [])),
   ];
   const began = Date.now();
+  let progress = '';
   // Pacemaker may take the resource down for a moment when it first meets it.
   for (let lastWell = began, isSaid = false; ; await pause(isSaid ? 500 : 100)) {
     const state = await resourceState(cluster.name);
     const isConnected = state !== undefined && peersOf(state).every((peer) => peer.isConnected);
     if (isConnected && (!state.hasGoodData || disksOf(state).every((disk) => disk === DiskState.UpToDate)))
       return;
-    if (isConnected && state.isSyncing) lastWell = Date.now();
+    const now = isConnected
+      ? peersOf(state)
+          .map((peer) => peer.outOfSync)
+          .join()
+      : progress;
+    if (now !== progress) [progress, lastWell] = [now, Date.now()];
     if (isConnected && !isSaid && Date.now() - began > SYNCING) {
       say(
         1,
@@ -42,7 +48,7 @@ export async function awaitPeers(joining: Joining, names: readonly string[]): Pr
     }
     if (waited > PATIENCE)
       throw new SetupError(
-        `not all nodes are connected and UpToDate; 'drbdadm why ${cluster.name} --cluster' says why`,
+        `not all nodes are connected and UpToDate, and no resync advances; 'drbdadm why ${cluster.name} --cluster' says why`,
       );
   }
 }

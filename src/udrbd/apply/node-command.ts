@@ -1,40 +1,32 @@
 /** `udrbd node`: one step of `apply` or `remove` on this machine (node-messages.ts). */
-import fs from 'node:fs';
-import path from 'node:path';
 import { text as wholeText } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { sameHost } from '../../config/host-names';
 import { ControlError } from '../../control/channel/control-error';
-import { lockNow } from '../../control/channel/file-lock';
-import { ensureRunDirectory, runDirectoryPath } from '../../control/channel/run-directory';
 import { say } from '../../lab/say';
 import { goOn, stillUp, whatIsLeft } from '../join/finish';
 import { beginUse, isUsable, PATIENCE } from '../join/first-use';
 import { type Joining, joiningFrom } from '../join/joining';
-import { awaitJoined, awaitPacemaker } from '../join/pacemaker';
+import { lockChange, lockStep, renewChange } from '../join/node-locks';
+import { awaitJoined, awaitPacemaker, readCib } from '../join/pacemaker';
+import { retryActions } from '../join/pacemaker-resources';
 import { putFile } from '../join/put-file';
-import { pause } from '../join/resource-state';
 import { planSetUp } from '../join/set-up';
 import { clusterOfText, thisNodeName } from '../read-cluster';
 import { leave, release, removeHere, surveyRemoval, unmanage } from '../remove/remove-here';
 import { SetupError } from '../setup-error';
 import { awaitPeers } from './await-peers';
+import { keepLock } from './cluster-lock';
 import { growDisk, growFileSystem, resize } from './grow';
-import { FORMAT, type NodeAnswer, type NodeRequest, type NodeStep, type Survey } from './node-messages';
+import { look } from './look';
+import { FORMAT, type NodeAnswer, type NodeRequest, type NodeStep } from './node-messages';
 import { survey } from './survey';
+import { connect, switchTls } from './switch-tls';
 
-/** A step goes on when its ssh is cut: the next `apply` waits for it. The lock ends with this process. */
-async function waitForEarlierStep(): Promise<void> {
-  const directory = runDirectoryPath(process.env);
-  ensureRunDirectory(directory);
-  const lock = fs.openSync(path.join(directory, 'apply.lock'), 'w', 0o600);
-  for (const deadline = Date.now() + PATIENCE; lockNow(lock) === 'held'; await pause(200))
-    if (Date.now() > deadline)
-      throw new SetupError("another 'udrbd apply' or 'udrbd remove' is at work here");
-}
-
-async function setUp(joining: Joining): Promise<void> {
-  const { state, carryOut } = await planSetUp(joining);
+async function setUp(joining: Joining, mayDestroy: boolean): Promise<void> {
+  const { state, disk, carryOut } = await planSetUp(joining);
+  if (disk.steps.includes('wipe-data') && !mayDestroy)
+    throw new SetupError(`${joining.me.disk} has got data since the plan was made`);
   carryOut();
   // Pacemaker has to know of a new node before it meets it, or it takes the resource down there.
   const isManaging = joining.me === joining.leader && joining.cluster.manager === 'pacemaker';
@@ -48,6 +40,7 @@ async function finish(joining: Joining, members: readonly string[]): Promise<voi
   if (manager === 'pacemaker' && !isLeft) {
     // Pacemaker may restart the resource on a node that it meets for the first time. The next change needs that node's vote.
     await awaitJoined(members);
+    for (const action of retryActions(joining.cluster, members, readCib())) action.run();
     awaitPacemaker();
     await awaitPeers(joining, members);
   }
@@ -59,26 +52,41 @@ function trust({ cluster: { tls }, companions }: Joining): void {
   if (tls !== undefined && authority !== undefined) putFile(tls.authority, authority);
 }
 
-async function carryOut(request: NodeRequest): Promise<Survey | void> {
-  const { format, node, step, text, companions = {}, peers = [], deleteData = false } = request;
-  if (format !== FORMAT) throw new SetupError('all nodes need the same release of udrbd');
-  if (!sameHost(node, thisNodeName()))
-    throw new SetupError(`the machine that answers is called ${thisNodeName()} ('uname -n')`);
-  if (step !== 'await-peers') await waitForEarlierStep();
+type Found = Pick<NodeAnswer, 'look' | 'survey'>;
+
+const CHANGES_NOTHING: readonly NodeStep[] = ['look', 'survey', 'survey-removal', 'await-peers', 'report'];
+
+async function carryOut(
+  request: NodeRequest,
+  step: Exclude<NodeStep, 'hold-lock' | 'renew-lock'>,
+): Promise<Found | void> {
+  const { text = '', companions = {}, peers = [], deleteData = false, corosync, hasCluster } = request;
+  if (step !== 'await-peers' && step !== 'look') await lockStep();
+  if (!CHANGES_NOTHING.includes(step)) renewChange(request.holder);
   const file = clusterOfText(text, 'the file');
   const { cluster } = file;
-  const source = { ...file, file: `${cluster.name}.res`, companions: (suffix: string) => companions[suffix] };
+  const source = {
+    ...file,
+    corosync,
+    hasCluster,
+    file: `${cluster.name}.res`,
+    companions: (suffix: string) => companions[suffix],
+  };
   const joining = (): Joining => joiningFrom(source, request.dataOn, request.leader);
-  const steps: Record<NodeStep, () => Promise<Survey | void> | void> = {
-    survey: () => survey(joining()),
+  const steps: Record<typeof step, () => Promise<Found | void> | Found | void> = {
+    look: () => ({ look: look(cluster) }),
+    survey: async () => ({ survey: await survey(joining()) }),
     trust: () => trust(joining()),
-    'set-up': () => setUp(joining()),
+    'switch-tls': () => switchTls(joining(), peers),
+    connect: () => connect(joining(), peers),
+    'set-up': () => setUp(joining(), request.mayDestroy === true),
     'await-peers': () => awaitPeers(joining(), peers),
     'begin-use': () => finish(joining(), peers),
+    report: async () => say(1, whatIsLeft(joining(), await stillUp(cluster.name), [], false)),
     'grow-disk': () => growDisk(joining(), request.bytes ?? 0),
     resize: () => resize(joining()),
     'grow-file-system': () => growFileSystem(joining()),
-    'survey-removal': () => surveyRemoval(cluster, deleteData),
+    'survey-removal': async () => ({ survey: await surveyRemoval(cluster, deleteData) }),
     leave: () => leave(cluster),
     release: () => release(cluster),
     unmanage: () => unmanage(cluster),
@@ -87,17 +95,27 @@ async function carryOut(request: NodeRequest): Promise<Survey | void> {
   return steps[step]();
 }
 
-async function answer(): Promise<NodeAnswer> {
+async function serve(): Promise<void> {
   // They say how to reach other nodes. Any UDRBD_ variable would keep this one from using systemd.
   for (const name of ['UDRBD_SSH', 'UDRBD_REMOTE_UDRBD', 'UDRBD_REMOTE_DRBDADM']) delete process.env[name];
+  const request = JSON.parse(await wholeText(process.stdin)) as NodeRequest;
+  const { format, id, node, step, holder = '' } = request;
+  const answer = (found: Omit<NodeAnswer, 'format'> | void): void =>
+    say(1, JSON.stringify({ format: FORMAT, id, ...found }));
   try {
-    const found = await carryOut(JSON.parse(await wholeText(process.stdin)) as NodeRequest);
-    return { format: FORMAT, ...(found !== undefined && { survey: found }) };
+    if (format !== FORMAT) throw new SetupError('all nodes need the same release of udrbd');
+    say(1, id);
+    if (!sameHost(node, thisNodeName()))
+      throw new SetupError(`the machine that answers is called ${thisNodeName()} ('uname -n')`);
+    if (step === 'renew-lock') return answer(renewChange(holder));
+    if (step !== 'hold-lock') return answer(await carryOut(request, step));
+    const lock = await lockChange(holder);
+    answer();
+    await keepLock(lock);
   } catch (error) {
     if (!(error instanceof SetupError || error instanceof ControlError)) throw error;
-    return { format: FORMAT, error: error.message };
+    answer({ error: error.message });
   }
 }
 
-export const nodeCommand = (): Command =>
-  new Command('node').action(async () => say(1, JSON.stringify(await answer())));
+export const nodeCommand = (): Command => new Command('node').action(serve);

@@ -1,9 +1,16 @@
 /** What `apply` and `remove` ask of `udrbd node` on each machine, as JSON on its standard input, and the answer. */
+import { type Hold } from '../../control/pacemaker/cib';
 
 /** Changes when a release cannot work with the messages of another. */
-export const FORMAT = 1;
+export const FORMAT = 2;
 
 export type NodeStep =
+  | 'look'
+  | 'hold-lock'
+  | 'renew-lock'
+  | 'switch-tls'
+  | 'connect'
+  | 'report'
   | 'survey'
   | 'survey-removal'
   | 'trust'
@@ -18,22 +25,44 @@ export type NodeStep =
   | 'unmanage'
   | 'remove';
 
-export interface NodeRequest {
-  readonly format: number;
+export interface Request {
   readonly step: NodeStep;
   /** Whom ssh was meant to reach. */
   readonly node: string;
   /** The resource file. */
-  readonly text: string;
+  readonly text?: string;
+  /** Who holds the lock for this change. */
+  readonly holder?: string;
   /** The files next to it that this node needs, by suffix. */
   readonly companions?: Readonly<Record<string, string>>;
   readonly dataOn?: string | undefined;
   readonly leader?: string | undefined;
-  /** For 'await-peers' and 'begin-use'. */
+  /** For 'await-peers', 'switch-tls', 'connect' and 'begin-use'. */
   readonly peers?: readonly string[] | undefined;
   /** For 'grow-disk': the size that the device is to get. */
   readonly bytes?: number | undefined;
   readonly deleteData?: boolean;
+  /** For 'set-up': the plan has said that it destroys data there. */
+  readonly mayDestroy?: boolean;
+  /** As in join/joining.ts. */
+  readonly corosync?: string | undefined;
+  readonly hasCluster?: boolean;
+}
+
+export interface NodeRequest extends Request {
+  readonly format: number;
+  /** Tells the node's output from whatever its login shell prints. */
+  readonly id: string;
+}
+
+export interface Look {
+  /** The names of all that are configured there. */
+  readonly resources: readonly string[];
+  /** In PEM: the authorities that it trusts, and its own certificate. */
+  readonly authority?: string | undefined;
+  readonly certificate?: string | undefined;
+  /** Its corosync.conf, if that cluster was made for this resource. */
+  readonly corosync?: string | undefined;
 }
 
 export interface Change {
@@ -62,8 +91,17 @@ export interface Survey {
   /** How large a device its disk holds once it is set up, and once its file has the new size. */
   readonly room?: { readonly now: number; readonly grown: number } | undefined;
   readonly fileSystem?: MountedFileSystem | undefined;
-  /** The authorities that it trusts, in PEM. */
-  readonly authority?: string | undefined;
+  /** Some node within its reach is Primary. */
+  readonly seesPrimary?: boolean;
+  readonly needsFileSystem?: boolean;
+  /** Peers whose connections have to be made anew, with TLS or without. */
+  readonly otherTls?: readonly string[];
+  readonly standAlone?: readonly string[];
+  readonly hold?: Hold | undefined;
+  /** What it would change in Pacemaker's configuration for all, as the leader. */
+  readonly ofManager?:
+    | { readonly texts: readonly string[]; readonly warnings: readonly string[] }
+    | undefined;
   readonly membership?: 'none' | 'ours' | 'other' | undefined;
 }
 
@@ -75,9 +113,11 @@ export interface MountedFileSystem {
   readonly obstacle: string | undefined;
 }
 
-/** The last line of the output. */
+/** The last line of the output. The first one is the id of the request. */
 export interface NodeAnswer {
   readonly format: number;
+  readonly id?: string;
   readonly error?: string;
+  readonly look?: Look;
   readonly survey?: Survey;
 }

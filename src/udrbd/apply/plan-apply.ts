@@ -2,21 +2,26 @@
 import { type Cluster, diskfulNodes, listed } from '../cluster';
 import { SetupError } from '../setup-error';
 import { roughSize } from '../sparse-files';
-import { type PlanLines } from './ask-all';
-import { type NodeStep, type Survey } from './node-messages';
+import { type PlanLines, planText } from './ask-all';
+import { type Change, type NodeStep, type Survey } from './node-messages';
 
 export interface PlannedStep {
   readonly node: string;
   readonly step: NodeStep;
   readonly peers?: readonly string[];
   readonly bytes?: number;
+  readonly mayDestroy?: boolean;
 }
 
 export interface ApplyPlan {
   readonly leader: string;
   readonly lines: PlanLines;
   readonly warnings: readonly string[];
-  readonly steps: readonly PlannedStep[];
+  /** Until all nodes are connected and UpToDate; and what follows. */
+  readonly setUp: readonly PlannedStep[];
+  readonly finish: readonly PlannedStep[];
+  /** The lines that must be gone when the steps are done. */
+  readonly unmet: PlanLines;
 }
 
 interface Node extends Survey {
@@ -41,7 +46,17 @@ function refuse(why: string): never {
 }
 const names = (nodes: readonly Node[]): string[] => nodes.map(({ name }) => name);
 const each = (nodes: readonly Node[], step: NodeStep): PlannedStep[] =>
-  nodes.map(({ name }) => ({ node: name, step }));
+  nodes.map(({ name, changes }) => ({
+    node: name,
+    step,
+    ...(changes.some(({ destroysData }) => destroysData) && { mayDestroy: true }),
+  }));
+const waiting = (node: Node, peers: readonly Node[]): PlannedStep => ({
+  node: node.name,
+  step: 'await-peers',
+  peers: names(peers),
+});
+const switchesTls = ({ otherTls = [] }: Node): boolean => otherTls.length > 0;
 const staysUp = ({ isUp, isMoved }: Node): boolean => isUp && isMoved !== true;
 
 function checkData({ cluster, members, leavers }: Situation): void {
@@ -68,7 +83,7 @@ function checkMembership({ cluster, members }: Situation): void {
   const outside = members.filter(({ membership }) => membership === 'none');
   if (outside.length > 0 && members.some(({ membership }) => membership === 'other'))
     refuse(
-      `the Pacemaker cluster of ${cluster.name} lacks ${listed(names(outside))}. Add the node to the cluster first, or to the resource that it was made for.`,
+      `the Pacemaker cluster of ${cluster.name} lacks ${listed(names(outside))}. Add the node to the cluster first, or run 'udrbd apply' with the resource that it was made for.`,
     );
 }
 
@@ -78,17 +93,23 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
   const needsQuorum = cluster.nodes.length + leavers.length > 2;
   if (leavers.includes(primary) || (primary.isMoved === true && needsQuorum))
     refuse(
-      `${primary.name} is Primary, and this change takes it away. Move the service to another node first.`,
+      `${primary.name} is Primary, and this change takes it away. Move the service to another node first ('crm resource move', or umount there).`,
     );
-  const away = members.some(({ changesDisk }) => changesDisk) ? 1 : 0;
+  const isSwitching = members.some(switchesTls);
+  const away = isSwitching || members.some(({ changesDisk }) => changesDisk) ? 1 : 0;
   const isChanging =
     away > 0 || leavers.length > 0 || members.some(({ isInstalled, isMoved }) => !isInstalled || isMoved);
   if (!isChanging || !needsQuorum) return;
   const staying = members.filter(staysUp);
-  const good = staying.filter(({ isUpToDate }) => isUpToDate).length - away;
+  const isReconnected = ({ name, hasData, standAlone = [] }: Node): boolean =>
+    isSwitching &&
+    hasData === true &&
+    (standAlone.length > 0 || members.some((one) => one.standAlone?.includes(name)));
+  const good = staying.filter((node) => node.isUpToDate === true || isReconnected(node)).length - away;
   const disks = diskfulNodes(cluster).length + leavers.filter(({ hasData }) => hasData).length;
   const votes = cluster.nodes.length + leavers.length;
-  const hasQuorum = disks > 2 ? 2 * good > disks : good > 0 && 2 * staying.length > votes;
+  const hasQuorum =
+    disks > 2 ? 2 * good > disks : good > 0 && 2 * (staying.length - Number(isSwitching)) > votes;
   const absent = members.flatMap(({ name, isInstalled, isUp, hasDisk, isUpToDate }) =>
     !isInstalled || (isUp && (!hasDisk || isUpToDate))
       ? []
@@ -100,16 +121,62 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
     );
 }
 
+function checkTls({ members, leavers }: Situation): void {
+  const isRebuilt = leavers.length > 0 || members.some(({ isMoved, changesDisk }) => isMoved || changesDisk);
+  if (isRebuilt && members.some(switchesTls))
+    refuse(
+      "TLS cannot change together with nodes, addresses or disks. Run 'udrbd init --from' and 'udrbd apply' for each in turn.",
+    );
+}
+
+/** One connection after the other, each back and in sync before the next. */
+function tlsSteps({ members }: Situation): PlannedStep[] {
+  const running = members
+    .filter(({ isUp }) => isUp)
+    .toSorted((a, b) => Number(a.isPrimary) - Number(b.isPrimary));
+  const pairs = running.flatMap((node, index) =>
+    running.slice(index + 1).map((peer) => [node, peer] as const),
+  );
+  const among =
+    (list: 'otherTls' | 'standAlone') =>
+    ([node, peer]: readonly [Node, Node]): boolean =>
+      node[list]?.includes(peer.name) === true || peer[list]?.includes(node.name) === true;
+  // What an interrupted run has left disconnected comes back first.
+  const chosen = members.some(switchesTls)
+    ? [...pairs.filter(among('standAlone')), ...pairs.filter(among('otherTls'))]
+    : [];
+  const between = [...new Set(chosen)].flatMap(([node, peer]) =>
+    (['switch-tls', 'connect', 'await-peers'] as const).flatMap((step) => [
+      { node: node.name, step, peers: [peer.name] },
+      { node: peer.name, step, peers: [node.name] },
+    ]),
+  );
+  // The set-up connects these.
+  const toAbsent = running.flatMap(({ name, otherTls = [] }): PlannedStep[] => {
+    const peers = otherTls.filter((peer) => !names(running).includes(peer));
+    return peers.length === 0 ? [] : [{ node: name, step: 'switch-tls', peers }];
+  });
+  return [...between, ...toAbsent];
+}
+
+/** Only the target of a resync sees it advance, so targets are asked first. */
+const syncSteps = (members: readonly Node[], leader: Node): PlannedStep[] => [
+  ...members
+    .filter((node) => node.hasDisk && node.isUpToDate !== true && node !== leader)
+    .map((node) =>
+      waiting(
+        node,
+        members.filter((peer) => peer === leader || peer.isUpToDate),
+      ),
+    ),
+  ...members.map((node) => waiting(node, members)),
+];
+
 /** Running nodes learn of the change before a new or moved node appears; the Primary is the last of them. */
 function setUpSteps({ members, leavers }: Situation, leader: Node): PlannedStep[] {
   const rank = (node: Node): number => (node === leader ? 2 : node.isPrimary ? 1 : 0);
   const ordered = members.toSorted((a, b) => rank(a) - rank(b));
   const [early, late] = [ordered.filter(staysUp), ordered.filter((node) => !staysUp(node))];
-  const waiting = (node: Node, peers: readonly Node[]): PlannedStep => ({
-    node: node.name,
-    step: 'await-peers',
-    peers: names(peers),
-  });
   const oneAtATime = (node: Node): PlannedStep[] => [
     ...each([node], 'set-up'),
     ...(node.changesDisk === true
@@ -125,12 +192,12 @@ function setUpSteps({ members, leavers }: Situation, leader: Node): PlannedStep[
     ...each([...leavers, ...members.filter(({ isMoved }) => isMoved)], 'leave'),
     ...early.flatMap(oneAtATime),
     ...each(late, 'set-up'),
-    ...ordered.map((node) => waiting(node, members)),
+    ...syncSteps(ordered, leader),
     ...each(leavers, 'remove'),
   ];
 }
 
-type Growth = Omit<ApplyPlan, 'leader'>;
+type Growth = Pick<ApplyPlan, 'lines' | 'warnings'> & { readonly steps: readonly PlannedStep[] };
 
 function fileSystemGrowth({ cluster, primary }: Situation, bytes: number, isResized: boolean): Growth {
   const nothing = { lines: [], warnings: [], steps: [] };
@@ -169,7 +236,9 @@ function growth(situation: Situation, leader: Node): Growth {
     lines: [
       [
         resizer.name,
-        { text: `grow ${cluster.name} on all nodes from ${roughSize(now)} to ${roughSize(possible)}` },
+        {
+          text: `grow ${cluster.name} on all nodes from ${roughSize(now)} to ${roughSize(possible)}, and zero the new space`,
+        },
       ],
       ...rest.lines,
     ],
@@ -194,14 +263,45 @@ function leaderOf({ cluster, members }: Situation): Node {
   );
 }
 
-function firstUse({ cluster: { mount, manager }, members, primary }: Situation, leader: Node): PlanLines {
-  if (mount === undefined) return [];
+function firstUse({ cluster: { mount, manager }, members }: Situation, leader: Node): PlanLines {
   const isNew = !members.some(({ hasData, becomesSource }) => hasData === true || becomesSource === true);
+  const isUnused = mount !== undefined && !members.some(({ seesPrimary }) => seesPrimary);
   const texts = [
-    ...(isNew ? [`make an ext4 file system, with a copy of what is in ${mount}`] : []),
-    ...(manager === undefined && primary === undefined ? [`mount it on ${mount}`] : []),
+    isNew && 'declare the empty disks UpToDate, without a sync',
+    mount !== undefined &&
+      (isNew || leader.needsFileSystem === true) &&
+      `make an ext4 file system, with a copy of what is in ${mount}`,
+    isUnused && manager === undefined && `mount it on ${mount}`,
+    ...(leader.ofManager?.texts ?? []),
   ];
-  return texts.map((text) => [leader.name, { text }]);
+  return texts.flatMap((text) => (text === false ? [] : [[leader.name, { text }] as const]));
+}
+
+/** What all nodes have in common is said once. */
+function nodeLines({ members, leavers }: Situation): PlanLines {
+  const nodes = [...members, ...leavers];
+  const isShared = ({ text, destroysData }: Change): boolean =>
+    destroysData !== true &&
+    nodes.length > 1 &&
+    nodes.every(({ changes }) => changes.some((one) => one.text === text));
+  return [
+    ...(nodes[0]?.changes ?? []).filter(isShared).map((change) => ['all', change] as const),
+    ...nodes.flatMap(({ name, changes }) =>
+      changes.filter((one) => !isShared(one)).map((change) => [name, change] as const),
+    ),
+  ];
+}
+
+/** What an administrator has stopped stays so: there is nothing to do, or it cannot be done now. */
+function whileHeld({ members }: Situation, leader: Node, lines: PlanLines): ApplyPlan {
+  const holds = members.flatMap(({ name, hold }) =>
+    hold === undefined ? [] : `${name}: ${hold.reason}, and stays so. To end that: ${hold.command}`,
+  );
+  if (lines.length > 0)
+    refuse(
+      `this change needs all its nodes at work:\n${planText(lines)}\n${holds.join('\n')}\nOr leave a node out with --without HOST.`,
+    );
+  return { leader: leader.name, lines, warnings: holds, setUp: [], finish: [], unmet: [] };
 }
 
 /** `surveys`: of the nodes that take part, and of removed ones that have answered. */
@@ -214,24 +314,32 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
   const leavers = all.filter((node) => node.isInstalled && !members.includes(node));
   const nodes = [...members, ...leavers];
   const situation = { cluster, members, leavers, primary: nodes.find(({ isPrimary }) => isPrimary) };
-  for (const check of [checkData, checkMembership, checkService]) check(situation);
   const leader = leaderOf(situation);
-  const grown = growth(situation, leader);
+  const [ofNodes, grown] = [nodeLines(situation), growth(situation, leader)];
+  if (members.some(({ hold }) => hold !== undefined))
+    return whileHeld(situation, leader, [...ofNodes, ...grown.lines]);
+  for (const check of [checkData, checkMembership, checkTls, checkService]) check(situation);
+  const ofUse = firstUse(situation, leader);
+  const lines = [...ofNodes, ...ofUse, ...grown.lines];
+  const isBegun = ofUse.length > 0 || (cluster.manager !== undefined && lines.length > 0);
+  const resizing = grown.steps.some(({ step }) => step === 'resize') ? grown.lines.slice(0, 1) : [];
   return {
     leader: leader.name,
-    lines: [
-      ...nodes.flatMap(({ name, changes }) => changes.map((change) => [name, change] as const)),
-      ...firstUse(situation, leader),
-      ...grown.lines,
-    ],
+    lines,
     warnings: [
       ...nodes.flatMap(({ name, warnings }) => warnings.map((text) => `${name}: ${text}`)),
+      ...(leader.ofManager?.warnings ?? []),
       ...grown.warnings,
     ],
-    steps: [
-      ...setUpSteps(situation, leader),
+    setUp:
+      ofNodes.length === 0
+        ? syncSteps(members, leader)
+        : [...tlsSteps(situation), ...setUpSteps(situation, leader)],
+    finish: [
       ...grown.steps,
-      { node: leader.name, step: 'begin-use', peers: names(members) },
+      { node: leader.name, step: isBegun ? 'begin-use' : 'report', peers: names(members) },
     ],
+    // The first use waits for the nodes that were left out.
+    unmet: [...ofNodes, ...resizing, ...(members.length === cluster.nodes.length ? ofUse : [])],
   };
 }

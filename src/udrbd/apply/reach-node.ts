@@ -1,5 +1,6 @@
 /** Runs one step on a node: on this one directly, on the others over ssh, as `drbdadm why --cluster` reaches them. */
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import readline from 'node:readline';
 import { sameHost } from '../../config/host-names';
@@ -7,7 +8,7 @@ import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { FORMAT, type NodeAnswer, type NodeRequest } from './node-messages';
+import { FORMAT, type NodeAnswer, type NodeStep, type Request } from './node-messages';
 
 const SSH = 'ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10';
 const SSH_FAILED = 255;
@@ -31,9 +32,20 @@ function commandFor(node: string): readonly [program: string, ...words: string[]
   ];
 }
 
-function answerIn(line: string): NodeAnswer | undefined {
+/** Minutes after which a node counts as hanging. The other steps take time in proportion to the data, and watch that themselves. */
+const LIMITS: Partial<Record<NodeStep, number>> = {
+  ...{ look: 2, 'hold-lock': 2, 'renew-lock': 2, report: 5, trust: 5, survey: 10, 'survey-removal': 10 },
+  ...{ 'switch-tls': 10, connect: 10, resize: 30, leave: 30, unmanage: 30 },
+};
+
+/** A login shell may have printed anything before it. Another release knows no id, and refuses the request. */
+function answerIn(line: string, id: string): NodeAnswer | undefined {
+  const at = line.lastIndexOf('{"format":');
   try {
-    return line.startsWith('{"format"') ? (JSON.parse(line) as NodeAnswer) : undefined;
+    const answer = at < 0 ? undefined : (JSON.parse(line.slice(at)) as NodeAnswer);
+    return answer?.id === id || (answer?.format !== FORMAT && typeof answer?.error === 'string')
+      ? answer
+      : undefined;
   } catch {
     return undefined;
   }
@@ -47,27 +59,50 @@ function withoutAnswer(code: number | null, complaint: string): Outcome {
 }
 
 /** What the step prints is shown behind the name of the node. The request has secrets, so it is no argument. */
-export function askNode(request: Omit<NodeRequest, 'format'>): Promise<Outcome> {
+export function startStep(request: Request): {
+  readonly outcome: Promise<Outcome>;
+  readonly end: () => void;
+} {
   const [program, ...words] = commandFor(request.node);
   const child = spawn(program, words);
-  let answer: NodeAnswer | undefined;
-  let complaint = '';
-  readline.createInterface({ input: child.stdout }).on('line', (line) => {
-    const found = answerIn(line);
-    if (found !== undefined) answer = found;
-    else if (line !== '') say(1, `${request.node}: ${line}`);
-  });
-  child.stderr.setEncoding('utf8').on('data', (more: string) => (complaint += more));
+  const id = randomBytes(8).toString('hex');
+  const end = (): void => {
+    for (const stream of [child.stdout, child.stderr]) stream.destroy();
+    child.kill();
+  };
+  let [complaint, hasBegun] = ['', false];
+  let timer: NodeJS.Timeout | undefined;
+  child.stderr
+    .setEncoding('utf8')
+    .on('data', (more: string) => (complaint = (complaint + more).slice(-4000)));
   // One that does not read says why by its exit code.
-  child.stdin.on('error', () => undefined).end(JSON.stringify({ format: FORMAT, ...request }));
-  return new Promise((resolve) => {
+  child.stdin.on('error', () => undefined).end(JSON.stringify({ format: FORMAT, id, ...request }));
+  const outcome = new Promise<Outcome>((resolve) => {
+    readline.createInterface({ input: child.stdout }).on('line', (line) => {
+      const answer = answerIn(line, id);
+      if (answer !== undefined) resolve(answer);
+      else if (hasBegun && line !== '') say(1, `${request.node}: ${line}`);
+      hasBegun = answer === undefined && (hasBegun || line.endsWith(id));
+    });
     child.on('error', (error) => resolve({ error: error.message }));
-    child.on('close', (code) => resolve(answer ?? withoutAnswer(code, complaint)));
+    child.on('close', (code) => resolve(withoutAnswer(code, complaint)));
+    const minutes = LIMITS[request.step];
+    if (minutes !== undefined)
+      timer = setTimeout(
+        () => resolve({ error: `no answer within ${minutes} minutes`, isSilent: true }),
+        minutes * 60_000,
+      );
   });
+  return { outcome: outcome.finally(() => clearTimeout(timer)), end };
+}
+
+export function askNode(request: Request): Promise<Outcome> {
+  const { outcome, end } = startStep(request);
+  return outcome.finally(end);
 }
 
 /** `command`: the one that the user has typed. */
-export async function tellNode(request: Omit<NodeRequest, 'format'>, command: string): Promise<void> {
+export async function tellNode(request: Request, command: string): Promise<void> {
   const { error } = await askNode(request);
   if (error !== undefined)
     throw new SetupError(

@@ -1,14 +1,23 @@
 /** What `apply` would change on this node, and what it has to know to order the changes. Changes nothing. */
 import { DiskState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { endpoint } from '../cluster';
-import { checksumOf, sizeText } from '../join-notes';
+import { endpoint, listed } from '../cluster';
+import { fileDifferences } from '../file-differences';
+import { isSameVersion } from '../file-history';
+import { sizeText } from '../join-notes';
+import { type Action } from '../join/action';
+import { needsFileSystem } from '../join/file-system';
+import { firewallWarnings } from '../join/firewall';
+import { hasPrimary } from '../join/first-use';
+import { type Installation, isIncluded } from '../join/install-resource';
 import { type Joining } from '../join/joining';
-import { membership } from '../join/pacemaker';
+import { membership, readCib } from '../join/pacemaker';
+import { describeLoading, refuseTakenIds, retryActions } from '../join/pacemaker-resources';
 import { dataBytes, describeContents, type DiskPlan } from '../join/plan-disk';
 import { ask } from '../join/programs';
-import { readIfThere } from '../join/put-file';
+import { hasContent } from '../join/put-file';
 import { planSetUp, type SetUp } from '../join/set-up';
+import { mainConfigFile } from '../read-cluster';
 import { sparseWarning } from '../sparse-files';
 import { mountedFileSystem } from './grow';
 import { type Change, type Survey } from './node-messages';
@@ -33,32 +42,54 @@ function diskChanges({ cluster, me }: Joining, { steps, contents }: DiskPlan): C
   return changes;
 }
 
-function otherChanges(joining: Joining, { installation, state, isMoved }: SetUp): Change[] {
-  const { cluster, me, text } = joining;
-  const { target, files, installed } = installation;
-  const before = readIfThere(target)?.toString();
-  const isSame = before !== undefined && checksumOf(before) === checksumOf(text);
-  const hasNewKeys = [...files].some(
-    ([place, content]) => place !== target && !readIfThere(place)?.equals(Buffer.from(content)),
+function fileChanges(joining: Joining, { target, files, installed }: Installation): string[] {
+  const { cluster, text } = joining;
+  const keys = [...files].filter(([place, content]) => place !== target && !hasContent(place, content));
+  const main = mainConfigFile();
+  return [
+    ...(installed !== undefined && isSameVersion(installed.text, text)
+      ? []
+      : [`install revision ${cluster.revision} as ${target}`]),
+    ...(installed === undefined ? [] : fileDifferences(installed, joining)),
+    ...(isIncluded(target) ? [] : [`make sure that ${main} includes it`]),
+    ...(keys.length > 0 ? ['install certificates'] : []),
+  ];
+}
+
+/** Where the running resource differs from the file that is installed, in the words of `drbdadm plan`. */
+function adjustments(name: string): string[] {
+  const said = ask('drbdadm', 'plan', '--text', 'adjust', name);
+  if (said === undefined) return [`adjust ${name} to its file`];
+  return [...said.matchAll(/^(\S.*)((?:\n {2}.*)+)/gm)].map(
+    ([, subject, lines = '']) => `adjust ${subject}: ${lines.trim().split(/\n +/).join('; ')}`,
   );
-  const isAdjusted = state !== undefined && ask('drbdadm', '--dry-run', 'adjust', cluster.name) === '';
-  const services = me.disk === undefined ? [] : cluster.services;
+}
+
+function otherChanges(joining: Joining, setUp: SetUp): Change[] {
+  const { cluster, me } = joining;
+  const { installation, state, isMoved, hold, otherTls } = setUp;
   const texts = [
-    !isSame && `install revision ${cluster.revision} as ${target}`,
-    hasNewKeys && 'install certificates',
-    cluster.scrub !== undefined &&
-      cluster.scrub !== installed?.scrub &&
-      `turn the scrub's timer ${cluster.scrub ? 'on' : 'off'}`,
-    isMoved && `change the address to ${endpoint(me)}`,
-    state === undefined && `bring ${cluster.name} up`,
-    state !== undefined && isSame && !isAdjusted && `adjust ${cluster.name} to its file`,
-    installed === undefined &&
-      services.length > 0 &&
-      `stop and disable ${services.join(', ')}, for the manager to start`,
-    installed === undefined && cluster.manager !== undefined && `set up fail-over by ${cluster.manager}`,
+    setUp.wasInterrupted && 'finish the set-up that was interrupted',
+    ...fileChanges(joining, installation),
+    isMoved && `take ${cluster.name} down here, and bring it up at ${endpoint(me)}`,
+    otherTls.length > 0 &&
+      `connect to ${listed(otherTls)} anew, one at a time, ${cluster.tls === undefined ? 'without' : 'with'} TLS`,
+    state === undefined && hold === undefined && `bring ${cluster.name} up`,
+    ...(state === undefined || installation.installed === undefined ? [] : adjustments(cluster.name)),
   ];
   return texts.flatMap((one) => (one === false ? [] : { text: one }));
 }
+
+function ofPacemaker(joining: Joining): Survey['ofManager'] {
+  const { cluster, me } = joining;
+  const cib = membership(cluster) === 'none' ? undefined : readCib();
+  refuseTakenIds(joining, cib);
+  return me.disk === undefined ? undefined : describeLoading(joining, cib);
+}
+
+/** They are carried out by the leader, once Pacemaker sees this node. */
+const retries = ({ cluster, me }: Joining): Action[] =>
+  cluster.manager === 'pacemaker' ? retryActions(cluster, [me.name], readCib()) : [];
 
 function roomOf({ cluster: { size = 0 }, me }: Joining, { steps, contents }: DiskPlan): Survey['room'] {
   if (me.disk === undefined || (contents === undefined && !steps.includes('make-file'))) return undefined;
@@ -75,13 +106,22 @@ export async function survey(joining: Joining): Promise<Survey> {
   const isAttached = state?.isAttached === true;
   const isStored =
     disk.steps.length === 0 && disk.contents?.metaData[0]?.record.currentUuid !== UUID_JUST_CREATED;
+  const isEmptySource = disk.steps.includes('declare-good') && disk.steps.includes('stamp-empty');
+  const isUnconnected = state?.peers.every(({ isConnected }) => isConnected) !== true;
   const warning = me.disk === undefined ? undefined : sparseWarning(me.disk, cluster.size);
   return {
     isInstalled: installation.installed !== undefined,
     isUp: state !== undefined,
     isPrimary: state?.isPrimary === true,
-    changes: [...otherChanges(joining, setUp), ...diskChanges(joining, disk)],
-    warnings: warning === undefined ? [] : [warning],
+    changes: [
+      ...otherChanges(joining, setUp),
+      ...diskChanges(joining, disk),
+      ...[...setUp.services, ...retries(joining)].map(({ text }) => ({ text })),
+    ],
+    warnings: [
+      ...(warning === undefined ? [] : [warning]),
+      ...(isUnconnected ? firewallWarnings(joining) : []),
+    ],
     isUpToDate: state?.disk === DiskState.UpToDate,
     hasData: me.disk !== undefined && (isAttached ? !state.isJustCreated : isStored),
     becomesSource: disk.steps.includes('declare-good'),
@@ -90,7 +130,17 @@ export async function survey(joining: Joining): Promise<Survey> {
     deviceBytes: state?.hasGoodData === true ? state.bytes : 0,
     room: roomOf(joining, disk),
     fileSystem: state?.isPrimary === true ? mountedFileSystem(joining, state.backingDevice) : undefined,
-    authority: cluster.tls && readIfThere(cluster.tls.authority)?.toString(),
-    membership: cluster.manager === 'pacemaker' ? membership(cluster) : undefined,
+    seesPrimary: state !== undefined && hasPrimary(state),
+    needsFileSystem:
+      cluster.mount !== undefined &&
+      (isEmptySource || (state !== undefined && needsFileSystem(joining, state))),
+    otherTls: setUp.otherTls,
+    standAlone: cluster.nodes
+      .filter((node) => state?.peers.some(({ id, isStandAlone }) => id === node.id && isStandAlone))
+      .map(({ name }) => name),
+    hold: setUp.hold,
+    ofManager: cluster.manager === 'pacemaker' ? ofPacemaker(joining) : undefined,
+    membership:
+      cluster.manager === 'pacemaker' && joining.hasCluster !== true ? membership(cluster) : undefined,
   };
 }

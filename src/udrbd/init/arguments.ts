@@ -13,6 +13,7 @@ export interface InitArguments {
   readonly disk: readonly string[];
   readonly service: readonly string[];
   readonly remove: readonly string[];
+  readonly option?: readonly string[];
   readonly size?: string | undefined;
   readonly mount?: string | undefined;
   readonly manager?: Manager;

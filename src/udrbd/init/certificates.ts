@@ -6,11 +6,12 @@ import os from 'node:os';
 import path from 'node:path';
 import { errorText } from '../../control/program/system-error';
 import { besides, type Cluster } from '../cluster';
+import { readIfThere } from '../join/put-file';
 import { SetupError } from '../setup-error';
 
 /** Not matched by `NAME.*`: no node needs the key of the authority. */
 export const AUTHORITY_KEY = '-ca.key';
-const AUTHORITY = '.ca.pem';
+export const AUTHORITY = '.ca.pem';
 const DAYS = '7300';
 
 const extensions = (host: string): string => `[req]
@@ -44,13 +45,11 @@ function openssl(folder: string, files: Record<string, string>, command: string)
 
 function authorityBesides(file: string, suffix: string): string {
   const name = besides(file, suffix);
-  try {
-    return fs.readFileSync(name, 'utf8');
-  } catch (error) {
-    throw new SetupError(
-      `cannot read ${name}: ${errorText(error)}. Certificates need the authority that 'udrbd init' wrote next to the first file; --new-certificates makes another.`,
-    );
-  }
+  const content = readIfThere(name);
+  if (content !== undefined) return content.toString();
+  throw new SetupError(
+    `there is no ${name}. Certificates need the authority that 'udrbd init' wrote next to the first file; --new-certificates makes another.`,
+  );
 }
 
 /** `former`: the resource file next to which the authority lies, if there is one already. */

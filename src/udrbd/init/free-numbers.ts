@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { fromBytes, toBytes } from '../../language/characters';
 import { machineFiles } from '../../language/read-files';
+import { whyUnsafe } from '../join/put-file';
 import { tryToListen } from '../ports';
 import { loadFile, mainConfigFile } from '../read-cluster';
 
@@ -13,7 +14,10 @@ export async function freeNumbers(folder: string, model?: string): Promise<{ min
   const files = [
     mainConfigFile(),
     ...(model === undefined ? [] : [path.resolve(model)]),
-    ...machineFiles.glob('*.res', toBytes(folder)).map(fromBytes),
+    ...machineFiles
+      .glob('*.res', toBytes(folder))
+      .map(fromBytes)
+      .filter((file) => whyUnsafe(path.resolve(folder, file)) === undefined),
   ];
   const resources = files.flatMap((file) => loadFile(path.resolve(folder, file)).config.resources);
   const hosts = resources.flatMap((resource) => resource.hosts);

@@ -5,43 +5,68 @@ import { Command, Option } from 'commander';
 import { sameHost } from '../../config/host-names';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
-import { besides, type Cluster, listed, MANAGERS, resourceFolder } from '../cluster';
-import { putFile, readIfThere } from '../join/put-file';
-import { isEdited, isFromInit } from '../join-notes';
-import { fileOrInstalled, installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
+import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder } from '../cluster';
+import { fileDifferences } from '../file-differences';
+import { asRevision, isHandEdited, isMadeFrom, sealed } from '../file-history';
+import { checkSafe, putFile, readIfThere, withCopies } from '../join/put-file';
+import { isFromInit } from '../join-notes';
+import {
+  type ClusterFile,
+  clusterOfText,
+  fileOrInstalled,
+  installedFile,
+  mainConfigFile,
+  readCluster,
+  thisNodeName,
+} from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { shellWord } from '../shell-word';
 import { sparseWarning } from '../sparse-files';
 import { type InitArguments } from './arguments';
 import { askMissing } from './ask-missing';
 import { AUTHORITY_KEY, certificates } from './certificates';
+import { withCluster, withOption } from './edit-resource-file';
 import { freeNumbers } from './free-numbers';
-import { managerFiles } from './manager-files';
+import { changedManagerFiles } from './manager-files';
 import { changedCluster, newCluster, onSameNodes } from './plan-cluster';
 import { resourceFile, TWO_NODES } from './resource-file';
 
-function formerCluster(file: string): Cluster {
-  const { cluster, text } = readCluster(file);
-  if (isFromInit(text) && !isEdited(text)) return cluster;
+function formerFile(file: string): ClusterFile {
+  const former = readCluster(file);
+  // As apply would make of its edits, whether it has done so or will.
+  if (isFromInit(former.text)) return asRevision(former);
   throw new SetupError(
-    `${file} is not as 'udrbd init' wrote it, and --from would lose the edits. Change it by hand, and join with it on each node.`,
+    `${file} was not written by 'udrbd init'. Change it by hand, and run 'udrbd apply ${shellWord(file)}'.`,
   );
 }
 
-/** An unedited file of this resource that is no newer than the one to change: nothing is lost with it. */
-function isOutdated(output: string, former: Cluster): boolean {
-  if (
-    output === '-' ||
-    !fs.existsSync(output) ||
-    fs.realpathSync(output) === path.resolve(installedFile(former.name))
-  )
-    return false;
-  const { cluster, text } = readCluster(output);
-  return cluster.secret === former.secret && cluster.revision <= former.revision && !isEdited(text);
+/** A change may replace an earlier version of its resource, and a rival one that has come too late. */
+function checkReplaceable(output: string, former: ClusterFile): void {
+  if (!fs.existsSync(output)) return;
+  const [word, { name, secret, revision }] = [shellWord(output), former.cluster];
+  const refuse = (why: string): never => {
+    throw new SetupError(`cannot write ${output}: ${why}`);
+  };
+  if (fs.realpathSync(output) === path.resolve(installedFile(name)))
+    refuse("it is the installed file, which 'udrbd apply' replaces. Give --output FILE in another folder.");
+  checkSafe(output);
+  const present = readCluster(output);
+  if (present.cluster.secret !== secret)
+    refuse('it describes another resource. Choose another place with --output FILE.');
+  if (isMadeFrom(former, present) || (present.cluster.revision <= revision && !isHandEdited(present))) return;
+  refuse(
+    [
+      `it has changes that revision ${revision} lacks: ${fileDifferences(former, present).join('; ') || 'a later revision'}`,
+      `  to make them first:  udrbd apply ${word}`,
+      `  to add to them:      udrbd init --from ${word} ...`,
+      `  to drop them:        rm ${word}`,
+    ].join('\n'),
+  );
 }
 
-/** The files of the managers may have been edited, which no checksum tells: the former ones are kept as FILE.old. */
+/** The former files are kept as FILE.old. The resource file comes last. */
 function replace(files: ReadonlyMap<string, string>): void {
+  checkSafe(...[...files.keys()].flatMap(withCopies));
   for (const [file, text] of [...files].reverse()) putFile(file, text);
 }
 
@@ -56,12 +81,13 @@ function authorityPlace(given: InitArguments, from: string, output: string): str
 /** All or none, for the owner alone. */
 function writeNew(files: ReadonlyMap<string, string>): void {
   const made: string[] = [];
+  checkSafe(...[...files.keys()].slice(1));
   for (const [file, text] of files) {
     try {
-      fs.mkdirSync(path.dirname(file), { recursive: true });
+      fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o755 });
       if (fs.lstatSync(file, { throwIfNoEntry: false }) !== undefined)
         throw new SetupError(
-          'it exists, and init overwrites nothing. Choose another place with --output FILE',
+          "it exists, and init overwrites nothing. To change that resource: 'udrbd init --from FILE'. For a new one, delete the file or give --output FILE.",
         );
       const fd = fs.openSync(file, 'wx', 0o600);
       made.push(file);
@@ -99,6 +125,20 @@ function tellNextSteps(cluster: Cluster, output: string, files: readonly string[
   say(1, `    udrbd join ${shellWord(path.basename(output))}`);
 }
 
+/** Refuses what drbdadm would, and a file whose edits keep the change from having its effect. */
+function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | undefined): string {
+  let text = former === undefined ? resourceFile(cluster) : withCluster(former, cluster);
+  for (const option of given.option ?? []) text = withOption(text, option, cluster);
+  text = sealed(text, cluster, former);
+  const found = clusterOfText(text, `the new file of ${cluster.name}`).cluster;
+  const outline = ({ nodes, tls }: Cluster): string =>
+    JSON.stringify([nodes.map((node) => [node.name, node.id, endpoint(node), node.disk]).sort(), tls?.key]);
+  if (outline(found) === outline(cluster)) return text;
+  throw new SetupError(
+    `the edits in ${given.from} override this change. Make it by hand there, and run 'udrbd apply' with that file.`,
+  );
+}
+
 async function init(typed: InitArguments): Promise<void> {
   const given = await askMissing(typed);
   const folder = path.resolve(path.dirname(given.output ?? '.'));
@@ -107,26 +147,30 @@ async function init(typed: InitArguments): Promise<void> {
   const isChange = from !== undefined && (given.name === undefined || given.name === model?.name);
   if (!isChange && given.newCertificates === true)
     throw new SetupError('--new-certificates needs --from FILE');
-  const former = isChange ? formerCluster(from) : undefined;
+  const former = isChange ? formerFile(from) : undefined;
+  const place = resourceFolder(mainConfigFile());
   const cluster =
     former === undefined
-      ? newCluster(
-          model ? onSameNodes(given, model) : given,
-          await freeNumbers(folder, from),
-          resourceFolder(mainConfigFile()),
-        )
-      : changedCluster(given, former);
+      ? newCluster(model ? onSameNodes(given, model) : given, await freeNumbers(folder, from), place)
+      : changedCluster(given, former.cluster, place);
+  const text = textOf(cluster, given, former);
   const output = given.output ?? `${cluster.name}.res`;
-  const authority = isChange && cluster.tls !== undefined ? authorityPlace(given, from, output) : undefined;
-  const others = { ...managerFiles(cluster), ...(cluster.tls && certificates(cluster, authority)) };
+  const authority = isChange && former?.cluster.tls ? authorityPlace(given, from, output) : undefined;
+  const formerCompanion = (suffix: string): string | undefined =>
+    isChange && from !== '-' ? readIfThere(besides(from, suffix))?.toString() : undefined;
+  const others = {
+    ...changedManagerFiles(cluster, formerCompanion),
+    ...(cluster.tls && certificates(cluster, authority)),
+  };
   if (output === '-') {
     if (Object.keys(others).length > 0)
       throw new SetupError('--tls and --manager write several files: give --output FILE');
-    return say(1, resourceFile(cluster).trimEnd());
+    return say(1, text.trimEnd());
   }
-  const files = new Map([[output, resourceFile(cluster)]]);
-  for (const [suffix, text] of Object.entries(others)) files.set(besides(output, suffix), text);
-  if (former !== undefined && isOutdated(output, former)) replace(files);
+  const files = new Map([[output, text]]);
+  for (const [suffix, content] of Object.entries(others)) files.set(besides(output, suffix), content);
+  if (former !== undefined) checkReplaceable(output, former);
+  if (former !== undefined && [...files.keys()].some((file) => fs.existsSync(file))) replace(files);
   else writeNew(files);
   tellNextSteps(cluster, output, [...files.keys()]);
 }
@@ -153,6 +197,12 @@ export function initCommand(): Command {
       ),
     )
     .addOption(repeated('--service <unit>', 'a systemd service that runs on the Primary'))
+    .addOption(
+      repeated(
+        '--option <name=value>',
+        'an option of drbd.conf, such as max-buffers=8000; NAME= takes it out',
+      ),
+    )
     .option('--tls', 'encrypt replication; creates a certificate authority and certificates')
     .option('--scrub', "turn on a systemd timer that runs 'udrbd scrub' every 30 days")
     .option('--no-scrub', 'with --from: turn it off')

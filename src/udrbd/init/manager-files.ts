@@ -1,6 +1,7 @@
 /** What drbd-reactor or Pacemaker needs to move the file system and its services; by the suffix of each file. */
 import net from 'node:net';
 import { type Cluster, diskfulNodes } from '../cluster';
+import { corosyncEntry, withCorosyncNodes } from '../corosync-nodes';
 import { mountUnit } from '../systemd-names';
 
 const lines = (...text: readonly string[]): string => `${text.join('\n')}\n`;
@@ -32,15 +33,49 @@ function mountFile(cluster: Cluster, mount: string): string {
   );
 }
 
+/** Pacemaker has one set of ids for all its objects. */
+function serviceIds(services: readonly string[]): string[] {
+  const taken = new Set(['drbd', 'clone', 'nodes', 'fs', 'services', 'disks', 'with', 'after']);
+  return services.map((unit) => {
+    const stem = unit.replace(/\.service$/, '').replace(/[^\w.-]|^(?=\d)/g, '_');
+    let id = stem;
+    for (let count = 2; taken.has(id); count++) id = `${stem}_${count}`;
+    taken.add(id);
+    return id;
+  });
+}
+
+export interface NodeRule {
+  readonly id: string;
+  readonly nodes: readonly string[];
+  readonly statement: string;
+}
+
+/** The two constraints that list nodes: where DRBD may run, and where the services may. */
+export function nodeRules(cluster: Cluster): readonly [NodeRule, NodeRule] {
+  const rule = (what: string, subject: string, these: Cluster['nodes']): NodeRule => {
+    const [id, nodes] = [`${what}-${cluster.name}`, these.map(({ name }) => name)];
+    const noneOf = nodes.map((node) => `#uname ne ${node}`).join(' and ');
+    return { id, nodes, statement: `location ${id} ${subject}-${cluster.name} rule -inf: ${noneOf}` };
+  };
+  return [rule('nodes', 'clone', cluster.nodes), rule('disks', 'services', diskfulNodes(cluster))];
+}
+
+/** A .crm file, perhaps edited, for the nodes of `cluster`. */
+export const withNodeRules = (resources: string, cluster: Cluster): string =>
+  resources.replace(
+    /^location (\S+) (?:.*\\\r?\n)*.*/gm,
+    (former, id) => nodeRules(cluster).find((rule) => rule.id === id)?.statement ?? former,
+  );
+
 function pacemakerResources(cluster: Cluster, mount: string): string {
-  const { name, nodes, services } = cluster;
+  const { name, services } = cluster;
   const id = (what: string): string => `${what}-${name}`;
-  const units = services.map((unit) => ({
-    id: id(unit.replace(/\.service$/, '').replace(/[^\w.-]|^(?=\d)/g, '_')),
-    agent: `systemd:${unit.replace(/\.service$/, '')}`,
+  const units = serviceIds(services).map((stem, index) => ({
+    id: id(stem),
+    agent: `systemd:${services[index]?.replace(/\.service$/, '')}`,
   }));
-  const noneOf = (these: Cluster['nodes']): string =>
-    these.map((node) => `#uname ne ${node.name}`).join(' and ');
+  const [ofDrbd, ofServices] = nodeRules(cluster);
   const timeouts = 'op start timeout=240s op stop timeout=100s';
   return lines(
     `# For 'crm configure load update'. DRBD runs on all nodes of ${name}, and is promoted on one.`,
@@ -48,7 +83,7 @@ function pacemakerResources(cluster: Cluster, mount: string): string {
     `    ${timeouts} op promote timeout=90s op demote timeout=90s op notify timeout=90s \\`,
     '    op monitor interval=10s timeout=60s role=Promoted op monitor interval=11s timeout=60s role=Unpromoted',
     `clone ${id('clone')} ${id('drbd')} meta promotable=true promoted-max=1 notify=true interleave=true`,
-    `location ${id('nodes')} ${id('clone')} rule -inf: ${noneOf(nodes)}`,
+    ofDrbd.statement,
     '# The file system and the services follow the Primary. They stay when a node returns, or their disk is replaced.',
     `primitive ${id('fs')} ocf:heartbeat:Filesystem params device=${device(cluster)} directory="${mount}" \\`,
     `    fstype=ext4 options=_netdev ${timeouts} op monitor interval=20s timeout=60s`,
@@ -57,7 +92,7 @@ function pacemakerResources(cluster: Cluster, mount: string): string {
     ),
     `group ${id('services')} ${[id('fs'), ...units.map((unit) => unit.id)].join(' ')} \\`,
     '    meta resource-stickiness=20000 failure-timeout=60s',
-    `location ${id('disks')} ${id('services')} rule -inf: ${noneOf(diskfulNodes(cluster))}`,
+    ofServices.statement,
     `colocation ${id('with')} inf: ${id('services')} ${id('clone')}:Promoted`,
     `order ${id('after')} Mandatory: ${id('clone')}:promote ${id('services')}:start`,
   );
@@ -81,13 +116,7 @@ function corosync({ name, nodes }: Cluster): string {
     '    to_syslog: yes',
     '}',
     'nodelist {',
-    ...nodes.flatMap((node) => [
-      '    node {',
-      `        name: ${node.name}`,
-      `        nodeid: ${node.id + 1}`,
-      `        ring0_addr: ${node.address}`,
-      '    }',
-    ]),
+    ...nodes.map(corosyncEntry),
     '}',
   );
 }
@@ -98,4 +127,17 @@ export function managerFiles(cluster: Cluster): Readonly<Record<string, string>>
   return manager === 'reactor'
     ? { '.toml': promoter(cluster, mount), '.mount': mountFile(cluster, mount) }
     : { '.crm': pacemakerResources(cluster, mount), '.corosync.conf': corosync(cluster) };
+}
+
+/** What `managerFiles` writes, where `former` has no file to keep the edits of. */
+export function changedManagerFiles(
+  cluster: Cluster,
+  former: (suffix: string) => string | undefined,
+): Readonly<Record<string, string>> {
+  const kept = ([suffix, fresh]: [string, string]): [string, string] => {
+    const text = former(suffix) ?? fresh;
+    if (suffix === '.corosync.conf') return [suffix, withCorosyncNodes(text, cluster)];
+    return [suffix, suffix === '.crm' ? withNodeRules(text, cluster) : text];
+  };
+  return Object.fromEntries(Object.entries(managerFiles(cluster)).map(kept));
 }

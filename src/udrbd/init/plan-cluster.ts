@@ -187,15 +187,16 @@ export function onSameNodes(given: InitArguments, model: Cluster): InitArguments
   };
 }
 
-export function changedCluster(given: InitArguments, before: Cluster): Cluster {
+export function changedCluster(given: InitArguments, before: Cluster, folder = '/etc/drbd.d'): Cluster {
   if (given.newCertificates === true && before.tls === undefined)
-    refuse(`${before.name} has no certificates`);
-  for (const option of ['minor', 'port', 'tls', 'mount', 'manager', 'service'] as const)
+    refuse(`${before.name} has no certificates; --tls makes them`);
+  for (const option of ['minor', 'port', 'mount', 'manager', 'service'] as const)
     if (String(given[option] ?? '') !== '')
       refuse(
-        `--from changes nodes, disks, size and certificates; --${option} cannot be changed while ${before.name} runs`,
+        `--${option} cannot be changed while ${before.name} runs. Run 'udrbd remove ${before.name}', which keeps the data, then 'udrbd init' anew and 'udrbd apply --data-on HOST'.`,
       );
-  const cluster = changed(given, before, before.nodes[0] ?? refuse(`${given.from} has no nodes`));
+  const tls = before.tls ?? (given.tls === true ? tlsFiles(folder, before.name) : undefined);
+  const cluster = changed(given, { ...before, tls }, before.nodes[0] ?? refuse(`${given.from} has no nodes`));
   if ((cluster.size ?? 0) < (before.size ?? 0)) refuse('--size cannot make the disks smaller');
   const [had, kept] = [
     diskfulNodes(before),

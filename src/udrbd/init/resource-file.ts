@@ -1,7 +1,8 @@
 /** The text of the resource file. The options are those under which the manual promises safety for the layout. */
 import net from 'node:net';
 import { type Cluster, type ClusterNode, diskfulNodes, endpoint } from '../cluster';
-import { checksumOf, noteLines } from '../join-notes';
+import { sealed } from '../file-history';
+import { noteLines } from '../join-notes';
 
 export const TWO_NODES = [
   'With two nodes and no tiebreaker, neither can tell a dead peer from a cut link, so there is no quorum.',
@@ -113,19 +114,17 @@ export function resourceFile(cluster: Cluster): string {
     ...nodes.flatMap(hostSection),
     ...section('connection-mesh', [`hosts ${nodes.map((node) => `"${node.name}"`).join(' ')};`]),
   ];
-  const text = (checksum: string): string =>
-    [
-      `# Resource ${name}, written by 'udrbd init'. It is the same on every node; see drbd.conf(5).`,
-      ...(nodes.length < 3 ? ['#', ...TWO_NODES.map((line) => `# ${line}`)] : []),
-      '#',
-      "# For 'udrbd join':",
-      ...noteLines(cluster),
-      `# udrbd: checksum ${checksum}`,
-      '',
-      `resource "${name}" {`,
-      ...indented(body),
-      '}',
-      '',
-    ].join('\n');
-  return text(checksumOf(text('')));
+  const lines = [
+    `# Resource ${name}, written by 'udrbd init'. It is the same on every node; see drbd.conf(5).`,
+    ...(nodes.length < 3 ? ['#', ...TWO_NODES.map((line) => `# ${line}`)] : []),
+    '#',
+    "# For 'udrbd join':",
+    ...noteLines(cluster),
+    '',
+    `resource "${name}" {`,
+    ...indented(body),
+    '}',
+    '',
+  ];
+  return sealed(lines.join('\n'), cluster);
 }

@@ -7,6 +7,7 @@ import { SetupError } from '../setup-error';
 import { contentsOf, looksUnused } from './disk-contents';
 import { deviceOf, type Joining } from './joining';
 import { insist, run } from './programs';
+import { writeMark } from './put-file';
 import { type ResourceState } from './resource-state';
 import { emptyStamp } from './stamps';
 
@@ -26,6 +27,13 @@ export function isUnused({ cluster, me }: Joining, { disk, historyUuids, bytes }
   return historyUuids.includes(emptyStamp(cluster, me.id)) && looksUnused(me.disk, bytes);
 }
 
+/** While this file exists, what is on the disk without a signature is left from our own mkfs, which writes that last. */
+const begunMark = (name: string): string => besides(installedFile(name), '.mkfs-begun');
+
+export const needsFileSystem = (joining: Joining, state: ResourceState): boolean =>
+  isUnused(joining, state) ||
+  (fs.existsSync(begunMark(joining.cluster.name)) && contentsOf(joining.me.disk ?? '')?.kinds.length === 0);
+
 export async function makeFileSystemIfNone(
   joining: Joining,
   folder: string,
@@ -35,11 +43,8 @@ export async function makeFileSystemIfNone(
     cluster: { name },
     me,
   } = joining;
-  const [disk, device] = [me.disk ?? '', deviceOf(me)];
-  // While this file exists, what is on the disk without a signature is left from our own mkfs, which writes that last.
-  const begun = besides(installedFile(name), '.mkfs-begun');
-  const hasNone = (): boolean =>
-    isUnused(joining, state) || (fs.existsSync(begun) && contentsOf(disk)?.kinds.length === 0);
+  const [device, begun] = [deviceOf(me), begunMark(name)];
+  const hasNone = (): boolean => needsFileSystem(joining, state);
   if (hasNone()) {
     if (!fs.existsSync(device))
       throw new SetupError(
@@ -49,7 +54,7 @@ export async function makeFileSystemIfNone(
     try {
       // Only now can nobody else write.
       if (hasNone()) {
-        fs.writeFileSync(begun, '');
+        writeMark(begun);
         makeFileSystem(device, folder);
       }
     } finally {

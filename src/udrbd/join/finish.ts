@@ -1,7 +1,9 @@
 /** What is left when this node is set up: the leader's steps, or the wait for them, and what to tell the user. */
 import { DiskState } from '../../control/contract/states';
+import { managementOf } from '../../control/pacemaker/cib';
 import { listed } from '../cluster';
 import { SetupError } from '../setup-error';
+import { hasCrmsh } from './change-cib';
 import { type Absence } from './check-peers';
 import { isUnused } from './file-system';
 import {
@@ -14,6 +16,7 @@ import {
   PATIENCE,
 } from './first-use';
 import { deviceOf, type Joining } from './joining';
+import { readCib } from './pacemaker';
 import { ask } from './programs';
 import { pause, resourceState, type ResourceState, stateWhen } from './resource-state';
 import { isMountedHere } from './services';
@@ -73,8 +76,11 @@ function whatIsNext(joining: Joining, state: ResourceState): string {
   );
   if (isMountedHere(joining)) return `${name} is mounted on ${mount} here.`;
   if (primary !== undefined && manager === undefined) return `${name} is in use on ${primary.name}.`;
+  const cib = manager === 'pacemaker' ? readCib() : undefined;
+  const hold = cib && managementOf(cib, name, me.name)?.servicesStopped;
+  if (hold !== undefined) return `${hold.reason}, which stays so.`;
   if (manager === 'pacemaker')
-    return `Pacemaker mounts ${name} on ${mount} of one node; 'crm status' shows which.`;
+    return `Pacemaker mounts ${name} on ${mount} of one node; '${hasCrmsh() ? 'crm' : 'pcs'} status' shows which.`;
   if (manager === 'reactor')
     return `drbd-reactor mounts ${name} on ${mount} of one node; 'drbdadm status' shows which.`;
   if (!state.mayWrite) return `${name} can be used when more disks are connected and UpToDate.`;

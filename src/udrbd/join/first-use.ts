@@ -16,7 +16,7 @@ import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { makeFileSystemIfNone } from './file-system';
 import { deviceOf, type Joining } from './joining';
-import { loadResources } from './pacemaker';
+import { loadResources } from './pacemaker-resources';
 import { insist, run } from './programs';
 import { startReactor } from './reactor';
 import { type PeerState, type ResourceState, stateWhen } from './resource-state';
@@ -70,7 +70,7 @@ async function takeSteps(joining: Joining, patience: number): Promise<void> {
     if (manager === undefined) run('mount', '-o', '_netdev', deviceOf(me), mount);
   }
   if (manager === 'pacemaker') await loadResources(joining, patience);
-  if (manager === 'reactor') startReactor(joining);
+  if (manager === 'reactor') for (const action of startReactor(joining)) action.run();
 }
 
 /** False if another process on this node has the lock, and so takes these steps. */

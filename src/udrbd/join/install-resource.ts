@@ -6,7 +6,10 @@ import { type Config } from '../../config/model';
 import { toBytes } from '../../language/characters';
 import { machineFiles } from '../../language/read-files';
 import { besides, type Cluster } from '../cluster';
+import { fileDifferences } from '../file-differences';
+import { areEditsOfOneVersion, isHandEdited, isMadeFrom } from '../file-history';
 import {
+  type ClusterFile,
   errorsOf,
   installedFile,
   loadFile,
@@ -16,12 +19,12 @@ import {
 } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { type Joining } from './joining';
-import { putFile, readIfThere } from './put-file';
+import { checkSafe, putFile, readIfThere, withCopies } from './put-file';
 
 export interface Installation {
   readonly target: string;
   /** What that file says now. */
-  readonly installed: Cluster | undefined;
+  readonly installed: ClusterFile | undefined;
   /** Contents by the place where they belong. */
   readonly files: ReadonlyMap<string, string | Buffer>;
 }
@@ -38,17 +41,36 @@ export function companion({ file, companions }: Joining, suffix: string, install
 }
 
 function refuseOtherResource({ cluster }: Joining, target: string, installed: Cluster): void {
-  const { name, secret, revision } = installed;
+  const { name, secret } = installed;
   if (name !== cluster.name || secret !== cluster.secret)
     throw new SetupError(
       `${target} differs from this file: it has another ${name === cluster.name ? 'shared-secret' : 'resource'}. ` +
         "Every node needs a copy of the same file, from one run of 'udrbd init'.\n" +
-        `If the installed one is wrong: drbdadm down ${name}, remove it, and join again.`,
+        `If the installed one is wrong, run 'udrbd remove --here ${name}' on this node, which keeps the data.`,
     );
-  if (revision > cluster.revision)
+}
+
+/** The file was not made from the installed one, so it would undo somebody's change. */
+function refuseStaleFile(joining: Joining, target: string, installed: ClusterFile): void {
+  if (isMadeFrom(joining, installed)) return;
+  if (joining.isByHand === true && areEditsOfOneVersion(joining, installed)) return;
+  const [{ name, revision }, here] = [installed.cluster, joining.me.name];
+  const undone = fileDifferences(installed, joining);
+  const would =
+    undone.length === 0
+      ? ''
+      : ` It would ${undone.slice(0, 4).join('; ')}${undone.length > 4 ? '; and more' : ''}.`;
+  const redo = `udrbd init --from ${name} YOUR-OPTIONS && udrbd apply ${name}.res`;
+  if (isHandEdited(installed))
     throw new SetupError(
-      `${target} is newer (revision ${revision}) than this file (revision ${cluster.revision})`,
+      `${target} was edited by hand, and this file was not made from it.${would}\n` +
+        `To keep the edit, run 'udrbd apply ${name}' on ${here}, and then make your change again. To drop it, copy another node's file over that one.`,
     );
+  const state = revision > joining.cluster.revision ? 'newer' : 'another change';
+  throw new SetupError(
+    `${target} is ${state} (revision ${revision}), and this file (revision ${joining.cluster.revision}) was not made from it.${would}\n` +
+      `Make your change again, on ${here}: ${redo}`,
+  );
 }
 
 /** The configuration of this node as it will be. */
@@ -92,8 +114,12 @@ function refuseSharedDisk({ cluster, me }: Joining, config: Config): void {
 export function planInstallation(joining: Joining): Installation {
   const { cluster, me, text } = joining;
   const target = installedFile(cluster.name);
-  const installed = fs.existsSync(target) ? readCluster(target).cluster : undefined;
-  if (installed !== undefined) refuseOtherResource(joining, target, installed);
+  checkSafe(mainConfigFile(), ...withCopies(target));
+  const installed = fs.existsSync(target) ? readCluster(target) : undefined;
+  if (installed !== undefined) {
+    refuseOtherResource(joining, target, installed.cluster);
+    refuseStaleFile(joining, target, installed);
+  }
   refuseSharedDisk(joining, withNewFile(joining, target));
   const { tls } = cluster;
   const certificates: readonly (readonly [suffix: string, place: string])[] =
@@ -107,16 +133,20 @@ export function planInstallation(joining: Joining): Installation {
   const files = new Map<string, string | Buffer>(
     certificates.map(([suffix, place]) => [place, companion(joining, suffix, place)]),
   );
+  checkSafe(...[...files.keys()].flatMap(withCopies));
   return { target, installed, files: files.set(target, text) };
 }
 
 export const includeLine = (main: string, target: string): string =>
   `\ninclude "${path.relative(path.dirname(main), target)}";\n`;
 
+export const isIncluded = (target: string): boolean =>
+  loadFile(mainConfigFile()).config.files.includes(machineFiles.canonicalName(toBytes(target)));
+
 export function install({ target, files }: Installation): void {
   for (const [place, content] of files) putFile(place, content);
   const main = mainConfigFile();
-  if (loadFile(main).config.files.includes(machineFiles.canonicalName(toBytes(target)))) return;
+  if (isIncluded(target)) return;
   const before = readIfThere(main);
   if (before === undefined) putFile(main, 'include "drbd.d/*.res";\n', 0o644);
   else {

@@ -1,4 +1,5 @@
 /** `udrbd join`: makes this machine a node of the resource. */
+import fs from 'node:fs';
 import { Command, Option } from 'commander';
 import { ControlError } from '../../control/channel/control-error';
 import { say } from '../../lab/say';
@@ -7,8 +8,10 @@ import { checksumOf, isEdited } from '../join-notes';
 import { SetupError } from '../setup-error';
 import { absentPeers } from './check-peers';
 import { goOn, stillUp, whatIsLeft } from './finish';
+import { firewallWarnings } from './firewall';
 import { beginUse } from './first-use';
 import { joiningOf } from './joining';
+import { lockChange, lockStep } from './node-locks';
 import { resourceState, stateWhen } from './resource-state';
 import { planSetUp } from './set-up';
 
@@ -29,7 +32,9 @@ async function join(file: string, options: JoinOptions): Promise<void> {
       `udrbd: this file differs from the one that 'udrbd init' wrote. Every node needs the same edits: join must print the checksum ${checksumOf(joining.text)} on each.`,
     );
   const wasUnused = (await resourceState(name))?.hasGoodData !== true;
+  const locks = [await lockChange(`'udrbd join' (process ${process.pid})`), await lockStep()];
   (await planSetUp(joining)).carryOut();
+  for (const lock of locks) fs.closeSync(lock);
   if (seconds !== undefined)
     await stateWhen(
       name,
@@ -40,6 +45,7 @@ async function join(file: string, options: JoinOptions): Promise<void> {
     ...one,
     isFault: one.isFault || seconds !== undefined,
   }));
+  for (const warning of absent.length === 0 ? [] : firewallWarnings(joining)) say(1, `Warning: ${warning}`);
   const isLeft = await goOn(joining, await stillUp(name), wasUnused);
   say(1, whatIsLeft(joining, await stillUp(name), absent, isLeft));
   const faults = absent.filter(({ isFault }) => isFault).map(({ text }) => text);

@@ -14,6 +14,12 @@ interface Source extends ClusterFile {
   readonly file: string;
   /** The files that came with it. */
   readonly companions: (suffix: string) => string | Buffer | undefined;
+  /** The Corosync configuration of the other nodes. */
+  readonly corosync?: string | undefined;
+  /** The set-up of another resource will make this node a member of the Pacemaker cluster. */
+  readonly hasCluster?: boolean | undefined;
+  /** By `join`: it is the administrator who sees to it that all nodes get the same edits. */
+  readonly isByHand?: boolean;
 }
 
 export interface Joining extends Source {
@@ -31,7 +37,7 @@ function nodeNamed({ nodes }: Cluster, host: string): ClusterNode | undefined {
 export function joiningOf(file: string, dataOnName: string | undefined): Joining {
   const companions = (suffix: string): Buffer | undefined =>
     file === '-' ? undefined : readIfThere(besides(file, suffix));
-  return joiningFrom({ ...readCluster(file), file, companions }, dataOnName);
+  return joiningFrom({ ...readCluster(file), file, companions, isByHand: true }, dataOnName);
 }
 
 export function joiningFrom(source: Source, dataOnName: string | undefined, leaderName = ''): Joining {

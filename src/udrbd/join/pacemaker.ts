@@ -1,24 +1,23 @@
-/** Corosync and Pacemaker on this node, and the resources in their configuration. */
+/** Corosync and Pacemaker on this node. */
 import { hkdfSync } from 'node:crypto';
 import fs from 'node:fs';
 import { sameHost } from '../../config/host-names';
+import { type CibElement, type Hold, managementOf, parseCib } from '../../control/pacemaker/cib';
 import { say } from '../../lab/say';
 import { besides, type Cluster, listed } from '../cluster';
+import { valuesOf, withCorosyncNodes, withoutMovedNodes } from '../corosync-nodes';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { contentsOf } from './disk-contents';
+import { type Action, actionIf, fileAction } from './action';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
-import { ask, enableAndStart, run } from './programs';
+import { ask, enableAndStart, isActive, isEnabled, run } from './programs';
 import { putFile, readIfThere } from './put-file';
 import { pause, resourceState } from './resource-state';
 
 export const COROSYNC = '/etc/corosync/corosync.conf';
 export const AUTHKEY = '/etc/corosync/authkey';
 const KEY_BYTES = 256;
-
-const valuesOf = (key: string, text: string): string[] =>
-  [...text.matchAll(new RegExp(`^\\s*${key}:\\s*(\\S+)`, 'gm'))].map(([, value = '']) => value);
 
 /** Whose cluster this node is in. Distributions ship a file with one node on the loopback address, or none. */
 export function membership({ name }: Cluster): 'none' | 'ours' | 'other' {
@@ -56,58 +55,101 @@ export async function awaitJoined(names: readonly string[]): Promise<void> {
     const absent = names.filter((name) => !joined.some((other) => sameHost(name, other)));
     if (absent.length === 0) return;
     if (Date.now() > deadline)
-      return say(1, `# Pacemaker does not see ${listed(absent)} yet: look at 'crm status' there`);
+      return say(1, `# Pacemaker does not see ${listed(absent)} yet: look at 'crm_mon -1' there`);
   }
 }
 
-/** A reload cannot change the address of a node: the node is dropped by one reload, and added by the next. */
-function dropMovedNodes(wanted: string): void {
-  const present = readIfThere(COROSYNC)?.toString() ?? '';
-  const addresses = valuesOf('ring0_addr', wanted);
-  const isMoved = (node: string): boolean =>
-    valuesOf('nodeid', wanted).includes(valuesOf('nodeid', node)[0] ?? '') &&
-    !addresses.includes(valuesOf('ring0_addr', node)[0] ?? '');
-  const without = present.replace(/^ *node \{[^}]*\}\n/gm, (node) => (isMoved(node) ? '' : node));
-  if (without === present) return;
-  putFile(COROSYNC, without, 0o644);
-  run('corosync-cfgtool', '-R');
+/** Undefined if Pacemaker does not run here. */
+export function readCib(): CibElement | undefined {
+  const xml = ask('cibadmin', '--query');
+  return xml === undefined ? undefined : parseCib(xml);
 }
 
-const resourcesFile = ({ name }: Cluster): string => besides(installedFile(name), '.crm');
+export interface Stage {
+  /** The resource is new on this node, the node has a new address, or its last set-up was cut short. */
+  readonly isStarting: boolean;
+}
 
-/** Changes nothing; the function that it returns does. */
-export function planPacemaker(joining: Joining): () => void {
-  const { cluster } = joining;
-  const resources = companion(joining, '.crm', resourcesFile(cluster));
-  const member = membership(cluster);
-  const kept = besides(installedFile(cluster.name), '.corosync.conf');
-  const corosync = companion(joining, '.corosync.conf', kept);
-  return () => {
-    putFile(resourcesFile(cluster), resources);
-    putFile(kept, corosync);
-    if (member === 'other')
-      say(
-        1,
-        `# ${COROSYNC} belongs to an existing cluster and is kept: all nodes must be members of that cluster`,
-      );
-    if (member === 'none') {
-      run('systemctl', 'stop', 'pacemaker', 'corosync');
-      const key = hkdfSync('sha256', cluster.secret ?? '', cluster.name, 'corosync authkey', KEY_BYTES);
-      putFile(AUTHKEY, Buffer.from(key));
-    }
-    const isRunning = member === 'ours' && ask('systemctl', 'is-active', 'corosync') !== undefined;
-    if (isRunning) dropMovedNodes(corosync.toString());
-    if (member !== 'other') putFile(COROSYNC, corosync, 0o644);
-    enableAndStart('corosync', 'pacemaker');
-    // Also if the file is the same: an earlier run may have ended just here.
-    if (isRunning) run('corosync-cfgtool', '-R');
+/** What an administrator has stopped stays so. */
+export function holdOn(
+  { cluster, me }: Joining,
+  { isStarting, isUp }: Stage & { isUp: boolean },
+): Hold | undefined {
+  if (cluster.manager !== 'pacemaker' || isStarting || membership(cluster) === 'none') return undefined;
+  if (!isActive('pacemaker')) return { reason: 'Pacemaker is stopped', command: 'systemctl start pacemaker' };
+  const cib = isUp ? undefined : readCib();
+  return cib && managementOf(cib, cluster.name, me.name)?.keptDown;
+}
+
+export const resourcesFile = ({ name }: Cluster): string => besides(installedFile(name), '.crm');
+
+function enterCluster(cluster: Cluster, corosync: string): Action {
+  const text = `stop Pacemaker and Corosync, and write ${COROSYNC} and ${AUTHKEY} for the cluster udrbd-${cluster.name}`;
+  const enter = (): void => {
+    run('systemctl', 'stop', 'pacemaker', 'corosync');
+    const key = hkdfSync('sha256', cluster.secret ?? '', cluster.name, 'corosync authkey', KEY_BYTES);
+    putFile(AUTHKEY, Buffer.from(key));
+    putFile(COROSYNC, corosync, 0o644);
   };
+  return { text, run: enter };
+}
+
+function updateCorosync(present: string, wanted: string): void {
+  const isRunning = isActive('corosync');
+  // A reload cannot change the address of a node: the node is dropped by one reload, and added by the next.
+  if (isRunning && putFile(COROSYNC, withoutMovedNodes(present, wanted), 0o644))
+    run('corosync-cfgtool', '-R');
+  putFile(COROSYNC, wanted, 0o644);
+  if (isRunning) run('corosync-cfgtool', '-R');
+}
+
+/** Of the running file only the nodes are changed, unless the file of `init` was edited since it was last applied. */
+function corosyncActions(joining: Joining, { isStarting }: Stage): Action[] {
+  const { cluster } = joining;
+  const kept = besides(installedFile(cluster.name), '.corosync.conf');
+  const given = companion(joining, '.corosync.conf', kept).toString();
+  const keep = fileAction(kept, given);
+  const member = membership(cluster);
+  if (member === 'other' || (member === 'none' && joining.hasCluster === true)) return keep;
+  if (member === 'none')
+    return [enterCluster(cluster, withCorosyncNodes(joining.corosync ?? given, cluster)), ...keep];
+  const present = readIfThere(COROSYNC)?.toString() ?? '';
+  const settings = (text: string): string => text.replace(/\bnode\s*\{[^}]*\}|#.*|\s/g, '');
+  const isEdited = settings(readIfThere(kept)?.toString() ?? given) !== settings(given);
+  const wanted = withCorosyncNodes(isEdited ? given : present, cluster);
+  const what = isEdited
+    ? `replace ${COROSYNC}`
+    : `set the nodes in ${COROSYNC} to ${listed(valuesOf('name', wanted))}`;
+  // Also if the file is the same: an earlier run may have ended before the reload.
+  const update = actionIf(wanted !== present || isStarting, `${what}, and reload Corosync`, () =>
+    updateCorosync(present, wanted),
+  );
+  return [...update, ...keep];
+}
+
+export function planPacemaker(joining: Joining, stage: Stage & { isMoved: boolean }): Action[] {
+  const { cluster, me, leader } = joining;
+  const [member, file] = [membership(cluster), resourcesFile(cluster)];
+  // The leader's copy shows what Pacemaker has got, and is replaced when it has got the new one.
+  const isDeferred = me === leader && fs.existsSync(file);
+  const isOff =
+    stage.isMoved || !['corosync', 'pacemaker'].every((unit) => isEnabled(unit) && isActive(unit));
+  const isToStart = member === 'none' ? joining.hasCluster !== true : stage.isStarting && isOff;
+  return [
+    ...fileAction(file, companion(joining, '.crm', file)).map((action) =>
+      isDeferred ? { ...action, run: () => undefined } : action,
+    ),
+    ...corosyncActions(joining, stage),
+    ...actionIf(isToStart, 'enable and start Corosync and Pacemaker', () =>
+      enableAndStart('corosync', 'pacemaker'),
+    ),
+  ];
 }
 
 const hasCoordinator = (): boolean =>
   Boolean(ask('crmadmin', '--dc_lookup', '--quiet', '--timeout=2s')) && ask('crm_node', '--quorum') === '1';
 
-async function waitForCoordinator({ name }: Cluster, ms: number): Promise<void> {
+export async function waitForCoordinator({ name }: Cluster, ms: number): Promise<void> {
   if (hasCoordinator()) return;
   say(1, '# wait until Pacemaker has quorum and has elected its coordinator: some 20 seconds');
   for (const deadline = Date.now() + ms; !hasCoordinator(); await pause(500))
@@ -115,33 +157,4 @@ async function waitForCoordinator({ name }: Cluster, ms: number): Promise<void> 
       throw new SetupError(
         "Pacemaker has no quorum: 'corosync-cfgtool -s' shows which nodes Corosync reaches on UDP port 5405. Then join again here.",
       );
-}
-
-/** `init` has not seen the disk, whose data may have been kept; the agent mounts only the type that it is told. */
-export function withFileSystemType(resources: string, [kind, another]: readonly string[]): string {
-  return kind === undefined || another !== undefined
-    ? resources
-    : resources.replace(/^( +fstype=)ext4 /m, `$1${kind} `);
-}
-
-/** On one node with an UpToDate disk, for all. */
-export async function loadResources({ cluster, me }: Joining, patience: number): Promise<void> {
-  const [file, kinds] = [resourcesFile(cluster), contentsOf(me.disk ?? '')?.kinds ?? []];
-  putFile(file, withFileSystemType(fs.readFileSync(file, 'utf8'), kinds));
-  await waitForCoordinator(cluster, patience);
-  if (
-    membership(cluster) === 'ours' &&
-    ask('crm_attribute', '--query', '--name=stonith-enabled') === undefined
-  ) {
-    // The configuration with the highest number wins: never the empty one of a node that is added.
-    run('cibadmin', '--modify', '--xml-text', '<cib admin_epoch="1"/>');
-    // There is no fence device yet, without which Pacemaker starts nothing. DRBD's quorum keeps a lost node from writing.
-    run('crm_attribute', '--name=stonith-enabled', '--update=false');
-  }
-  run('crm', 'configure', 'load', 'update', file);
-  if (membership(cluster) !== 'ours') return;
-  const known = (ask('crm_node', '--list') ?? '').split('\n').map((line) => line.split(' ')[1]);
-  for (const { name } of cluster.removed)
-    if (known.includes(name) && !cluster.nodes.some((node) => node.name === name))
-      run('crm_node', '--force', '--remove', name);
 }

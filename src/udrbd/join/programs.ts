@@ -2,7 +2,7 @@
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorText } from '../../control/program/system-error';
+import { errorCode, errorText } from '../../control/program/system-error';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
@@ -22,9 +22,26 @@ const searchPath = (): string[] => [
 export const isInstalled = (program: string): boolean =>
   searchPath().some((folder) => fs.existsSync(path.resolve(folder, program)));
 
-function spawn([program, ...words]: CommandLine): SpawnSyncReturns<string> {
+const MINUTE = 60_000;
+
+/** Milliseconds after which a program counts as hanging. Some take time in proportion to the data. */
+function limitOf([program, ...words]: CommandLine): number {
+  if (/^(mkfs|resize2fs|xfs_growfs|btrfs|drbdmeta|umount|rm$)/.test(program) || words[0] === 'create-md')
+    return 360 * MINUTE;
+  return /^(corosync-cfgtool|cibadmin|crm_node|crm_attribute)$/.test(program) ? MINUTE : 10 * MINUTE;
+}
+
+function spawn(command: CommandLine): SpawnSyncReturns<string> {
+  const [program, ...words] = command;
   const env = { ...process.env, PATH: searchPath().join(':') };
-  return spawnSync(program, words, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+  return spawnSync(program, words, {
+    env,
+    encoding: 'utf8',
+    timeout: limitOf(command),
+    killSignal: 'SIGKILL',
+    maxBuffer: 1 << 26,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
 }
 
 /** What a command that changes nothing prints; undefined if it fails. */
@@ -37,17 +54,20 @@ export function run(...command: CommandLine): void {
   const line = command.map(shellWord).join(' ');
   say(1, `+ ${line}`);
   const { status, signal, stdout, stderr, error } = spawn(command);
+  if (error !== undefined && errorCode(error) === 'ETIMEDOUT')
+    throw new SetupError(`'${line}' did not end within ${limitOf(command) / 1000} seconds, and was killed`);
   if (error !== undefined) throw new SetupError(`cannot run ${command[0]}: ${errorText(error)}`);
   if (status !== 0)
     throw new SetupError(`'${line}' failed (${signal ?? status}):\n${stdout}${stderr}`.trim());
 }
 
+export const isEnabled = (unit: string): boolean => ask('systemctl', 'is-enabled', unit) === 'enabled';
+export const isActive = (unit: string): boolean => ask('systemctl', 'is-active', unit) !== undefined;
+
 /** `systemctl enable` takes seconds, also when there is nothing to do. */
 export function enableAndStart(...units: readonly string[]): void {
-  const isOff = (unit: string): boolean => ask('systemctl', 'is-enabled', unit) !== 'enabled';
-  const isStopped = (unit: string): boolean => ask('systemctl', 'is-active', unit) === undefined;
-  if (units.some(isOff)) run('systemctl', 'enable', '--now', ...units);
-  else if (units.some(isStopped)) run('systemctl', 'start', ...units);
+  if (!units.every(isEnabled)) run('systemctl', 'enable', '--now', ...units);
+  else if (!units.every(isActive)) run('systemctl', 'start', ...units);
 }
 
 /** For what is refused for a moment, while another node connects or its manager tries to promote it. */

@@ -1,16 +1,22 @@
-/** drbd-reactor on this node: the mount unit and the promoter file. */
+/** drbd-reactor on this node: the mount unit and the promoter file. Once installed, they are the administrator's. */
+import fs from 'node:fs';
 import path from 'node:path';
 import { besides, type Cluster } from '../cluster';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { mountUnit } from '../systemd-names';
+import { type Action, actionIf, fileAction } from './action';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
-import { ask, enableAndStart, run } from './programs';
-import { putFile } from './put-file';
+import { ask, isEnabled, run } from './programs';
+import { putFile, readIfThere } from './put-file';
 
-/** The copy next to the resource file, which drbd-reactor does not read. */
-const keptPromoter = ({ name }: Cluster): string => besides(installedFile(name), '.toml');
+/** The copy next to the resource file, which shows what was applied last. */
+const kept = ({ name }: Cluster, suffix: string): string => besides(installedFile(name), suffix);
+
+function hasChanged(copy: string, wanted: string | Buffer): boolean {
+  return readIfThere(copy)?.equals(Buffer.from(wanted)) === false;
+}
 
 export const promoterFile = ({ name }: Cluster): string => `/etc/drbd-reactor.d/${name}.toml`;
 export const mountUnitFile = ({ mount = '' }: Cluster): string =>
@@ -23,24 +29,43 @@ export function checkReactorVersion(said = ''): void {
   throw new SetupError(`drbd-reactor is ${version} on this node, and its promoter file needs 1.11 or newer`);
 }
 
-export function startReactor(joining: Joining): void {
+/** Nothing if it has the file, also one that `drbd-reactorctl disable` has set aside. */
+export function startReactor(joining: Joining): Action[] {
   const { cluster } = joining;
-  const promoter = companion(joining, '.toml', keptPromoter(cluster));
-  if (putFile(promoterFile(cluster), promoter, 0o644)) run('systemctl', 'reload-or-restart', 'drbd-reactor');
-  enableAndStart('drbd-reactor');
+  const file = promoterFile(cluster);
+  const isMissing = !fs.existsSync(file) && !fs.existsSync(`${file}.disabled`);
+  return actionIf(isMissing, `write ${file}, and enable and start drbd-reactor`, () => {
+    if (!isEnabled('drbd-reactor')) run('systemctl', 'enable', 'drbd-reactor');
+    putFile(file, companion(joining, '.toml', kept(cluster, '.toml')), 0o644);
+    run('systemctl', 'reload-or-restart', 'drbd-reactor');
+  });
 }
 
-/** Changes nothing; the function that it returns does. */
-export function planReactor(joining: Joining): () => void {
+export function planReactor(joining: Joining): Action[] {
   const { cluster, me, leader } = joining;
-  const unit = mountUnitFile(cluster);
+  const [unit, file] = [mountUnitFile(cluster), promoterFile(cluster)];
+  const [keptMount, keptPromoter] = [kept(cluster, '.mount'), kept(cluster, '.toml')];
   checkReactorVersion(ask('drbd-reactor', '--version'));
-  const mount = companion(joining, '.mount', unit);
-  const promoter = companion(joining, '.toml', keptPromoter(cluster));
-  return () => {
-    if (putFile(unit, mount, 0o644)) run('systemctl', 'daemon-reload');
-    putFile(keptPromoter(cluster), promoter);
+  // Earlier releases kept no copy of the unit.
+  const mount = companion(joining, '.mount', fs.existsSync(keptMount) ? keptMount : unit);
+  const promoter = companion(joining, '.toml', keptPromoter);
+  const isUnitNew = !fs.existsSync(unit) || hasChanged(keptMount, mount);
+  return [
+    ...actionIf(isUnitNew, `write ${unit}`, () => {
+      putFile(unit, mount, 0o644);
+      run('systemctl', 'daemon-reload');
+    }),
+    ...fileAction(keptMount, mount),
+    ...actionIf(
+      fs.existsSync(file) && hasChanged(keptPromoter, promoter),
+      `replace ${file}, and reload drbd-reactor`,
+      () => {
+        putFile(file, promoter, 0o644);
+        run('systemctl', 'try-reload-or-restart', 'drbd-reactor');
+      },
+    ),
+    ...fileAction(keptPromoter, promoter),
     // The leader starts it after mkfs: when a mount fails, drbd-reactor demotes its node by force.
-    if (me !== leader) startReactor(joining);
-  };
+    ...startReactor(joining).map((action) => (me === leader ? { ...action, run: () => undefined } : action)),
+  ];
 }

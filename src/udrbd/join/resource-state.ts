@@ -12,7 +12,10 @@ export interface PeerState {
   readonly isReached: boolean;
   readonly isStandAlone: boolean;
   readonly isPrimary: boolean;
+  readonly hasTls: boolean;
   readonly disk: DiskState;
+  /** Sectors. */
+  readonly outOfSync: number;
   /** KiB written here on its behalf. */
   readonly received: number;
   /** Its current and youngest history UUID, while this disk is just created. A daemon of an earlier release tells none. */
@@ -23,7 +26,6 @@ export interface ResourceState {
   readonly isPrimary: boolean;
   readonly isAttached: boolean;
   readonly backingDevice: string;
-  readonly isSyncing: boolean;
   /** The disk has never had a current UUID. */
   readonly isJustCreated: boolean;
   readonly historyUuids: readonly bigint[];
@@ -38,7 +40,13 @@ export interface ResourceState {
   readonly peers: readonly PeerState[];
 }
 
-function peerState({ peerNodeId, info, paths, peerDevices: [device] }: ConnectionSnapshot): PeerState {
+function peerState({
+  peerNodeId,
+  info,
+  options,
+  paths,
+  peerDevices: [device],
+}: ConnectionSnapshot): PeerState {
   return {
     id: peerNodeId,
     isDiskful: device?.options.bitmap !== false,
@@ -47,6 +55,8 @@ function peerState({ peerNodeId, info, paths, peerDevices: [device] }: Connectio
     isStandAlone: info.connection === ConnectionState.StandAlone,
     isPrimary: info.role === Role.Primary,
     disk: device?.info.disk ?? DiskState.DUnknown,
+    hasTls: options.tls === true,
+    outOfSync: device?.statistics?.outOfSync ?? 0,
     received: device?.statistics?.received ?? 0,
     uuids: device?.statistics?.peerUuids?.map(fromHex64),
   };
@@ -59,7 +69,6 @@ function stateOf({ info, options, devices: [device], connections }: ResourceSnap
   return {
     isPrimary: info.role === Role.Primary,
     backingDevice: device?.disk?.backingDevice ?? '',
-    isSyncing: [disk, ...peers.map((peer) => peer.disk)].includes(DiskState.Inconsistent),
     isAttached: disk !== DiskState.Diskless,
     isJustCreated: BigInt(`0x${device?.statistics?.currentUuid ?? 0}`) === UUID_JUST_CREATED,
     historyUuids: device?.statistics?.historyUuids.map(fromHex64) ?? [],

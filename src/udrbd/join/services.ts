@@ -4,9 +4,10 @@ import { say } from '../../lab/say';
 import { type Cluster, listed, type Manager } from '../cluster';
 import { SetupError } from '../setup-error';
 import { resourceTarget, scrubTimer } from '../systemd-names';
+import { type Action, actionIf } from './action';
 import { deviceOf, hasUnits, type Joining } from './joining';
-import { planPacemaker } from './pacemaker';
-import { ask, enableAndStart, isInstalled, run } from './programs';
+import { planPacemaker, type Stage } from './pacemaker';
+import { ask, enableAndStart, isActive, isEnabled, isInstalled, run } from './programs';
 import { planReactor } from './reactor';
 
 /** Programs, and the Debian packages that have them. */
@@ -15,7 +16,6 @@ const NEEDED: Readonly<Record<Manager, Readonly<Record<string, string>>>> = {
     corosync: 'corosync',
     pacemakerd: 'pacemaker',
     crm_node: 'pacemaker-cli-utils',
-    crm: 'crmsh',
     '/usr/lib/ocf/resource.d/heartbeat/Filesystem': 'resource-agents',
     '/usr/lib/ocf/resource.d/linbit/drbd': 'drbd-utils',
   },
@@ -40,7 +40,7 @@ function checkNeeds(joining: Joining): void {
   if (mount !== undefined && (manager === undefined ? me === leader : me.disk !== undefined)) {
     if (process.geteuid?.() !== 0) throw new SetupError(`mounting ${mount} needs root`);
     if (ask('mountpoint', '-q', mount) !== undefined && !isMountedHere(joining))
-      throw new SetupError(`another file system is mounted on ${mount}`);
+      throw new SetupError(`another file system is mounted on ${mount}: umount ${mount}`);
   }
   if (manager !== undefined && !hasUnits())
     throw new SetupError(
@@ -51,76 +51,82 @@ function checkNeeds(joining: Joining): void {
     ...(manager !== undefined && NEEDED[manager]),
   };
   const missing = Object.entries(programs).flatMap(([program, name]) => (isInstalled(program) ? [] : name));
-  if (missing.length > 0) throw new SetupError(`install ${listed(missing)} on this node, and join again`);
+  if (missing.length > 0)
+    throw new SetupError(`install ${listed(missing)} on this node, and run the command again`);
   const units = [
     ...(me.disk === undefined ? [] : services),
     ...(manager === 'reactor' ? ['drbd-promote@.service'] : []),
   ];
   const absent = units.filter((unit) => !hasUnit(unit));
   if (absent.length > 0)
-    throw new SetupError(`systemd has no ${listed(absent)} on this node: install it, and join again`);
+    throw new SetupError(
+      `systemd has no ${listed(absent)} on this node: install it, and run the command again`,
+    );
 }
 
-function enableResource(name: string): void {
-  if (hasUnits() && hasUnit('drbd@.target')) enableAndStart(resourceTarget(name));
-  else
+const canUse = (unit: string): boolean => hasUnits() && hasUnit(unit);
+const isOn = (unit: string): boolean => isEnabled(unit) && isActive(unit);
+
+export function missingUnitNotes({ name, manager, scrub }: Cluster): void {
+  if (manager !== 'pacemaker' && !canUse('drbd@.target'))
     say(
       1,
       `# no systemd unit brings this resource up: after a boot, run 'drbdadm up ${name}'; or see 'udrbd install-units'`,
     );
-}
-
-/** Also ends a scrub that it has started. */
-export function disableScrubTimer(resource: string): void {
-  const timer = scrubTimer(resource);
-  if (!hasUnits() || ask('systemctl', 'is-enabled', timer) !== 'enabled') return;
-  run('systemctl', 'disable', '--now', timer);
-  run('systemctl', 'stop', timer.replace(/timer$/, 'service'));
-}
-
-/** On a tiebreaker too: it may be the Primary one day, and then no other node can scrub. */
-function setScrubTimer({ name, scrub }: Cluster): void {
-  if (scrub === false) disableScrubTimer(name);
-  if (scrub !== true) return;
-  if (hasUnits() && hasUnit('drbd-scrub@.timer')) enableAndStart(scrubTimer(name));
-  else
+  if (scrub === true && !canUse('drbd-scrub@.timer'))
     say(
       1,
       `# no systemd timer scrubs this resource: run 'udrbd scrub --every 30 ${name}' each night; or see 'udrbd install-units'`,
     );
 }
 
-/** The manager starts them from now on. Where the file system is mounted, it has done so. */
-function handOver(joining: Joining): void {
-  if (isMountedHere(joining)) return;
-  for (const unit of joining.cluster.services)
-    if (
-      ask('systemctl', 'is-active', unit) !== undefined ||
-      ask('systemctl', 'is-enabled', unit) === 'enabled'
-    )
-      run('systemctl', 'disable', '--now', unit);
+const enabling = (template: string, unit: string): Action[] =>
+  actionIf(canUse(template) && !isOn(unit), `enable and start ${unit}`, () => enableAndStart(unit));
+
+/** Also ends a scrub that it has started. */
+export function disableScrubTimer(resource: string): void {
+  const timer = scrubTimer(resource);
+  if (!hasUnits() || !isEnabled(timer)) return;
+  run('systemctl', 'disable', '--now', timer);
+  run('systemctl', 'stop', timer.replace(/timer$/, 'service'));
 }
 
-/** Changes nothing; the function that it returns does, once the resource is up. */
-export function planServices(joining: Joining): () => void {
+/** On a tiebreaker too: it may be the Primary one day, and then no other node can scrub. */
+function scrubActions({ name, scrub }: Cluster): Action[] {
+  const timer = scrubTimer(name);
+  if (scrub === true) return enabling('drbd-scrub@.timer', timer);
+  return actionIf(scrub === false && hasUnits() && isEnabled(timer), `stop and disable ${timer}`, () =>
+    disableScrubTimer(name),
+  );
+}
+
+/** The manager starts them from now on. Where the file system is mounted, it has done so. */
+function handOver(joining: Joining): Action[] {
+  const { mount, services } = joining.cluster;
+  const taken = isMountedHere(joining) ? [] : services.filter((unit) => isActive(unit) || isEnabled(unit));
+  return [
+    ...(mount === undefined
+      ? []
+      : actionIf(!fs.existsSync(mount), `make the folder ${mount}`, () => run('mkdir', '-p', mount))),
+    ...taken.map((unit) => ({
+      text: `stop and disable ${unit}, for the manager to start`,
+      run: () => run('systemctl', 'disable', '--now', unit),
+    })),
+  ];
+}
+
+/** What is to be done once the resource is up. */
+export function planServices(joining: Joining, stage: Stage & { isMoved: boolean }): Action[] {
   const { cluster, me } = joining;
-  const { name, manager, mount } = cluster;
+  const { name, manager } = cluster;
   checkNeeds(joining);
-  // A tiebreaker runs no services; Pacemaker needs its vote as well.
-  const startManager =
-    manager === 'pacemaker'
-      ? planPacemaker(joining)
-      : manager === 'reactor' && me.disk
-        ? planReactor(joining)
-        : undefined;
-  return () => {
+  return [
     // Pacemaker brings the resource up itself.
-    if (manager !== 'pacemaker') enableResource(name);
-    setScrubTimer(cluster);
-    if (me.disk !== undefined) {
-      if (mount !== undefined && !fs.existsSync(mount)) run('mkdir', '-p', mount);
-      handOver(joining);
-    }
-    startManager?.();
-  };
+    ...(manager === 'pacemaker' ? [] : enabling('drbd@.target', resourceTarget(name))),
+    ...scrubActions(cluster),
+    // A tiebreaker runs no services; Pacemaker needs its vote as well.
+    ...(me.disk === undefined ? [] : handOver(joining)),
+    ...(manager === 'pacemaker' ? planPacemaker(joining, stage) : []),
+    ...(manager === 'reactor' && me.disk !== undefined ? planReactor(joining) : []),
+  ];
 }

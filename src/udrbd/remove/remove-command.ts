@@ -2,33 +2,44 @@
 import { Command } from 'commander';
 import { sameHost } from '../../config/host-names';
 import { say } from '../../lab/say';
-import { chosenNodes, confirmPlan, type PlanOptions, surveyAll, withPlanOptions } from '../apply/ask-all';
-import { type NodeRequest, type NodeStep } from '../apply/node-messages';
+import { askAll, chosenNodes, confirmPlan, type PlanOptions, withPlanOptions } from '../apply/ask-all';
+import { withClusterLock } from '../apply/cluster-lock';
+import { type NodeStep, type Request } from '../apply/node-messages';
 import { tellNode } from '../apply/reach-node';
 import { listed } from '../cluster';
-import { fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
+import { type ClusterFile, fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
 
 interface RemoveOptions extends PlanOptions {
   readonly deleteData?: boolean;
   readonly here?: boolean;
 }
 
-async function remove(given: string, options: RemoveOptions): Promise<void> {
-  const { cluster, text } = readCluster(fileOrInstalled(given));
+async function removeFrom(
+  chosen: readonly string[],
+  file: ClusterFile,
+  options: RemoveOptions,
+  holder = '',
+): Promise<void> {
+  const { cluster, text } = file;
   const { deleteData = false, here = false } = options;
   const all = cluster.nodes.map(({ name }) => name);
-  const request = (node: string, step: NodeStep): Omit<NodeRequest, 'format'> => ({
-    node,
-    step,
-    text,
-    deleteData,
-  });
-  const chosen = here ? [thisNodeName()] : chosenNodes(cluster, all, options);
-  const surveys = [...(await surveyAll(chosen.map((node) => request(node, 'survey-removal'))))];
-  const lines = surveys.flatMap(([node, { changes }]) => changes.map((change) => [node, change] as const));
-  const warnings = surveys.flatMap(([node, survey]) =>
-    survey.warnings.map((warning) => `${node}: ${warning}`),
-  );
+  const request = (node: string, step: NodeStep): Request => ({ node, step, text, deleteData, holder });
+  const surveys = [
+    ...(await askAll(
+      chosen.map((node) => request(node, 'survey-removal')),
+      'survey',
+    )),
+  ];
+  // Every node that Pacemaker runs on says the same of it.
+  const ofManager = here ? undefined : surveys.find(([, survey]) => survey.ofManager)?.[1].ofManager;
+  const lines = [
+    ...(ofManager?.texts ?? []).map((one) => ['all', { text: one }] as const),
+    ...surveys.flatMap(([node, { changes }]) => changes.map((change) => [node, change] as const)),
+  ];
+  const warnings = [
+    ...surveys.flatMap(([node, survey]) => survey.warnings.map((warning) => `${node}: ${warning}`)),
+    ...(ofManager?.warnings ?? []),
+  ];
   if (!(await confirmPlan(lines, warnings, options)) || lines.length === 0) return;
 
   const present = surveys.filter(([, { isInstalled }]) => isInstalled);
@@ -50,6 +61,16 @@ async function remove(given: string, options: RemoveOptions): Promise<void> {
   );
   const left = here ? [] : all.filter((node) => !chosen.includes(node));
   if (left.length > 0) say(1, `Left out: ${listed(left)}. There, run 'udrbd remove --here ${cluster.name}'.`);
+}
+
+async function remove(given: string, options: RemoveOptions): Promise<void> {
+  const file = readCluster(fileOrInstalled(given));
+  const all = file.cluster.nodes.map(({ name }) => name);
+  const chosen = options.here === true ? [thisNodeName()] : chosenNodes(file.cluster, all, options);
+  const work = (holder?: string): Promise<void> => removeFrom(chosen, file, options, holder);
+  await (options.dryRun === true
+    ? work()
+    : withClusterLock(`udrbd remove ${file.cluster.name}`, chosen, work));
 }
 
 export function removeCommand(): Command {

@@ -17,13 +17,20 @@ import { hasUnits, mountsOf } from '../join/joining';
 import { membership, stopOwnCluster } from '../join/pacemaker';
 import { wipeData, wipeMetaData } from '../join/prepare-disk';
 import { ask, run } from '../join/programs';
-import { putFile, readIfThere, removeFiles } from '../join/put-file';
+import { checkSafe, putFile, readIfThere, removeFiles } from '../join/put-file';
 import { resourceState } from '../join/resource-state';
 import { disableScrubTimer } from '../join/services';
+import { UNFINISHED } from '../join/set-up';
 import { installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { resourceTarget } from '../systemd-names';
-import { deleteResources, dismantleCluster, otherResources, stopPromoter } from './undo-managers';
+import {
+  deleteResources,
+  describeDeletion,
+  dismantleCluster,
+  otherResources,
+  stopPromoter,
+} from './undo-managers';
 
 interface Installed {
   readonly file: string;
@@ -36,6 +43,7 @@ interface Installed {
 function installedAs({ name, secret }: Cluster): Installed | undefined {
   const file = installedFile(name);
   if (!fs.existsSync(file)) return undefined;
+  checkSafe(file);
   const { cluster, text } = readCluster(file);
   if (cluster.name !== name || cluster.secret !== secret) return undefined;
   if (!isFromInit(text)) throw new SetupError(`${file} was not written by 'udrbd init'. Use drbdadm for it.`);
@@ -68,12 +76,17 @@ export async function surveyRemoval(wanted: Cluster, deleteData: boolean): Promi
     return { isInstalled: false, isUp: false, isPrimary: false, changes: [], warnings: [] };
   const { file, cluster, me } = installed;
   if (!isNamedIn(wanted) && cluster.revision > wanted.revision)
-    throw new SetupError(`${file} is newer (revision ${cluster.revision}) than this file`);
+    throw new SetupError(
+      `${file} is newer (revision ${cluster.revision}) than this file. Make your change again with 'udrbd init --from ${cluster.name}' on this node.`,
+    );
   const others = otherResources(cluster);
   if (!isNamedIn(wanted) && membership(cluster) === 'ours' && others.length > 0)
     throw new SetupError(
       `this node would leave the Pacemaker cluster: remove it from ${others.join(', ')} first`,
     );
+  const unknown = cluster.nodes.filter(
+    ({ id }) => ![...wanted.nodes, ...wanted.removed].some((node) => node.id === id),
+  );
   const state = await resourceState(cluster.name);
   return {
     isInstalled: true,
@@ -82,7 +95,11 @@ export async function surveyRemoval(wanted: Cluster, deleteData: boolean): Promi
     isUpToDate: state?.disk === DiskState.UpToDate,
     hasData: me?.disk !== undefined,
     changes: removalChanges(installed, deleteData),
-    warnings: [],
+    warnings: unknown.map(
+      ({ name }) =>
+        `${cluster.name} is also on ${name}, which this file does not know. There, run 'udrbd remove --here ${cluster.name}'.`,
+    ),
+    ofManager: describeDeletion(cluster),
   };
 }
 
@@ -123,7 +140,9 @@ function erase(disk: string): void {
 function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
   removeFiles(
     ...(tls === undefined ? [] : [tls.authority, tls.certificate, tls.key]),
-    ...['.crm', '.corosync.conf', '.toml', '.mkfs-begun'].map((suffix) => besides(file, suffix)),
+    ...['.crm', '.corosync.conf', '.toml', '.mount', '.mkfs-begun', UNFINISHED].map((suffix) =>
+      besides(file, suffix),
+    ),
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
     ...voteFilesOf(votesFolderOf(process.env), name),

@@ -1,13 +1,25 @@
 /** Undoes what join/pacemaker.ts and join/reactor.ts have made. */
 import fs from 'node:fs';
 import path from 'node:path';
+import {
+  below,
+  type CibElement,
+  configurationOf,
+  constraintsOf,
+  idOf,
+  namedBy,
+} from '../../control/pacemaker/cib';
 import { say } from '../../lab/say';
-import { besides, type Cluster } from '../cluster';
-import { AUTHKEY, awaitPacemaker, COROSYNC, isMadeByJoin } from '../join/pacemaker';
+import { type Survey } from '../apply/node-messages';
+import { besides, type Cluster, listed } from '../cluster';
+import { deleteObjects, hasCrmsh } from '../join/change-cib';
+import { AUTHKEY, awaitPacemaker, COROSYNC, isMadeByJoin, readCib } from '../join/pacemaker';
+import { crmStatements } from '../join/pacemaker-resources';
 import { ask, run } from '../join/programs';
 import { readIfThere, removeFiles } from '../join/put-file';
 import { mountUnitFile, promoterFile } from '../join/reactor';
 import { installedFile } from '../read-cluster';
+import { SetupError } from '../setup-error';
 import { resourceTarget } from '../systemd-names';
 
 const CIB_FOLDER = '/var/lib/pacemaker/cib';
@@ -28,19 +40,47 @@ export function otherResources({ name, manager }: Cluster): string[] {
   return files.map((file) => path.basename(file, '.crm')).filter((other) => other !== name);
 }
 
-/** The CIB has them for all nodes. crm also deletes the constraints that name them. */
-export function deleteResources({ name, manager }: Cluster): void {
-  const cib = manager === 'pacemaker' ? ask('cibadmin', '--query', '--scope=resources') : undefined;
-  if (cib === undefined) return;
-  const text = readIfThere(besides(installedFile(name), '.crm'))?.toString() ?? '';
-  const present = (kinds: string): string[] =>
-    [...text.matchAll(new RegExp(`^(?:${kinds}) (\\S+)`, 'gm'))]
-      .map(([, id = '']) => id)
-      .filter((id) => cib.includes(` id="${id}"`));
-  const [sets, primitives] = [present('group|clone'), present('primitive')];
-  if (sets.length > 0) run('crm', '--wait', 'resource', 'stop', ...sets);
-  // Without --force it refuses what still runs.
-  if (primitives.length > 0) run('crm', '--wait', 'configure', 'delete', ...sets, ...primitives);
+const ownIds = ({ name }: Cluster): string[] => [
+  ...crmStatements(readIfThere(besides(installedFile(name), '.crm'))?.toString() ?? '').keys(),
+];
+
+const removal = (id: string): string =>
+  hasCrmsh() ? `crm resource stop ${id}; crm configure delete ${id}` : `pcs resource delete ${id}`;
+
+/** What goes with the resource in Pacemaker's configuration, and what depends on it and stays. */
+export function deletionIn(cib: CibElement, own: readonly string[]): NonNullable<Survey['ofManager']> {
+  const objects = below(configurationOf(cib)).filter((one) => own.includes(idOf(one)));
+  const foreign = constraintsOf(cib).filter(
+    (one) => !own.includes(idOf(one)) && namedBy(one).some((id) => own.includes(id)),
+  );
+  const members = objects.flatMap((one) => below(one, 'primitive')).map(idOf);
+  const stranger = members.find((id) => !own.includes(id));
+  if (stranger !== undefined && !hasCrmsh())
+    throw new SetupError(
+      `${stranger} would be deleted with its group. Take it out first: pcs resource group remove GROUP ${stranger}`,
+    );
+  const dependents = new Set([...foreign.flatMap(namedBy), ...members].filter((id) => !own.includes(id)));
+  return {
+    texts: [
+      ...(objects.length === 0 ? [] : [`stop and delete ${listed(objects.map(idOf))} in Pacemaker`]),
+      ...foreign.map((one) => `delete the constraint ${idOf(one)}, which ties ${listed(namedBy(one))}`),
+    ],
+    warnings: [...dependents].map(
+      (id) =>
+        `${id} is tied to this resource, and Pacemaker will run it on its own. To remove it: ${removal(id)}`,
+    ),
+  };
+}
+
+export function describeDeletion(cluster: Cluster): Survey['ofManager'] {
+  const cib = cluster.manager === 'pacemaker' ? readCib() : undefined;
+  return cib && deletionIn(cib, ownIds(cluster));
+}
+
+/** The CIB has them for all nodes. */
+export function deleteResources(cluster: Cluster): void {
+  const cib = cluster.manager === 'pacemaker' ? readCib() : undefined;
+  if (cib !== undefined) deleteObjects(cib, ownIds(cluster));
 }
 
 /** Stops and forgets a cluster that `join` has made, when this node leaves it or it has only fence devices left. */
@@ -52,7 +92,7 @@ export function dismantleCluster(cluster: Cluster, isLeaving: boolean): void {
   const hasWork =
     isRunning && ask('cibadmin', '--query', '--xpath=//primitive[@class!="stonith"]') !== undefined;
   if (otherResources(cluster).length > 0 || (hasWork && !isLeaving))
-    return say(1, "# Pacemaker goes on, as it has other resources: 'crm status' lists them");
+    return say(1, "# Pacemaker goes on, as it has other resources: 'crm_mon -1' lists them");
   run('systemctl', 'disable', '--now', 'pacemaker', 'corosync');
   const cib = fs.existsSync(CIB_FOLDER) ? fs.readdirSync(CIB_FOLDER) : [];
   if (cib.length > 0) say(1, `# empty ${CIB_FOLDER}`);

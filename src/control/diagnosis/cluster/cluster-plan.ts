@@ -8,6 +8,7 @@ import { diagnoseHost } from '../diagnose';
 import { lowSpace, makeRoomStep } from '../disk-space';
 import { listed, Weight } from '../finding';
 import { caseOf, type HostState, isStandby, type SilentHost } from '../host-state';
+import { applyStep } from '../not-connected';
 import { candidates, chooseKeeper } from './choose-keeper';
 import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluster-view';
 import { bringUpApart, endDivergence, losersTo, testHandshakes } from './end-divergence';
@@ -124,6 +125,20 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   return differences ?? only(lastResorts(view, wishes.gone, keep));
 }
 
+function reachStep({ name, hosts }: ClusterView, { host, lacksResource }: SilentHost): PlanStep {
+  const source = hosts.find(({ configured }) => configured?.isOfInit);
+  if (lacksResource === true && source !== undefined) return { ...applyStep(name, host), where: source.host };
+  return {
+    where: host,
+    first:
+      lacksResource === true
+        ? `copy the configuration of ${name} to ${host}`
+        : `start ${host}, or make it reachable`,
+    command: drbdadm('why', name),
+    effect: 'shows its state; changes nothing',
+  };
+}
+
 export function planCluster(
   name: string,
   hosts: readonly HostState[],
@@ -142,12 +157,7 @@ export function planCluster(
   const room = view.hosts.flatMap((host) =>
     lowSpace(host).map((space) => ({ ...makeRoomStep(host, space), where: host.host })),
   );
-  const reach = missing.map(({ host }) => ({
-    where: host,
-    first: `start ${host}, or make it reachable`,
-    command: drbdadm('why', name),
-    effect: 'shows its state; changes nothing',
-  }));
+  const reach = missing.map((host) => reachStep(view, host));
   const gone =
     wishes.gone.length === 0
       ? []

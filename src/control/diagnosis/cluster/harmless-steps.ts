@@ -4,8 +4,9 @@ import { ConnectionState, DiskState } from '../../contract/states';
 import { drbdadm, inTurn, onConnection } from '../commands';
 import { forgetStep, leftOverVoters, missingParts } from '../configuration-drift';
 import { demoteStep, isOpen, openerNames } from '../demote';
-import { listed, volumeName } from '../finding';
+import { listed, volumeName, Weight } from '../finding';
 import { caseOf, type HostState, isStandby } from '../host-state';
+import { pacemakerFindings, releaseStep } from '../pacemaker-findings';
 import { connectionRefusalWords, deviceRefusalWords, diskRemedy } from '../refusal-words';
 import { keepsPrimaryOut, readerFindings, stopReadersStep } from '../readers';
 import { deviceRefusal } from '../refusals';
@@ -94,6 +95,8 @@ export function start(view: ClusterView, host: HostState): readonly PlanStep[] {
   const subject = caseOf(host);
   const missing = subject === undefined ? [] : missingParts(subject);
   if (blankVolumes(host).length > 0 || (subject !== undefined && missing.length === 0)) return [];
+  const hold = subject === undefined ? host.pacemaker?.keptDown : undefined;
+  if (hold !== undefined) return [{ ...releaseStep(hold), where: host.host }];
   const lower = host.configured?.lower?.name;
   if (lower !== undefined && isStandby(host))
     return [
@@ -253,6 +256,11 @@ function resume(view: ClusterView, host: HostState): readonly PlanStep[] {
   return nodes.length === 0 ? steps : [...steps, { ...forgetStep(view.name, nodes), where }];
 }
 
+const retry = (host: HostState): readonly PlanStep[] =>
+  pacemakerFindings(host)
+    .filter(({ weight }) => weight > Weight.Note)
+    .flatMap(({ steps }) => steps.map((step) => ({ ...step, where: host.host })));
+
 /** For hosts whose data have not diverged. Disks come before connections: a host without its disk refuses more. */
 export function harmlessSteps(view: ClusterView): readonly PlanStep[] {
   const { hosts } = view;
@@ -265,6 +273,7 @@ export function harmlessSteps(view: ClusterView): readonly PlanStep[] {
     ...starts,
     ...view.pairs.flatMap(([one, other]) => connect(view, one, other, renewed)),
     ...hosts.flatMap((host) => resume(view, host)),
+    ...hosts.flatMap(retry),
   ];
   return steps.filter(
     (step, index) =>

@@ -1,0 +1,129 @@
+/** Pacemaker's configuration and status, as `cibadmin --query` prints them, and what they say of a DRBD resource. */
+
+export interface CibElement {
+  readonly tag: string;
+  readonly attributes: Readonly<Record<string, string | undefined>>;
+  readonly children: readonly CibElement[];
+}
+
+/** Pacemaker writes elements, comments and quoted attributes only. Ids and node names have nothing to escape. */
+export function parseCib(xml: string): CibElement {
+  const root = { tag: '', attributes: {}, children: [] as CibElement[] };
+  const open = [root];
+  for (const [, end, tag, text = '', empty] of xml.matchAll(
+    /<!--[^]*?-->|<(\/?)([\w-]+)((?:\s+[\w:.-]+="[^"]*")*)\s*(\/?)>/g,
+  )) {
+    if (tag === undefined) continue;
+    if (end === '/') {
+      open.pop();
+      continue;
+    }
+    const pairs = [...text.matchAll(/([\w:.-]+)="([^"]*)"/g)].map(
+      ([, name = '', value]) => [name, value] as const,
+    );
+    const element = { tag, attributes: Object.fromEntries(pairs), children: [] };
+    open.at(-1)?.children.push(element);
+    if (empty === '') open.push(element);
+  }
+  return root;
+}
+
+/** All below `element`, or those with one of these tags. */
+export function below(element: CibElement | undefined, ...tags: readonly string[]): CibElement[] {
+  return (element?.children ?? []).flatMap((child) => [
+    ...(tags.length === 0 || tags.includes(child.tag) ? [child] : []),
+    ...below(child, ...tags),
+  ]);
+}
+
+export const idOf = ({ attributes }: CibElement): string => attributes.id ?? '';
+export const configurationOf = (cib: CibElement): CibElement | undefined => below(cib, 'configuration')[0];
+
+/** From the element's own sets of attributes. */
+export const settingOf = (element: CibElement | undefined, name: string): string | undefined =>
+  element?.children
+    .flatMap(({ children }) => children)
+    .find((one) => one.tag === 'nvpair' && one.attributes.name === name)?.attributes.value;
+
+export const drbdPrimitive = (cib: CibElement, resource: string): CibElement | undefined =>
+  below(configurationOf(cib), 'primitive').find((one) => settingOf(one, 'drbd_resource') === resource);
+
+/** The ids that a constraint names, the one that depends on the others first. */
+export function namedBy(constraint: CibElement): string[] {
+  const { rsc, then, first, 'with-rsc': other } = constraint.attributes;
+  return [rsc, then, other, first, ...below(constraint, 'resource_ref').map(idOf)].filter(
+    (id) => id !== undefined,
+  );
+}
+
+export const constraintsOf = (cib: CibElement): readonly CibElement[] =>
+  below(configurationOf(cib), 'constraints')[0]?.children ?? [];
+
+/** Something that an administrator has told Pacemaker, and the command that takes it back. */
+export interface Hold {
+  readonly reason: string;
+  readonly command: string;
+}
+
+export interface Management {
+  /** Pacemaker keeps the resource down on this node. */
+  readonly keptDown?: Hold | undefined;
+  /** It keeps stopped what runs on the Primary. */
+  readonly servicesStopped?: Hold | undefined;
+  /** The primitive that has failed on this node, and that Pacemaker does not try there again. */
+  readonly failed?: string | undefined;
+}
+
+function stopped(elements: readonly CibElement[]): Hold | undefined {
+  const id = elements.filter((one) => /^stopped$/i.test(settingOf(one, 'target-role') ?? '')).map(idOf)[0];
+  return id === undefined
+    ? undefined
+    : {
+        reason: `Pacemaker was told to stop ${id}`,
+        command: `crm_resource --resource ${id} --meta --delete-parameter target-role`,
+      };
+}
+
+/** The exit codes of an agent after which Pacemaker gives a node up: from bad arguments to not configured. */
+const HARD_ERROR = /^[2-6]$/;
+
+function hasFailed(state: CibElement | undefined, id: string): boolean {
+  const history = below(state, 'lrm_resource').find((one) => idOf(one) === id);
+  return (
+    below(history, 'lrm_rsc_op').some(({ attributes }) => HARD_ERROR.test(attributes['rc-code'] ?? '')) ||
+    below(state, 'nvpair').some(
+      ({ attributes: { name = '', value } }) => name.startsWith(`fail-count-${id}#`) && value === 'INFINITY',
+    )
+  );
+}
+
+/** Undefined if Pacemaker does not manage the resource on that node. */
+export function managementOf(cib: CibElement, resource: string, node: string): Management | undefined {
+  const [configuration, primitive] = [configurationOf(cib), drbdPrimitive(cib, resource)];
+  const isNode = ({ attributes }: CibElement): boolean =>
+    attributes.uname?.toLowerCase() === node.toLowerCase();
+  const own = below(configuration, 'node').find(isNode);
+  if (primitive === undefined || own === undefined) return undefined;
+  const clones = below(configuration, 'clone', 'master').filter((one) => one.children.includes(primitive));
+  const followers = constraintsOf(cib)
+    .filter(({ attributes }) => clones.some((clone) => attributes['with-rsc'] === idOf(clone)))
+    .map(({ attributes }) => attributes.rsc);
+  const services = below(configuration, 'group', 'primitive')
+    .filter((one) => followers.includes(idOf(one)))
+    .flatMap((one) => [one, ...below(one, 'primitive')]);
+  const standby = /^(on|true|yes|1)$/i.test(settingOf(own, 'standby') ?? '')
+    ? { reason: `Pacemaker has ${node} on standby`, command: `crm_standby --node ${node} --delete` }
+    : undefined;
+  return {
+    keptDown: stopped([...clones, primitive]) ?? standby,
+    servicesStopped: stopped(services),
+    failed: hasFailed(below(cib, 'node_state').find(isNode), idOf(primitive)) ? idOf(primitive) : undefined,
+  };
+}
+
+export const retryCommand = (id: string, node: string): [string, ...string[]] => [
+  'crm_resource',
+  '--refresh',
+  `--resource=${id}`,
+  `--node=${node}`,
+];

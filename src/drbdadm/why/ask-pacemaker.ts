@@ -1,0 +1,30 @@
+/** What Pacemaker on this machine says of its resources. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import { type Management, managementOf, parseCib } from '../../control/pacemaker/cib';
+
+const STORED = '/var/lib/pacemaker/cib/cib.xml';
+const STOPPED = { reason: 'Pacemaker is stopped', command: 'systemctl start pacemaker' };
+
+/** Asks once, and only where Pacemaker has ever run. One that is stopped has left its configuration behind. */
+export function askPacemaker(
+  node: string,
+  env: NodeJS.ProcessEnv,
+): (resource: string) => Management | undefined {
+  let stored: string;
+  try {
+    stored = fs.readFileSync(STORED, 'utf8');
+  } catch {
+    return () => undefined;
+  }
+  const { status, stdout, error } = spawnSync('cibadmin', ['--query'], {
+    ...{ encoding: 'utf8', timeout: 10_000, maxBuffer: 1 << 26 },
+    env: { ...env, PATH: `${env.PATH}:/usr/sbin` },
+  });
+  if (error !== undefined) return () => undefined;
+  const cib = parseCib(status === 0 ? stdout : stored);
+  return (resource) => {
+    const found = managementOf(cib, resource, node);
+    return status === 0 ? found : found && { keptDown: STOPPED };
+  };
+}

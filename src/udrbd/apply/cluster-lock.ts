@@ -1,0 +1,53 @@
+/**
+ * One change at a time. On each node a process holds the lock for as long as its output is read: that ends with this
+ * process, however it ends. If this machine dies, and ssh does not notice, the lock lapses for want of renewals.
+ */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { errorCode } from '../../control/program/system-error';
+import { pause } from '../join/resource-state';
+import { thisNodeName } from '../read-cluster';
+import { checkReady } from './ask-all';
+import { askNode, startStep } from './reach-node';
+
+/** Milliseconds. */
+const [PROBE, RENEWAL, LAPSE] = [100, 20_000, 90_000];
+
+/** On a node: until nobody reads, or nobody has renewed the lock for too long. */
+export async function keepLock(lock: number): Promise<void> {
+  let [renewed, seenAt] = [0, 0];
+  do {
+    const { mtimeMs } = fs.fstatSync(lock);
+    if (mtimeMs !== renewed) [renewed, seenAt] = [mtimeMs, performance.now()];
+    try {
+      fs.writeSync(1, '\n');
+    } catch (error) {
+      if (errorCode(error) !== 'EAGAIN') return;
+    }
+    await pause(PROBE);
+  } while (performance.now() - seenAt < LAPSE);
+}
+
+/** All runs take the nodes in the same order, so one of two rivals gets them all. Steps show `holder` to their node. */
+export async function withClusterLock(
+  command: string,
+  nodes: readonly string[],
+  work: (holder: string) => Promise<void>,
+): Promise<void> {
+  const holder = `'${command}' on ${thisNodeName()} (process ${process.pid}, run ${randomBytes(4).toString('hex')})`;
+  const held: { readonly node: string; readonly end: () => void }[] = [];
+  const renewals = setInterval(() => {
+    for (const { node } of held) void askNode({ node, step: 'renew-lock', holder });
+  }, RENEWAL);
+  try {
+    for (const node of [...new Set(nodes)].sort()) {
+      const { outcome, end } = startStep({ node, step: 'hold-lock', holder });
+      held.push({ node, end });
+      checkReady([{ node, ...(await outcome) }]);
+    }
+    await work(holder);
+  } finally {
+    clearInterval(renewals);
+    for (const { end } of held) end();
+  }
+}

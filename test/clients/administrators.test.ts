@@ -1,0 +1,211 @@
+/** `apply` beside a second administrator, hand edits and Pacemaker's own commands. The tests build on each other. */
+import { whatIsMissingForHosts } from './debian-hosts';
+import { Site } from './site';
+
+const missing = whatIsMissingForHosts();
+if (missing !== undefined) process.stderr.write(`SKIPPED: several administrators: ${missing}\n`);
+const onMachine = missing === undefined ? describe : describe.skip;
+
+jest.setTimeout(30 * 60_000);
+
+const NOTHING = 'There is nothing to change.';
+
+onMachine('several administrators', () => {
+  let site: Site;
+  const three = ['n1', 'n2', 'n3'];
+
+  async function install(node: string): Promise<void> {
+    await site.powerOn(node);
+    await site.type(node, 'apt install -y ./udrbd_*.deb; systemctl disable --now postgresql');
+  }
+  async function type(node: string, script: string): Promise<string> {
+    const output = await site.type(node, script);
+    if (process.env.SHOW !== undefined) process.stderr.write(`${node}# ${script}\n${output}\n`);
+    return output;
+  }
+  const refusal = (node: string, command: string): Promise<string> =>
+    type(node, `if ${command}; then echo 'It was not refused.'; exit 1; fi`);
+  const configuration = (): Promise<string> => site.type('n1', 'cibadmin --query --scope=configuration');
+  const runsOn = (group: string, node: string): Promise<void> =>
+    site.becomes(node, `crm_resource --resource ${group} --locate --quiet | grep -x ${node}`);
+
+  beforeAll(async () => {
+    site = new Site();
+    await site.prepare();
+    await Promise.all(three.map(install));
+    // A shell that sets the terminal's title, and a careless umask.
+    await type('n2', `sed -i '1i printf "\\\\033]0;n2\\\\007"; umask 0' .bashrc`);
+    await type(
+      'n1',
+      `umask 0
+      udrbd init db --node n1=10.0.0.1 --node n2=10.0.0.2 --node n3=10.0.0.3 --disk /var/lib/db.img --size 200M \\
+        --mount /var/lib/postgresql --service postgresql@17-main --manager pacemaker
+      udrbd apply db.res
+      crm resource move services-db n1 || :`,
+    );
+    await site.becomes('n1', 'pg_isready');
+    await type('n1', 'crm resource clear services-db');
+  });
+  afterAll(() => site.hosts.destroy());
+
+  test('nothing that was made can be written by others', async () => {
+    for (const node of three)
+      expect(
+        await type(
+          node,
+          'find /etc/drbd* /etc/corosync /var/lib/drbd /run/udrbd /root ! -type l ! -type s -perm -o+w',
+        ),
+      ).toBe('');
+  });
+
+  test("Pacemaker's settings and a hand edit of Corosync's survive a change", async () => {
+    for (const node of three)
+      await type(node, "sed -i '/^totem/a\\    token: 4000' /etc/corosync/corosync.conf");
+    await type(
+      'n1',
+      `crm --wait resource stop services-db
+      crm resource meta clone-db set is-managed false
+      cibadmin --modify --xml-text '<op id="fs-db-start-0s" timeout="999s"/>'`,
+    );
+    const before = await configuration();
+    expect(await type('n2', 'udrbd apply db')).toContain(NOTHING);
+    expect(await type('n2', 'udrbd init --from db --option max-buffers=8000; udrbd apply db.res')).toMatch(
+      /all +set net: max-buffers 8000\n/,
+    );
+    expect(await configuration()).toBe(before);
+    expect(await type('n1', 'mount')).not.toContain('/var/lib/postgresql');
+    expect(await type('n1', 'drbdadm why db')).toContain('Pacemaker was told to stop services-db');
+    expect(await type('n3', 'cat /etc/corosync/corosync.conf')).toContain('token: 4000');
+    await type('n1', 'crm resource meta clone-db delete is-managed');
+  });
+
+  test('a resource that Pacemaker has stopped, and a stopped Pacemaker, stay so', async () => {
+    await type('n1', 'crm --wait resource stop clone-db');
+    expect(await type('n1', 'udrbd apply db')).toContain('Pacemaker was told to stop clone-db');
+    expect(await type('n2', 'drbdadm why db')).toContain('not up: stopped by Pacemaker');
+    expect(await type('n1', 'drbdsetup events2 --now')).toBe('exists -\n');
+    await type('n1', 'crm --wait resource start clone-db; crm --wait resource start services-db');
+    await type('n1', 'crm --wait resource move services-db n1 || :; crm resource clear services-db');
+
+    await type('n3', 'systemctl stop pacemaker');
+    expect(await type('n1', 'udrbd apply db')).toContain(NOTHING);
+    await type('n1', 'udrbd init --from db --tls');
+    expect(await refusal('n1', 'udrbd apply db.res')).toContain('systemctl start pacemaker');
+    expect(await type('n3', 'drbdadm why db; ! systemctl is-active pacemaker')).toContain(
+      'Pacemaker is stopped',
+    );
+    await type('n3', 'systemctl start pacemaker');
+    await site.becomes('n3', 'drbdadm dstate db | grep ^UpToDate');
+  });
+
+  test('TLS is turned on while the database commits', async () => {
+    await site.becomes('n1', 'pg_isready');
+    await site.startLoad('n1');
+    expect(await type('n1', 'udrbd apply db.res')).toContain('anew, one at a time, with TLS');
+    expect(await type('n3', 'drbdsetup show db | grep -c "tls  *.yes"')).toBe('2\n');
+    await type('n1', 'systemctl is-active load');
+  });
+
+  test('a hand edit on one node is not overwritten from another', async () => {
+    await type(
+      'n3',
+      "sed -i 's/max-buffers 8000;/max-buffers 9000; # for the new disks/' /etc/drbd.d/db.res",
+    );
+    expect(await refusal('n1', 'udrbd apply db')).toContain("run 'udrbd apply db' on n3");
+    await type('n3', 'udrbd apply db');
+    expect(await type('n1', 'cat /etc/drbd.d/db.res')).toContain('9000; # for the new disks');
+  });
+
+  test('of two runs that add a node, one is carried out and the other refused', async () => {
+    await install('n4');
+    await type('n1', 'udrbd init --from db --node n4=10.0.0.4');
+    await type('n2', 'udrbd init --from db --node n4=10.0.0.4 --scrub');
+    const runs = await Promise.all(
+      ['n1', 'n2'].map((node) => site.hosts.ask(node, 'cd; udrbd apply --yes db.res')),
+    );
+    if (process.env.SHOW !== undefined)
+      process.stderr.write(runs.map(({ output }) => output).join('\n=====\n'));
+    expect(runs.map(({ status }) => status).sort()).toEqual([0, 1]);
+    expect(runs.find(({ status }) => status === 1)?.output).toMatch(
+      /is changing this node|was not made from it/,
+    );
+    expect(await type('n4', 'udrbd apply db; cat /etc/corosync/corosync.conf')).toMatch(
+      /nothing to change[^]*token: 4000/,
+    );
+    await type('n1', 'udrbd init --from db --remove n4; udrbd apply db.res; systemctl is-active load');
+    await site.powerOff('n4');
+  });
+
+  test('a run that is killed leaves no lock', async () => {
+    await type(
+      'n1',
+      `udrbd init --from db --option max-buffers=7000; mkfifo typed; exec 3<>typed
+      udrbd apply db.res <typed >said 2>&1 &
+      until grep -q 'Type yes' said; do sleep 0.1; done
+      kill -9 $!`,
+    );
+    expect(await type('n2', 'udrbd apply db')).toContain(NOTHING);
+    await type('n1', 'rm db.res');
+  });
+
+  test('a reinstalled node comes back by one command, with both resources and their certificates', async () => {
+    await type(
+      'n1',
+      'udrbd init web --from db --disk /var/lib/web.img --size 64M --mount /srv/web; udrbd apply web.res',
+    );
+    await site.powerOff('n2');
+    await site.hosts.wipe('n2');
+    await install('n2');
+    expect(await type('n3', 'drbdadm why --cluster db')).toContain('udrbd apply db');
+    expect(await type('n3', 'udrbd apply db')).toMatch(/web n2 +bring web up/);
+    await type('n1', 'systemctl is-active load; systemctl stop load');
+    for (const name of ['web', 'db']) {
+      await type('n1', `crm resource move services-${name} n2 || :`);
+      await runsOn(`services-${name}`, 'n2');
+      await type('n1', `crm --wait resource clear services-${name}`);
+    }
+  });
+
+  test('a node that Pacemaker has given up is named by why, and tried again by apply', async () => {
+    await type(
+      'n1',
+      'crm_attribute --node n3 --lifetime reboot --name "fail-count-drbd-web#start_0" --update INFINITY',
+    );
+    await site.becomes('n3', 'drbdsetup status web 2>&1 | grep "No such resource"');
+    expect(await type('n1', 'drbdadm why --cluster web')).toContain('given up by Pacemaker');
+    expect(await type('n1', 'udrbd apply web')).toContain('let Pacemaker try drbd-web again on n3');
+    await type('n1', 'crm resource move services-web n3');
+    await runsOn('services-web', 'n3');
+  });
+
+  test('remove names what depends on the resource', async () => {
+    const said = await type(
+      'n1',
+      `crm configure primitive address-web ocf:heartbeat:IPaddr2 params ip=10.0.0.100 cidr_netmask=24
+      crm configure colocation address-with-web inf: address-web services-web
+      udrbd remove web`,
+    );
+    expect(said).toContain('delete the constraint address-with-web');
+    expect(said).toContain('Warning: address-web is tied to this resource');
+  });
+
+  test('without crmsh, as on RHEL, a resource is added, changed and removed', async () => {
+    for (const node of three) await type(node, 'mv "$(command -v crm)" /root/crm');
+    await type(
+      'n1',
+      'udrbd init mail --from db --disk /var/lib/mail.img --size 64M --mount /srv/mail; udrbd apply mail.res',
+    );
+    await site.becomes('n1', 'for n in n1 n2 n3; do ssh $n mountpoint /srv/mail && exit; done; false');
+    expect(
+      await type('n1', "sed -i 's/interval=20s/interval=30s/' mail.crm; udrbd apply mail.res"),
+    ).toContain('replace fs-mail');
+    await type('n1', 'crm_verify --live-check');
+    expect(await type('n1', '/root/crm configure show fs-mail')).toContain('interval=30s');
+    await type('n1', `cibadmin --delete --xml-text '<expression id="disks-mail-rule-2"/>'`);
+    expect(await type('n2', 'udrbd apply mail')).toContain(
+      'constraint disks-mail to n1, n2 and n3 (was n1 and n2)',
+    );
+    await type('n1', 'udrbd remove --delete-data mail');
+    expect(await configuration()).not.toContain('mail');
+  });
+});

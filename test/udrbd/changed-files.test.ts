@@ -1,0 +1,171 @@
+/** What `init --from` keeps of a file, and which file may replace which. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { withCorosyncNodes } from '../../src/udrbd/corosync-nodes';
+import { fileDifferences } from '../../src/udrbd/file-differences';
+import { asRevision, isHandEdited, isMadeFrom, sealed } from '../../src/udrbd/file-history';
+import { type InitArguments } from '../../src/udrbd/init/arguments';
+import { withCluster, withOption } from '../../src/udrbd/init/edit-resource-file';
+import { changedManagerFiles, managerFiles } from '../../src/udrbd/init/manager-files';
+import { changedCluster, newCluster } from '../../src/udrbd/init/plan-cluster';
+import { resourceFile } from '../../src/udrbd/init/resource-file';
+import { checksumOf } from '../../src/udrbd/join-notes';
+import { type ClusterFile, clusterOfText } from '../../src/udrbd/read-cluster';
+
+const nothing = { node: [], tiebreaker: [], disk: [], service: [], remove: [] };
+const node = (name: string): string => `${name}=192.0.2.${'abcde'.indexOf(name) + 1}`;
+const read = (text: string): ClusterFile => clusterOfText(text, 'r0.res');
+
+function first(hosts: string, more: Partial<InitArguments> = {}): ClusterFile {
+  const given = { ...nothing, name: 'r0', node: [...hosts].map(node), disk: ['/d'], size: '1G', ...more };
+  return read(resourceFile(newCluster(given, { minor: 0, port: 7789 }, '/etc/drbd.d')));
+}
+function changed(file: ClusterFile, given: Partial<InitArguments>): ClusterFile {
+  const former = asRevision(file);
+  const cluster = changedCluster({ ...nothing, ...given }, former.cluster);
+  const options = given.option ?? [];
+  const text = options.reduce((all, one) => withOption(all, one, cluster), withCluster(former, cluster));
+  return read(sealed(text, cluster, former));
+}
+const edited = ({ text }: ClusterFile, from: string, to: string): ClusterFile => read(text.replace(from, to));
+const withoutHistory = (text: string): string => text.replace(/# udrbd-history.*\n/, '');
+
+const changes: readonly (readonly [string, Partial<InitArguments>])[] = [
+  ['ab', { node: [node('c')] }],
+  ['ab', { tiebreaker: [node('c')] }],
+  ['abc', { remove: ['c'] }],
+  ['abc', { remove: ['a'] }],
+  ['abc', { node: [node('d'), node('e')] }],
+  ['abcd', { remove: ['b'] }],
+  ['abc', { node: ['b=192.0.2.9'], disk: ['c=/dépôt'] }],
+  ['abc', { size: '10G', scrub: true }],
+  ['abc', { tls: true }],
+];
+
+describe.each(changes)('%s with %j', (hosts, given) => {
+  test('an unedited file becomes what init would write', () => {
+    const { cluster, text } = changed(first(hosts), given);
+    expect(withoutHistory(text)).toBe(withoutHistory(resourceFile(cluster)));
+  });
+
+  test.each(['\n', '\r\n'])('hand edits stay, with line ends %j', (end) => {
+    const mine = [
+      ['protocol C;', 'protocol C; max-buffers 8000; # für die neuen Platten'],
+      ['disk-timeout 600;', 'disk-timeout 300;'],
+      [
+        'meta-disk internal;',
+        'meta-disk internal;\n    # Ours.\n    handlers { split-brain "/bin/a } ; b"; }',
+      ],
+    ] as const;
+    const text = mine.reduce((all, [from, to]) => all.replace(from, to), first(hosts).text);
+    const after = changed(read(text.replaceAll('\n', end)), given);
+    const expected = mine.reduce((all, [from, to]) => all.replace(from, to), resourceFile(after.cluster));
+    const lines = (all: string): string[] => all.split('\n').filter((line) => !/checksum|history/.test(line));
+    expect(lines(after.text).sort()).toEqual(lines(expected).sort());
+  });
+});
+
+test("an option of the user's wins over the one for a new layout, and stays when init's would go", () => {
+  const three = changed(first('ab'), { option: ['on-no-quorum=io-error'], node: [node('c')] });
+  expect(three.text.match(/on-no-quorum .*/g)).toEqual(['on-no-quorum io-error;']);
+  const two = changed(three, { remove: ['c'] });
+  expect(two.text).toMatch(/options \{\s*on-no-quorum io-error;\s*\}/);
+  expect(
+    changed(two, { node: [node('d')] })
+      .text.match(/(on-no-)?quorum \S+;/g)
+      ?.sort(),
+  ).toEqual(['on-no-quorum io-error;', 'quorum majority;']);
+});
+
+test('--option sets, replaces and takes out, and refuses what drbdadm would', () => {
+  const start = first('ab');
+  const set = changed(start, { option: ['max-buffers=8000', 'protocol=A', 'wfc-timeout=5', 'verify-alg='] });
+  expect(fileDifferences(start, set).sort()).toEqual([
+    'set net: max-buffers 8000',
+    'set net: protocol A (was C)',
+    'set startup: wfc-timeout 5',
+    'unset net: verify-alg (was sha256)',
+  ]);
+  expect(set.text).not.toContain('every connected disk has it');
+  expect(() => changed(start, { option: ['max-bufers=1'] })).toThrow('not an option');
+  expect(() => changed(start, { option: ['max-buffers=many'] })).toThrow('cannot be used');
+  expect(() => changed(start, { option: ['shared-secret=a'] })).toThrow('cannot set');
+});
+
+test('a file replaces only what it was made from', () => {
+  const one = first('abc');
+  const [two, rival] = [changed(one, { node: [node('d')] }), changed(one, { size: '2G' })];
+  const [three, afterRival] = [changed(two, { scrub: true }), changed(rival, { scrub: true })];
+  const [commented, tuned] = [edited(two, 'net {', 'net { # mine'), edited(two, 'protocol C', 'protocol B')];
+  const again = edited(asRevision(tuned), 'protocol B', 'protocol A');
+  const files = { one, two, rival, three, afterRival, commented, tuned, again };
+  const sources = Object.entries(files).map(([name, file]) => {
+    const found = Object.entries(files).filter(
+      ([, other]) => other !== file && isMadeFrom(asRevision(file), other),
+    );
+    return `${name}: ${found.map(([other]) => other).join(' ')}`;
+  });
+  expect(sources).toEqual([
+    'one: ',
+    'two: one',
+    'rival: one',
+    'three: one two',
+    'afterRival: one rival',
+    'commented: one two',
+    'tuned: one two',
+    'again: one two tuned',
+  ]);
+});
+
+test('a node that has missed more revisions than a file remembers gets it, unless its own is edited', () => {
+  const old = first('abc');
+  let file = old;
+  for (let count = 0; count < 30; count++) file = changed(file, { option: [`max-buffers=${1000 + count}`] });
+  expect([isMadeFrom(file, old), isMadeFrom(file, edited(old, 'protocol C', 'protocol B'))]).toEqual([
+    true,
+    false,
+  ]);
+});
+
+describe.each(['80f28fd7', 'b190ca9c'])('a file of %s', (release) => {
+  const old = read(fs.readFileSync(path.join(__dirname, `../../fixtures/init/${release}.res`), 'utf8'));
+
+  test("is no edit, and its next revision has today's options", () => {
+    const next = changed(old, { node: [node('d')] });
+    expect([isHandEdited(old), isMadeFrom(old, old), isMadeFrom(next, old), isMadeFrom(old, next)]).toEqual([
+      false,
+      true,
+      true,
+      false,
+    ]);
+    expect(checksumOf(next.text)).toBe(checksumOf(resourceFile(next.cluster)));
+  });
+
+  test('can be edited, and its edit is not overwritten', () => {
+    const tuned = edited(old, 'protocol C;', 'protocol C; max-buffers 8000;');
+    expect([isMadeFrom(asRevision(tuned), old), isMadeFrom(old, tuned)]).toEqual([true, false]);
+    expect(changed(tuned, { size: '2G' }).text).toContain('max-buffers 8000;');
+  });
+});
+
+test("the managers' files keep their edits, and get the new nodes", () => {
+  const { cluster } = first('abc', { manager: 'pacemaker', mount: '/srv' });
+  const edit = (text = ''): string =>
+    text
+      .replace('timeout=240s', 'timeout=999s')
+      .replace('nodeid: 1\n', 'nodeid: 1\n        ring1_addr: 192.0.2.101\n');
+  const next = changedCluster({ ...nothing, node: [node('d'), 'a=192.0.2.11'] }, cluster);
+  const files = changedManagerFiles(next, (suffix) => edit(managerFiles(cluster)[suffix]));
+  for (const [suffix, text] of Object.entries(managerFiles(next))) expect(files[suffix]).toBe(edit(text));
+  const less = changedCluster({ ...nothing, remove: ['b'] }, next);
+  expect(withCorosyncNodes(files['.corosync.conf'] ?? '', less)).toBe(
+    edit(managerFiles(less)['.corosync.conf']),
+  );
+});
+
+test('every object of Pacemaker has an id of its own', () => {
+  const service = ['app@1', 'app_1', 'app_1_2', 'fs', 'clone', 'after'];
+  const { cluster } = first('abc', { manager: 'pacemaker', mount: '/srv', service });
+  const ids = managerFiles(cluster)['.crm']?.match(/(?<=^[a-z]+ )\S+/gm) ?? [];
+  expect([ids.length, new Set(ids).size]).toEqual([14, 14]);
+});
