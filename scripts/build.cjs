@@ -44,6 +44,7 @@ const programs = {
   simulate: 'src/simulation/main.ts',
   'rehearse-worker': 'src/rehearse/play/worker.ts',
   explore: 'src/simulation/explorer/main.ts',
+  search: 'src/simulation/search/main.ts',
 };
 /** Loaded by what needs them: each takes milliseconds, and the daemon needs them all at once anyway. */
 const lazy = ['child_process', 'crypto', 'net', 'os', 'stream', 'stream/promises', 'util', 'url', 'events'];
@@ -172,12 +173,21 @@ async function build() {
       outfile: `dist/${name}.cjs`,
       minifySyntax: true,
       minifyWhitespace: true,
-      sourcemap: false,
+      // For its list of the branches that were never taken.
+      sourcemap: name === 'search',
       plugins: [
         separate,
         koffiBundle,
         slimmer,
-        ...(['drbdd', 'drbd-proxy', 'drbd-proxy-ctl', 'simulate', 'explore', 'rehearse-worker'].includes(name)
+        ...([
+          'drbdd',
+          'drbd-proxy',
+          'drbd-proxy-ctl',
+          'simulate',
+          'explore',
+          'search',
+          'rehearse-worker',
+        ].includes(name)
           ? []
           : [builtins, lazyBuiltins]),
       ],

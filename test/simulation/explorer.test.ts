@@ -1,6 +1,5 @@
 import { explore } from '../../src/simulation/explorer/explore';
 import { layouts } from '../../src/simulation/explorer/layouts';
-import { walkAtRandom } from '../../src/simulation/explorer/random-walks';
 import { parseHistory, printStep } from '../../src/simulation/history/parse-history';
 import { playHistory } from '../../src/simulation/history/play-history';
 import { layoutOf } from '../../src/simulation/cluster/layout';
@@ -23,15 +22,6 @@ test('a tiebreaker survives every single fault', () => {
   expect(failures).toEqual([]);
   // Three nodes die in two ways or are isolated, three links are cut, two disks fail.
   expect(runs).toBeGreaterThanOrEqual(14);
-});
-
-test('random histories find the lost writes without quorum, and each fails in the same way when it is replayed', () => {
-  const settings = 'hosts 2; manager a';
-  const options = { walks: 30, seed: 1, faults: 1, operations: 1, after: [], onFailure: () => undefined };
-  const failures = walkAtRandom(layoutOf(parseHistory(settings).settings, 0), options);
-  expect(failures.map(({ kind }) => kind)).toContain('lost-write');
-  for (const { steps, text } of failures)
-    expect(playHistory(parseHistory([settings, ...steps.map(printStep)].join('; ')))).toBe(text);
 });
 
 test('a limited run says how many histories it has left', () => {

@@ -65,7 +65,7 @@ export abstract class Cluster<N extends Node = Node> {
   }
 
   isCut(one: Node, two: Node): boolean {
-    return one.linkTo(two).blackholed;
+    return one.linkTo(two).blackholed || two.linkTo(one).blackholed;
   }
 
   /** Packets are dropped in both directions, and nobody is told. */

@@ -32,7 +32,35 @@ export interface Layout {
   readonly promisesAvailability?: boolean;
   /** As in drbdd, a Primary waits a moment for a peer that may only be restarting. */
   readonly awaitsRestarts?: boolean;
+  /** Default: 1. */
+  readonly volumes?: number;
+  /** The seed of delays, torn writes and intermittent errors. Without it nothing is left to chance. */
+  readonly luck?: number;
+  /** Without it the application commits one write after the other. */
+  readonly load?: Load;
 }
+
+/** Bursts of requests, as in `load writers=4 flushes=0.1`. */
+export const DEFAULT_LOAD = {
+  seed: 1,
+  writers: 1,
+  /** Requests at each step, and how many small bursts follow it. */
+  burst: 2,
+  later: 0,
+  /** Most milliseconds between two requests of a writer. */
+  think: 0,
+  /** Probabilities: of a small burst when the node's status changes, and of each kind of request. */
+  eager: 0,
+  flushes: 1,
+  fua: 0,
+  zeros: 0,
+  reads: 0,
+  overlaps: 0,
+  /** How many blocks are in use, and the most sectors of a request; 0: always one aligned block. */
+  blocks: 32,
+  sectors: 0,
+};
+export type Load = Readonly<typeof DEFAULT_LOAD>;
 
 export const letterOf = (index: number): string => String.fromCharCode(97 + index);
 

@@ -1,7 +1,9 @@
 /** The backing disk of one volume on one node, with internal meta-data, as drbdmeta sees it. */
 import { takeBases } from '../../metadata/bitmap-basis';
 import { bitmapBytePosition } from '../../metadata/bitmap-geometry';
-import { INDEX_INTERNAL } from '../../metadata/layout';
+import { INDEX_INTERNAL, superblockByte } from '../../metadata/layout';
+import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
+import { decodeRecord } from '../../metadata/meta-record';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import {
@@ -31,7 +33,7 @@ export class NodeDisk implements MetadataPlace {
 
   constructor(
     private readonly node: Node,
-    private readonly path: string,
+    readonly path: string,
   ) {
     this.replace(diskSizeFor(node.cluster.hardware.dataSectors, this.maxPeers));
   }
@@ -49,11 +51,13 @@ export class NodeDisk implements MetadataPlace {
   }
 
   get fails(): boolean {
-    return this.faults.writeError > 0;
+    const { readError, writeError, flushError } = this.faults;
+    return readError + writeError + flushError > 0 || this.medium.hanging !== undefined;
   }
 
   mend(): void {
     Object.assign(this.faults, healthyDisk());
+    this.medium.stopHanging();
   }
 
   grow(bytes: number): void {
@@ -67,6 +71,13 @@ export class NodeDisk implements MetadataPlace {
     if (this.lastRead?.version !== version)
       this.lastRead = { version, found: readSuperblock(this, this.sizeOfMetadata) };
     return this.lastRead.found;
+  }
+
+  /** The superblock that a power cut would leave. */
+  get storedSuperblock(): Superblock09 {
+    const bytes = new Uint8Array(SUPERBLOCK_BYTES);
+    this.medium.readStable(superblockByte(this.sizeOfMetadata, this.index), bytes);
+    return decodeRecord('v09', bytes);
   }
 
   /** The current UUID on the medium, without its lowest bit (engine.md 0). */

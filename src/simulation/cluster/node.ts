@@ -80,7 +80,7 @@ export abstract class Node {
 
   /** It can be given a command. */
   get isIdle(): boolean {
-    return this.alive && this.pending === 0;
+    return this.alive && this.pending === 0 && !this.machine.isFrozen;
   }
 
   /** Those that it has a connection to. */
@@ -209,7 +209,7 @@ export abstract class Node {
   /** Outside of any input, and only in this life of the daemon. */
   later(delay: number, action: () => void): void {
     const life = this.machine.currentLife;
-    this.cluster.world.later(delay, () => life.alive && action());
+    this.cluster.world.later(delay, () => life.whenRunning(action));
   }
 
   // --- commands
@@ -243,10 +243,13 @@ export abstract class Node {
   }
 
   /** As `drbdadm attach` does, if there is a disk that is not attached. */
-  attach(done: Done = ignore): void {
-    if (this.layout.diskless || this.machine.openDisks > 0) return done();
-    this.disk.prepare();
-    this.ask(attachRequest(this.layout.disk), done);
+  attach(done: Done = ignore, disks = this.disks): void {
+    const [disk, ...rest] = disks;
+    if (this.layout.diskless || disk === undefined) return done();
+    if (this.machine.holdsOpen(disk.path)) return this.attach(done, rest);
+    disk.prepare();
+    const request = forVolume(attachRequest(this.layout.disk), this.disks.indexOf(disk));
+    this.ask(request, rest.length > 0 ? () => this.attach(done, rest) : done);
   }
 
   ask(request: ControlRequest, done: Done = ignore): void {

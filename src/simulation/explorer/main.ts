@@ -6,7 +6,6 @@ import { type History, parseHistory, printStep } from '../history/parse-history'
 import { playHistory } from '../history/play-history';
 import { explore, type Failure, PLACEMENTS } from './explore';
 import { layouts, promisedLayouts, withoutDetails } from './layouts';
-import { walkAtRandom } from './random-walks';
 
 const usage = `usage: explore [--layout NAME]... [--faults N] [--operations N] [--steps N] [OPTION]...
        explore --layout NAME --play 'STEP; STEP; ...' [--trace]
@@ -23,13 +22,12 @@ const usage = `usage: explore [--layout NAME]... [--faults N] [--operations N] [
   --after STEPS   begin each history with these steps, which do not count
   --histories N   stop after so many for each layout, shortest first, and say how many were left
   --seed N        play histories of one length in a random order
-  --walks N       instead of all histories, so many random ones (--seed) with steps at any moment
   --all           print progress, and every failure when it is found, not only the shortest of each sort
   --play STEPS    one history; --trace prints all that happens`;
 
 function readCommand() {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
-  const limits = { faults: text, operations: text, steps: text, histories: text, walks: text, seed: text };
+  const limits = { faults: text, operations: text, steps: text, histories: text, seed: text };
   const { values } = parseArgs({
     options: {
       ...limits,
@@ -54,15 +52,9 @@ function readCommand() {
     steps: numberOf(values.steps, 0),
     without: values.without?.split(','),
     histories: numberOf(values.histories, 1),
-    walks: numberOf(values.walks, 1),
     seed: numberOf(values.seed, 0),
     placement: choiceOf(values.placement ?? 'involved', PLACEMENTS),
   };
-  if (
-    options.walks !== undefined &&
-    (values.steps ?? values.without ?? values.histories ?? values.placement) !== undefined
-  )
-    throw new Error('--walks cannot be combined with --steps, --without, --histories or --placement');
   return { ...values, chosen, options };
 }
 
@@ -91,12 +83,6 @@ function search(
 ): { counts: string; failures: Failure[] } {
   const layout = history.managed ?? layoutOf(history.settings);
   const onFailure = (failure: Failure): unknown => all && printFailures(name, [failure]);
-  const { walks, seed = 1 } = options;
-  if (walks !== undefined)
-    return {
-      counts: `${walks} random histories`,
-      failures: walkAtRandom(layout, { ...options, walks, seed, after: history.steps, onFailure }),
-    };
   const { runs, states, left, failures } = explore(layout, {
     ...options,
     after: history.steps,

@@ -23,6 +23,11 @@ export class Arguments<C extends Cluster = Cluster> {
   word(): string {
     return this.step.words[this.next++] ?? '';
   }
+  /** Only if this word is the next one. */
+  takes(word: string): boolean {
+    return this.step.words[this.next] === word && this.word() === word;
+  }
+
   host(name = this.word()): C['nodes'][number] {
     const node = this.cluster.nodes[nodeIdOf(name)];
     if (node === undefined) throw new BadStep(this.step, `one of its hosts, not '${name}'`);

@@ -1,13 +1,14 @@
 /** A history as text (docs/internals/simulation.md): how the cluster is set up, then one step a line. */
-import { type ClusterSettings, type Layout, layoutOf } from '../cluster/layout';
+import { DEFAULT_LOAD, type Load, type ClusterSettings, type Layout, layoutOf } from '../cluster/layout';
 import { OPTION_GROUPS, optionValue } from '../cluster/option-groups';
 
-/** What passes after a step: milliseconds, the time to settle, until a host logs a text, or until a packet is about to arrive. */
+/** What passes after a step: milliseconds, the time to settle, until a host logs a text, a packet is about to arrive, or a request has ended. */
 export type Pause =
   | number
   | 'settle'
   | { readonly host: string; readonly text: string }
-  | { readonly packet: number };
+  | { readonly packet: number }
+  | { readonly count: number; readonly of: 'completion' | 'disk-operation' };
 export interface Step {
   readonly verb: string;
   readonly words: readonly string[];
@@ -46,14 +47,42 @@ function withSetting(settings: ClusterSettings, line: string): ClusterSettings |
   return group && { ...settings, [group]: { ...settings[group], [name]: optionValue(group, name, value) } };
 }
 
+function loadOf(words: readonly string[]): Load {
+  const entries = words.map((word) => {
+    const [, name = '', value] = /^(\w+)=([\d.]+)$/.exec(word) ?? [];
+    if (!Object.hasOwn(DEFAULT_LOAD, name))
+      throw new Error(
+        `'load ${word}': expected NAME=NUMBER, with one of ${Object.keys(DEFAULT_LOAD).join(', ')}`,
+      );
+    return [name, Number(value)] as const;
+  });
+  return { ...DEFAULT_LOAD, ...Object.fromEntries(entries) };
+}
+
+/** Those that only a history with `manager` has. */
+function managedSetting(line: string): Partial<Layout> | undefined {
+  const [name, ...words] = line.split(' ');
+  if (line === 'promise availability') return { promisesAvailability: true };
+  if (line === 'await-restarts') return { awaitsRestarts: true };
+  if (/^(luck|volumes) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };
+  return name === 'load' ? { load: loadOf(words) } : undefined;
+}
+
 export function parseStep(line: string): Step {
-  const parts = /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+)| until packet (\d+))?)?$/.exec(line);
+  const parts =
+    /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+)| until (packet|completion|disk-operation) (\d+))?)?$/.exec(
+      line,
+    );
   if (parts === null)
-    throw new Error(`'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT' or 'until packet N'`);
-  const [, action = '', comma, milliseconds = '0', host, text = '', packet] = parts;
+    throw new Error(
+      `'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT' or 'until packet|completion|disk-operation N'`,
+    );
+  const [, action = '', comma, milliseconds = '0', host, text = '', of, count] = parts;
   const [verb = '', ...words] = action.split(' ');
   if (host !== undefined) return { verb, words, pause: { host, text } };
-  if (packet !== undefined) return { verb, words, pause: { packet: Number(packet) } };
+  if (of === 'packet') return { verb, words, pause: { packet: Number(count) } };
+  if (of === 'completion' || of === 'disk-operation')
+    return { verb, words, pause: { of, count: Number(count) } };
   return { verb, words, pause: comma === undefined && verb !== 'expect' ? 'settle' : Number(milliseconds) };
 }
 
@@ -61,6 +90,7 @@ export function printStep({ verb, words, pause }: Step): string {
   const action = [verb, ...words].join(' ');
   if (pause === 'settle') return action;
   if (typeof pause === 'number') return pause === 0 ? `${action},` : `${action}, ${pause} ms`;
+  if ('of' in pause) return `${action}, until ${pause.of} ${pause.count}`;
   return `${action}, until ${'packet' in pause ? `packet ${pause.packet}` : `${pause.host}: ${pause.text}`}`;
 }
 
@@ -72,18 +102,17 @@ export const endsSettled = (steps: readonly Step[]): boolean =>
 export function parseHistory(text: string): History {
   let settings = plain;
   let manager: number | undefined;
-  const flags = { promisesAvailability: false, awaitsRestarts: false };
+  let extras: Partial<Layout> = {};
   const steps: Step[] = [];
   for (const whole of text.replace(/#.*/g, '').split(/[\n;]/)) {
     const line = whole.trim().replace(/\s+/g, ' ');
     if (line === '') continue;
-    const changed = withSetting(settings, line);
+    const [changed, extra] = [withSetting(settings, line), managedSetting(line)];
     if (changed !== undefined) settings = changed;
     else if (line.startsWith('manager ')) manager = nodeIdOf(line.split(' ')[1]);
-    else if (line === 'promise availability') flags.promisesAvailability = true;
-    else if (line === 'await-restarts') flags.awaitsRestarts = true;
+    else if (extra !== undefined) extras = { ...extras, ...extra };
     else steps.push(parseStep(line));
   }
-  const managed = manager === undefined ? undefined : { ...layoutOf(settings, manager), ...flags };
+  const managed = manager === undefined ? undefined : { ...layoutOf(settings, manager), ...extras };
   return { settings, steps, managed };
 }

@@ -45,7 +45,7 @@ function playChecked(cluster: CheckedCluster, steps: readonly Step[]): void {
     if (pause === 'settle') cluster.letPass(USUAL_PAUSE);
     else if (typeof pause === 'number') {
       if (pause > 0) cluster.letPass(pause);
-    } else if ('packet' in pause) throw new BadStep(step, "the setting 'manager' with 'until packet'");
+    } else if (!('text' in pause)) throw new BadStep(step, "the setting 'manager' with a pause that counts");
     else awaitLine(cluster, step, pause, USUAL_PAUSE);
   }
   cluster.world.trace.line(() => '--- all is repaired');

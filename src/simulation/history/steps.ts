@@ -8,6 +8,7 @@ import { type StopKind } from '../world/simulated-host';
 import { Arguments, withLetters } from './arguments';
 import { facts } from './facts';
 import { printStep, type Step } from './parse-history';
+import { type NodeDisk } from '../cluster/node-disk';
 
 /** By verb. False: the step makes no sense at this moment, and is left out. */
 export type Steps<C extends Cluster = Cluster> = Readonly<
@@ -74,15 +75,24 @@ const commands = onHost({
 const stop = (kind: StopKind) => (node: Node, args: Arguments) =>
   node.alive && (args.isAtEnd ? node.stop(kind) : node.machine.crashSoon(args.number(), kind));
 
+/** `volume N` may follow the host. */
+const diskOf = (node: Node, args: Arguments): NodeDisk =>
+  (args.takes('volume') ? node.disks[args.number()] : undefined) ?? node.disk;
+
 const ofMachines = onHost({
   kill: stop('process-killed'),
   'power-off': stop('power-lost'),
-  fail: ({ disk: { faults } }, args) => {
+  freeze: ({ alive, machine }) => alive && machine.currentLife.freeze(),
+  thaw: ({ alive, machine }) => alive && machine.currentLife.thaw(),
+  hang: (node, args) => void (diskOf(node, args).medium.hanging ??= []),
+  fail: (node, args) => {
+    const { faults } = diskOf(node, args);
     if (args.isAtEnd) Object.assign(faults, { ...ALL_FAIL, losesCache: false });
     else faults[args.oneOf(DISK_ERRORS)] = args.number(1);
   },
-  pull: ({ disk }) => void Object.assign(disk.faults, { ...ALL_FAIL, losesCache: true }),
-  'refuse-writes': ({ disk }) => void Object.assign(disk.faults, { writeError: 1, losesCache: true }),
+  pull: (node, args) => void Object.assign(diskOf(node, args).faults, { ...ALL_FAIL, losesCache: true }),
+  'refuse-writes': (node, args) =>
+    void Object.assign(diskOf(node, args).faults, { writeError: 1, losesCache: true }),
   // Without randomness an operation takes half of the longest time.
   'slow-disk': ({ disk }, args) => void (disk.faults.slowest = 2 * args.number()),
   grow: ({ disk, layout }, args) => !layout.diskless && disk.grow(args.number(GROWTH)),
@@ -97,6 +107,9 @@ const ofLinks = onHost({
   hold: (node, args) => args.cluster.world.network.blackhole(node.address, args.host().address),
   unplug: (node, args) => args.cluster.unplug(node, args.host()),
   reset: (node, args) => args.cluster.world.network.resetStreams(node.address, args.host().address),
+  'half-reset': (node, args) => args.cluster.world.network.resetOneEnd(node.address, args.host().address),
+  jitter: (node, args) => void (node.linkTo(args.host()).jitter = args.number()),
+  lossy: (node, args) => void (node.linkTo(args.host()).loss = args.number()),
   cut: (node, args) => {
     const peer = args.host();
     args.cluster.unplug(node, peer);

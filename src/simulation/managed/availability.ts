@@ -22,6 +22,7 @@ interface Support {
   cause: 'operations' | 'fault' | 'crash of the Primary';
 }
 
+const DISCONNECTS = ['crash', 'freeze', 'reset', 'half-reset', 'hang'];
 const LEAVES = ['down', 'reload', 'crash', 'remove'];
 
 const subsetsOf = <T>([first, ...rest]: readonly T[]): T[][] =>
@@ -86,14 +87,23 @@ export class Availability {
     const node = cluster.nodes.find(({ letter }) => letter === step.words[0]);
     if (node !== undefined && LEAVES.includes(step.verb) && step.verb !== 'crash') this.left.add(node);
     for (const one of cluster.nodes)
-      if (!one.alive || (one === node && step.verb === 'crash') || one.hasCutLink) this.lost.add(one);
+      if (
+        !one.alive ||
+        (step.words.includes(one.letter) && DISCONNECTS.includes(step.verb)) ||
+        one.hasCutLink
+      )
+        this.lost.add(one);
     if (support === undefined) return;
     const isPrimary = node === support.primary;
     if (step.verb === 'crash' && isPrimary) support.cause = 'crash of the Primary';
     else if (support.cause === 'operations' && (isFault(step) || step.verb === 'crash'))
       support.cause = 'fault';
     if (LEAVES.includes(step.verb) && !isPrimary) support.nodes = support.nodes.filter((one) => one !== node);
-    if (['detach', 'invalidate'].includes(step.verb))
+    if (['reset', 'half-reset'].includes(step.verb))
+      support.links = support.links.filter(
+        (link) => !link.every(({ letter }) => step.words.includes(letter)),
+      );
+    if (['detach', 'force-detach', 'invalidate', 'replace'].includes(step.verb))
       support.disks = support.disks.filter((one) => one !== node);
     this.dropBroken(support);
   }
@@ -119,7 +129,7 @@ export class Availability {
    * What `udrbd init` says of `quorum-minimum-redundancy`: a flushed write is on so many disks, not counting nodes that left. Nor do
    * lost nodes count, as long as two disks remain.
    */
-  checkCopies(primary: ManagedNode, { id, offset, bytes }: Write): void {
+  checkCopies(primary: ManagedNode, write: Write): void {
     const { nodes, nodesWithDisks, layout } = this.cluster;
     const counted = nodes.filter((node) => node === primary || !this.left.has(node));
     const present = counted.filter((node) => node === primary || !this.lost.has(node));
@@ -128,13 +138,11 @@ export class Availability {
     const isPair = nodesWithDisks.filter(({ absence }) => absence !== 'removed').length < 3;
     if (isPair && primary.layout.resource['quorum-minimum-redundancy'] === 'majority') return;
     if (needed < 2 || layout.promisesAvailability !== true) return;
-    const copies = nodes.filter(
-      ({ disk }) => Buffer.compare(disk.medium.readNow(offset, bytes.length), bytes) === 0,
-    ).length;
+    const copies = nodesWithDisks.filter((node) => node.holds(write, 'now')).length;
     if (copies < needed)
       this.cluster.report(
         'too-few-copies',
-        `write ${id} of ${primary.letter} is flushed on ${copies} of the ${needed} disks needed`,
+        `write ${write.id} of ${primary.letter} is flushed on ${copies} of the ${needed} disks needed`,
       );
   }
 
@@ -151,10 +159,8 @@ export class Availability {
   }
 
   private dropBroken(support: Support): void {
-    support.nodes = support.nodes.filter(({ alive }) => alive);
-    support.disks = support.disks.filter(({ disk }) => !disk.fails);
-    support.links = support.links.filter(
-      ([one, two]) => !this.cluster.isCut(one, two) && !this.cluster.isCut(two, one),
-    );
+    support.nodes = support.nodes.filter(({ alive, machine }) => alive && !machine.isFrozen);
+    support.disks = support.disks.filter(({ hasBadDisk }) => !hasBadDisk);
+    support.links = support.links.filter((link) => !this.cluster.isCut(...link));
   }
 }

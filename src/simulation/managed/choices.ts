@@ -5,8 +5,16 @@ import { canInvalidate } from '../history/steps';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 
-const FAULTS = ['kill', 'power-off', 'fail', 'pull', 'unplug', 'isolate', 'break-fencing'];
-const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add'];
+const FAULTS = ['kill', 'power-off', 'fail', 'pull', 'unplug', 'isolate', 'break-fencing'].concat(
+  'refuse-writes',
+  'hang',
+  'freeze',
+  'hold',
+  'cut',
+  'reset',
+  'half-reset',
+);
+const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw'];
 
 export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
 export const isRepair = ({ verb }: Step): boolean => REPAIRS.includes(verb);
@@ -32,6 +40,18 @@ export const canBeAdded = ({ absence, cluster }: ManagedNode): boolean =>
       node.peers.every((peer) => peer.alive && node.isEstablished(peer) && !cluster.isCut(node, peer)),
   );
 
+/** The operator sees an UpToDate peer, and is right: the promise excludes the destruction of the last disk with a write. */
+export const canReplaceDisk = (node: ManagedNode): boolean =>
+  !node.layout.diskless &&
+  node.peers.some(
+    (peer) =>
+      node.seesUpToDate(peer) &&
+      peer.diskIsUpToDate &&
+      !peer.hasBadDisk &&
+      !node.cluster.isCut(node, peer) &&
+      !peer.machine.isFrozen,
+  );
+
 /** With `linkByLink` each link comes back in a step of its own. */
 export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Step[] {
   const { nodes, fenceAgent } = cluster;
@@ -39,7 +59,8 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
   return [
     ...(fenceAgent.brokenAnswer === undefined ? [] : [stepOf('mend-fencing')]),
     ...(linkByLink || cut.length < 2 ? cut.map((link) => stepOf('heal', ...link)) : [stepOf('heal')]),
-    ...stepsFor('mend', nodes, ({ disk }) => disk.fails),
+    ...stepsFor('thaw', nodes, ({ machine }) => machine.isFrozen),
+    ...stepsFor('mend', nodes, ({ hasBadDisk }) => hasBadDisk),
     ...stepsFor('up', nodes, ({ alive, absence }) => !alive && absence !== 'removed'),
     ...stepsFor('attach', nodes, ({ absence }) => absence === 'detached'),
     ...stepsFor('add', nodes, canBeAdded),

@@ -4,6 +4,10 @@ export type FindingKind =
   | 'lost-write'
   /** A Primary that has been replaced, and has not noticed yet, read old data. */
   | 'stale-read'
+  /** A Primary read something else than it had read or written there before. */
+  | 'changed-read'
+  /** What is stored would let further faults lose a write (stored-invariants.ts), or leave disks different. */
+  | 'broken-invariant'
   | 'split-brain'
   /** All faults are over, and the cluster is not healthy. */
   | 'needs-operator'
@@ -23,10 +27,17 @@ export interface Finding {
   readonly text: string;
 }
 
-/** The cluster is sound after it, so worse may follow. */
-export const isPassing = ({ kind }: Finding): boolean =>
-  ['stale-read', 'full-sync', 'unavailable', 'too-few-copies'].includes(kind);
+/** The cluster is sound after these, so worse may follow. The worst come first. */
+const PASSING: readonly FindingKind[] = [
+  'changed-read',
+  'stale-read',
+  'broken-invariant',
+  'too-few-copies',
+  'full-sync',
+  'unavailable',
+];
+export const isPassing = ({ kind }: Finding): boolean => PASSING.includes(kind);
 
-/** The first that is not passing, or else the first. */
+/** The first that is not passing, or else the worst. */
 export const worstOf = (findings: readonly Finding[]): Finding | undefined =>
-  findings.find((finding) => !isPassing(finding)) ?? findings[0];
+  findings.toSorted((one, two) => PASSING.indexOf(one.kind) - PASSING.indexOf(two.kind))[0];

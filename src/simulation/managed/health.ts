@@ -25,22 +25,31 @@ export function complaints(cluster: ManagedCluster): string[] {
   const states = disks
     .filter((node) => node.diskState !== DiskState.UpToDate)
     .map((node) => `${node.letter} stays ${diskStateName(node.diskState)}`);
-  const views = disks.flatMap((node) =>
-    node.peers
-      .filter((peer) => disks.includes(peer))
-      .flatMap((peer) => {
-        const pdsk = node.viewOf(peer)?.pdsk ?? DiskState.DUnknown;
-        if (pdsk !== DiskState.UpToDate)
-          return `${node.letter} takes ${peer.letter} for ${diskStateName(pdsk)}`;
-        return node.outOfSyncBits(peer) > 0 ? `${node.letter} keeps out-of-sync bits for ${peer.letter}` : [];
-      }),
-  );
+  const views = nodes
+    .filter((node) => node.layout.diskless || disks.includes(node))
+    .flatMap((node) =>
+      node.peers
+        .filter((peer) => disks.includes(peer))
+        .flatMap((peer) => {
+          const pdsk = node.viewOf(peer)?.pdsk ?? DiskState.DUnknown;
+          if (pdsk !== DiskState.UpToDate)
+            return `${node.letter} takes ${peer.letter} for ${diskStateName(pdsk)}`;
+          return node.outOfSyncBits(peer) > 0
+            ? `${node.letter} keeps out-of-sync bits for ${peer.letter}`
+            : [];
+        }),
+    );
   const hanging = nodes.flatMap(({ application, pending, letter }) => [
     ...(application.isWaiting ? [`I/O hangs on ${letter}`] : []),
     ...(pending > 0 ? [`a command hangs on ${letter}`] : []),
   ]);
   const service = nodes.some(({ application }) => application.isServing) ? [] : ['nobody serves'];
-  return [...links, ...states, ...hanging, ...service, ...views];
+  const volumes = disks.flatMap(({ letter, device }) =>
+    (device?.resource.devices ?? [])
+      .filter(({ vnr, now }) => vnr > 0 && now.disk !== DiskState.UpToDate)
+      .map(({ vnr, now }) => `volume ${vnr} of ${letter} stays ${diskStateName(now.disk)}`),
+  );
+  return [...links, ...states, ...volumes, ...hanging, ...service, ...views];
 }
 
 /** Of a healthy cluster. */
@@ -52,7 +61,7 @@ export function checkDisks(cluster: ManagedCluster): void {
     const [missing] = cluster.ledger.missingIn(area);
     first ??= { letter, area };
     if (missing !== undefined)
-      cluster.report('lost-write', `${letter} is UpToDate and lacks flushed write ${missing}`);
+      cluster.report('lost-write', `${letter} is UpToDate and lacks flushed write ${missing.id}`);
     else if (Buffer.compare(first.area, area) !== 0)
       cluster.report('disks-differ', `${first.letter} and ${letter} are UpToDate and differ`);
   }

@@ -1,71 +1,124 @@
 /**
- * The application on one node: it commits (a write and a flush) and checks what it reads. It outlives a reload or a crash
- * of the daemon, as under a block device: requests wait, and those that were not completed are sent again.
+ * The application on one node: it runs a workload and checks what it reads. It outlives a reload or a crash of the daemon,
+ * as under a block device: requests wait, and those that were not completed are sent again.
  */
 import { type ExportedDevice, type IoWaiter, type Opener } from '../../engine/application-io';
+import { sectorBytes } from '../model/tagged-sectors';
 import { type FindingKind } from './finding';
+import { KnownContents } from './known-contents';
 import { type ManagedNode } from './managed-node';
-import { WRITTEN_AREA } from './write-ledger';
+import { Bursts, Commits, type Requests, type Workload, type WriteKind } from './workloads';
+import { areaOf, offsetOf, type Range, volumeOf, type Write } from './write-ledger';
 
 interface Request {
+  readonly volume: number;
   readonly send: (opener: Opener, waiter: IoWaiter) => void;
   readonly done: (ok: boolean) => void;
   /** Undefined while it is held back. */
   sentTo?: Opener;
 }
 
-export class ManagedApplication {
+/** From a start of the application to the next. */
+interface Session {
+  readonly number: number;
+  readonly workload: Workload;
+  readonly known: KnownContents;
+  unflushed: readonly Write[];
+}
+
+function sendWrite(kind: WriteKind, write: Write, opener: Opener, waiter: IoWaiter): void {
+  const [offset, length] = [offsetOf(write), write.count * sectorBytes];
+  if (write.bytes !== undefined) opener.write(offset, write.bytes, kind === 'fua', waiter);
+  else if (kind === 'discard') opener.discard(offset, length, waiter);
+  else opener.zeroOut(offset, length, write.id % 2 === 0, waiter);
+}
+
+export class ManagedApplication implements Requests {
   isOpen = false;
   /** It got an I/O error, and does nothing more. */
   hasFailed = false;
-  /** The write of the present commit has completed, and its flush has not. */
-  isFlushing = false;
-  private opener: Opener | undefined;
+  /** By volume. */
+  private openers: readonly Opener[] = [];
   private readonly requests = new Set<Request>();
   private isHeld = false;
   private isReading = false;
-  private isCommitting = false;
-  private wantsCommit = false;
+  private session = this.newSession(0);
 
   constructor(private readonly node: ManagedNode) {}
 
+  private newSession(number: number): Session {
+    const workload = (): Workload => {
+      const { load } = this.node.cluster.layout;
+      return load === undefined ? new Commits(this) : new Bursts(this, load, number);
+    };
+    return {
+      number,
+      workload: number === 0 ? new Commits(this) : workload(),
+      known: new KnownContents(),
+      unflushed: [],
+    };
+  }
+
+  get isRunning(): boolean {
+    return this.isOpen && !this.hasFailed;
+  }
   get isWaiting(): boolean {
     return this.requests.size > 0;
   }
-
   get isServing(): boolean {
-    return this.isOpen && !this.hasFailed && !this.isWaiting && this.node.isPrimary;
+    return this.isRunning && !this.isWaiting && this.node.isPrimary;
   }
-
+  get hasUnflushed(): boolean {
+    return this.session.workload.hasUnflushed;
+  }
   get hasRequestsInEngine(): boolean {
     return [...this.requests].some(({ sentTo }) => sentTo !== undefined);
   }
+  get volumes(): number {
+    return this.node.cluster.volumes.length;
+  }
+  get issued(): number {
+    return this.node.cluster.ledger.issued;
+  }
 
-  start(device: ExportedDevice, done: () => void): void {
-    this.open(device, () => {
-      [this.isOpen, this.hasFailed] = [this.opener !== undefined, false];
-      this.read('lost-write', () => this.commit());
+  // --- its life
+
+  start(done: () => void): void {
+    this.open(() => {
+      [this.isOpen, this.hasFailed] = [this.openers.length > 0, false];
+      if (this.isOpen) this.session = this.newSession(this.node.cluster.ledger.newSession());
+      this.read('lost-write', () => this.work('step'));
       done();
     });
   }
 
-  private open(device: ExportedDevice, done: () => void): void {
+  /** All volumes, or none. */
+  private open(done: () => void, opened: readonly Opener[] = []): void {
     const { node } = this;
-    const ended = (opener?: Opener): void => node.later(0, () => ((this.opener = opener), done()));
-    const waiter = { onOpened: ended, onOpenFailed: () => ended() };
-    node.machine.input(() => device.open({ command: 'application', pid: 1 }, true, false, waiter));
+    const device: ExportedDevice | undefined = node.exports[opened.length];
+    if (device === undefined) {
+      this.openers = opened;
+      if (opened.length < this.volumes) this.closeDevice();
+      return done();
+    }
+    const onOpened = (opener: Opener): void => node.later(0, () => this.open(done, [...opened, opener]));
+    const onOpenFailed = (): void =>
+      node.later(0, () => ((this.openers = opened), this.closeDevice(), done()));
+    node.machine.input(() =>
+      device.open({ command: 'application', pid: 1 }, true, false, { onOpened, onOpenFailed }),
+    );
   }
 
   /** Nothing may be waiting. */
   stop(): void {
-    this.isOpen = this.wantsCommit = false;
+    this.isOpen = false;
     this.closeDevice();
   }
 
   closeDevice(): void {
-    const { opener } = this;
-    this.opener = undefined;
-    if (opener !== undefined) this.node.machine.input(() => opener.close());
+    const { openers } = this;
+    this.openers = [];
+    if (openers.length > 0) this.node.machine.input(() => openers.forEach((opener) => opener.close()));
   }
 
   hold(): void {
@@ -75,81 +128,142 @@ export class ManagedApplication {
   release(): void {
     this.isHeld = false;
     for (const request of [...this.requests])
-      if (request.sentTo !== this.opener || !this.opener) this.send(request);
+      if (request.sentTo === undefined || request.sentTo !== this.openers[request.volume]) this.send(request);
   }
 
-  /** With the next daemon. Without a device its requests fail. */
-  resume(device: ExportedDevice | undefined, done: () => void): void {
+  /** With the next daemon. Unless that has the same data, its requests fail. */
+  resume(hasSameData: boolean, done: () => void): void {
     const goOn = (): void => {
       this.release();
       done();
     };
-    this.opener = undefined;
-    if (device === undefined || !this.isOpen) goOn();
-    else this.open(device, goOn);
+    this.openers = [];
+    if (hasSameData && this.isOpen) this.open(goOn);
+    else goOn();
   }
 
-  /** `kind`: what it means if the data are old. */
+  // --- its requests
+
+  work(cause: 'step' | 'status'): void {
+    if (this.isRunning) this.session.workload.work(cause);
+  }
+
+  after(milliseconds: number, action: () => void): void {
+    const { node, session } = this;
+    node.cluster.world.later(milliseconds, () => {
+      if (node.application === this && this.session === session && node.alive) node.later(0, action);
+    });
+  }
+
+  /** All that it writes to. `kind`: what it means if the data are old. */
   read(kind: FindingKind, then = (): void => undefined): void {
-    const { cluster, letter } = this.node;
-    if (!this.isOpen || this.hasFailed || this.isReading) return;
+    if (!this.isRunning || this.isReading) return;
     this.isReading = true;
-    const area = new Uint8Array(WRITTEN_AREA.length);
-    const flushedBefore = cluster.ledger.flushedCount;
-    this.submit(
-      (opener, waiter) => opener.read(WRITTEN_AREA.offset, area, waiter),
-      (ok) => {
+    const next = (volume: number): void => {
+      const ended = (ok: boolean): void => {
+        if (ok && volume + 1 < this.volumes) return next(volume + 1);
         this.isReading = false;
-        if (!ok) return;
-        const [missing] = cluster.ledger.missingIn(area, flushedBefore);
-        if (missing !== undefined)
-          cluster.report(kind, `${letter} is Primary and reads data from before flushed write ${missing}`);
-        then();
-      },
-    );
+        if (ok) then();
+      };
+      this.readRange(areaOf(volume), ended, kind);
+    };
+    next(0);
   }
 
-  /** Now, or after the commit that is under way. */
-  commit(): void {
-    const { node } = this;
-    if (!this.isOpen || this.hasFailed) return;
-    this.wantsCommit = this.isCommitting;
-    if (this.isCommitting) return;
-    this.isCommitting = true;
-    const write = node.cluster.ledger.issue();
-    node.cluster.world.trace.line(() => `${node.letter} application: write ${write.id}`);
-    const ended = (ok: boolean): void => {
-      this.isCommitting = this.isFlushing = false;
-      node.cluster.commitEnded(node, write, ok);
-      if (this.wantsCommit) this.commit();
+  readRange(range: Range, done: Request['done'], kind: FindingKind = 'lost-write'): void {
+    const { cluster, letter } = this.node;
+    const { number, known } = this.session;
+    const bytes = new Uint8Array(range.count * sectorBytes);
+    const [flushed, changeIn] = [cluster.ledger.flushedNow, known.beginRead(range)];
+    const check = (): void => {
+      const [missing] = cluster.ledger.missingIn(bytes, range.first, flushed);
+      const change = changeIn(bytes);
+      if (missing !== undefined)
+        cluster.report(
+          missing.session > number && cluster.layout.load !== undefined ? 'stale-read' : kind,
+          `${letter} is Primary and reads data from before flushed write ${missing.id}`,
+        );
+      else if (change !== undefined)
+        cluster.report('changed-read', `${letter} is Primary and reads ${change}`);
     };
     this.submit(
-      (opener, waiter) => opener.write(write.offset, write.bytes, false, waiter),
+      volumeOf(range),
+      (opener, waiter) => opener.read(offsetOf(range), bytes, waiter),
       (ok) => {
-        this.isFlushing = ok;
-        if (ok) this.submit((opener, waiter) => opener.flush(waiter), ended);
-        else ended(false);
+        if (ok && !this.hasFailed) check();
+        done(ok);
       },
     );
   }
 
-  private submit(send: Request['send'], done: Request['done']): void {
-    const request = { send, done };
+  isBeingWritten(range: Range): boolean {
+    return this.session.known.isBeingWritten(range);
+  }
+
+  write(kind: WriteKind, range: Range, done: Request['done']): Write {
+    const { node, session } = this;
+    const { cluster } = node;
+    const write = cluster.ledger.issue(session.number, range, kind === 'zero-out' || kind === 'discard');
+    this.trace(() => `${kind} ${write.id} at ${offsetOf(write)}+${write.count * sectorBytes}`);
+    session.known.began(write);
+    const completed = cluster.watchWrite(node, write);
+    const ended = (ok: boolean): void => {
+      this.trace(() => `${kind} ${write.id} ${ok ? 'has completed' : 'failed'}`);
+      if (ok) {
+        session.known.completed(write);
+        completed();
+        if (kind === 'fua') cluster.writesFlushed(node, [write]);
+        else session.unflushed = [...session.unflushed, write];
+      }
+      done(ok);
+    };
+    this.submit(volumeOf(write), (opener, waiter) => sendWrite(kind, write, opener, waiter), ended);
+    return write;
+  }
+
+  flush(volume: number, done: Request['done']): void {
+    const { node, session } = this;
+    const writes = session.unflushed.filter((write) => volumeOf(write) === volume);
+    const ended = (ok: boolean): void => {
+      this.trace(() => `flush of ${writes.map(({ id }) => id).join(' ')} ${ok ? 'has completed' : 'failed'}`);
+      // As with fsync, the loss of cached writes is reported once: a flush that ends after that promises nothing.
+      if (ok && !this.hasFailed) {
+        session.unflushed = session.unflushed.filter((write) => !writes.includes(write));
+        node.cluster.writesFlushed(node, writes);
+      }
+      done(ok);
+    };
+    this.submit(volume, (opener, waiter) => opener.flush(waiter), ended);
+  }
+
+  commitEnded(write: Write, ok: boolean): void {
+    this.node.cluster.watcher?.commitEnded(this.node, write, ok);
+  }
+
+  private trace(text: () => string): void {
+    this.node.cluster.world.trace.line(() => `${this.node.letter} application: ${text()}`);
+  }
+
+  private submit(volume: number, send: Request['send'], done: Request['done']): void {
+    const request = { volume, send, done };
+    this.node.cluster.requestCount++;
     this.requests.add(request);
     if (!this.isHeld) this.send(request);
   }
 
   private send(request: Request): void {
-    const { node, opener } = this;
+    const { node } = this;
+    const opener = this.openers[request.volume];
     const end = (ok: boolean): void =>
       node.later(0, () => {
         this.requests.delete(request);
         if (!ok) this.hasFailed = true;
-        if (!ok) node.cluster.availability.check(node, 'gets an I/O error');
+        if (!ok) node.cluster.requestFailed(node);
         request.done(ok);
         if (this.hasFailed) node.cluster.manager.lookAt(node);
       });
     if (opener === undefined) return end(false);
+    if (!node.alive) return;
     request.sentTo = opener;
     node.machine.input(() => request.send(opener, { onIoDone: (error) => end(error === 0) }));
   }

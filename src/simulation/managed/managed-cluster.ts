@@ -11,15 +11,16 @@ import { type Node } from '../cluster/node';
 import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
 import { withLetters } from '../history/arguments';
 import { sectorsPerBlock } from '../model/tagged-sectors';
-import { EvenStream } from '../world/random-stream';
+import { EvenStream, RandomStream } from '../world/random-stream';
 import { World } from '../world/world';
 import { Availability } from './availability';
 import { type Finding, type FindingKind } from './finding';
-import { type Layout, longestTimeout } from '../cluster/layout';
+import { isAsynchronous, type Layout, longestTimeout } from '../cluster/layout';
 import { ManagedNode } from './managed-node';
 import { statusHash } from './node-status';
 import { Promoter } from './promoter';
-import { DEVICE_BLOCKS, UNTOUCHED_BLOCKS, type Write, WriteLedger } from './write-ledger';
+import { DEVICE_BLOCKS, UNTOUCHED_BLOCKS, volumeOf, type Write, WriteLedger } from './write-ledger';
+import { brokenBy } from './stored-invariants';
 
 /** Milliseconds, one way, of a link with protocol A or B: these are chosen for distance. */
 const ASYNCHRONOUS_LAG = 10;
@@ -45,11 +46,15 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   /** When a status last changed. */
   lastChange = 0;
   lastRefusal = '';
-  failedCommits = 0;
+  requestCount = 0;
+  failedRequests = 0;
+  completedWrites = 0;
   private readonly hashes: number[] = [];
 
   constructor(layout: Layout, traceSink?: (line: string) => void) {
-    super(new World(1, traceSink, new EvenStream()), layout, {
+    const luck = layout.luck === undefined ? new EvenStream() : RandomStream.fromSeed(layout.luck);
+    super(new World(1, traceSink, luck), layout, {
+      volumes: layout.volumes ?? 1,
       makeEngine: engineSpeaking(undefined, layout.awaitsRestarts === true ? awaitPeer : undefined),
       dataSectors: DEVICE_BLOCKS * sectorsPerBlock,
     });
@@ -83,7 +88,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     if (!until(() => disks.every((node) => node.diskState === DiskState.Inconsistent))) return false;
     // The disks are empty: no initial sync is needed, if the source can tell all of them so.
     if (disks.length > 1 && disks.every((node) => node === source || source.peers.includes(node)))
-      source.ask(clearBitmapRequest);
+      source.runAll(source.forAllVolumes([clearBitmapRequest]));
     else {
       const forced = [roleRequest('primary', true), roleRequest('secondary')];
       const restore = resourceOptionsRequest({ quorum: 'off', ...source.layout.resource });
@@ -100,20 +105,45 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     return true;
   }
 
-  commit(): void {
-    for (const { application } of this.nodes) application.commit();
+  work(): void {
+    for (const { application } of this.nodes) application.work('step');
   }
-  commitEnded(node: ManagedNode, write: Write, ok: boolean): void {
-    this.world.trace.line(
-      () => `${node.letter} application: write ${write.id} ${ok ? 'is flushed' : 'failed'}`,
-    );
-    this.watcher?.commitEnded(node, write, ok);
-    if (!ok) return void this.failedCommits++;
-    this.ledger.flushed(write);
-    this.availability.checkCopies(node, write);
+
+  /** Call the result when the write has completed. */
+  watchWrite(node: ManagedNode, write: Write): () => void {
+    const cacheLosses = ({ disks }: ManagedNode): number => disks[volumeOf(write)]?.medium.cacheLosses ?? 0;
+    const before = this.nodes.map(cacheLosses);
+    return () => {
+      this.completedWrites++;
+      this.ledger.completed(write);
+      this.checkStored(
+        node,
+        write,
+        this.nodes.filter((one) => cacheLosses(one) !== before[one.index]),
+      );
+    };
+  }
+
+  writesFlushed(node: ManagedNode, writes: readonly Write[]): void {
+    this.ledger.flushed(writes);
+    for (const write of writes) {
+      this.checkStored(node, write, 'flushed');
+      this.availability.checkCopies(node, write);
+    }
     // A former Primary that has not noticed yet must not serve what is old now.
     for (const other of this.nodes) if (other !== node) other.application.read('stale-read');
   }
+
+  private checkStored(node: ManagedNode, write: Write, excused: readonly ManagedNode[] | 'flushed'): void {
+    const broken = isAsynchronous(this.layout) ? undefined : brokenBy(node, write, excused);
+    if (broken !== undefined) this.report('broken-invariant', broken);
+  }
+
+  requestFailed(node: ManagedNode): void {
+    this.failedRequests++;
+    this.availability.check(node, 'gets an I/O error');
+  }
+
   report(kind: FindingKind, text: string): void {
     if (this.findings.some((finding) => finding.kind === kind)) return;
     this.world.trace.line(() => `!!! ${text}`);
@@ -131,7 +161,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       this.fenceAgent.liftBans();
       if (!node.alive) continue;
       this.manager.lookAt(node);
-      if (node.application.isOpen) node.later(0, () => node.application.commit());
+      if (node.application.isOpen) node.later(0, () => node.application.work('status'));
     }
   }
   private readLog(node: ManagedNode, line: string): void {

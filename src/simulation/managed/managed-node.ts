@@ -7,7 +7,8 @@ import { connectRequest } from '../cluster/requests';
 import { type StopKind } from '../world/simulated-host';
 import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
-import { WRITTEN_AREA } from './write-ledger';
+import { AREA_SECTORS, areaOf, offsetOf, volumeOf, type Write } from './write-ledger';
+import { sectorBytes } from '../model/tagged-sectors';
 
 export class ManagedNode extends Node {
   declare readonly cluster: ManagedCluster;
@@ -22,17 +23,35 @@ export class ManagedNode extends Node {
   /** Its daemon was restarted and takes commands, and the application still waits. */
   isResuming = false;
 
-  /** Its bitmap in shared memory, which outlives the daemon. */
-  sharedMemory: Uint32Array | undefined;
+  /** By minor: its bitmaps in shared memory, which outlive the daemon. */
+  sharedMemory = new Map<number, Uint32Array>();
 
   /** A disk that was replaced as a whole cannot know how it differs from one that was away meanwhile. */
   get mayGetFullSync(): boolean {
     return this.needsFullSync || (this.wasAway && this.peers.some(({ needsFullSync }) => needsFullSync));
   }
 
-  /** What its disk holds where the application writes. */
+  get hasBadDisk(): boolean {
+    return this.disks.some(({ fails }) => fails);
+  }
+
+  /** What its disks hold where the application writes. */
   readWrittenArea(): Uint8Array {
-    return this.disk.medium.readNow(WRITTEN_AREA.offset, WRITTEN_AREA.length);
+    const [offset, length] = [offsetOf(areaOf(0)), AREA_SECTORS * sectorBytes];
+    const area = new Uint8Array(this.disks.length * length);
+    this.disks.forEach(({ medium }, volume) =>
+      medium.visible.read(offset, area.subarray(volume * length, (volume + 1) * length)),
+    );
+    return area;
+  }
+
+  /** That write, or a later one. `stored`: also after a power cut. */
+  holds(write: Write, when: 'now' | 'stored'): boolean {
+    const medium = this.disks[volumeOf(write)]?.medium;
+    const bytes = new Uint8Array(write.count * sectorBytes);
+    if (when === 'stored') medium?.readStable(offsetOf(write), bytes);
+    else medium?.visible.read(offsetOf(write), bytes);
+    return this.cluster.ledger.isHeldIn(bytes, write);
   }
 
   override get inFlight(): number {
@@ -45,21 +64,25 @@ export class ManagedNode extends Node {
 
   override start(): void {
     this.boot();
-    this.runAll(this.configuration(), () => this.adjust());
+    this.runAll(this.forAllVolumes(this.configuration()), () => this.adjust());
   }
 
   /** As `drbdadm adjust` does. A disk that fails is left detached, and the node connects all the same. */
   adjust(): void {
     const missing = this.peers.filter((peer) => this.viewOf(peer) === undefined);
-    const newPeers = missing.flatMap((peer) => this.newPeer(peer));
+    const newPeers = this.forAllVolumes(missing.flatMap((peer) => this.newPeer(peer)));
     const connect = (): void =>
       this.runAll(this.peers.filter((peer) => this.standsAlone(peer)).map((peer) => connectRequest(peer)));
     this.runAll(newPeers, () => this.attach(connect));
   }
 
   protected override withPorts(ports: EnginePorts): EnginePorts {
-    const allocate = (_: number, words: number): Uint32Array => (this.sharedMemory = new Uint32Array(words));
-    return { ...ports, sharedMemory: { allocate, release: () => (this.sharedMemory = undefined) } };
+    const allocate = (minor: number, words: number): Uint32Array => {
+      const memory = new Uint32Array(words);
+      this.sharedMemory.set(minor, memory);
+      return memory;
+    };
+    return { ...ports, sharedMemory: { allocate, release: (minor) => void this.sharedMemory.delete(minor) } };
   }
 
   override stop(kind: StopKind): void {
@@ -69,14 +92,18 @@ export class ManagedNode extends Node {
 
   protected override stopped(): void {
     this.application = new ManagedApplication(this);
-    this.sharedMemory = undefined;
+    this.sharedMemory = new Map();
     this.isResuming = false;
     this.cluster.observe();
   }
 
-  override attach(done?: Done): void {
-    if (this.disk.fails || this.absence !== undefined) done?.();
-    else super.attach(done);
+  override attach(done?: Done, disks = this.disks): void {
+    if (this.absence !== undefined) done?.();
+    else
+      super.attach(
+        done,
+        disks.filter(({ fails }) => !fails),
+      );
   }
 
   /** Now, or the moment a disk that is on its way out has gone. */

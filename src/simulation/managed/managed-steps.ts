@@ -4,7 +4,7 @@ import { isDone } from '../cluster/node';
 import { detachRequest, downRequest, resourceOptionsRequest, toPeer } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
 import { commonSteps, onHost, type Steps } from '../history/steps';
-import { canBeAdded } from './choices';
+import { canBeAdded, canReplaceDisk } from './choices';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { crash, reload } from './restart';
@@ -30,23 +30,41 @@ function adjust(node: ManagedNode): void {
   node.runAll([ofResource, ...(node.engine?.hasDisk ? [ofDisk] : []), ...ofPeers], () => node.adjust());
 }
 
+/** The others forget it only when it has left. */
 function remove(node: ManagedNode): void {
-  for (const peer of node.peers.filter(({ isIdle }) => isIdle))
-    peer.run([
-      { command: 'del-peer', ...toPeer(node), force: false },
-      { command: 'forget-peer', ...toPeer(node) },
-    ]);
-  node.absence = 'removed';
-  node.ask(downRequest, () => node.stop('process-killed'));
+  node.ask(downRequest, (reply) => {
+    if (!isDone(reply)) return node.adjust();
+    for (const peer of node.peers.filter(({ alive }) => alive))
+      peer.later(0, () =>
+        peer.run([
+          { command: 'del-peer', ...toPeer(node), force: false },
+          { command: 'forget-peer', ...toPeer(node) },
+        ]),
+      );
+    node.absence = 'removed';
+    node.stop('process-killed');
+  });
 }
 
 /** With an empty disk. */
 function add(node: ManagedNode): void {
   node.stop('process-killed');
-  node.disk.replace();
+  for (const disk of node.disks) disk.replace();
   [node.absence, node.needsFullSync] = [undefined, true];
   for (const peer of node.peers.filter(({ alive }) => alive)) peer.adjust();
   node.start();
+}
+
+/** As the manual has it: detach, a new disk with `create-md`, attach. */
+function replace(node: ManagedNode): void {
+  const attachNew = (): void => {
+    if (node.machine.holdsOpen(node.disk.path)) return;
+    node.disk.replace();
+    node.needsFullSync = true;
+    node.attach();
+  };
+  if (node.engine?.hasDisk) node.ask(detachRequest(), () => node.later(1, attachNew));
+  else attachNew();
 }
 
 const ifIdle = (operation: (node: ManagedNode) => void) => (node: ManagedNode) =>
@@ -60,6 +78,7 @@ export const managedSteps: Steps<ManagedCluster> = {
     down: ifIdle(down),
     adjust: ifIdle(adjust),
     remove: ifIdle(remove),
+    replace: (node) => node.isIdle && canReplaceDisk(node) && replace(node),
     add: (node) => canBeAdded(node) && add(node),
     detach: ifIdle((node) => {
       node.absence = 'detached';
@@ -70,19 +89,19 @@ export const managedSteps: Steps<ManagedCluster> = {
       node.attachSoon();
     },
     mend: (node) => {
-      node.disk.mend();
+      for (const disk of node.disks) disk.mend();
       node.attachSoon();
     },
   }),
   // Ends when a write has completed and is not durable yet.
   write: ({ cluster }) => {
     const { world, nodes, patience } = cluster;
-    cluster.commit();
+    cluster.work();
     const end = world.now() + patience;
-    while (!nodes.some(({ application }) => application.isFlushing) && world.step(end));
+    while (!nodes.some(({ application }) => application.hasUnflushed) && world.step(end));
   },
-  'expect-no-errors': ({ cluster: { failedCommits } }) => {
-    if (failedCommits > 0) throw new Violation(`expected no I/O error, found ${failedCommits}`);
+  'expect-no-errors': ({ cluster: { failedRequests } }) => {
+    if (failedRequests > 0) throw new Violation(`expected no I/O error, found ${failedRequests}`);
   },
   'break-fencing': (args) => void (args.cluster.fenceAgent.brokenAnswer = args.number()),
   'mend-fencing': ({ cluster }) => void (cluster.fenceAgent.brokenAnswer = undefined),

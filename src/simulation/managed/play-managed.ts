@@ -23,6 +23,8 @@ const DECISIVE = new Set<number>(
 const ROUNDS = 6;
 /** Between two nodes, over the longest timeout. Pings and a full sync stay far below it. */
 const EVENTS_A_SECOND = 100;
+/** On each node, for one request of the application. */
+const EVENTS_A_REQUEST = 20;
 
 /** Such a packet is about to arrive. `packet` counts them from 1 since the last step. */
 export interface Moment {
@@ -43,13 +45,24 @@ export function playStep(cluster: ManagedCluster, step: Step, interruptions?: In
   const { world } = cluster;
   const { pause } = step;
   if (perform(cluster, managedSteps, step)) cluster.availability.note(step);
-  if (step.verb !== 'expect') cluster.commit();
+  if (step.verb !== 'expect') cluster.work();
   interruptions?.atOnce();
   if (pause === 'settle') settle(cluster, interruptions?.atPacket);
   else if (typeof pause === 'number') {
     if (pause > 0) world.run(pause);
   } else if ('packet' in pause) runUntilQuiet(cluster, ({ packet }) => packet === pause.packet);
+  else if ('of' in pause) awaitCount(cluster, pause.of, pause.count);
   else awaitLine(cluster, step, pause, ROUNDS * cluster.patience);
+}
+
+function awaitCount(cluster: ManagedCluster, of: 'completion' | 'disk-operation', count: number): void {
+  const { world, nodes, patience } = cluster;
+  const counted = (): number =>
+    of === 'completion'
+      ? cluster.completedWrites
+      : nodes.reduce((sum, { disk }) => sum + disk.medium.operations, 0);
+  const [goal, end] = [counted() + count, world.now() + patience];
+  while (counted() < goal && world.step(end));
 }
 
 function decisivePackets({ nodes }: ManagedCluster, delivery: Delivery): Omit<Moment, 'packet'> | undefined {
@@ -64,14 +77,14 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
   const began = world.now();
   const end = (): number =>
     Math.min(Math.max(began, cluster.lastChange) + patience, began + ROUNDS * patience);
-  const mostEvents =
-    world.eventCount + (EVENTS_A_SECOND * nodes.length ** 2 * Math.max(patience, 30_000)) / 1000;
+  const ownEvents = (): number => world.eventCount - EVENTS_A_REQUEST * nodes.length * cluster.requestCount;
+  const mostEvents = ownEvents() + (EVENTS_A_SECOND * nodes.length ** 2 * Math.max(patience, 30_000)) / 1000;
   let packet = 0;
   for (let event = world.nextEvent; event !== undefined && event.time <= end(); event = world.nextEvent) {
     const arriving = endsAt && event.delivery && decisivePackets(cluster, event.delivery);
     if (arriving !== undefined && endsAt?.({ packet: ++packet, ...arriving }) === true) return;
     world.step();
-    if (world.eventCount > mostEvents)
+    if (ownEvents() > mostEvents)
       throw new Violation(`the nodes never fall quiet: ${complaints(cluster).slice(0, 2).join(', ')}`);
   }
   world.run(Math.max(0, end() - world.now()));
@@ -81,10 +94,10 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
 function nudge(cluster: ManagedCluster): boolean {
   const began = cluster.world.now();
   for (const node of cluster.nodes) {
-    if (!node.alive) continue;
+    if (!node.alive || node.machine.isFrozen) continue;
     if (node.pending === 0) node.attach();
     cluster.manager.lookAt(node);
-    node.application.read('lost-write', () => node.application.commit());
+    node.application.read('lost-write', () => node.application.work('status'));
   }
   cluster.world.run(2000);
   return cluster.lastChange >= began;
@@ -122,7 +135,15 @@ export function withCluster(
   return cluster;
 }
 
-/** Faults that the steps leave in force end one after the other. */
+/** Faults that are still in force end one after the other. */
+export function repairAll(cluster: ManagedCluster, isSettled: boolean): void {
+  if (!isSettled) settle(cluster);
+  for (let left = 4 * cluster.nodes.length ** 2; left > 0; left--) {
+    const [step] = possibleRepairs(cluster);
+    if (step !== undefined) playStep(cluster, step);
+  }
+}
+
 export function playManaged(
   layout: Layout,
   steps: readonly Step[],
@@ -130,11 +151,7 @@ export function playManaged(
 ): ManagedCluster {
   const play = (cluster: ManagedCluster): void => {
     for (const step of steps) playStep(cluster, step);
-    if (steps.at(-1)?.pause !== 'settle') settle(cluster);
-    for (let left = 4 * cluster.nodes.length ** 2; left > 0; left--) {
-      const [step] = possibleRepairs(cluster);
-      if (step !== undefined) playStep(cluster, step);
-    }
+    repairAll(cluster, steps.at(-1)?.pause === 'settle');
   };
   return withCluster(layout, play, traceSink);
 }

@@ -78,10 +78,9 @@ export class Promoter {
   promote(node: ManagedNode, force = false): void {
     const { availability } = this.cluster;
     const start = (): void => {
-      const [device] = node.exports;
-      if (device === undefined) return;
+      if (node.exports[0] === undefined) return;
       node.pending++;
-      node.application.start(device, () => {
+      node.application.start(() => {
         node.pending--;
         if (node.isPrimary) availability.promoted(node);
       });

@@ -24,7 +24,11 @@ const [START, DRAIN, PATIENCE] = [150, 5000, 20_000];
 
 function restart(node: ManagedNode, record: ResourceRecord, after: 'reload' | 'crash'): void {
   const { application, sharedMemory, machine } = node;
-  const former = sharedMemory && FormerBitmap.take(sharedMemory);
+  const former = new Map<number, FormerBitmap>();
+  for (const [minor, memory] of sharedMemory) {
+    const bitmap = FormerBitmap.take(memory);
+    if (bitmap !== undefined) former.set(minor, bitmap);
+  }
   const obstacle = whyNotResumable(record.snapshot);
   application.hold();
   node.stop('process-killed');
@@ -36,13 +40,13 @@ function restart(node: ManagedNode, record: ResourceRecord, after: 'reload' | 'c
     node.cluster.world.trace.line(() => `${node.name} after the ${after}: ${failure ?? 'resumed'}`);
     const settle = (): void =>
       machine.input(() => resumption.settleRole(failure !== undefined, () => node.pending--));
-    node.later(0, () => application.resume(failure === undefined ? node.exports[0] : undefined, settle));
+    node.later(0, () => application.resume(failure === undefined, settle));
   };
   const setUp = (host = node.engine?.host): void => {
     if (host === undefined) return;
     const resumption = new Resumption(host, obstacle === undefined ? record : withoutUsers(record), after);
     resumption.createObjects(() =>
-      resumption.attachAndConnect(new Map(former && [[0, former]]), () => {
+      resumption.attachAndConnect(former, () => {
         node.isResuming = true;
         resumption.whenReady(PATIENCE, (failure) => resume(resumption, obstacle ?? failure));
       }),

@@ -28,6 +28,11 @@ export class DiskMedium {
   version = 0;
   /** Its cache is the page cache in front of a block device. */
   needsWriteBack = false;
+  /** While it hangs: the ends of the operations that it was asked for. */
+  hanging: (() => void)[] | undefined;
+  /** Operations that have ended. */
+  operations = 0;
+  cacheLosses = 0;
 
   constructor(
     readonly path: string,
@@ -38,6 +43,12 @@ export class DiskMedium {
   ) {
     this.visible = new SparseBytes(garbage);
     this.stable = new SparseBytes(garbage);
+  }
+
+  stopHanging(): void {
+    const { hanging = [] } = this;
+    this.hanging = undefined;
+    for (const end of hanging) end();
   }
 
   /** The disk is larger from now on: an extended volume. */
@@ -77,6 +88,7 @@ export class DiskMedium {
    */
   losePower(random: RandomStream, inFlight: readonly CachedWrite[]): void {
     this.version++;
+    this.cacheLosses++;
     const keepMost = random.fraction();
     const writes = [...this.cache, ...inFlight];
     for (const write of writes) {
@@ -92,6 +104,7 @@ export class DiskMedium {
   loseCache(): void {
     if (this.cache.length === 0) return;
     this.version++;
+    this.cacheLosses++;
     const lost = this.cache.splice(0);
     for (const write of lost) if (write.stable) put(this.stable, write.offset, write.length, write.bytes);
     for (const write of lost) this.visible.copyRange(this.stable, write.offset, write.length);

@@ -19,6 +19,8 @@ export class HostLife {
   private tasks: Task[] = [];
   private turnEnds: TurnEnd[] = [];
   private callsUntilCrash = Infinity;
+  /** While it is frozen: what has come meanwhile. */
+  private postponed: (() => void)[] | undefined;
 
   constructor(
     readonly hostName: string,
@@ -44,8 +46,30 @@ export class HostLife {
     throw new Crashed();
   }
 
+  get isFrozen(): boolean {
+    return this.alive && this.postponed !== undefined;
+  }
+
+  /** As by SIGSTOP: its clock goes on, and its kernel accepts connections. */
+  freeze(): void {
+    this.postponed ??= [];
+  }
+
+  thaw(): void {
+    const { postponed = [] } = this;
+    this.postponed = undefined;
+    for (const action of postponed) this.whenRunning(action);
+  }
+
+  /** Now, or when it is thawed. */
+  whenRunning(action: () => void): void {
+    if (this.postponed !== undefined) this.postponed.push(action);
+    else if (this.alive) action();
+  }
+
   input(action: () => void): void {
     if (!this.alive) return;
+    if (this.isFrozen) return this.whenRunning(() => this.input(action));
     if (this.busy) throw new Error(`inputs nest on ${this.hostName}`);
     this.busy = true;
     try {
@@ -80,7 +104,7 @@ export abstract class HostEvent extends SimulatedEvent {
     super();
   }
   override happen(): void {
-    if (this.life.alive) this.life.input(() => this.handle());
+    if (this.life.alive) this.life.input(() => this.cancelled || this.handle());
   }
   protected abstract handle(): void;
 }

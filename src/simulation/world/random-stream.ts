@@ -78,6 +78,11 @@ export class RandomStream implements Random {
   between(low: number, high: number): number {
     return low + this.below(high - low + 1);
   }
+  /** Each order of magnitude is as likely as any other. */
+  logUniform(low: number, high: number): number {
+    return low * (high / low) ** this.fraction();
+  }
+
   pick<T>(items: readonly T[]): T {
     const item = items[this.below(items.length)];
     if (item === undefined) throw new Error('pick from an empty list');

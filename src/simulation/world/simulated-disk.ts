@@ -165,6 +165,10 @@ export class SimulatedDisk implements Disk {
 
   /** The operation takes effect and its waiter is told. */
   complete(operation: DiskOperation): void {
+    const { medium, world } = this;
+    if (medium.hanging !== undefined && !['answer', 'refresh-size'].includes(operation.action))
+      return void medium.hanging.push(() => world.events.push(operation, world.now() + 0.01));
+    medium.operations++;
     this.inFlight.delete(operation);
     const error = this.apply(operation);
     if (this.abandoned && this.closed && this.inFlight.size === 0) this.whenClosed();
@@ -291,6 +295,10 @@ export class SimulatedDisks implements Disks {
       }
     }
   }
+  isOpen(path: string): boolean {
+    return this.claims.has(path);
+  }
+
   get openCount(): number {
     return this.opened.size;
   }

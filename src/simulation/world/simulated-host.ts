@@ -70,6 +70,14 @@ export class SimulatedHost {
   get openDisks(): number {
     return this.alive ? (this.disks?.openCount ?? 0) : 0;
   }
+  holdsOpen(path: string): boolean {
+    return this.alive && this.disks?.isOpen(path) === true;
+  }
+
+  get isFrozen(): boolean {
+    return this.life?.isFrozen === true;
+  }
+
   /** Starts a life; returns the ports for its engine. */
   start(): EnginePorts {
     if (this.alive) throw new Error(`${this.name} runs already`);

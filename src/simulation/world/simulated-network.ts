@@ -87,6 +87,14 @@ export class SimulatedNetwork {
         this.world.later(this.random.fraction() * 0.2, () => stream.receiveEnd(Errno.ECONNRESET));
     }
   }
+  /** Only `one` sees its streams to `two` end. They stay half open, and swallow what `two` sends. */
+  resetOneEnd(one: string, two: string): void {
+    this.world.trace.line(() => `streams between ${one} and ${two} are reset at the first`);
+    for (const stream of this.streams)
+      if (stream.local.host === one && stream.remote.host === two)
+        this.world.later(0, () => stream.receiveEnd(Errno.ECONNRESET));
+  }
+
   /** What this address has sent and has not arrived yet is lost. */
   dropSentBy(address: string): void {
     for (const stream of this.streams) if (stream.local.host === address) stream.outgoing.discard();

@@ -172,6 +172,7 @@ export class Pipe implements TurnEnd {
     if (segment === undefined) return;
     if (!this.world.network.reaches(this)) return this.world.network.stall(this);
     if (this.target.isGone) return this.refuse();
+    if (this.target.life.isFrozen) return this.target.life.whenRunning(() => this.retry());
     if (!this.target.canTake) return;
     const bytes = this.shiftSegment(segment);
     const next = this.flight[0];

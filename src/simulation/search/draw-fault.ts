@@ -1,0 +1,26 @@
+/** The faults of the search, as steps of a history. */
+import { type ManagedCluster } from '../managed/managed-cluster';
+import { type RandomStream } from '../world/random-stream';
+
+const OF_HOSTS = ['kill', 'power-off', 'crash', 'freeze', 'isolate'];
+const OF_LINKS = ['unplug', 'hold', 'cut', 'reset', 'half-reset'];
+const OF_DISKS = ['fail', 'pull', 'refuse-writes', 'hang', 'fail-sometimes'];
+export const FAULTS = [...OF_HOSTS, ...OF_LINKS, ...OF_DISKS];
+
+/** Undefined: this kind cannot hit the node that was drawn. */
+export function drawFault(cluster: ManagedCluster, random: RandomStream, kind: string): string | undefined {
+  const node = random.pick(cluster.nodes);
+  const { letter } = node;
+  if (!node.alive || node.machine.isFrozen || node.peers.length === 0) return undefined;
+  if (OF_LINKS.includes(kind)) {
+    const peer = random.pick(node.peers);
+    return cluster.isCut(node, peer) ? undefined : `${kind} ${letter} ${peer.letter}`;
+  }
+  if (kind === 'crash') return node.isIdle ? `crash ${letter}` : undefined;
+  if (OF_HOSTS.includes(kind)) return `${kind} ${letter}`;
+  if (node.layout.diskless || node.hasBadDisk) return undefined;
+  const volume = random.pick(cluster.volumes);
+  const disk = volume === 0 ? letter : `${letter} volume ${volume}`;
+  if (kind !== 'fail-sometimes') return `${kind} ${disk}`;
+  return `fail ${disk} ${random.pick(['reads', 'writes', 'writes', 'flushes'])}${random.pick(['', ' 0.1', ' 0.3'])}`;
+}

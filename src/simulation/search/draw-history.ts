@@ -1,0 +1,189 @@
+/**
+ * One random history. Each draws a world of its own: how fast links and disks are, which faults it has, and what the application does.
+ * It is played as it is drawn, since what can happen next depends on the cluster, and comes out as text that replays exactly.
+ */
+import { type Load } from '../cluster/layout';
+import { parseHistory, parseStep, printStep } from '../history/parse-history';
+import { canReplaceDisk, possibleOperations, possibleRepairs } from '../managed/choices';
+import { type Finding } from '../managed/finding';
+import { type ManagedCluster } from '../managed/managed-cluster';
+import { type ManagedNode } from '../managed/managed-node';
+import { playStep, repairAll, withCluster } from '../managed/play-managed';
+import { RandomStream } from '../world/random-stream';
+import { drawFault, FAULTS } from './draw-fault';
+
+export interface Limits {
+  readonly faults: number;
+  readonly operations: number;
+}
+
+/** Log lines after which a step may come at once. */
+const MOMENTS = ['new current UUID', 'Began resync', 'Resync done', 'uuid_compare', 'Preparing', 'Committing']
+  .concat('disk(', 'pdsk(', 'conn(', 'repl(', 'quorum(', 'role(')
+  .concat('-> UpToDate', '-> Outdated', '-> Inconsistent', '-> Failed', '-> Connected');
+
+const drawLoad = (random: RandomStream): Load => ({
+  seed: random.between(1, 999),
+  writers: random.pick([1, 1, 2, 4, 8]),
+  burst: random.pick([0, 2, 6, 16, 40]),
+  later: random.pick([0, 2, 6]),
+  think: random.pick([0, 0, 1, 10, 100]),
+  eager: random.pick([0, 0.2, 1]),
+  flushes: random.pick([0.03, 0.15, 0.4, 1]),
+  fua: random.pick([0, 0, 0.1, 0.6]),
+  zeros: random.pick([0, 0, 0.2]),
+  reads: random.pick([0, 0.1, 0.4]),
+  overlaps: random.pick([0, 0, 1]),
+  blocks: random.pick([4, 32, 32]),
+  sectors: random.pick([0, 0, 12, 40]),
+});
+
+function drawSettings(random: RandomStream): string[] {
+  const load = Object.entries(drawLoad(random)).map(([name, value]) => `${name}=${value}`);
+  return [
+    ...(random.chance(0.5) ? [`luck ${random.between(1, 99_999)}`] : []),
+    ...(random.chance(0.1) ? ['volumes 2'] : []),
+    ...(random.chance(0.7) ? [`load ${load.join(' ')}`] : []),
+  ];
+}
+
+class Drawing {
+  /** Most milliseconds of a slow link and of a slow disk, and how many of them are slow. */
+  private readonly speeds: { readonly link: number; readonly disk: number; readonly share: number };
+  /** How often a step does not wait for the cluster to settle. */
+  private readonly hurry: number;
+  private readonly faults: readonly string[];
+
+  constructor(
+    private readonly cluster: ManagedCluster,
+    private readonly random: RandomStream,
+    private readonly lines: string[],
+  ) {
+    const [link, disk] = [random.pick([0, 2, 10, 80]), random.pick([0, 2, 10, 100])];
+    this.speeds = { link, disk, share: random.pick([0.2, 0.5, 1]) };
+    this.hurry = random.pick([0.5, 0.85, 1]);
+    const some = FAULTS.filter(() => random.chance(0.35));
+    this.faults = some.length > 0 ? some : FAULTS;
+  }
+
+  play({ faults, operations }: Limits): void {
+    const { cluster, random } = this;
+    for (const node of cluster.nodes) this.drawSpeeds(node, node.peers);
+    if (random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
+    for (let left = 10 * (faults + operations + 4); left > 0; left--) {
+      const repairs = possibleRepairs(cluster);
+      if (repairs.length > 0 && (faults + operations === 0 || random.chance(0.35)))
+        this.repair(printStep(random.pick(repairs)));
+      else if (faults + operations === 0) return;
+      else if (random.below(faults + operations) < faults)
+        faults -= Number(this.step(drawFault(cluster, random, random.pick(this.faults))));
+      else operations -= Number(this.step(this.drawOperation()));
+    }
+  }
+
+  private line(text: string): void {
+    this.lines.push(text);
+    playStep(this.cluster, parseStep(text));
+  }
+
+  private between(low: number, high: number): number {
+    return Number(this.random.logUniform(low, high).toPrecision(2));
+  }
+
+  /** Within a few round trips. */
+  private shortly(): number {
+    return this.between(0.05, 5 * (2 + Math.max(this.speeds.link, this.speeds.disk)));
+  }
+
+  private drawSpeeds(node: ManagedNode, peers: readonly ManagedNode[]): void {
+    const { random, speeds } = this;
+    const slow = (most: number): boolean => most > 0 && random.chance(speeds.share);
+    if (!node.layout.diskless && slow(speeds.disk))
+      this.line(`slow-disk ${node.letter} ${this.between(speeds.disk / 20, speeds.disk)},`);
+    for (const link of peers
+      .filter(() => slow(speeds.link))
+      .map(({ letter }) => `${node.letter} ${letter}`)) {
+      const delay = (): number => this.between(speeds.link / 20, speeds.link);
+      this.line(`lag ${link} ${delay()}${random.pick(['', ' data', ' data', ' control'])},`);
+      if (random.chance(0.1)) this.line(`jitter ${link} ${delay()},`);
+      if (random.chance(0.02)) this.line(`lossy ${link} 0.03,`);
+    }
+  }
+
+  /** A repair makes that disk or link fast, so its speed is drawn again. */
+  private repair(action: string): void {
+    const [verb, ...letters] = action.split(' ');
+    const nodes = this.cluster.nodes.filter(({ letter }) => letters.includes(letter));
+    if (verb !== 'heal' && verb !== 'mend') return void this.step(action);
+    this.line(`${action},`);
+    for (const node of nodes)
+      this.drawSpeeds(
+        node,
+        nodes.filter((peer) => peer !== node),
+      );
+    this.step('wait');
+  }
+
+  /** Each verb is as likely as any other, however many nodes it can hit. */
+  private drawOperation(): string | undefined {
+    const { cluster, random } = this;
+    const replaceable = cluster.nodes.filter((node) => node.isIdle && canReplaceDisk(node));
+    const all = [
+      ...possibleOperations(cluster).map(printStep),
+      ...replaceable.filter(({ absence }) => absence === undefined).map(({ letter }) => `replace ${letter}`),
+    ];
+    const verbs = [...new Set(all.map((action) => action.split(' ')[0]))];
+    if (verbs.length === 0) return void this.line('wait');
+    const verb = random.pick(verbs);
+    return random.pick(all.filter((action) => action.startsWith(`${verb} `)));
+  }
+
+  private step(action: string | undefined): boolean {
+    const { random } = this;
+    if (action === undefined) return false;
+    const pause = random.chance(this.hurry) ? this.drawPause() : '';
+    this.line(action + pause);
+    if (pause.includes('until') && random.chance(0.5)) this.line(`wait, ${this.shortly()} ms`);
+    // Longer than `ko-count` and `disk-timeout` allow.
+    if (/^(hang|freeze)/.test(action) && random.chance(0.4))
+      this.line(`wait, ${this.between(40_000, 80_000)} ms`);
+    return true;
+  }
+
+  private drawPause(): string {
+    const { random, cluster } = this;
+    const few = (): number => 1 + random.below(random.pick([4, 12, 40]));
+    return random.pick([
+      () => ',',
+      () => `, ${this.shortly()} ms`,
+      () => `, ${this.shortly()} ms`,
+      () => `, ${this.between(50, 1500)} ms`,
+      () => `, ${this.between(1500, 22_000)} ms`,
+      () => `, until packet ${few()}`,
+      () => `, until packet ${few()}`,
+      () => `, until completion ${1 + random.below(4)}`,
+      () => `, until disk-operation ${few()}`,
+      () => `, until ${random.pick(cluster.nodes).letter}: ${random.pick(MOMENTS)}`,
+      () => `, until ${random.pick(cluster.nodes).letter}: ${random.pick(MOMENTS)}`,
+    ])();
+  }
+}
+
+/** `layout`: its settings. `lines` follow these, and have at most so many faults and operations. */
+export function drawHistory(
+  layout: readonly string[],
+  seed: number,
+  limits: Limits,
+): { readonly lines: readonly string[]; readonly findings: readonly Finding[] } {
+  const random = RandomStream.fromSeed(seed);
+  const lines = drawSettings(random);
+  const { managed } = parseHistory([...layout, ...lines].join(';'));
+  if (managed === undefined) throw new Error('the search needs a layout with a manager');
+  const upTo = (most: number): number => (random.chance(0.7) ? most : random.between(0, most));
+  const { findings } = withCluster(managed, (cluster) => {
+    const counts = { faults: upTo(limits.faults), operations: upTo(limits.operations) };
+    new Drawing(cluster, random, lines).play(counts);
+    repairAll(cluster, parseHistory(lines.join(';')).steps.at(-1)?.pause === 'settle');
+  });
+  return { lines, findings };
+}

@@ -1,0 +1,79 @@
+/** `npm run search`: see docs/internals/simulation.md. */
+import { randomInt } from 'node:crypto';
+import { parseArgs } from 'node:util';
+import { Histogram } from '../cluster/histogram';
+import { choiceOf, numberOf, print, runCommand } from '../command-line';
+import { layouts } from '../explorer/layouts';
+import { COUNTED, type Found, searchOne, shortened } from './search';
+import { watchBranches } from './untaken-branches';
+
+const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]...
+  --seconds N     of processor time (default 60)
+  --histories N   so many, however long they take
+  --seed S        default: a fresh one
+  --faults N      at most so many in a history (default 2)
+  --operations N  the same for operations (default 1)
+  --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
+  --all           also print the histories with a full sync, an outage or too few copies
+  --shorten N     replays that may be spent on shortening a finding (default 300)
+  --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
+
+function readCommand() {
+  const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
+  const numbers = {
+    seconds: text,
+    histories: text,
+    seed: text,
+    faults: text,
+    operations: text,
+    shorten: text,
+  };
+  const { values } = parseArgs({
+    options: { ...numbers, layout: { ...text, multiple: true }, all: flag, branches: flag },
+  });
+  const names = values.layout?.map((name) => choiceOf(name, [...layouts.keys()]));
+  const histories = numberOf(values.histories, 1) ?? Infinity;
+  return {
+    ...values,
+    layouts: new Map([...layouts].filter(([name]) => names?.includes(name) ?? true)),
+    histories,
+    seconds: numberOf(values.seconds, 1) ?? (histories === Infinity ? 60 : Infinity),
+    seed: numberOf(values.seed, 0) ?? randomInt(2 ** 40),
+    faults: numberOf(values.faults, 0) ?? 2,
+    operations: numberOf(values.operations, 0) ?? 1,
+    shorten: numberOf(values.shorten, 0) ?? 300,
+  };
+}
+type Command = ReturnType<typeof readCommand>;
+
+function processorSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
+
+function printFound(found: Found, command: Command): void {
+  const { kind, text, layout, lines } = shortened(found, layouts.get(found.layout) ?? [], command.shorten);
+  print(`${COUNTED.includes(kind) ? 'counted' : 'FAILED'} ${kind}: ${text}`);
+  print(`  npm run explore -- --layout ${layout} --play '${lines.join('; ')}'`);
+}
+
+async function main(command: Command): Promise<boolean> {
+  const { seed, faults, operations } = command;
+  const untaken = command.branches ? await watchBranches(__filename) : undefined;
+  print(`seed ${seed}, up to ${faults} faults and ${operations} operations, ${command.layouts.size} layouts`);
+  const kinds = new Histogram();
+  let [played, failed] = [0, 0];
+  for (; played < command.histories && processorSeconds() < command.seconds; played++) {
+    const found = searchOne(command, played);
+    if (found === undefined) continue;
+    kinds.count(found.kind);
+    if (!COUNTED.includes(found.kind)) failed++;
+    if (command.all || !COUNTED.includes(found.kind)) printFound(found, command);
+  }
+  for (const line of [...((await untaken?.()) ?? []), ...kinds.lines()]) print(line);
+  print(`seed ${seed}: ${played} histories in ${Math.round(processorSeconds())} s of processor time`);
+  print(`${played - failed} passed, ${failed} failed`);
+  return failed === 0;
+}
+
+void runCommand(usage, readCommand, main);

@@ -1,0 +1,43 @@
+/** Plays random histories on managed clusters, and shortens those that break a promise. */
+import { parseHistory } from '../history/parse-history';
+import { type Finding, type FindingKind, worstOf } from '../managed/finding';
+import { playManaged } from '../managed/play-managed';
+import { RandomStream } from '../world/random-stream';
+import { drawHistory, type Limits } from './draw-history';
+import { shortenHistory } from './shorten-history';
+
+/** They cost time or copies, and no data: the search counts them, and does not fail. */
+export const COUNTED: readonly FindingKind[] = ['full-sync', 'unavailable', 'too-few-copies'];
+
+export interface Found extends Finding {
+  readonly layout: string;
+  /** To be played after the settings of the layout. */
+  readonly lines: readonly string[];
+}
+
+export interface SearchOptions extends Limits {
+  /** The settings of each, by name. They take turns. */
+  readonly layouts: ReadonlyMap<string, readonly string[]>;
+  readonly seed: number;
+}
+
+/** History number `index` of a seed, if it has a finding. */
+export function searchOne(options: SearchOptions, index: number): Found | undefined {
+  const [layout, settings] = [...options.layouts][index % options.layouts.size] ?? ['', []];
+  const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
+  const { lines, findings } = drawHistory(settings, random.u32() * 2 ** 20 + random.below(2 ** 20), options);
+  const worst = worstOf(findings);
+  return worst && { ...worst, layout, lines };
+}
+
+export function shortened(found: Found, settings: readonly string[], mostRuns: number): Found {
+  let { text } = found;
+  const fails = (lines: readonly string[]): boolean => {
+    const { managed, steps } = parseHistory([...settings, ...lines].join(';'));
+    const worst = managed && worstOf(playManaged(managed, steps).findings);
+    if (worst?.kind === found.kind) text = worst.text;
+    return worst?.kind === found.kind;
+  };
+  const lines = shortenHistory(found.lines, fails, mostRuns);
+  return { ...found, lines, text };
+}
