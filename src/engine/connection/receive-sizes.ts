@@ -221,7 +221,14 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   if (size === 0 || size === device.size) return 'ok';
   const fromDiskless = sizes.dSize === 0;
   if (device.size > 0 && (fromDiskless || hasSmallerPeer(peerDevice, size))) return 'ok';
+  // Its disk was away while the device grew, and follows when it meets another disk.
+  const canFollow = device.size > size && sizes.dSize >= device.size;
+  if (canFollow && !peerDevice.inHandshake) return 'ok';
   if (device.size > size && resource.now.role === Role.Primary) {
+    if (canFollow) {
+      noteHandshakeResult(peerDevice, 'retry');
+      return 'ok';
+    }
     const text = `The peer's device size is too small! (${size} < ${device.size} sectors); demote me first!`;
     return refuse(peerDevice, text);
   }

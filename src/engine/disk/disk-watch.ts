@@ -42,6 +42,7 @@ class Watched implements DiskWaiter {
     private readonly watch: DiskWatch,
     readonly since: number,
     readonly waiter: DiskWaiter,
+    readonly changesData: boolean,
   ) {}
   onDiskDone(error: ErrnoCode): void {
     this.watch.ended(this, error);
@@ -52,6 +53,8 @@ export class DiskWatch {
   gaveUp = false;
   /** Of the request that failed last. */
   lastError: ErrnoCode = 0;
+  /** A write or a flush has failed. What the disk has dropped from its cache then, no later flush brings back. */
+  mayHaveDroppedCache = false;
   private readonly disks = new Set<Disk>();
   private oldest: Watched | undefined;
   private newest: Watched | undefined;
@@ -88,13 +91,13 @@ export class DiskWatch {
   }
 
   /** The waiter to give to the disk. Undefined: the disk is not to be asked, and `waiter` gets an error. */
-  begin(waiter: DiskWaiter): DiskWaiter | undefined {
+  begin(waiter: DiskWaiter, changesData = false): DiskWaiter | undefined {
     const { scheduler } = this.owner;
     if (this.gaveUp) {
       scheduler.soon({ run: () => waiter.onDiskDone(Errno.EIO) });
       return undefined;
     }
-    const request = new Watched(this, scheduler.now(), waiter);
+    const request = new Watched(this, scheduler.now(), waiter, changesData);
     request.older = this.newest;
     if (this.newest) this.newest.newer = request;
     else this.oldest = request;
@@ -106,6 +109,7 @@ export class DiskWatch {
     if (this.gaveUp) return;
     this.answeredAt = this.owner.scheduler.now();
     if (error !== 0) this.lastError = error;
+    if (error !== 0 && request.changesData && error !== Errno.ENOSPC) this.mayHaveDroppedCache = true;
     const { older, newer } = request;
     if (older) older.newer = newer;
     else this.oldest = newer;
@@ -148,8 +152,6 @@ export class WatchedDisk implements Omit<Disk, 'abandon'> {
   /** Flushes that were asked for so far. */
   flushMark = 0;
   private flushedMark = 0;
-  /** What that flush has dropped no later one brings back. */
-  private hasFailedFlush = false;
 
   constructor(
     readonly port: Disk,
@@ -187,26 +189,26 @@ export class WatchedDisk implements Omit<Disk, 'abandon'> {
     if (watched) this.port.read(offset, into, watched);
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
-    const watched = this.watch.begin(waiter);
+    const watched = this.watch.begin(waiter, true);
     if (watched) this.port.write(offset, from, fua, watched);
   }
   flush(waiter: DiskWaiter): void {
     const mark = ++this.flushMark;
     const watched = this.watch.begin({
       onDiskDone: (error) => {
-        this.hasFailedFlush ||= error !== 0;
-        if (!this.hasFailedFlush) this.flushedMark = Math.max(this.flushedMark, mark);
+        this.watch.mayHaveDroppedCache ||= error !== 0;
+        if (!this.watch.mayHaveDroppedCache) this.flushedMark = Math.max(this.flushedMark, mark);
         waiter.onDiskDone(error);
       },
     });
     if (watched) this.port.flush(watched);
   }
   discard(offset: number, length: number, waiter: DiskWaiter): void {
-    const watched = this.watch.begin(waiter);
+    const watched = this.watch.begin(waiter, true);
     if (watched) this.port.discard(offset, length, watched);
   }
   zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
-    const watched = this.watch.begin(waiter);
+    const watched = this.watch.begin(waiter, true);
     if (watched) this.port.zeroOut(offset, length, mayUnmap, watched);
   }
   /** A disk that cannot tell has data everywhere. */

@@ -28,10 +28,10 @@ function mayBeRaisedByPrimary({ peerDevice: { device, resource, peerNodeId } }: 
 const isDisklessPrimary = (peer: PeerDevice, when: 'now' | 'next'): boolean =>
   peer.connection[when].peerRole === Role.Primary && peer[when].pdsk === DiskState.Diskless;
 
-/** It is lost during a resync, when all blocks were on their way to it or there. */
+/** It is lost during a resync, or its disk fails, when all blocks were on their way to it or there. */
 export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceChange): boolean {
   if (old.pdsk !== DiskState.Inconsistent || old.repl < ReplicationState.Established) return false;
-  if (next.repl !== ReplicationState.Off) return false;
+  if (next.repl !== ReplicationState.Off && next.pdsk !== DiskState.Failed) return false;
   // Without a disk we are not its source, and do not see how far it has got.
   if (peerDevice.device.backing === undefined) return true;
   if (peerDevice.bitmapSlot < 0) return false;

@@ -119,7 +119,7 @@ export function weakNodes(node: DeviceChange, side: Side): NodeMask {
   let strong = node[side].disk === DiskState.UpToDate ? nodeBit(resource.nodeId) : NO_NODES;
   for (const peer of node.peers) {
     const { pdsk, repl } = peer[side];
-    if (repl === ReplicationState.Ahead) continue;
+    if (getsBitsOnly(repl)) continue;
     // A Consistent peer takes no new UUID until it is known to be UpToDate. An Inconsistent one keeps that state while it is absent.
     const getsWrites =
       pdsk === DiskState.UpToDate || (pdsk === DiskState.Inconsistent && repl !== ReplicationState.Off);
@@ -148,6 +148,12 @@ export const isOrBecomesSyncTarget = (repl: ReplicationState): boolean =>
   repl === ReplicationState.Behind;
 export const isOrBecomesSyncSource = (repl: ReplicationState): boolean =>
   isSyncSource(repl) || repl === ReplicationState.WFBitMapS || repl === ReplicationState.Ahead;
+/** The peer is sent P_OUT_OF_SYNC in place of our writes, whatever its disk state is. */
+export const getsBitsOnly = (repl: ReplicationState): boolean =>
+  repl === ReplicationState.Ahead ||
+  repl === ReplicationState.WFBitMapS ||
+  repl === ReplicationState.StartingSyncS;
+
 /** Congestion has stopped replication, and a resync is to follow. */
 export const isAheadOrBehind = (repl: ReplicationState): boolean => repl >= ReplicationState.Ahead;
 /** SyncSource..PausedSyncT without the verify states: a resync, running or paused. */

@@ -13,6 +13,7 @@ import { complement, hasNode, nodesIn } from '../node-mask';
 import { currentUuidOf, isUnwritten } from './data-trust';
 import { hasYetToConfirmUuid } from './unflushed-writes';
 import { skippedUuids } from './unused-uuid';
+import { getsBitsOnly } from './derived';
 
 export type NodeData =
   /** It has our current UUID, and follows into the next one. */
@@ -93,7 +94,7 @@ export function isOnlyCurrentDisk(device: Device): boolean {
 
 /** It takes a new current UUID when it is sent one. */
 export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
-  repl !== ReplicationState.Ahead && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
+  !getsBitsOnly(repl) && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
 
 /** Its bitmap UUID is an older one, and yet it may have reached ours: unnoticed, by a peer's report, or since no bit is set for it. */
 function mayHaveCaughtUp(device: Device, node: number): boolean {

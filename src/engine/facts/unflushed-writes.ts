@@ -32,14 +32,10 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
       return true;
   return false;
 }
-/** A peer that is not there had acknowledged some of the writes up to this position, and would lose them with its power. */
-export const hasLeftUnflushed = (device: Device, upTo: number): boolean =>
-  device.peerDevices.some(({ connection, io }) => {
-    if (isConnected(connection)) return false;
-    const oldest = connection.io.sentWrites.first();
-    if (oldest !== undefined && oldest.dagtag <= upTo) return true;
-    return io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid);
-  });
+/** It has refused a write, or was lost with some in its cache that it would lose with its power. */
+export const hasLostWrites = ({ refusedWrite, connection, io, device }: PeerDevice): boolean =>
+  refusedWrite !== undefined ||
+  (!isConnected(connection) && io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid));
 
 /** Another UpToDate disk has all completed writes. */
 export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boolean =>

@@ -119,8 +119,6 @@ export interface ConflictWaiter {
 
 /** A new current UUID that is not yet known to be durable on the peers. */
 export interface UnconfirmedUuid {
-  /** Writes from this epoch on do not complete. */
-  readonly firstEpoch: number;
   /** A peer that makes this epoch durable has stored the UUID. */
   readonly announcedInEpoch: number;
   /** Node ids, as bits. */

@@ -4,6 +4,8 @@ import { WhenDone } from '../disk/disk-batch';
 import { QUORUM_OFF } from '../options';
 import { type ErrnoCode } from '../ports';
 import { type Device, type PeerDevice } from './objects';
+import { DiskState } from '../../control/contract/states';
+import { sameUuid } from './lineage';
 
 export function superblockOf(device: Device): Superblock09 {
   const superblock = device.backing?.superblock;
@@ -74,3 +76,9 @@ export function persistForQuorum(device: Device): void {
   const { resource } = device;
   if (resource.options.quorum !== QUORUM_OFF) syncMetadata(device, () => undefined);
 }
+
+/** Our disk's current UUID is on its way to stable storage. The disk may fail or hang, so no peer hears of it yet. */
+export const hasUnstoredUuid = ({ backing, now }: Device): boolean =>
+  backing !== undefined &&
+  now.disk >= DiskState.Negotiating &&
+  !sameUuid(backing.superblockWriter.durable.currentUuid, backing.superblock.currentUuid);

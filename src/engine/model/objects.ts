@@ -399,6 +399,8 @@ export interface PeerData {
 export interface ResyncDecision {
   /** An Inconsistent disk may have had blocks of a UUID that we do not know. */
   readonly peerDisk: DiskState;
+  /** The peer's disk has no former UUID: it may be a new one. */
+  readonly wasBlank: boolean;
   /** Nodes that the peer was in sync with, under our current UUID. */
   readonly peerInSyncWith: NodeMask;
   /** The target's disk, if the target was done before our before-resync-source handler. */

@@ -55,6 +55,7 @@ export function noteResyncDecided(peerDevice: PeerDevice, pdsk: DiskState): void
   const hasOurUuid = uuids !== undefined && sameUuid(uuids.currentUuid, currentUuidOf(device));
   peerDevice.decision = {
     peerDisk: pdsk,
+    wasBlank: pdsk === DiskState.Inconsistent && uuids?.historyUuids.every((uuid) => uuid === 0n) !== false,
     peerInSyncWith: hasOurUuid ? nodesWhere(uuids.bitmapUuids, (uuid) => uuid === 0n) : NO_NODES,
     endedAs: undefined,
   };

@@ -1,13 +1,16 @@
 /** What follows a commit at once, with `now` and the cached values current. */
 import { ConnectionState } from '../../control/contract/states';
 import { stateCommitted } from '../data/writes/resume-requests';
-import { queueDeferred } from '../model/deferred-queue';
+import { holdDeferred, queueDeferred } from '../model/deferred-queue';
 import { type StateChange } from '../model/state-change';
 import { wakeStateWaiters } from '../model/waiters';
 import { needUuidForAbsentDisks } from '../state/need-new-uuid';
 import { endHandshake } from '../twopc/exchange';
 import { updateExposedUuids } from '../uuid/follow-exposed';
 import { runDeferred } from './deferred';
+import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
+import { type Resource } from '../model/objects';
+import { whenAll } from '../when-all';
 
 /** Steps 9 to 12 of engine.md 2.2. */
 export function afterCommit(change: StateChange): void {
@@ -19,6 +22,13 @@ export function afterCommit(change: StateChange): void {
     if (link.old.cstate === ConnectionState.Connecting && link.new.cstate === ConnectionState.Connected)
       endHandshake(link.connection);
   stateCommitted(change);
+  queueDeferred(resource, () => awaitStoredUuids(resource));
   queueDeferred(resource, () => runDeferred(change));
   wakeStateWaiters(resource);
+}
+
+/** Peers are told of a change with the UUIDs first, and of a current UUID only when it is stored. */
+function awaitStoredUuids(resource: Resource): void {
+  const storing = resource.devices.filter(hasUnstoredUuid);
+  if (storing.length > 0) whenAll(storing, syncMetadata, holdDeferred(resource));
 }

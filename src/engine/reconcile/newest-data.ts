@@ -21,14 +21,13 @@ function hasNewestData({ now, resource, peerDevices }: Device): boolean {
   if (now.disk !== DiskState.Outdated || resource.now.role !== Role.Secondary) return false;
   if (resource.options.quorum === QUORUM_OFF || !peerDevices.every(agrees)) return false;
   // A blank disk may have replaced the only one with newer data. Then only a diskless Primary's memory tells.
-  const hasFilledDisk = peerDevices.some(({ decision }) => decision?.peerDisk === DiskState.Inconsistent);
+  const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
   return peerDevices.some(
     (peer) => hasLeftAsPrimary(peer) && (!hasFilledDisk || (!wantsBitmap(peer) && hasOurUuid(peer))),
   );
 }
 
-const hasLeftAsPrimary = ({ connection }: PeerDevice): boolean =>
-  connection.lastPeerRole === Role.Primary && connection.leftInOrder;
+const hasLeftAsPrimary = ({ connection }: PeerDevice): boolean => connection.lastPeerRole === Role.Primary;
 
 const hasOurUuid = ({ uuids, device }: PeerDevice): boolean =>
   sameUuid(uuids?.currentUuid ?? 0n, currentUuidOf(device));

@@ -8,7 +8,7 @@ import { outOfSyncBits } from '../model/meta-data';
 import { type Device } from '../model/objects';
 import { noteResyncRefused } from '../out-of-sync/peer-data';
 import { type TimerHandle } from '../ports';
-import { sendUuids } from '../send/announce';
+import { announceClearedSlots, sendUuids } from '../send/announce';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { type DueResync, dueResyncs } from './due-resyncs';
 import { raiseNewestData } from './newest-data';
@@ -55,6 +55,7 @@ export function reconcile(device: Device): readonly Waiting[] {
 
 function startDue(device: Device): void {
   const { scheduler } = device.resource.host.ports;
+  announceClearedSlots(device);
   for (const one of reconcile(device)) {
     if (scheduler.now() < one.since + one.due.patience) continue;
     one.since = Infinity;

@@ -19,7 +19,7 @@ import { lacksOurWrites } from '../facts/unshared-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { chosenAtConnect } from '../facts/verify-choice';
 import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
-import { outOfSyncBits, slotBits } from '../model/meta-data';
+import { hasUnstoredUuid, syncMetadata, outOfSyncBits, slotBits } from '../model/meta-data';
 import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
@@ -122,14 +122,18 @@ const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
  * A connected third node that has our current UUID, and blocks that are yet to be resynced to it or from it. Others
  * would read "no bitmap UUID" as "in sync", and clear their bits for it.
  */
-function differsByBitsOnly({ device, peerNodeId }: PeerDevice, slot: PeerSlot09, node: number): boolean {
+function differsByBitsOnly(
+  { device, peerNodeId, connection }: PeerDevice,
+  slot: PeerSlot09,
+  node: number,
+): boolean {
   // A crashed Primary is known to have last writes of its own.
   if (node === peerNodeId || device.crashedPrimary || device.now.disk < DiskState.Outdated) return false;
   // Which of the last writes a node that is away has got is for those to settle who meet it: so recorded kernels.
   const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
   const isNews =
     !hasNode(device.announcedOutOfSync, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
-  if (isAway && isNews) return false;
+  if (isAway && isNews && connection.now.peerRole !== Role.Primary) return false;
   return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
 }
 
@@ -181,10 +185,19 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     );
     return;
   }
+  if (hasUnstoredUuid(device)) {
+    const { session } = peerDevice;
+    return syncMetadata(device, (error) => {
+      if (error === 0 && peerDevice.session === session) sendUuids(peerDevice, extra, weak);
+    });
+  }
   const { superblock } = device.backing;
   const { uuid, syncTarget } = resolvedCurrent(device, peerDevice);
   const flags = announcedFlags(peerDevice, syncTarget, extra);
   const dirtyBits = outOfSyncBits(peerDevice);
+  // A Primary compares what it reads until it hears that these bits are gone.
+  if (dirtyBits > 0 && connection.now.peerRole === Role.Primary)
+    noteAnnouncedOutOfSync(device, peerDevice.peerNodeId);
   const stable = (flags & UUID_FLAG.STABLE) !== 0n;
   const authoritative = authoritativeNodes(committedState(device.resource), committedDevice(device), 'old');
   const bitmap = bitmapUuids(peerDevice);

@@ -4,7 +4,7 @@
  * detached or outdated. facts/node-data.ts decides whether it is then created.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { hasAccessibleData } from '../facts/derived';
+import { hasAccessibleData, shouldReplicate } from '../facts/derived';
 import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../facts/node-data';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
@@ -30,7 +30,8 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
     if (to === DiskState.Outdated && isKnownToBeOlder(peer.peerDevice)) return false;
   }
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
-  if (losesData(from, to) && isPrimary(change) && hasData) return true;
+  const stopsGettingWrites = shouldReplicate(peer.old) && !shouldReplicate(peer.new);
+  if ((losesData(from, to) || stopsGettingWrites) && isPrimary(change) && hasData) return true;
   const slot = node.device.backing?.superblock.peers[peer.peerDevice.peerNodeId];
   return (
     from === DiskState.DUnknown &&
@@ -55,7 +56,6 @@ function asksForNewUuid(change: StateChange, node: DeviceChange): boolean {
 }
 
 export function noteNeededUuids(change: StateChange): void {
-  if (change.old.suspUuid) return;
   for (const node of change.devices) if (asksForNewUuid(change, node)) node.device.newUuid.need();
 }
 

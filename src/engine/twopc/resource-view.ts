@@ -3,6 +3,7 @@ import { DiskState } from '../../control/contract/states';
 import { hasWritesInLog } from '../facts/unflushed-writes';
 import { type Device, type Resource } from '../model/objects';
 import { NO_NODES } from '../node-mask';
+import { hasUnstoredUuid } from '../model/meta-data';
 
 /** Some volume can be read and written from here. */
 export const resourceHasAccessibleData = (resource: Resource): boolean =>
@@ -13,8 +14,8 @@ export const isChangingUuid = (resource: Resource): boolean =>
   resource.devices.some((device) => isStoringUuid(device) || isAboutToCreateUuid(device));
 
 /** The disk may fail before the UUID is stored. One that has been given up may never answer, and its UUID no longer counts. */
-const isStoringUuid = ({ newUuid, now }: Device): boolean =>
-  newUuid.isBeingStored && now.disk >= DiskState.Negotiating;
+const isStoringUuid = (device: Device): boolean =>
+  hasUnstoredUuid(device) || (device.newUuid.isBeingStored && device.now.disk >= DiskState.Negotiating);
 
 /** A peer was lost with writes in flight, and a peer that connects now does not get them. */
 const isAboutToCreateUuid = ({ newUuid, hasData, now, resource }: Device): boolean =>

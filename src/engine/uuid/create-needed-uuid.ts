@@ -19,7 +19,12 @@ export function createNeededUuidAfterPing(device: Device, done: Done = nothing):
   if (device.newUuid.begin(done)) checkPeers(device.resource, () => create(device));
 }
 
-/** The same where the absence of the peers is known. */
+/** For a request that waits for it. */
+export function askForNewUuid(device: Device): void {
+  if (!device.newUuid.isBeingCreated && !isPeerAttaching(device)) createNeededUuidAfterPing(device);
+}
+
+/** Without a ping, where the absence of the peers is known. */
 export function createNeededUuid(device: Device, done: Done = nothing): void {
   if (device.newUuid.begin(done)) create(device);
 }

@@ -15,6 +15,7 @@ import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
+import { isSyncSource } from '../facts/derived';
 
 /** Part of every commit. */
 export function noteNodeData(change: StateChange, node: DeviceChange): void {
@@ -98,6 +99,12 @@ export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
   for (const peer of device.peerDevices) if (peer.refusedWrite !== undefined) peer.refusedWrite = 'completed';
 }
 
+/** A sync target may have ended its resync and stored our current UUID, and the refusal has overtaken that news. */
 export function noteRefusedWrite(peer: PeerDevice): void {
+  const { device, now, peerNodeId } = peer;
+  if (now.pdsk === DiskState.Inconsistent && (peer.refusedWrite === undefined || isSyncSource(now.repl))) {
+    device.mayBeOnCurrent |= nodeBit(peerNodeId);
+    device.newUuid.need();
+  }
   peer.refusedWrite ??= 'in-flight';
 }

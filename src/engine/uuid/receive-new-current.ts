@@ -1,7 +1,7 @@
 /** A Primary has created a new current UUID (engine.md 4.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { currentUuidOf } from '../facts/data-trust';
+import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { isSyncSource, isSyncTarget } from '../facts/derived';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
@@ -155,7 +155,14 @@ export function followPrimaryAfterSync({ device, peerNodeId: source }: PeerDevic
       waitForSuperblock(primary);
     }
   }
+  if (device.peerDevices.some(worksOnUnknownUuid)) outdate(device);
 }
+
+/** It has left our disk out of a UUID that our source had not received yet. */
+const worksOnUnknownUuid = ({ device, connection, now, session }: PeerDevice): boolean =>
+  connection.now.peerRole === Role.Primary &&
+  now.pdsk !== DiskState.UpToDate &&
+  isUnknownTo(device, session.primaryWorksOn);
 /** It may have given that up, and have attached its disk. */
 function worksOnLast({ uuids }: PeerDevice, begun: readonly CreatedUuid[]): boolean {
   const last = begun.at(-1);

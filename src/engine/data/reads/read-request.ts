@@ -12,6 +12,8 @@ import { Errno, type ErrnoCode } from '../../ports';
 import { answer, askPeer, leavePeer } from './ask-peer';
 import { handleReadError } from './read-errors';
 import { awaitReadLease, holdsReadLease } from './read-lease';
+import { askForNewUuid } from '../../uuid/create-needed-uuid';
+import { copiesMayDiffer, readAndSettle, readNeedsUuid } from './settle-read';
 
 /** Milliseconds between two tries, and at most until a peer that refuses reads has said what it has. */
 const PAUSE = 100;
@@ -21,8 +23,24 @@ export function startRead(request: ReadRequest): void {
   const { device } = request;
   if (device.admission === 'fails') answer(request, Errno.EIO);
   else if (isBlocked(device)) awaitAdmission(request);
-  else if (holdsReadLease(device, request.began)) submitRead(request);
-  else waitForLease(request);
+  else if (device.io.failsNextFlush) answer(request, Errno.EIO);
+  else if (!holdsReadLease(device, request.began)) waitForLease(request);
+  else if (readNeedsUuid(device)) awaitNewUuid(request);
+  else if (copiesMayDiffer(request)) compareCopies(request);
+  else submitRead(request);
+}
+
+function awaitNewUuid(request: ReadRequest): void {
+  awaitAdmission(request);
+  askForNewUuid(request.device);
+}
+
+function compareCopies(request: ReadRequest): void {
+  readAndSettle(
+    request,
+    () => startRead(request),
+    () => submitRead(request),
+  );
 }
 function waitForLease(request: ReadRequest): void {
   awaitReadLease(request.device, () => startRead(request));

@@ -6,7 +6,7 @@ import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { type WriteFlow, type WriteRequest } from '../../model/write-request';
 import { Errno, type ErrnoCode } from '../../ports';
-import { createNeededUuidAfterPing, isPeerAttaching } from '../../uuid/create-needed-uuid';
+import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { noteWriteAdmitted } from '../../uuid/last-writes';
 import { wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
@@ -61,10 +61,6 @@ function admit(request: WriteRequest): void {
   device.io.intervals.insert(request);
   tryPastConflicts(request);
 }
-export function askForNewUuid(device: Device): void {
-  if (!device.newUuid.isBeingCreated && !isPeerAttaching(device)) createNeededUuidAfterPing(device);
-}
-
 const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
 
 function tryPastConflicts(request: WriteRequest): void {

@@ -1,6 +1,6 @@
 /**
  * An application's flush promises that all writes that completed before it are on stable storage: on our disk if that
- * is UpToDate, and on each UpToDate peer under protocol C. If no other node has an UpToDate disk, one peer under
+ * is UpToDate, and on each peer under protocol C that was sent them. If no other node has an UpToDate disk, one peer under
  * protocol A or B is enough, and is waited for. The kernel module waits for one disk only (engine.md 10.3).
  */
 import { DiskState, Role } from '../../../control/contract/states';
@@ -8,14 +8,17 @@ import { type IoWaiter } from '../../application-io';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';
 import { isBlocked, writableBacking } from '../../facts/may-write';
-import { hasLeftUnflushed, hasYetToConfirmUuid } from '../../facts/unflushed-writes';
+import { hasLostWrites } from '../../facts/unflushed-writes';
 import { type WaitingFlush } from '../../model/io-state';
-import { type Device, type PeerDevice } from '../../model/objects';
+import { type Device } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
 import { sendBarriersForFlush } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
-import { askForNewUuid } from './admit-write';
+import { askForNewUuid } from '../../uuid/create-needed-uuid';
+import { completionGate } from '../../facts/completion-gate';
+import { bitOf } from '../../node-mask';
+import { awaitsLossOfDisk } from './drain-writes';
 import { mayHaveLostCache, noteFlushFailed } from './own-cache';
 
 export class AppFlush implements WaitingFlush, Task {
@@ -60,54 +63,42 @@ export class AppFlush implements WaitingFlush, Task {
   private outcome(): ErrnoCode | undefined {
     const { device } = this;
     if (device.admission === 'fails') return Errno.EIO;
-    if (isBlocked(device) || this.awaitsNewUuid()) return undefined;
+    if (isBlocked(device)) return undefined;
     if (device.io.failsNextFlush) return Errno.EIO;
-    const backing = writableBacking(device);
-    if (backing !== undefined) {
-      if (this.local?.backing !== backing) this.local = new LocalFlush(device, backing, this);
-      const { error } = this.local;
-      // After an error that counts the disk is about to be given up.
-      if (error === undefined || (error !== 0 && !flushUnsupported(error))) return undefined;
-    }
-    const localError = backing === undefined ? Errno.EIO : (this.local?.error ?? 0);
+    const localError = this.localOutcome();
     // A Secondary has written nothing that another node could lack.
-    if (device.resource.now.role !== Role.Primary) return localError;
-    return this.outcomeWithPeers(device.now.disk === DiskState.UpToDate ? localError : Errno.EIO);
+    if (localError === undefined || device.resource.now.role !== Role.Primary) return localError;
+    return this.outcomeWithPeers(localError);
   }
-  /**
-   * A peer that was lost with unflushed writes is not waited for. So that it cannot count as having them, a new current
-   * UUID is stored first, as for a write.
-   */
-  private awaitsNewUuid(): boolean {
-    const { device } = this;
-    if (device.newUuid.isNeeded && (hasLeftUnflushed(device, this.upTo) || mayHaveLostCache(device))) {
-      askForNewUuid(device);
-      return true;
-    }
-    return device.newUuid.isBeingCreated;
+
+  private localOutcome(): ErrnoCode | undefined {
+    const backing = writableBacking(this.device);
+    if (backing === undefined) return Errno.EIO;
+    if (this.local?.backing !== backing) this.local = new LocalFlush(this.device, backing, this);
+    const { error } = this.local;
+    // After an error that counts the disk is about to be detached.
+    return error === 0 || (error !== undefined && flushUnsupported(error)) ? error : undefined;
   }
+
   private outcomeWithPeers(localError: ErrnoCode): ErrnoCode | undefined {
-    let isStable = localError === 0;
-    let waits = false;
-    let isStableElsewhere = false;
-    for (const peer of this.device.peerDevices) {
-      if (peer.now.pdsk !== DiskState.UpToDate) continue;
-      const hasAll = this.isStableOn(peer);
-      if (peer.connection.options.protocol !== 'C') {
-        isStableElsewhere ||= hasAll;
-        waits ||= !hasAll;
-      } else if (hasAll) isStable = true;
-      else return undefined;
+    const { device, upTo } = this;
+    const own = bitOf(device.resource.nodeId);
+    let [holding, lacking] = [localError === 0 ? own : 0, mayHaveLostCache(device) ? own : 0];
+    let mayGetCopy = false;
+    for (const peer of device.peerDevices) {
+      const { connection, now, peerNodeId } = peer;
+      const isUnflushed = (connection.io.sentWrites.first()?.dagtag ?? Infinity) <= upTo;
+      if (!isUnflushed || !isConnected(connection)) {
+        if (isUnflushed || hasLostWrites(peer)) lacking |= bitOf(peerNodeId);
+        else if (isConnected(connection)) holding |= bitOf(peerNodeId);
+      } else if (connection.options.protocol === 'C') return undefined;
+      else mayGetCopy ||= now.pdsk === DiskState.UpToDate;
     }
-    if (isStable || isStableElsewhere) return 0;
-    return waits ? undefined : localError;
-  }
-  /** Its barrier acks are in, and it has refused nothing. */
-  private isStableOn(peer: PeerDevice): boolean {
-    const oldest = peer.connection.io.sentWrites.first();
-    if (peer.refusedWrite !== undefined || !isConnected(peer.connection) || hasYetToConfirmUuid(peer))
-      return false;
-    return oldest === undefined || oldest.dagtag > this.upTo;
+    const verdict = completionGate(device, holding, lacking);
+    if (verdict === 'needs-uuid') askForNewUuid(device);
+    if (verdict !== 'no-copy') return verdict === 'completes' ? 0 : undefined;
+    const isNewsAwaited = mayGetCopy || awaitsLossOfDisk(device);
+    return isNewsAwaited ? undefined : localError || Errno.EIO;
   }
 }
 

@@ -1,15 +1,14 @@
 /**
  * When a write completes, and what is out of sync afterwards (engine.md 10.4). `settle` completes it when our disk has
- * it, peers under protocol C have written it and those under B have received it; those under A are not waited for. A
- * new current UUID has to be stored first (uuid/await-followers.ts; on a diskless node confirm-uuid.ts).
+ * it, peers under protocol C have written it and those under B have received it; those under A are not waited for. Then
+ * facts/completion-gate.ts decides.
  */
-import { DiskState, Role } from '../../../control/contract/states';
+import { ReplicationState, Role } from '../../../control/contract/states';
 import { isConnected } from '../../facts/derived';
-import { isBlocked, writableBacking } from '../../facts/may-write';
+import { isBlocked, takesRequests, writableBacking } from '../../facts/may-write';
 import { isAbsentAndInSync } from '../../facts/node-data';
 import { type Device, type Resource } from '../../model/objects';
 import { reportViolation } from '../../model/violation';
-import { whenStateChanges } from '../../model/waiters';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { clearWritten } from '../../out-of-sync/clear-bits';
@@ -21,6 +20,8 @@ import { confirmedDevices, isWithheld, stopAwaitingConfirmation } from './confir
 import { completeFlushes } from './flush-requests';
 import { awaitsRoom, becameSafe, retainData, retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
+import { completionGate, type Verdict } from '../../facts/completion-gate';
+import { askForNewUuid, isPeerAttaching } from '../../uuid/create-needed-uuid';
 
 export function releaseExtents(request: WriteRequest): void {
   request.backing?.activityLog.end(request.sector, request.sectors);
@@ -35,14 +36,6 @@ function isAwaited(request: WriteRequest): boolean {
   return mask !== 0;
 }
 
-/**
- * A lost peer may have lost power, and with it what it had acknowledged. So writes complete only under a UUID that it
- * does not have; the kernel module completes those that it had acknowledged. A disk that was given up may never store
- * the UUID.
- */
-const isStoringUuid = ({ newUuid, now }: Device): boolean =>
-  newUuid.isBeingCreated && now.disk >= DiskState.Negotiating;
-
 /** Completes the request if nothing is awaited any more, and retires what is done. */
 export function settle(request: WriteRequest): void {
   const { device } = request;
@@ -51,11 +44,9 @@ export function settle(request: WriteRequest): void {
   if (!isInLog || request.localPending) return;
   if (!request.completed) {
     if (isAwaited(request)) return;
-    if (request.stage === 'open') {
-      if (isWithheld(request) || isStoringUuid(device)) return;
-      if (awaitsRoom(request)) return startNewEpoch(resource);
-    }
-    complete(request);
+    const verdict = request.stage === 'open' ? outcomeOf(request) : 'restarts';
+    if (verdict === undefined) return;
+    complete(request, verdict);
   }
   if (request.barrierMask !== 0) return;
   if (request.keeps || request.repeats) becameSafe(request);
@@ -107,55 +98,47 @@ export function retire(resource: Resource): void {
 /** Stricter than the kernel module: what only a target of a resync has is lost when it gets the rest. */
 const okAtPeers = ({ okMask, partialMask }: WriteRequest): number => okMask & ~partialMask;
 
-/**
- * Some disk that took it is still there, and nobody is about to replace what it holds. Stricter than the kernel module, to which a disk that
- * was lost or invalidated since counts as well.
- */
-function isOnDisk(request: WriteRequest): boolean {
-  const { device, backing, localOk } = request;
-  if (localOk && backing === writableBacking(device) && device.now.disk > DiskState.Inconsistent) return true;
-  const ok = okAtPeers(request);
-  return device.peerDevices.some(
-    ({ connection, now: { pdsk } }) =>
-      (ok & bitOf(connection.peerNodeId)) !== 0 && pdsk === DiskState.UpToDate,
-  );
+/** A lost peer may have lost power, and with it what it had acknowledged. The kernel module counts it all the same. */
+function verdictOn(request: WriteRequest): Verdict {
+  const { device, backing, localOk, okMask } = request;
+  const own = device.options.intentionalDiskless && !localOk ? 0 : bitOf(device.resource.nodeId);
+  const isOnOwnDisk = localOk && backing === writableBacking(device);
+  let lacking = isOnOwnDisk ? 0 : own;
+  for (const { options, now, peerNodeId } of device.peerDevices)
+    if (options.bitmap && ((okMask & bitOf(peerNodeId)) === 0 || now.repl === ReplicationState.Off))
+      lacking |= bitOf(peerNodeId);
+  return completionGate(device, okAtPeers(request) | (isOnOwnDisk ? own : 0), lacking);
 }
 
-/**
- * An UpToDate disk lacks the write: it has returned meanwhile, or has refused it and is about to say that it has failed. Only the out-of-sync
- * bits on our own disk would bring it there for certain.
- */
-const missesSomeDisk = ({ device, backing, okMask }: WriteRequest): boolean =>
-  (backing === undefined || backing !== writableBacking(device)) &&
-  device.peerDevices.some(
-    ({ now, peerNodeId }) => now.pdsk >= DiskState.UpToDate && (okMask & bitOf(peerNodeId)) === 0,
-  );
+/** Undefined: it waits. A write that cannot wait here, because it would hold up a resync or an attach, starts afresh. */
+function outcomeOf(request: WriteRequest): Verdict | undefined {
+  const { device } = request;
+  if (isWithheld(device)) return undefined;
+  const verdict = verdictOn(request);
+  if (verdict === 'awaits-uuid') return undefined;
+  if (verdict === 'needs-uuid' && takesRequests(device) && !isPeerAttaching(device))
+    return void askForNewUuid(device);
+  if (verdict === 'completes' && awaitsRoom(request)) return void startNewEpoch(device.resource);
+  return verdict;
+}
 
-/** The last look at a write that has succeeded. False: it starts afresh. */
-function mayComplete(request: WriteRequest): boolean {
-  const { device, okMask } = request;
+/** The engine's own check of the gate, by the meta-data. */
+function isSound({ device, okMask }: WriteRequest): boolean {
   const { resource } = device;
-  if (device.admission === 'fails') return true;
-  if (missesSomeDisk(request)) return false;
-  if (!device.now.haveQuorum && !resource.now.suspQuorum)
-    reportViolation(resource, 'no write completes without quorum');
-  for (const peer of device.peerDevices) {
-    if ((okMask & bitOf(peer.peerNodeId)) !== 0 || !isAbsentAndInSync(peer)) continue;
-    // It could not be created when the peer was lost.
-    if (!device.newUuid.isNeeded)
+  for (const peer of device.peerDevices)
+    if ((okMask & bitOf(peer.peerNodeId)) === 0 && isAbsentAndInSync(peer))
       reportViolation(resource, 'no write completes while an absent disk that lacks it has our current UUID');
-    return false;
-  }
   return resource.violation === undefined;
 }
 
-function complete(request: WriteRequest): void {
+function complete(request: WriteRequest, verdict: Verdict | 'restarts'): void {
   const { device } = request;
   const { resource } = device;
-  const ok = isOnDisk(request) && request.stage === 'open' && mayComplete(request);
+  const ok = verdict === 'completes' && isSound(request);
   // The kernel, too, restarts requests when the suspension ends (engine.md 10.2).
   const mayTryAgain =
-    resource.isSuspended || request.stage === 'restarts' || request.localOk || okAtPeers(request) !== 0;
+    verdict === 'restarts' ||
+    (verdict !== 'fails' && (resource.isSuspended || request.localOk || okAtPeers(request) !== 0));
   request.enter(!ok && !request.repeats && mayTryAgain ? 'postponed' : 'completed');
   if (request.dagtag > device.io.completedUpTo) device.io.completedUpTo = request.dagtag;
   if (request.repeats) device.io.repeatedUpTo = request.dagtag;
@@ -163,30 +146,8 @@ function complete(request: WriteRequest): void {
   if (request.epoch === resource.io.epoch) startNewEpochSoon(resource);
   wakeConflicts(device);
   if (!ok && request.repeats) return retainForResend(request);
-  if (ok && awaitsQuorum(device)) return completeWithQuorum(request);
   if (ok) retainData(request);
-  if (request.stage === 'completed') answer(request, ok && device.admission !== 'fails' ? 0 : Errno.EIO);
-}
-
-const awaitsQuorum = ({ resource, admission }: Device): boolean =>
-  resource.now.suspQuorum && admission !== 'fails';
-
-/**
- * No ack is outstanding, as when a peer is to get the write by resync, but there may be fewer copies than quorum
- * promises. Only the completion waits: the resync that brings quorum back needs these blocks. The write restarts if the
- * last disk that has it is lost meanwhile, or one that may lack it returns. A resent write must not overtake later
- * ones, and is handled in retained-data.ts.
- */
-function completeWithQuorum(request: WriteRequest): void {
-  const { device } = request;
-  const again = request.repeats ? undefined : request.copy();
-  retainData(request);
-  whenStateChanges(device.resource, () => {
-    if (again && (!isOnDisk(request) || missesSomeDisk(request))) startAfresh(again);
-    else if (awaitsQuorum(device) || device.resource.now.suspUuid) return false;
-    else answer(request, device.admission === 'fails' ? Errno.EIO : 0);
-    return true;
-  });
+  if (request.stage === 'completed') answer(request, ok ? 0 : Errno.EIO);
 }
 
 function startAfresh(request: WriteRequest): void {

@@ -8,7 +8,6 @@ import { isConnected } from '../../facts/derived';
 import { hasYetToConfirmUuid } from '../../facts/unflushed-writes';
 import { hex16, logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../../model/objects';
-import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 
 /** Sign of the difference: epoch numbers wrap. */
@@ -16,19 +15,10 @@ const isBefore = (epoch: number, other: number): boolean => ((epoch - other) | 0
 
 const suspendsWithoutQuorum = ({ options }: Resource): boolean => options.onNoQuorum === 'suspend-io';
 
-/**
- * The UUID was announced. Writes in flight must not complete before it is confirmed either: a peer that has them may
- * lose power, and would then look no newer than one that lacks them. With no write in flight, only quorum needs a
- * confirmation.
- */
-export function awaitUuidConfirmation(device: Device): void {
-  const { resource, io } = device;
-  const oldest = oldestWrite(device);
-  if (oldest === undefined && resource.io.flushes.length === 0 && !suspendsWithoutQuorum(resource)) return;
-  const peers = device.peerDevices.filter(({ now }) => now.repl >= ReplicationState.Established);
+/** The UUID was announced. Writes in flight wait for it too: a peer that has them may lose power, and would look no newer than one that lacks them. */
+export function awaitUuidConfirmation({ resource, io, peerDevices }: Device): void {
+  const peers = peerDevices.filter(({ now }) => now.repl >= ReplicationState.Established);
   io.unconfirmedUuid = {
-    // What is withheld for a former one stays withheld.
-    firstEpoch: io.unconfirmedUuid?.firstEpoch ?? oldest?.epoch ?? resource.io.epoch,
     announcedInEpoch: resource.io.epoch,
     awaited: peers.reduce((nodes, { peerNodeId }) => nodes | bitOf(peerNodeId), 0),
   };
@@ -41,15 +31,8 @@ export function noteUuidConfirmed({ device: { io }, peerNodeId }: PeerDevice): v
 export function stopAwaitingConfirmation({ io }: Device): void {
   io.unconfirmedUuid = undefined;
 }
-function oldestWrite(device: Device): WriteRequest | undefined {
-  let request = device.resource.io.logHead;
-  while (request !== undefined && request.device !== device) request = request.next;
-  return request;
-}
-
-/** Its answer has to wait, whatever the peers said. */
-export const isWithheld = ({ device: { io }, epoch }: WriteRequest): boolean =>
-  io.unconfirmedUuid !== undefined && !isBefore(epoch, io.unconfirmedUuid.firstEpoch);
+/** Its writes wait until they are durable, whatever the peers said. */
+export const isWithheld = ({ io }: Device): boolean => io.unconfirmedUuid !== undefined;
 
 /** A barrier ack: a peer that has flushed a write that followed the UUID has stored the UUID too. */
 export function noteConfirmation(connection: Connection, barrier: number): void {
@@ -60,7 +43,7 @@ export function noteConfirmation(connection: Connection, barrier: number): void 
 function holdsUpWithheld({ device, connection, resource }: PeerDevice): boolean {
   const bit = bitOf(connection.peerNodeId);
   for (let request = resource.io.logHead; request; request = request.next) {
-    if (request.device !== device || !isWithheld(request)) continue;
+    if (request.device !== device) continue;
     if (((request.pendingMask | request.barrierMask) & bit) !== 0) return true;
   }
   return false;
@@ -86,7 +69,7 @@ export function confirmedDevices(resource: Resource): Device[] {
 }
 function hasWithheld(device: Device): boolean {
   for (let request = device.resource.io.logHead; request; request = request.next)
-    if (request.device === device && isWithheld(request)) return true;
+    if (request.device === device) return true;
   return false;
 }
 /** A peer that has just come back is not yet known to have what was withheld: it is sent again first. */

@@ -49,6 +49,15 @@ export function resendRequests(connection: Connection): void {
 const mayAttachWithoutThem = (peer: PeerDevice): boolean =>
   peer.device.backing === undefined && isDetached(peer.now.pdsk) && !hasUnsent(peer);
 
+/** The disk that a peer attaches need not be the one that has acknowledged these writes. */
+export function noteAttachedDisk({ peerDevice, old, new: now }: PeerDeviceChange): void {
+  const { device, peerNodeId } = peerDevice;
+  if (!isDetached(old.pdsk) || isDetached(now.pdsk)) return;
+  for (let request = device.resource.io.logHead; request; request = request.next)
+    if (request.device === device && (request.barrierMask & bitOf(peerNodeId)) === 0)
+      request.doubt(bitOf(peerNodeId));
+}
+
 /** A disk that has taken writes as UpToDate is about to be resynced, perhaps by a node that has not got them yet. */
 export function noteNewTarget({ peerDevice, old, new: now }: PeerDeviceChange): void {
   const { device, peerNodeId } = peerDevice;

@@ -14,7 +14,7 @@ import { completeConfirmed, completionWithheld } from './complete-write';
 import { noteUuidConfirmed } from './confirm-uuid';
 import { loseRequests } from './lost-peer-writes';
 import { followOwnCache } from './own-cache';
-import { noteNewTarget, resendRequests } from './resend-writes';
+import { noteAttachedDisk, noteNewTarget, resendRequests } from './resend-writes';
 import { reviewRetainedWrites } from './retained-writes';
 import { lookAtFlushes } from './waiting-flushes';
 
@@ -29,6 +29,7 @@ export function stateCommitted(change: StateChange): void {
   if (isSuspended(change, 'old')) for (const link of change.links) settleRetainedWrites(change, link);
   reviewRetainedWrites(change.resource);
   for (const { device, peers } of change.devices) {
+    peers.forEach(noteAttachedDisk);
     peers.forEach(noteNewTarget);
     for (const { peerDevice, old: before, new: after } of peers) {
       // A connect takes its time to commit: there it is what was compared.

@@ -1,7 +1,7 @@
 /** A write goes to our disk and to the peers (engine.md 10.3). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { DP } from '../../../wire/packets';
-import { isConnected, isSyncSource, shouldReplicate } from '../../facts/derived';
+import { getsBitsOnly, isConnected, isSyncSource, shouldReplicate } from '../../facts/derived';
 import { IntervalKind } from '../../model/interval-set';
 import { sameUuid } from '../../model/lineage';
 import { type PeerDevice, type Resource } from '../../model/objects';
@@ -19,9 +19,7 @@ import { isWithheld } from './confirm-uuid';
 import { watchRequests } from './request-timer';
 
 const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Ahead ||
-  now.repl === ReplicationState.WFBitMapS ||
-  now.repl === ReplicationState.StartingSyncS ||
+  getsBitsOnly(now.repl) ||
   (now.repl >= ReplicationState.Established &&
     (now.pdsk === DiskState.Outdated || (now.pdsk === DiskState.Inconsistent && !now.replication)));
 
@@ -44,6 +42,12 @@ export function submit(request: WriteRequest): void {
     if (!isConnected(connection)) continue;
     if (shouldReplicate(peerDevice.now) || isAboutToServe(peerDevice)) sendToPeer(peerDevice, request);
     else if (wantsOutOfSync(peerDevice)) tellOutOfSync(peerDevice, request);
+    // A resync of another volume asks its source to wait for this position.
+    if (
+      resource.devices.length > 1 &&
+      connection.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate)
+    )
+      sendDagtagIfNeeded(connection, request.dagtag);
   }
   const { backing } = request;
   if (backing && device.now.disk >= DiskState.Inconsistent) {
@@ -54,7 +58,7 @@ export function submit(request: WriteRequest): void {
   } else request.intervalKind = IntervalKind.AppWriteAtPeers;
   watchRequests(resource);
   const full = resource.io.epochWrites >= smallestEpochSize(resource);
-  if (precedesFlush(resource) || full || isWithheld(request)) startNewEpoch(resource);
+  if (precedesFlush(resource) || full || isWithheld(device)) startNewEpoch(resource);
   // Nobody left to wait for: protocol A without a disk, or all gone since the admission.
   settle(request);
 }

@@ -1,0 +1,127 @@
+/**
+ * What a Primary has read does not change unless it is written. After a crash, disks with one current UUID may differ in the writes that
+ * were in flight, and the next read may come from another disk. So under quorum a read first leaves absent disks behind with a new
+ * current UUID. While connected disks may differ it compares them, and writes what it returns to all of them.
+ */
+import { DiskState, Role } from '../../../control/contract/states';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../../wire/uuids110';
+import { peerSays } from '../../facts/derived';
+import { hasOwnData, servesData } from '../../facts/node-data';
+import { hasLostWrites } from '../../facts/unflushed-writes';
+import { APP_WRITES, IntervalKind } from '../../model/interval-set';
+import { outOfSyncBits } from '../../model/meta-data';
+import { type Device, type PeerDevice, wantsBitmap } from '../../model/objects';
+import { type ReadRequest } from '../../model/read-request';
+import { type SectorRange, without } from '../../model/sector-range';
+import { WriteRequest } from '../../model/write-request';
+import { QUORUM_OFF } from '../../options';
+import { whenAll } from '../../when-all';
+import { startWrite, writeFlow } from '../writes/admit-write';
+import { answer } from './ask-peer';
+import { readOwnCopy, readPeerCopies, upToDateBacking, upToDatePeers } from './copies';
+
+const isSolePrimary = ({ resource: { now, options, connections } }: Device): boolean =>
+  now.role === Role.Primary &&
+  options.quorum !== QUORUM_OFF &&
+  connections.every((peer) => peer.now.peerRole !== Role.Primary && peer.options.protocol === 'C');
+
+/** An absent disk may have other last writes than we have, and our current UUID. */
+export const readNeedsUuid = (device: Device): boolean =>
+  device.newUuid.isNeeded &&
+  device.hasData &&
+  isSolePrimary(device) &&
+  device.peerDevices.some(
+    (peer) =>
+      wantsBitmap(peer) &&
+      peer.now.pdsk !== DiskState.UpToDate &&
+      (!device.hasWritten || hasLostWrites(peer) || outOfSyncBits(peer) > 0),
+  );
+
+/** A report with STABLE is from before our promotion. */
+const DOUBTS = UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY;
+
+const differsFromServers = (peer: PeerDevice): boolean =>
+  peerSays(peer, OWN_UUID_FLAGS) &&
+  peer.device.peerDevices.some(
+    (other) =>
+      other !== peer &&
+      servesData(other) &&
+      (peerSays(peer, DOUBTS) || peer.uuids?.bitmapUuids[other.peerNodeId] !== 0n),
+  );
+
+function differsFromUs(peer: PeerDevice, { sector, sectors }: SectorRange): boolean {
+  if ((peer.uuids?.dirtyBits ?? 0) > 0 && peerSays(peer, OWN_UUID_FLAGS)) return true;
+  return (
+    outOfSyncBits(peer) > 0 &&
+    peer.device.backing?.bitmap.anyInRange(peer.bitmapSlot, sector, sectors) === true
+  );
+}
+
+export function copiesMayDiffer(request: ReadRequest): boolean {
+  const { device } = request;
+  const differs = hasOwnData(device) ? differsFromUs : differsFromServers;
+  return (
+    device.peerDevices.some((peer) => servesData(peer) && differs(peer, request)) && isSolePrimary(device)
+  );
+}
+
+/** The sectors in which some copy is not `data`. */
+function differing(
+  { sector, sectors }: SectorRange,
+  data: Uint8Array,
+  copies: readonly Uint8Array[],
+): SectorRange[] {
+  const ranges: { sector: number; sectors: number }[] = [];
+  for (let index = 0; index < sectors; index++) {
+    const [from, last] = [index * 512, ranges.at(-1)];
+    const own = data.subarray(from, from + 512);
+    if (copies.every((copy) => own.every((byte, at) => byte === copy[from + at]))) continue;
+    if (last !== undefined && last.sector + last.sectors === sector + index) last.sectors++;
+    else ranges.push({ sector: sector + index, sectors: 1 });
+  }
+  return ranges;
+}
+
+/** `again`: the read starts afresh. `plainly`: a disk could not be read, and the usual read deals with that. */
+export function readAndSettle(request: ReadRequest, again: () => void, plainly: () => void): void {
+  const { device, sector, sectors, into } = request;
+  const { intervals } = device.io;
+  const overwritten: SectorRange[] = [];
+  const watch = { intervalKind: IntervalKind.Watch, serial: 0, sector, sectors, overwritten };
+  intervals.forEach(sector, sectors, APP_WRITES, (write) => overwritten.push(write));
+  intervals.insert(watch);
+  const end = (then: () => void): void => {
+    intervals.remove(watch);
+    then();
+  };
+  readAllCopies(request, ([data, ...rest]) => {
+    if (data === undefined) return end(plainly);
+    const others = rest.filter((copy) => copy !== undefined);
+    into.set(data);
+    let hasFailed = false;
+    const writeBack = (part: SectorRange, done: () => void): void => {
+      const bytes = data.subarray((part.sector - sector) * 512).subarray(0, part.sectors * 512);
+      const isObsolete = (): boolean => without(part, overwritten)[0]?.sectors !== part.sectors;
+      const onIoDone = (error: number): void => ((hasFailed ||= error !== 0), done());
+      const waiter = { isObsolete, onIoDone };
+      startWrite(
+        new WriteRequest(writeFlow, device, 'write', part.sector, part.sectors, waiter, bytes, false, false),
+      );
+    };
+    const parts = differing(request, data, others).flatMap((part) => without(part, overwritten));
+    whenAll(parts, writeBack, () => end(hasFailed ? again : () => answer(request, 0)));
+  });
+}
+
+/** Our own first. */
+function readAllCopies(
+  request: ReadRequest,
+  done: (copies: readonly (Uint8Array | undefined)[]) => void,
+): void {
+  const { device, sector, into } = request;
+  const backing = upToDateBacking(device);
+  const withPeers = (...own: (Uint8Array | undefined)[]): void =>
+    readPeerCopies(device, request, upToDatePeers, (copies) => done([...own, ...copies.values()]));
+  if (backing === undefined) withPeers();
+  else readOwnCopy(backing, sector, new Uint8Array(into.length), withPeers);
+}

@@ -1,0 +1,48 @@
+/**
+ * The one decision whether a write, a FUA write, a resent write or a flush may complete, with or without a local disk (rule 3 of
+ * docs/architecture.md). A disk that lacks the data is left out only when the disks that have them have stored a newer current UUID.
+ * What this node believes of a peer's disk is no evidence: that peer may lose power before it has stored any of it.
+ */
+import { DiskState } from '../../control/contract/states';
+import { type Device, type PeerDevice } from '../model/objects';
+import { bitOf } from '../node-mask';
+import { isConnected } from './derived';
+import { hasYetToConfirmUuid } from './unflushed-writes';
+
+export type Verdict =
+  | 'completes'
+  /** All requests fail, by `on-no-quorum` or `on-no-data-accessible`. */
+  | 'fails'
+  /** A new current UUID is on its way to the disks. */
+  | 'awaits-uuid'
+  /** No UpToDate disk has the data. */
+  | 'no-copy'
+  /** A disk lacks them and counts as UpToDate: it has returned meanwhile, or its node has yet to say that it has failed. */
+  | 'misses-a-copy'
+  /** A disk lacks them, and may have our current UUID. */
+  | 'needs-uuid'
+  | 'no-quorum';
+
+const isStoringUuid = ({ newUuid, now, peerDevices }: Device): boolean =>
+  (newUuid.isBeingCreated && now.disk >= DiskState.Negotiating) || peerDevices.some(isStoringOurUuid);
+
+const isStoringOurUuid = (peer: PeerDevice): boolean =>
+  hasYetToConfirmUuid(peer) && peer.now.pdsk === DiskState.UpToDate && isConnected(peer.connection);
+
+/** Of the peers, and our own unless an I/O error has made it Inconsistent. */
+function goodDisks({ now, resource, peerDevices }: Device): number {
+  let good = now.disk > DiskState.Inconsistent ? bitOf(resource.nodeId) : 0;
+  for (const peer of peerDevices) if (peer.now.pdsk === DiskState.UpToDate) good |= bitOf(peer.peerNodeId);
+  return good;
+}
+
+/** For a request that waits for no disk and no peer any more. `holding` and `lacking` are node ids, as bits, of disks. */
+export function completionGate(device: Device, holding: number, lacking: number): Verdict {
+  if (device.admission === 'fails') return 'fails';
+  if (isStoringUuid(device)) return 'awaits-uuid';
+  const good = goodDisks(device);
+  if ((holding & good) === 0) return 'no-copy';
+  if ((lacking & good) !== 0) return 'misses-a-copy';
+  if (lacking !== 0 && device.newUuid.isNeeded) return 'needs-uuid';
+  return device.now.haveQuorum ? 'completes' : 'no-quorum';
+}
