@@ -16,6 +16,7 @@ import { type EnginePorts } from './ports';
 import { afterCommit } from './reactions/after-commit';
 import { finishChange } from './reactions/finish-actions';
 import { changeState } from './state/transaction';
+import { storeVote } from './uuid/store-vote';
 
 /** A DRBD host without resources. Requests enter by `handleRequest` (admin/handle-request.ts). */
 export function createHost(ports: EnginePorts, settings: HostSettings): Host {
@@ -37,6 +38,7 @@ export function createHost(ports: EnginePorts, settings: HostSettings): Host {
       handshakeCommitted,
       requestsMayGoOn: goOnSoon,
       newCurrentUuidSettled,
+      storeVote,
       newUuidAnnounced: awaitUuidConfirmation,
       newUuidStored,
       createNeededUuid,

@@ -202,7 +202,7 @@ function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefi
     });
     if (resource.options.quorum !== QUORUM_OFF) backing.markDirty();
   }
-  if (resource.options.quorum !== QUORUM_OFF) doubtOutdatedPeers(superblock);
+  if (resource.options.quorum !== QUORUM_OFF) doubtAbsentPeers(device, superblock);
   loadQuorum(device, superblock);
   loadLastWrites(device, backing);
   forgetFormerConnections(resource);
@@ -212,11 +212,13 @@ function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefi
 }
 
 /**
- * A peer that was connected when this disk was last used may have been synced since, and have quorum: it is a voter
+ * A peer that was connected when this disk was last used, or has met this node since, may have been synced, and have quorum: it is a voter
  * again (stricter than engine.md 3.1). One that had left before is not.
  */
-function doubtOutdatedPeers({ peers }: Superblock09): void {
-  for (const slot of peers) if ((slot.flags & PeerFlag.CONNECTED) !== 0) slot.flags &= ~PeerFlag.OUTDATED;
+function doubtAbsentPeers({ vote }: Device, superblock: Superblock09): void {
+  for (const slot of superblock.peers)
+    if (vote.doubtsAbsence || (slot.flags & PeerFlag.CONNECTED) !== 0) slot.flags &= ~PeerFlag.OUTDATED;
+  if (vote.doubtsAbsence) superblock.flags &= ~DeviceFlag.HAVE_QUORUM;
 }
 
 /**

@@ -14,7 +14,8 @@ import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { finishResyncAsSource } from '../data/resync/resync-end';
 import { verifyTargetOf } from '../data/verify/verify-run';
-import { isBehindLostPrimary } from '../facts/behind-lost-primary';
+import { withholdsVote } from '../facts/vote';
+import { noteDiskSeen, storeVote } from '../uuid/store-vote';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed } from '../facts/data-trust';
 import { isBitmapExchange, isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
@@ -102,6 +103,11 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   }
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
+  noteDiskSeen(peerDevice, state.disk);
+  if (!connecting && announced.disk === DiskState.Negotiating && withholdsVote(peerDevice, state.disk)) {
+    logLine(peerDevice, 'warning', 'Peer attaches data that may lack the last writes, connecting again.');
+    return reconnect(connection);
+  }
   noteReportedDisk(peerDevice, announced.disk);
   if (finishedByPeer(peerDevice, state)) return 'ok';
   const staged = decide(peerDevice, announced, state, connecting);
@@ -210,7 +216,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     if (hasNewerUuidThan(peerDevice, device.exposedUuid)) yieldToNewerData(peerDevice);
     return 'retry';
   }
-  if (connecting && isBehindLostPrimary(peerDevice, state.disk)) {
+  if (connecting && withholdsVote(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer lacks the writes of the lost Primary, connecting again later.');
     noteVolumeRefusal(peerDevice, 'behind-lost-primary');
     return 'retry';
@@ -306,6 +312,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
     return giveUp(connection);
   }
   refreshDerivedState(resource, 'peer-state');
+  storeVote(peerDevice.device);
   wakeStateWaiters(resource);
   if (peerDevice.now.repl === ReplicationState.Behind) return followFromBehind(peerDevice, announced.conn);
   tellPeerOfResync(peerDevice, announced);

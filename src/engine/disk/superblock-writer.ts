@@ -10,6 +10,7 @@ import { type DiskWaiter, Errno, type ErrnoCode, type TimerHandle, type TimerWai
 import { WhenDone } from './disk-batch';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
 import { MetaDataWriter } from './meta-data-writer';
+import { absentNodes } from './absent-nodes';
 
 const DIRTY_MILLISECONDS = 5000;
 const NOBODY: DiskWaiter = { onDiskDone: () => undefined };
@@ -42,7 +43,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private dirty = false;
   private timer: TimerHandle | undefined;
   /** What is on stable storage. */
-  durable: Pick<Superblock09, 'flags' | 'currentUuid'>;
+  durable: ReturnType<typeof summaryOf>;
   /** A write without the flag is on its way: the flag on stable storage can no longer be relied on. */
   private clearingPrimaryFlag = false;
   /** Waiting for the write that starts next. */
@@ -61,7 +62,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     private readonly guard: PrimaryFlagGuard,
   ) {
     super(target);
-    this.durable = { flags: superblock.flags, currentUuid: superblock.currentUuid };
+    this.durable = summaryOf(superblock);
     this.bases = takeBases(superblock);
   }
 
@@ -119,7 +120,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   }
   /** The writer, or whoever holds it, has written this. */
   wrote(image: Superblock09): void {
-    this.durable = { flags: image.flags, currentUuid: image.currentUuid };
+    this.durable = summaryOf(image);
   }
 
   protected work(): void {
@@ -181,3 +182,5 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.schedule();
   }
 }
+
+const summaryOf = (superblock: Superblock09) => ({ flags: superblock.flags, currentUuid: superblock.currentUuid, absent: absentNodes(superblock) });

@@ -13,7 +13,7 @@ export type Verdict =
   | 'completes'
   /** All requests fail, by `on-no-quorum` or `on-no-data-accessible`. */
   | 'fails'
-  /** A new current UUID is on its way to the disks. */
+  /** A new current UUID is on its way to the disks, or to our stored vote. */
   | 'awaits-uuid'
   /** No UpToDate disk has the data. */
   | 'no-copy'
@@ -23,8 +23,8 @@ export type Verdict =
   | 'needs-uuid'
   | 'no-quorum';
 
-const isStoringUuid = ({ newUuid, now, peerDevices }: Device): boolean =>
-  (newUuid.isBeingCreated && now.disk >= DiskState.Negotiating) || peerDevices.some(isStoringOurUuid);
+const isStoringUuid = ({ newUuid, now, peerDevices, vote }: Device): boolean =>
+ vote.isStoring ||  (newUuid.isBeingCreated && now.disk >= DiskState.Negotiating) || peerDevices.some(isStoringOurUuid);
 
 const isStoringOurUuid = (peer: PeerDevice): boolean =>
   hasYetToConfirmUuid(peer) && peer.now.pdsk === DiskState.UpToDate && isConnected(peer.connection);

@@ -36,6 +36,8 @@ export interface Actions {
   /** What they waited for may be over. */
   requestsMayGoOn(device: Device): void;
   newCurrentUuidSettled(device: Device): void;
+  /** What this node works on, or has stored, may have changed. */
+  storeVote(device: Device): void;
   /** A diskless Primary has created a new current UUID (engine.md 4.5), and that peer has stored it. */
   newUuidAnnounced(device: Device): void;
   newUuidStored(peerDevice: PeerDevice): void;

@@ -24,10 +24,15 @@ export function markDirty({ backing }: Device): void {
   backing?.markDirty();
 }
 
-/** `done` is called when the superblock as it is now is on stable storage. */
-export function syncMetadata({ backing, resource }: Device, done?: (error: ErrnoCode) => void): void {
-  if (backing) backing.syncSuperblock(done && new WhenDone(done));
-  else if (done) resource.host.ports.scheduler.soon({ run: () => done(0) });
+/** `done` is called when the superblock as it is now is on stable storage, and then the vote that follows from it. */
+export function syncMetadata(device: Device, done?: (error: ErrnoCode) => void): void {
+  const { backing, resource } = device;
+  const withVote = (error: ErrnoCode): void => {
+    resource.host.actions.storeVote(device);
+    if (done) device.vote.whenStored(() => done(error));
+  };
+  if (backing) backing.syncSuperblock(new WhenDone(withVote));
+  else if (done) resource.host.ports.scheduler.soon({ run: () => withVote(0) });
 }
 
 /** Writes all dirty pages. */
@@ -74,7 +79,7 @@ export function unusedBitmapIndex({ peers, bmMaxPeers }: Superblock09): number {
  */
 export function persistForQuorum(device: Device): void {
   const { resource } = device;
-  if (resource.options.quorum !== QUORUM_OFF) syncMetadata(device, () => undefined);
+  if (resource.options.quorum !== QUORUM_OFF) syncMetadata(device);
 }
 
 /** Our disk's current UUID is on its way to stable storage. The disk may fail or hang, so no peer hears of it yet. */

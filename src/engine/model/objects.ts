@@ -27,6 +27,7 @@ import { type PeerUuids } from './peer-uuids';
 import { Session } from './session';
 import { type TransactionState } from './transaction-state';
 import { type ResourceTwopc } from './twopc-state';
+import { StoredVote } from './stored-vote';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
@@ -304,6 +305,7 @@ export class Device {
   /** Nodes for which blocks are out of sync, as these or others were told. */
   announcedOutOfSync: NodeMask = NO_NODES;
   readonly newUuid = new NewUuid();
+  readonly vote: StoredVote;
   forceDetach = false;
   /** It had quorum alone when its disk was last used. */
   restoreQuorum = false;
@@ -336,6 +338,7 @@ export class Device {
   ) {
     this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0, byTiebreaker: false };
     this.next = { ...this.now };
+    this.vote = new StoredVote(resource.host.ports.votes, resource.name, vnr);
   }
 
   get unregistered(): boolean {

@@ -175,9 +175,9 @@ export class RemoteTransaction {
     return this.edit.isConnect;
   }
 
-  /** Everybody below has answered, and for a connect aimed at us the handshake is through. */
+  /** Everybody below has answered, our votes are stored, and for a connect aimed at us the handshake is through. */
   get ready(): boolean {
-    if (this.own === 'pending') return false;
+    if (this.own === 'pending' || this.resource.devices.some(({ vote }) => vote.isStoring)) return false;
     if (this.own === 'retry' || anyVote(this.votes, 'retry')) return true;
     if (this.isConnect && this.affected !== undefined && this.own === 'yes') {
       const { handshake } = this;

@@ -11,6 +11,7 @@ import { runDeferred } from './deferred';
 import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
 import { type Resource } from '../model/objects';
 import { whenAll } from '../when-all';
+import { storeVote } from '../uuid/store-vote';
 
 /** Steps 9 to 12 of engine.md 2.2. */
 export function afterCommit(change: StateChange): void {
@@ -18,6 +19,7 @@ export function afterCommit(change: StateChange): void {
 
   needUuidForAbsentDisks(resource);
   updateExposedUuids(change);
+  resource.devices.forEach(storeVote);
   for (const link of change.links)
     if (link.old.cstate === ConnectionState.Connecting && link.new.cstate === ConnectionState.Connected)
       endHandshake(link.connection);

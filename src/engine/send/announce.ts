@@ -185,7 +185,8 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     );
     return;
   }
-  if (hasUnstoredUuid(device)) {
+  const confirms = connection.now.peerRole === Role.Primary && peerDevice.now.repl === ReplicationState.Established;
+  if (hasUnstoredUuid(device) || (confirms && device.now.disk === DiskState.UpToDate && device.vote.isStoring)) {
     const { session } = peerDevice;
     return syncMetadata(device, (error) => {
       if (error === 0 && peerDevice.session === session) sendUuids(peerDevice, extra, weak);

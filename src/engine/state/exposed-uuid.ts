@@ -21,6 +21,7 @@ export function setExposedUuid(device: Device, uuid: bigint, log = false): boole
   const primary = device.resource.now.role === Role.Primary;
   device.exposedUuid = primary ? uuid | 1n : withoutPrimaryBit(uuid);
   device.resource.host.settings.onRecordChanged?.(device.resource.name);
+  device.resource.host.actions.storeVote(device);
   if (log) logLine(device, 'info', `Setting exposed data uuid: ${hex16(device.exposedUuid)}`);
   return true;
 }

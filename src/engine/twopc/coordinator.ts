@@ -97,7 +97,9 @@ class Coordinator implements LocalTransaction {
     if (code === StateCode.NothingToDo && !clusterWide) return this.finish(code);
     if (!clusterWide) return this.commitLocally();
     if (twopc.remote !== undefined) return this.waitForRemote();
-    if (this.change.kind === 'connect' && isChangingUuid(this.resource))
+    const { devices, host } = this.resource;
+    devices.forEach(host.actions.storeVote);
+    if (this.change.kind === 'connect' && (isChangingUuid(this.resource) || devices.some(({ vote }) => vote.isStoring)))
       return this.retryOrFinish(StateCode.ConcurrentStateChange, false);
     this.prepare();
   }

@@ -91,6 +91,7 @@ export function onPrepare(from: Connection, packet: Prepare, resize?: PrepareRes
     logLine(bypassed, 'warning', 'The peer reaches us only by way of another node.');
     resource.host.actions.failConnection(bypassed, ConnectionState.NetworkFailure);
   }
+  resource.devices.forEach(resource.host.actions.storeVote);
   accept(from, packet, resize);
 }
 

@@ -19,6 +19,7 @@ import { changeState } from '../state/transaction';
 import { noteMayLackWrites } from './last-writes';
 import { rotateIntoBitmapSlots } from './rotate';
 import { pushHistory, pushHistoryOf, setBitmapUuidWithHistory, setCurrentUuid } from './stored-uuids';
+import { storeVote } from './store-vote';
 
 /** What it has we are to get: we take its UUID when that resync ends. */
 const isSource = ({ now: { repl } }: PeerDevice): boolean =>
@@ -101,6 +102,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
 
   noteNode(peerDevice);
   noteExposedByPeer(peerDevice, uuid);
+  storeVote(device);
   const primary = connection.now.peerRole === Role.Primary;
   // A disk that is not UpToDate lacks earlier writes, so it must not take this UUID. A diskless Secondary takes it if
   // it reaches a disk.

@@ -27,6 +27,7 @@ import { setBitmapUuid, setCurrentUuid } from './stored-uuids';
 import { noteReportedUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
 import { logOwnUuids } from './uuid-log';
+import { storeVote } from './store-vote';
 
 /** What the caller does next: compare UUIDs again (engine.md 5.11), or nothing. */
 export type AfterUuids = 'nothing' | 'resync-after-unstable' | 'resync-diskless-primary';
@@ -73,6 +74,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   notePeerHasNoBits(peerDevice);
 
   changeState(device.resource, { tag: 'receive-uuids' }, () => undefined);
+  storeVote(device);
   wakeStateWaiters(device.resource);
   if (updated) logOwnUuids(peerDevice, 'receiver updated UUIDs to');
   host.notices.peerDeviceChanged(peerDevice);

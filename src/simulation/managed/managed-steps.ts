@@ -46,10 +46,11 @@ function remove(node: ManagedNode): void {
   });
 }
 
-/** With an empty disk. */
+/** A new machine, with an empty disk. */
 function add(node: ManagedNode): void {
   node.stop('process-killed');
   for (const disk of node.disks) disk.replace();
+  node.machine.votes.clear();
   [node.absence, node.needsFullSync] = [undefined, true];
   for (const peer of node.peers.filter(({ alive }) => alive)) peer.adjust();
   node.start();

@@ -2,11 +2,12 @@
  * What has to be on stable storage whenever a write or a flush completes under protocol C (docs/architecture.md). Where that is broken,
  * some further faults lose the write, so the search does not have to hit upon them.
  */
-import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
+import { lineageOf, relationTo } from '../../engine/model/lineage';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { type ManagedNode } from './managed-node';
 import { volumeOf, type Write } from './write-ledger';
+import { resourceName } from '../cluster/requests';
 
 /** One disk, as a power cut would leave it. */
 interface Stored {
@@ -55,16 +56,16 @@ export function brokenBy(
   return undefined;
 }
 
-/** By its disk, or by what its daemon has heard from the Primary. */
+/** By its disk, or by its stored vote. */
 function knowsBetter(
   node: ManagedNode,
   behind: Stored,
   disks: readonly Stored[],
-  heard: bigint | undefined,
+  heard: bigint,
 ): boolean {
   const own = disks.find((disk) => disk.node === node);
   if (own !== undefined && (own.hasWrite || isNewer(own, behind))) return true;
-  return heard !== undefined && !sameUuid(heard, behind.superblock.currentUuid);
+  return heard > 1n && relationTo(lineageOf(behind.superblock), heard) === 'unknown';
 }
 
 function blindVoters(
@@ -80,7 +81,7 @@ function blindVoters(
       behind.node.device?.now.haveQuorum === true &&
       node.isEstablished(behind.node));
   return primary.peers.filter((node) => {
-    const heard = node.engine?.host?.minors.get(volume)?.peerDeviceOf(primary.nodeId)?.uuids?.currentUuid;
+    const heard = node.machine.votes.recall(resourceName, volume);
     return hasVote(node) && !knowsBetter(node, behind, disks, heard);
   });
 }

@@ -9,6 +9,7 @@ import { type RandomStream } from './random-stream';
 import { type DiskFaults, type DiskSlot, healthyDisk, SimulatedDisks } from './simulated-disk';
 import { HostNetwork } from './simulated-network';
 import { type World } from './world';
+import { HostVotes } from './host-votes';
 
 /** What happens to a host that stops: the process only, or the whole machine with what its disks' caches held. */
 export type StopKind = 'process-killed' | 'power-lost';
@@ -29,6 +30,7 @@ export class SimulatedHost {
   /** Told when a life ends by itself (`crashSoon`). */
   onStopped: () => void = () => undefined;
   readonly log: HostLog;
+  readonly votes: HostVotes;
 
   constructor(
     readonly name: string,
@@ -38,6 +40,7 @@ export class SimulatedHost {
     this.random = world.random.split(`host ${name}`);
     this.luck = world.luck.split(`host ${name}`);
     this.log = new HostLog(name, world.trace);
+    this.votes = new HostVotes(world, this.luck.split('votes'));
     world.network.addMachine(this);
   }
 
@@ -99,6 +102,7 @@ export class SimulatedHost {
       digests: new SimulatedDigests(),
       helpers: scriptedHelpers(life, world, (call) => this.helperScript(call)),
       log: this.log,
+      votes: this.votes.portFor(life),
     };
   }
   /** One input of this host's engine: the only way in from outside of the world. */

@@ -1,0 +1,73 @@
+/**
+ * Who gets this node's vote (rule 4 of docs/architecture.md). Every write has completed on a majority that had stored its UUID, so any later
+ * majority has a node that knows of it. That node does not connect to a disk without that UUID while another disk may have it.
+ */
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { absentNodes } from '../disk/absent-nodes';
+import { lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { hasUnstoredUuid } from '../model/meta-data';
+import { hasNode } from '../node-mask';
+import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { QUORUM_OFF } from '../options';
+import { currentUuidOf } from './data-trust';
+import { hasOwnData, servesData } from './node-data';
+
+export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
+  uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
+
+const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
+  backing !== undefined && vote.uuid !== 0n && relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
+
+/** No disk has what was written under it: they have been set back or made anew, or nothing was written. */
+function isVoteVoid(device: Device): boolean {
+  const { options, now, vote, peerDevices } = device;
+  const isSeen = options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
+  return isSeen && peerDevices.every((peer) => !wantsBitmap(peer) || hasNode(vote.unknownTo, peer.peerNodeId));
+}
+
+const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
+  now.repl > ReplicationState.Off && connection.now.peerRole === Role.Primary && session.peerQuorate;
+
+/** The UUID that the vote is to name now. */
+export function uuidToVoteFor(device: Device): bigint {
+  const { now, peerDevices, resource, vote } = device;
+  if (hasOwnData(device)) return now.haveQuorum && !hasUnstoredUuid(device) ? currentUuidOf(device) : vote.uuid;
+  if (resource.now.role === Role.Primary) return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
+  const primary = peerDevices.find(isWorkingPrimary);
+  const worksOn = primary && (servesData(primary) ? primary.uuids?.currentUuid : primary.session.primaryWorksOn);
+  const isNewer = (peer: PeerDevice): boolean =>
+    servesData(peer) && (vote.uuid === 0n || (peer.session.peerQuorate && (knowsVote(peer) || isVoteVoid(device))));
+  const heard = primary === undefined ? peerDevices.find(isNewer)?.uuids?.currentUuid : worksOn;
+  return heard || vote.uuid;
+}
+
+/**
+ * Of a peer that connects or attaches. One that has quorum without us is not held up: an operator has forced it, or others have voted.
+ * A node without data and without a vote may have been that majority's witness, so it waits until it has seen every disk.
+ */
+export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
+  const { device, resource, session } = peer;
+  const { now, vote, options, peerDevices } = device;
+  if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return false;
+  if (peerDisk < DiskState.Consistent || session.peerQuorate || knowsVote(peer)) return false;
+  if (vote.uuid === 0n) {
+    const isUnseen = (other: PeerDevice): boolean => wantsBitmap(other) && !hasNode(vote.unknownTo, other.peerNodeId);
+    return !options.intentionalDiskless && now.disk < DiskState.Outdated && peerDevices.some(isUnseen);
+  }
+  // The handshake outdates that disk.
+  if (now.disk >= DiskState.Outdated && ownDiskKnowsVote(device)) return false;
+  if (device.backing === undefined && sameUuid(device.exposedUuid, vote.uuid)) return false;
+  return !isVoteVoid(device);
+}
+
+/** A disk that is in touch may become UpToDate before our own has stored that it is a voter again, or after ours has failed. */
+export function doubtsAbsence({ backing, now, options, peerDevices, vote }: Device): boolean {
+  const disks = peerDevices.filter(wantsBitmap);
+  if (backing === undefined || now.disk < DiskState.Inconsistent)
+    return !options.intentionalDiskless && (vote.doubtsAbsence || disks.some(({ connection }) => connection.link.up));
+  return disks.some(
+    ({ connection, peerNodeId }) =>
+      hasNode(backing.superblockWriter.durable.absent, peerNodeId) &&
+      (connection.link.up || (vote.doubtsAbsence && !hasNode(absentNodes(backing.superblock), peerNodeId))),
+  );
+}
