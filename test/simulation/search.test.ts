@@ -40,7 +40,7 @@ test('shortening keeps the steps, pauses and settings that the finding needs', (
   expect(shortenHistory(lines, fails, 100)).toEqual(['load burst=9', 'kill a', 'fail b, until packet 2']);
 });
 
-test.each(['hang b', 'freeze b; thaw b', 'half-reset a b', 'replace b', 'lossy a b 0.1'])(
+test.each(['hang b, 100 ms; mend b', 'freeze b; thaw b', 'half-reset a b', 'replace b', 'lossy a b 0.1'])(
   "a tiebreaker's cluster keeps every promise after '%s'",
   (steps) => {
     expect(

@@ -7,5 +7,8 @@ export function absentNodes({ peers, members, nodeId, flags }: Superblock09): No
   if ((flags & DeviceFlag.HAVE_QUORUM) !== 0 && members === nodeBit(nodeId)) return complement(members);
   const isOutdated = (slotFlags: number): boolean =>
     (slotFlags & (PeerFlag.OUTDATED | PeerFlag.CONNECTED)) === PeerFlag.OUTDATED;
-  return peers.reduce((nodes, slot, node) => (isOutdated(slot.flags) ? nodes | nodeBit(node) : nodes), NO_NODES);
+  return peers.reduce(
+    (nodes, slot, node) => (isOutdated(slot.flags) ? nodes | nodeBit(node) : nodes),
+    NO_NODES,
+  );
 }

@@ -183,4 +183,8 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   }
 }
 
-const summaryOf = (superblock: Superblock09) => ({ flags: superblock.flags, currentUuid: superblock.currentUuid, absent: absentNodes(superblock) });
+const summaryOf = (superblock: Superblock09) => ({
+  flags: superblock.flags,
+  currentUuid: superblock.currentUuid,
+  absent: absentNodes(superblock),
+});

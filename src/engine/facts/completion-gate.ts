@@ -24,7 +24,9 @@ export type Verdict =
   | 'no-quorum';
 
 const isStoringUuid = ({ newUuid, now, peerDevices, vote }: Device): boolean =>
- vote.isStoring ||  (newUuid.isBeingCreated && now.disk >= DiskState.Negotiating) || peerDevices.some(isStoringOurUuid);
+  vote.isStoring ||
+  (newUuid.isBeingCreated && now.disk >= DiskState.Negotiating) ||
+  peerDevices.some(isStoringOurUuid);
 
 const isStoringOurUuid = (peer: PeerDevice): boolean =>
   hasYetToConfirmUuid(peer) && peer.now.pdsk === DiskState.UpToDate && isConnected(peer.connection);

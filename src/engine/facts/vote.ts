@@ -16,13 +16,18 @@ export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
   uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
 
 const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
-  backing !== undefined && vote.uuid !== 0n && relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
+  backing !== undefined &&
+  vote.uuid !== 0n &&
+  relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
 
 /** No disk has what was written under it: they have been set back or made anew, or nothing was written. */
 function isVoteVoid(device: Device): boolean {
   const { options, now, vote, peerDevices } = device;
-  const isSeen = options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
-  return isSeen && peerDevices.every((peer) => !wantsBitmap(peer) || hasNode(vote.unknownTo, peer.peerNodeId));
+  const isSeen =
+    options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
+  return (
+    isSeen && peerDevices.every((peer) => !wantsBitmap(peer) || hasNode(vote.unknownTo, peer.peerNodeId))
+  );
 }
 
 const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
@@ -31,12 +36,16 @@ const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
 /** The UUID that the vote is to name now. */
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;
-  if (hasOwnData(device)) return now.haveQuorum && !hasUnstoredUuid(device) ? currentUuidOf(device) : vote.uuid;
-  if (resource.now.role === Role.Primary) return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
+  if (hasOwnData(device))
+    return now.haveQuorum && !hasUnstoredUuid(device) ? currentUuidOf(device) : vote.uuid;
+  if (resource.now.role === Role.Primary)
+    return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
   const primary = peerDevices.find(isWorkingPrimary);
-  const worksOn = primary && (servesData(primary) ? primary.uuids?.currentUuid : primary.session.primaryWorksOn);
+  const worksOn =
+    primary && (servesData(primary) ? primary.uuids?.currentUuid : primary.session.primaryWorksOn);
   const isNewer = (peer: PeerDevice): boolean =>
-    servesData(peer) && (vote.uuid === 0n || (peer.session.peerQuorate && (knowsVote(peer) || isVoteVoid(device))));
+    servesData(peer) &&
+    (vote.uuid === 0n || (peer.session.peerQuorate && (knowsVote(peer) || isVoteVoid(device))));
   const heard = primary === undefined ? peerDevices.find(isNewer)?.uuids?.currentUuid : worksOn;
   return heard || vote.uuid;
 }
@@ -51,7 +60,8 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return false;
   if (peerDisk < DiskState.Consistent || session.peerQuorate || knowsVote(peer)) return false;
   if (vote.uuid === 0n) {
-    const isUnseen = (other: PeerDevice): boolean => wantsBitmap(other) && !hasNode(vote.unknownTo, other.peerNodeId);
+    const isUnseen = (other: PeerDevice): boolean =>
+      wantsBitmap(other) && !hasNode(vote.unknownTo, other.peerNodeId);
     return !options.intentionalDiskless && now.disk < DiskState.Outdated && peerDevices.some(isUnseen);
   }
   // The handshake outdates that disk.
@@ -64,7 +74,10 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
 export function doubtsAbsence({ backing, now, options, peerDevices, vote }: Device): boolean {
   const disks = peerDevices.filter(wantsBitmap);
   if (backing === undefined || now.disk < DiskState.Inconsistent)
-    return !options.intentionalDiskless && (vote.doubtsAbsence || disks.some(({ connection }) => connection.link.up));
+    return (
+      !options.intentionalDiskless &&
+      (vote.doubtsAbsence || disks.some(({ connection }) => connection.link.up))
+    );
   return disks.some(
     ({ connection, peerNodeId }) =>
       hasNode(backing.superblockWriter.durable.absent, peerNodeId) &&

@@ -18,7 +18,12 @@ import {
   type PeerDevice,
   type Resource,
 } from '../model/objects';
-import { committedDevice, committedState, type PeerDeviceChange } from '../model/state-change';
+import {
+  committedDevice,
+  committedState,
+  type DeviceChange,
+  type PeerDeviceChange,
+} from '../model/state-change';
 import { whenState } from '../model/waiters';
 import { hasNode, type NodeMask } from '../node-mask';
 import { clearSlot } from '../out-of-sync/clear-bits';
@@ -28,6 +33,7 @@ import { notePosition } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import { askCluster } from '../twopc/ask-cluster';
 import { expectBitmap } from './expect-bitmap';
+import { currentUuidOf } from '../facts/data-trust';
 
 /** *In commit.* The others are told when the connection is cleaned up, since its last writes may still be on their way to the disk. */
 export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void {
@@ -37,6 +43,16 @@ export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void 
     lostBeforeBy,
     inSync: peers.filter((peer) => outOfSyncBits(peer) === 0),
   };
+}
+
+/** *In commit.* */
+export function noteFailedDisk(
+  { new: { disk } }: DeviceChange,
+  { peerDevice, new: { pdsk } }: PeerDeviceChange,
+): void {
+  if (disk >= DiskState.Inconsistent && pdsk >= DiskState.Inconsistent) return;
+  for (const { lostPrimary } of peerDevice.resource.connections)
+    if (lostPrimary) lostPrimary.inSync = lostPrimary.inSync.filter((peer) => peer !== peerDevice);
 }
 
 /** *In commit.* True if that ends a reconciliation. */
@@ -70,7 +86,8 @@ function tellOthersOfLostPrimary(lost: Connection, primary: LostPrimary): void {
     const hasToldBefore = hasNode(primary.lostBeforeBy, other.peerNodeId);
     for (const peerDevice of diskful) {
       const { device } = peerDevice;
-      const uuid = device.backing?.superblock.currentUuid ?? device.exposedUuid;
+      const own = device.now.disk >= DiskState.Inconsistent ? currentUuidOf(device) : 0n;
+      const uuid = own || device.exposedUuid;
       sendCurrentUuid(peerDevice, uuid, weakNodes(committedDevice(device), 'old'));
       if (peerDevice.reconciliation !== 'resync')
         peerDevice.reconciliation =

@@ -51,7 +51,7 @@ export function syncHandshake(
     takeBackOnDisk(peerDevice.device);
     return { kind: 'retry' };
   }
-  if (!attach && divergesByMissedUuids(view, compared)) return { kind: 'retry' };
+  if (divergesByMissedUuids(view, compared)) return { kind: 'retry' };
   const decision = attach ? compared : withoutFullSync(view, compared);
   const strategy = applyPolicies(view, decision);
   if (strategy.kind === 'no-sync' && !attach && wouldClearItsBits(view, decision)) {
@@ -136,14 +136,17 @@ function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision
  * A sync target names its source's current UUID, and gets the source's history only at the end: until then a former UUID looks foreign.
  * And a Secondary may not know where a UUID has branched off, while its Primary does, and resolves that by quorum.
  */
-function divergesByMissedUuids({ self, peer, peerDevice }: View, { rule, strategy }: Decision): boolean {
+function divergesByMissedUuids(
+  { self, peer, peerDevice, attach }: View,
+  { rule, strategy }: Decision,
+): boolean {
   const isSaid = (flag: bigint): boolean => ((self.flags | peer.flags) & flag) !== 0n;
   // A kernel module would not try again.
-  if (rule !== 'history-both' || (peer.flags & OWN_UUID_FLAGS) === 0n) return false;
+  if ((peer.flags & OWN_UUID_FLAGS) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
   const usesQuorum = peerDevice.resource.options.quorum !== QUORUM_OFF;
-  const isLeftToPrimary =
-    usesQuorum && isSplitBrain(strategy) && (self.flags & peer.flags & UUID_FLAG.STABLE) === 0n;
-  return (isSaid(UUID_FLAG.SYNC_TARGET) || isLeftToPrimary) && !isSaid(UUID_FLAG.DISCARD_MY_DATA);
+  if (isSaid(UUID_FLAG.SYNC_TARGET)) return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
+  const isStable = (self.flags & peer.flags & UUID_FLAG.STABLE) !== 0n;
+  return !attach && usesQuorum && rule === 'history-both' && isSplitBrain(strategy) && !isStable;
 }
 
 /** The peer has compared first, and its request to retry has overtaken its state: without this we would offer the same UUID for ever. */

@@ -148,7 +148,8 @@ export class DeviceIo {
   /** The disk that took the last completed write, and its `flushMark` then (writes/own-cache.ts). */
   cachedOn: WatchedDisk | undefined;
   cachedMark = 0;
-  failsNextFlush = false;
+  /** Completed writes are on no disk in reach, so the next flush fails. `unless-found`: a disk that returns may have them. */
+  flushFails: 'unless-found' | 'once' | undefined;
   /** Completed writes that are to be resent when a peer returns, oldest first (retained-data.ts). */
   readonly toResend: WriteRequest[] = [];
   /** Their number, and that of those which were sent again and are not durable yet. New requests wait. */

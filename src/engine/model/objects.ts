@@ -186,8 +186,8 @@ export interface LostPrimary {
   stage: 'untold' | 'told';
   /** Nodes that had lost it before we did, and have told theirs already. */
   readonly lostBeforeBy: NodeMask;
-  /** Peers for which no block was out of sync until then. */
-  readonly inSync: readonly PeerDevice[];
+  /** Peers for which no block was out of sync until then, while neither disk has failed: a refused write counts in the position. */
+  inSync: readonly PeerDevice[];
 }
 
 export class Connection {

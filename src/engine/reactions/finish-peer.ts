@@ -16,7 +16,7 @@ import {
   shouldReplicate,
 } from '../facts/derived';
 import { chosenAtConnect, resyncDifferingBlocks } from '../facts/verify-choice';
-import { endReconciliation } from '../handshake/lost-primary';
+import { noteFailedDisk, endReconciliation } from '../handshake/lost-primary';
 import { reviewPostponedResyncs } from '../handshake/resync-after-unstable';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
 import { notePeerData, noteResyncDecided } from '../out-of-sync/peer-data';
@@ -55,6 +55,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   const { peerDevice } = peer;
 
   finishRunning(node, peer);
+  noteFailedDisk(node, peer);
   if (endReconciliation(peer)) notes.reconcileSettled = true;
   if (isForcedBesideUs(node, peer)) compareAtNextState(peerDevice);
   if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off) {

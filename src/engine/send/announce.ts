@@ -185,8 +185,12 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     );
     return;
   }
-  const confirms = connection.now.peerRole === Role.Primary && peerDevice.now.repl === ReplicationState.Established;
-  if (hasUnstoredUuid(device) || (confirms && device.now.disk === DiskState.UpToDate && device.vote.isStoring)) {
+  const confirms =
+    connection.now.peerRole === Role.Primary && peerDevice.now.repl === ReplicationState.Established;
+  if (
+    hasUnstoredUuid(device) ||
+    (confirms && device.now.disk === DiskState.UpToDate && device.vote.isStoring)
+  ) {
     const { session } = peerDevice;
     return syncMetadata(device, (error) => {
       if (error === 0 && peerDevice.session === session) sendUuids(peerDevice, extra, weak);

@@ -1,13 +1,14 @@
 /** What a size agreed by two-phase commit means for one node (engine.md 7.5, 9.9). Sizes in sectors. */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DDS } from '../../wire/packets';
 import { changeOptionsOfDisk } from '../model/device-disk';
-import { outOfSyncBits } from '../model/meta-data';
+import { outOfSyncBits, superblockOf } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
 import { changeState } from '../state/transaction';
 import { persistSize, setSize } from './persist-size';
+import { sameUuid } from '../model/lineage';
 
 /** What a node without a disk says: 1 PiB. */
 const NO_LIMIT = 2 ** 41;
@@ -92,11 +93,21 @@ function resyncNewStorage(peerDevice: PeerDevice, agreed: AgreedSize): void {
   if (now.repl !== ReplicationState.Established || !bothHaveDisks || peerDevice.bitmapSlot < 0) return;
   const repl = sideInResync(peerDevice, agreed);
   if (repl === undefined) return;
+  if (repl === ReplicationState.SyncTarget && hasMissedUuid(peerDevice)) {
+    logLine(peerDevice, 'warning', 'The source of the new storage has older data, connecting again.');
+    return resource.host.actions.failConnection(peerDevice.connection, ConnectionState.NetworkFailure);
+  }
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');
   changeState(resource, { tag: 'resize', hard: true, verbose: true }, () => {
     peerDevice.next.repl = repl;
   });
 }
+/** The Primary has gone on without it since the size was agreed. */
+function hasMissedUuid({ device, peerNodeId, uuids }: PeerDevice): boolean {
+  const { currentUuid, peers } = superblockOf(device);
+  return peers[peerNodeId]?.bitmapUuid !== 0n && !sameUuid(uuids?.currentUuid ?? 0n, currentUuid);
+}
+
 /** Two targets of one source need no resync between them. */
 function sideInResync(
   { resource, peerNodeId }: PeerDevice,

@@ -30,7 +30,8 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
     if (to === DiskState.Outdated && isKnownToBeOlder(peer.peerDevice)) return false;
   }
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
-  const stopsGettingWrites = shouldReplicate(peer.old) && !shouldReplicate(peer.new);
+  const stopsGettingWrites =
+    shouldReplicate(peer.old) && !shouldReplicate(peer.new) && !isKnownToBeOlder(peer.peerDevice);
   if ((losesData(from, to) || stopsGettingWrites) && isPrimary(change) && hasData) return true;
   const slot = node.device.backing?.superblock.peers[peer.peerDevice.peerNodeId];
   return (

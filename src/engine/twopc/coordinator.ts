@@ -99,7 +99,10 @@ class Coordinator implements LocalTransaction {
     if (twopc.remote !== undefined) return this.waitForRemote();
     const { devices, host } = this.resource;
     devices.forEach(host.actions.storeVote);
-    if (this.change.kind === 'connect' && (isChangingUuid(this.resource) || devices.some(({ vote }) => vote.isStoring)))
+    if (
+      this.change.kind === 'connect' &&
+      (isChangingUuid(this.resource) || devices.some(({ vote }) => vote.isStoring))
+    )
       return this.retryOrFinish(StateCode.ConcurrentStateChange, false);
     this.prepare();
   }

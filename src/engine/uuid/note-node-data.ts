@@ -74,7 +74,8 @@ export function noteAttached(device: Device, superblock: Superblock09): void {
   );
   const { resource, exposedUuid } = device;
   if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return;
-  for (const uuid of [device.vote.uuid, exposedUuid]) if (isUnknownTo(device, uuid)) device.followedUuid = uuid;
+  for (const uuid of [device.vote.uuid, exposedUuid])
+    if (isUnknownTo(device, uuid)) device.followedUuid = uuid;
 }
 
 export function noteDetached(device: Device, currentUuid: bigint): void {

@@ -1,6 +1,6 @@
 /** A Primary has created a new current UUID (engine.md 4.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { PeerFlag } from '../../metadata/superblock-flags';
+import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { isSyncSource, isSyncTarget } from '../facts/derived';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
@@ -190,7 +190,7 @@ function outdate(device: Device): void {
 /** It had our current UUID, and now has one that we have never heard of. */
 function hasMovedOn(peerDevice: PeerDevice, before: PeerUuids, uuid: bigint): boolean {
   const superblock = peerDevice.device.backing?.superblock;
-  if (superblock === undefined || uuid === 0n) return false;
+  if (superblock === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
   if (!sameUuid(before.currentUuid, superblock.currentUuid)) return false;
   return relationTo(lineageOf(superblock), uuid) === 'unknown';
 }

@@ -2,7 +2,7 @@
  * The stored UUIDs of a device with a disk (engine.md 4.1, 4.2). Everything here changes the superblock in memory and
  * makes it dirty; the caller decides when it is written.
  */
-import { Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isAnnounced, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
@@ -15,12 +15,12 @@ const PRIMARY_BIT = 1n;
 
 const isCurrent = ({ currentUuid }: Superblock09, uuid: bigint): boolean => sameUuid(uuid, currentUuid);
 
-/** The primary bit follows the committed role; the exposed UUID follows silently. */
+/** The primary bit follows the committed role; the exposed UUID follows silently, unless a Primary works on other disks. */
 export function setCurrentUuid(device: Device, uuid: bigint): void {
   const superblock = superblockOf(device);
   const primary = device.resource.now.role === Role.Primary;
   superblock.currentUuid = primary ? uuid | PRIMARY_BIT : withoutPrimaryBit(uuid);
-  setExposedUuid(device, superblock.currentUuid);
+  if (!primary || device.now.disk !== DiskState.Inconsistent) setExposedUuid(device, superblock.currentUuid);
   markDirty(device);
 }
 

@@ -57,12 +57,7 @@ export function brokenBy(
 }
 
 /** By its disk, or by its stored vote. */
-function knowsBetter(
-  node: ManagedNode,
-  behind: Stored,
-  disks: readonly Stored[],
-  heard: bigint,
-): boolean {
+function knowsBetter(node: ManagedNode, behind: Stored, disks: readonly Stored[], heard: bigint): boolean {
   const own = disks.find((disk) => disk.node === node);
   if (own !== undefined && (own.hasWrite || isNewer(own, behind))) return true;
   return heard > 1n && relationTo(lineageOf(behind.superblock), heard) === 'unknown';

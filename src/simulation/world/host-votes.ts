@@ -12,7 +12,8 @@ export class HostVotes {
     private readonly random: RandomStream,
   ) {}
 
-  readonly recall = (resource: string, volume: number): bigint => this.stored.get(`${resource}/${volume}`) ?? 0n;
+  readonly recall = (resource: string, volume: number): bigint =>
+    this.stored.get(`${resource}/${volume}`) ?? 0n;
 
   clear(): void {
     this.stored.clear();

@@ -19,7 +19,7 @@ interface Both {
 function bothFull(seed: number): Both {
   const { world, a, b } = twoInSync(seed);
   const opener = a.open(true);
-  expect(a.write(opener, 0, block(1))).toBe(0);
+  expect([a.write(opener, 0, block(1)), a.flush(opener)]).toEqual([0, 0]);
   world.run(1000);
   for (const host of [a, b]) host.machine.faults('/dev/sda').writeError = 1;
   expect(a.write(opener, 65536, block(2))).toBe(Errno.EIO);

@@ -4,6 +4,7 @@ import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';
 import { TestHost } from './two-hosts';
+import { Errno } from '../../../src/engine/ports';
 
 class Client extends TestHost {
   override attach(): void {
@@ -96,14 +97,14 @@ test('and where that one is lost, too, it waits until there is quorum again', ()
   expect(a.contents()[4096]).toBe(5);
 });
 
-test('with on-no-quorum io-error nothing is held back', () => {
+test('with on-no-quorum io-error, too, no write completes before the UUID is confirmed', () => {
   const { world, a, b, c } = withClient(2, { quorum: 'majority', 'on-no-quorum': 'io-error' });
   const file = c.open(true);
   c.write(file, 0, bytes);
   b.machine.stop('power-lost');
   world.run(30_000);
   holdBarrierAcks(a);
-  expect(c.write(file, 4096, bytes)).toBe(0);
+  expect(c.write(file, 4096, bytes)).toBe(Errno.EIO);
   expect(c.kernelLog()).not.toContain('confirmed durable');
 });
 

@@ -182,6 +182,9 @@ export class TestHost {
     if (error !== 0) throw new Error(`${this.name}: read failed with ${error}`);
     return into;
   }
+  flush(opener: Opener): number {
+    return this.io((done) => opener.flush({ onIoDone: done }));
+  }
   private io(start: (done: (error: number) => void) => void): number {
     let result: number | undefined;
     this.machine.input(() => start((error) => (result = error)));

@@ -8,7 +8,7 @@ import { TestHost, threeInSync, twoHosts } from './two-hosts';
 const block = (byte: number): Uint8Array => new Uint8Array(4096).fill(byte);
 const DETACH = { command: 'detach', minor: 0, force: true, diskless: false } as const;
 
-test('a host without its disk votes: what only one disk has is lost with that one', () => {
+test('a host that has voted without its disk gives no vote to an older disk after a restart', () => {
   const { world, a, b, c } = threeInSync(1, {}, { quorum: 'majority' });
   const first = a.open(true);
   expect(a.write(first, 0, block(1))).toBe(0);
@@ -19,7 +19,8 @@ test('a host without its disk votes: what only one disk has is lost with that on
     c.must({ command: 'disconnect', resource: 'r0', peerNodeId, force: false });
   a.primary();
   a.must(DETACH);
-  expect(a.write(a.open(true), 0, block(2))).toBe(0);
+  const second = a.open(true);
+  expect([a.write(second, 0, block(2)), a.flush(second)]).toEqual([0, 0]);
   // Two of three hosts, one disk.
   expect(a.engine.minors.get(0)?.now.haveQuorum).toBe(true);
 
@@ -29,8 +30,13 @@ test('a host without its disk votes: what only one disk has is lost with that on
   a.up([b, c], {}, { quorum: 'majority' });
   c.connect(a);
   world.run(30_000);
+  expect(() => c.primary()).toThrow('-25');
+  b.start();
+  b.up([a, c], {}, { quorum: 'majority' });
+  c.connect(b);
+  world.run(60_000);
   c.primary();
-  expect(c.read(c.open(false), 0, 4096)).toEqual(block(1));
+  expect(c.read(c.open(false), 0, 4096)).toEqual(block(2));
 });
 
 test('a tiebreaker keeps quorum whatever quorum-minimum-redundancy says', () => {

@@ -187,7 +187,12 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
     dataDisk: { blockSize: 512, path: '/disk', dropCache: noop },
     activityLog: { abort: noop, inUse: () => false },
     bitmapWriter: { writeDirty: recorded('writeBitmap') },
-    superblockWriter: { followBitmap: noop, get durable() { return { ...superblock, absent: 0n }; } },
+    superblockWriter: {
+      followBitmap: noop,
+      get durable() {
+        return { ...superblock, absent: 0n };
+      },
+    },
     markDirty: noop,
     storeDiffering: noop,
     syncSuperblock: recorded('syncMetadata'),

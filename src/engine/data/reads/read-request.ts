@@ -23,7 +23,7 @@ export function startRead(request: ReadRequest): void {
   const { device } = request;
   if (device.admission === 'fails') answer(request, Errno.EIO);
   else if (isBlocked(device)) awaitAdmission(request);
-  else if (device.io.failsNextFlush) answer(request, Errno.EIO);
+  else if (device.io.flushFails !== undefined) answer(request, Errno.EIO);
   else if (!holdsReadLease(device, request.began)) waitForLease(request);
   else if (readNeedsUuid(device)) awaitNewUuid(request);
   else if (copiesMayDiffer(request)) compareCopies(request);

@@ -10,7 +10,7 @@ import { isConnected } from '../../facts/derived';
 import { isBlocked, writableBacking } from '../../facts/may-write';
 import { hasLostWrites } from '../../facts/unflushed-writes';
 import { type WaitingFlush } from '../../model/io-state';
-import { type Device } from '../../model/objects';
+import { wantsBitmap, type Device } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
 import { sendBarriersForFlush } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
@@ -20,6 +20,7 @@ import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
 import { awaitsLossOfDisk } from './drain-writes';
 import { mayHaveLostCache, noteFlushFailed } from './own-cache';
+import { QUORUM_OFF } from '../../options';
 
 export class AppFlush implements WaitingFlush, Task {
   /** Position in the write stream: completed writes lie before it, except those that have been resent since. */
@@ -64,7 +65,7 @@ export class AppFlush implements WaitingFlush, Task {
     const { device } = this;
     if (device.admission === 'fails') return Errno.EIO;
     if (isBlocked(device)) return undefined;
-    if (device.io.failsNextFlush) return Errno.EIO;
+    if (device.io.flushFails !== undefined) return Errno.EIO;
     const localError = this.localOutcome();
     // A Secondary has written nothing that another node could lack.
     if (localError === undefined || device.resource.now.role !== Role.Primary) return localError;
@@ -83,7 +84,8 @@ export class AppFlush implements WaitingFlush, Task {
   private outcomeWithPeers(localError: ErrnoCode): ErrnoCode | undefined {
     const { device, upTo } = this;
     const own = bitOf(device.resource.nodeId);
-    let [holding, lacking] = [localError === 0 ? own : 0, mayHaveLostCache(device) ? own : 0];
+    let holding = localError === 0 ? own : 0;
+    let lacking = (mayHaveLostCache(device) ? own : 0) | absentSincePromotion(device);
     let mayGetCopy = false;
     for (const peer of device.peerDevices) {
       const { connection, now, peerNodeId } = peer;
@@ -100,6 +102,23 @@ export class AppFlush implements WaitingFlush, Task {
     const isNewsAwaited = mayGetCopy || awaitsLossOfDisk(device);
     return isNewsAwaited ? undefined : localError || Errno.EIO;
   }
+}
+
+/** They may have the last writes of an earlier Primary, or of this one before its daemon was restarted, only in their caches. */
+function absentSincePromotion({
+  resource,
+  hasWritten,
+  backing,
+  options,
+  lastDiskUuid,
+  peerDevices,
+}: Device): number {
+  if (hasWritten || resource.options.quorum === QUORUM_OFF) return 0;
+  let absent =
+    backing === undefined && !options.intentionalDiskless && lastDiskUuid === 0n ? bitOf(resource.nodeId) : 0;
+  for (const peer of peerDevices)
+    if (wantsBitmap(peer) && peer.now.pdsk !== DiskState.UpToDate) absent |= bitOf(peer.peerNodeId);
+  return absent;
 }
 
 /** The flush of our own disk. */

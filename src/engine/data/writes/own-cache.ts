@@ -43,7 +43,7 @@ const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): 
 export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
   const { io, resource } = device;
   if (resource.now.role !== Role.Primary) {
-    io.failsNextFlush = false;
+    io.flushFails = undefined;
     io.cachedOn = undefined;
     return;
   }
@@ -53,20 +53,26 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
   if (isGone && device.backing?.aborted === false) io.cachedOn = undefined;
   if (
     (isAttached || isGone) &&
+    io.flushFails !== 'once' &&
     !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.peerDevice.refusedWrite === undefined)
   ) {
-    io.failsNextFlush = mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device));
-    if (io.failsNextFlush)
-      logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
+    const isLost = mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device));
+    io.flushFails = isLost ? (isAttached ? 'once' : 'unless-found') : undefined;
+    if (isLost) logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
   }
   if (isAttached) io.cachedOn = undefined;
-  else if (now.disk === DiskState.Diskless && peers.some(returnsWithAllWrites)) io.failsNextFlush = false;
+  else if (
+    io.flushFails === 'unless-found' &&
+    now.disk === DiskState.Diskless &&
+    peers.some(returnsWithAllWrites)
+  )
+    io.flushFails = undefined;
 }
 /** The last disk that had a completed write has dropped it. */
 export function noteDroppedWrite({ io }: Device): void {
-  io.failsNextFlush = true;
+  io.flushFails = 'once';
 }
 /** The application knows now. */
 export function noteFlushFailed({ io }: Device): void {
-  io.failsNextFlush = false;
+  io.flushFails = undefined;
 }
