@@ -9,8 +9,9 @@ import { hasUnstoredUuid } from '../model/meta-data';
 import { hasNode } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { QUORUM_OFF } from '../options';
-import { currentUuidOf } from './data-trust';
+import { currentUuidOf, hasNewerUuidThan } from './data-trust';
 import { hasOwnData, servesData } from './node-data';
+import { isOrBecomesSyncTarget } from './derived';
 
 export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
   uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
@@ -20,14 +21,11 @@ const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
   vote.uuid !== 0n &&
   relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
 
-/** No disk has what was written under it: they have been set back or made anew, or nothing was written. */
+/** No disk knows the vote: there is none, the disks have been set back or made anew, or nothing was written under it. */
 function isVoteVoid(device: Device): boolean {
   const { options, now, vote, peerDevices } = device;
-  const isSeen =
-    options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
-  return (
-    isSeen && peerDevices.every((peer) => !wantsBitmap(peer) || hasNode(vote.unknownTo, peer.peerNodeId))
-  );
+  const isSeen = options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
+  return isSeen && peerDevices.every((peer) => !wantsBitmap(peer) || hasNode(vote.unknownTo, peer.peerNodeId));
 }
 
 const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
@@ -43,32 +41,31 @@ export function uuidToVoteFor(device: Device): bigint {
   const primary = peerDevices.find(isWorkingPrimary);
   const worksOn =
     primary && (servesData(primary) ? primary.uuids?.currentUuid : primary.session.primaryWorksOn);
+  const isInUse = (peer: PeerDevice): boolean => peer.session.peerQuorate || isOrBecomesSyncTarget(peer.now.repl);
   const isNewer = (peer: PeerDevice): boolean =>
-    servesData(peer) &&
-    (vote.uuid === 0n || (peer.session.peerQuorate && (knowsVote(peer) || isVoteVoid(device))));
+    servesData(peer) && (vote.uuid === 0n || (isInUse(peer) && (knowsVote(peer) || isVoteVoid(device))));
   const heard = primary === undefined ? peerDevices.find(isNewer)?.uuids?.currentUuid : worksOn;
   return heard || vote.uuid;
 }
 
 /**
  * Of a peer that connects or attaches. One that has quorum without us is not held up: an operator has forced it, or others have voted.
- * A node without data and without a vote may have been that majority's witness, so it waits until it has seen every disk.
+ * A node without data and without a vote may have been that majority's witness, so it waits until it has seen every disk, and then takes the newest.
  */
 export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, session } = peer;
   const { now, vote, options, peerDevices } = device;
   if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return false;
   if (peerDisk < DiskState.Consistent || session.peerQuorate || knowsVote(peer)) return false;
-  if (vote.uuid === 0n) {
-    const isUnseen = (other: PeerDevice): boolean =>
-      wantsBitmap(other) && !hasNode(vote.unknownTo, other.peerNodeId);
-    return !options.intentionalDiskless && now.disk < DiskState.Outdated && peerDevices.some(isUnseen);
-  }
-  // The handshake outdates that disk.
-  if (now.disk >= DiskState.Outdated && ownDiskKnowsVote(device)) return false;
-  if (device.backing === undefined && sameUuid(device.exposedUuid, vote.uuid)) return false;
-  return !isVoteVoid(device);
+  if (vote.uuid === 0n ? options.intentionalDiskless || now.disk >= DiskState.Outdated : outdatesOlderDisks(device)) return false;
+  return !isVoteVoid(device) || peerDevices.some((other) => hasNewerUuidThan(other, peer.uuids?.currentUuid));
 }
+
+/** In the handshake, by its own disk or by its exposed UUID. */
+const outdatesOlderDisks = (device: Device): boolean =>
+  device.backing === undefined
+    ? sameUuid(device.exposedUuid, device.vote.uuid)
+    : device.now.disk >= DiskState.Outdated && ownDiskKnowsVote(device);
 
 /** A disk that is in touch may become UpToDate before our own has stored that it is a voter again, or after ours has failed. */
 export function doubtsAbsence({ backing, now, options, peerDevices, vote }: Device): boolean {

@@ -338,7 +338,7 @@ export class Device {
   ) {
     this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0, byTiebreaker: false };
     this.next = { ...this.now };
-    this.vote = new StoredVote(resource.host.ports.votes, resource.name, vnr);
+    this.vote = new StoredVote(resource.host.ports.votes, resource, vnr);
   }
 
   get unregistered(): boolean {

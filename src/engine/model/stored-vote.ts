@@ -14,10 +14,10 @@ export class StoredVote {
 
   constructor(
     private readonly port: StoredVotes | undefined,
-    private readonly resource: string,
+    private readonly resource: { readonly name: string },
     private readonly volume: number,
   ) {
-    this.wanted = this.stored = port?.recall(resource, volume) ?? 0n;
+    this.wanted = this.stored = port?.recall(resource.name, volume) ?? 0n;
   }
 
   /** The newest current UUID under which this node has worked; 0 = none. */
@@ -52,7 +52,7 @@ export class StoredVote {
     const { port, wanted } = this;
     this.isStoring = port !== undefined && wanted !== this.stored;
     this.stored = wanted;
-    if (this.isStoring) port?.store(this.resource, this.volume, wanted, () => this.storeNext());
+    if (this.isStoring) port?.store(this.resource.name, this.volume, wanted, () => this.storeNext());
     else for (const waiter of this.waiters.splice(0)) this.whenStored(waiter);
   }
 }

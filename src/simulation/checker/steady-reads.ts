@@ -42,9 +42,10 @@ function checkError(node: CheckedNode, error: ErrnoCode): void {
 }
 
 /** The policy by which a read fails now; undefined: it has to be served, or to wait. */
-function whyReadsMayFail({ engine, isPrimary, dataSource, askedToResume }: CheckedNode): string | undefined {
+function whyReadsMayFail({ engine, device, isPrimary, dataSource, askedToResume }: CheckedNode): string | undefined {
   if (engine === undefined) return 'its host has stopped';
   if (!isPrimary) return 'it was demoted by force';
+  if (device?.io.flushFails !== undefined) return 'completed writes are lost, and no flush has failed yet';
   const { hasQuorum, onNoQuorum, onNoData } = engine.ioPolicy;
   if (!hasQuorum) return onNoQuorum === 'io-error' ? 'on-no-quorum' : undefined;
   if (dataSource !== undefined)

@@ -243,13 +243,16 @@ export abstract class Node {
   }
 
   /** As `drbdadm attach` does, if there is a disk that is not attached. */
-  attach(done: Done = ignore, disks = this.disks): void {
+  attach(done: Done = ignore): void {
+    this.attachEach(this.disks, done);
+  }
+  private attachEach(disks: typeof this.disks, done: Done): void {
     const [disk, ...rest] = disks;
     if (this.layout.diskless || disk === undefined) return done();
-    if (this.machine.holdsOpen(disk.path)) return this.attach(done, rest);
+    if (this.machine.holdsOpen(disk.path)) return this.attachEach(rest, done);
     disk.prepare();
     const request = forVolume(attachRequest(this.layout.disk), this.disks.indexOf(disk));
-    this.ask(request, rest.length > 0 ? () => this.attach(done, rest) : done);
+    this.ask(request, rest.length > 0 ? () => this.attachEach(rest, done) : done);
   }
 
   ask(request: ControlRequest, done: Done = ignore): void {
