@@ -5,6 +5,7 @@
  * On disks with checksums nothing is exempt: no read returns damage or fails, and no damage is ever written.
  */
 import { DiskState } from '../../../src/control/contract/states';
+import { type Damage } from '../../../src/control/scrub/findings';
 import { Rewriter } from '../../../src/daemon/scrub/rewriter';
 import { type Opener } from '../../../src/engine/application-io';
 import { RandomStream } from '../../../src/simulation/world/random-stream';
@@ -88,6 +89,7 @@ class Play {
   private readonly application: Application;
   private readonly victim: RottingHost;
   private readonly damaged = new Set<number>();
+  private readonly madeUnreadable = new Set<number>();
   private readonly scrubs: ScrubRun[] = [];
   private primary: RottingHost;
   /** By block: how many writes the scrubs had asked for when a resync first copied its damage. */
@@ -208,7 +210,9 @@ class Play {
       },
       'unreadable blocks': () => {
         if (!cluster.isInSync) return;
-        this.victim.unreadable.add(random.below(BLOCKS));
+        const block = random.below(BLOCKS);
+        this.victim.unreadable.add(block);
+        this.madeUnreadable.add(block);
       },
       'changes of the Primary': () => this.movePrimary(one),
       'power cuts': () => random.chance(0.3) && this.cutPower(one),
@@ -268,7 +272,10 @@ class Play {
     const { victim, damaged } = this;
     for (const run of this.scrubs) {
       const found = [...run.all('damaged'), ...run.all('repaired')];
-      expect(blocksIn(found).filter((block) => !damaged.has(block))).toEqual([]);
+      // A disk that waits for a peer's copy can be found unreadable meanwhile.
+      const isTrue = (block: number, { unreadable }: Damage): boolean =>
+        damaged.has(block) || (unreadable !== undefined && this.madeUnreadable.has(block));
+      expect(found.flatMap((one) => blocksIn([one]).filter((block) => !isTrue(block, one)))).toEqual([]);
       const judged = found.filter((one) => blocksIn([one]).some(this.isJudged));
       const saved = run.saved.filter(({ offset }) => this.isJudged(offset / BLOCK));
       expect(judged.flatMap(({ wrong }) => wrong).filter((host) => host !== victim.name)).toEqual([]);
