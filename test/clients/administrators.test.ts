@@ -18,11 +18,7 @@ onMachine('several administrators', () => {
     await site.powerOn(node);
     await site.type(node, 'apt install -y ./udrbd_*.deb; systemctl disable --now postgresql');
   }
-  async function type(node: string, script: string): Promise<string> {
-    const output = await site.type(node, script);
-    if (process.env.SHOW !== undefined) process.stderr.write(`${node}# ${script}\n${output}\n`);
-    return output;
-  }
+  const type = (node: string, script: string): Promise<string> => site.type(node, script);
   const refusal = (node: string, command: string): Promise<string> =>
     type(node, `if ${command}; then echo 'It was not refused.'; exit 1; fi`);
   const configuration = (): Promise<string> => site.type('n1', 'cibadmin --query --scope=configuration');
@@ -123,8 +119,6 @@ onMachine('several administrators', () => {
     const runs = await Promise.all(
       ['n1', 'n2'].map((node) => site.hosts.ask(node, 'cd; udrbd apply --yes db.res')),
     );
-    if (process.env.SHOW !== undefined)
-      process.stderr.write(runs.map(({ output }) => output).join('\n=====\n'));
     expect(runs.map(({ status }) => status).sort()).toEqual([0, 1]);
     expect(runs.find(({ status }) => status === 1)?.output).toMatch(
       /is changing this node|was not made from it/,

@@ -173,8 +173,8 @@ class Sequence {
     this.story.push(`# udrbd apply --yes ${file}${isKilled ? ', killed' : ''}\n${said}`);
     if (!isKilled) return;
     counts.interrupted++;
-    // It waits for the step that goes on.
-    await this.udrbd('a', `apply --dry-run ${file}`);
+    // A run that nobody confirms waits for the step that goes on, and its lock keeps a late one from starting.
+    await machines.on('a', 'sh', '-c', 'env "$@" </dev/null', 'sh', ...typed(`apply ${file}`));
     expect(await this.apply(file)).toBe(true);
   }
 
