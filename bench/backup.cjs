@@ -1,10 +1,11 @@
 'use strict';
 /*
  * udrbd backup and udrbd scrub on two hosts whose disks are files in FOLDER, which should be on a real disk:
- *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 2] [--only speed|application|holes] [--job backup|scrub]
+ *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 2] [--only speed|application|holes|incremental] [--job backup|scrub]
  * A backup against nbdcopy from the bare file, both from a cold cache to stable storage; a scrub against dd on both copies at
  * once; fio on the Primary alone, during backups from the Secondary and during scrubs; and a disk of 1 TiB that is nearly all
  * holes. Medians of rounds that take turns, and the range of the rounds' ratios. Needs fio and nbdcopy, and takes about two minutes.
+ * `--only incremental --gibibytes 50` has the targets of incremental backups, and needs qemu-utils and three times that space.
  */
 const { execFileSync, spawn } = require('node:child_process');
 const fs = require('node:fs');
@@ -59,11 +60,15 @@ async function withLab(size, use) {
   }
 }
 
+function removeImage() {
+  for (const file of [image, `${image}.json`]) fs.rmSync(file, { force: true });
+}
+
 function secondsOf(program, ...words) {
   const began = performance.now();
   run(program, ...words);
   const seconds = (performance.now() - began) / 1000;
-  fs.rmSync(image, { force: true });
+  removeImage();
   return seconds;
 }
 
@@ -130,7 +135,7 @@ async function during(words, work) {
   if (child.exitCode !== null) throw new Error(said);
   process.kill(-child.pid, 'SIGKILL');
   await closed;
-  fs.rmSync(image, { force: true });
+  removeImage();
   while (fs.readdirSync(folder).length > 1) await pause(20);
   // Freeing the image is not part of the next measurement.
   run('sync', '--file-system', folder);
@@ -168,6 +173,75 @@ function holes() {
   );
 }
 
+const chain = path.join(folder, 'chain');
+const addPoint = () => secondsOf(udrbd, ...backupWords, chain, '--incremental');
+const verdict = (isMet) => (isMet ? 'met' : 'MISSED');
+
+function incrementalSpeed() {
+  const full = addPoint();
+  const hundredth = `--io_size=${Math.floor(Number(values.gibibytes) * 10.24)}m`;
+  for (const size of ['1m', '64k', '8k']) {
+    fio(
+      '--rw=randwrite',
+      '--randrepeat=0',
+      `--bs=${size}`,
+      '--iodepth=8',
+      '--refill_buffers',
+      hundredth,
+      '--end_fsync=1',
+    );
+    const seconds = addPoint();
+    const share = `${(seconds / full).toFixed(3)}; at most 0.05: ${verdict(seconds / full <= 0.05)}`;
+    row(`1 % changed in pieces of ${size}`, `${seconds.toFixed(1)} s`, `full: ${full.toFixed(1)} s`, share);
+  }
+}
+
+/** Tracking ends when its files are gone and the disk is attached again. */
+async function trackingCost() {
+  const timed = ['--randrepeat=0', '--time_based', `--runtime=${values.seconds}`];
+  const commits = () => fio('--rw=randwrite', '--bs=4k', '--fsync=1', ...timed).iops;
+  const [tracked, plain] = await inTurn(
+    () => {
+      run(udrbd, 'backup', '--incremental', '--unchecked', 'r0', '--', 'true');
+      return commits();
+    },
+    () => {
+      fs.rmSync(path.join(directory, 'beta/run/lib/changes'), { recursive: true });
+      lab('exec', 'beta', '--', 'sh', '-c', 'drbdadm down r0 && drbdadm up r0');
+      lab('wait', '--for', 'replication=Established', '--for', 'beta.disk=UpToDate');
+      return commits();
+    },
+  );
+  const share = `${ratio(tracked, plain)}; at least 0.97: ${verdict(median(tracked) / median(plain) >= 0.97)}`;
+  row(
+    'commits right after a checkpoint',
+    `${Math.round(median(tracked))} iops`,
+    `untracked: ${Math.round(median(plain))} iops`,
+    share,
+  );
+}
+
+/** A write in each 32 MiB touches every page of the bitmap. */
+function trackingMemory() {
+  const resident = () => /^RssAnon:\s*(\d+)/m.exec(ofBeta('status'))[1] / 1024;
+  const writeEverywhere = () => fio('--rw=write:32764k', '--bs=4k', '--iodepth=32', '--io_size=127m');
+  writeEverywhere();
+  run(udrbd, 'backup', '--incremental', '--unchecked', 'r0', '--', 'true');
+  const before = resident();
+  writeEverywhere();
+  const more = resident() - before;
+  row('memory for tracking 1 TiB', `${Math.round(more)} MiB`, '', `at most 32: ${verdict(more <= 32)}`);
+}
+
+async function incremental() {
+  await withLab(`${values.gibibytes}G`, async () => {
+    fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
+    incrementalSpeed();
+    await trackingCost();
+  });
+  await withLab('1024G', trackingMemory);
+}
+
 async function main() {
   row('what', 'ours', 'compared with', 'ratio');
   row('---', '---:', '---', '---:');
@@ -180,6 +254,7 @@ async function main() {
       await application('4k write and flush in turn', '--fsync=1');
       await application('4k write, depth 32', '--iodepth=32', '--fsync=256');
     });
+  if (values.only === 'incremental') await incremental();
   if (isWanted('holes')) await withLab('1024G', holes);
 }
 

@@ -1,14 +1,14 @@
 /** Backups of a PostgreSQL under pgbench, restored into another resource, started and checked: `npm run backups`. */
 import fs from 'node:fs';
-import { DeviceLab, testWith } from '../e2e/device-lab';
+import { DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
 
 const BACKUPS = 20;
 const VERSIONS = '/usr/lib/postgresql';
 const version = fs.existsSync(VERSIONS) ? fs.readdirSync(VERSIONS).sort().at(-1) : undefined;
 const onMachine = testWith(
   'backups of PostgreSQL',
-  ['mkfs.ext4', 'runuser'],
-  version === undefined ? 'PostgreSQL is not installed' : undefined,
+  ['mkfs.ext4', 'runuser', 'qemu-img'],
+  version === undefined ? 'PostgreSQL is not installed' : oldKernel(),
 );
 
 /** r0 is in use, and r1 takes the restores. Tables are on volume 0 and the WAL on volume 1, so both have to be of one moment. */
@@ -74,6 +74,71 @@ onMachine(
         await lab.attempt(
           `${FUNCTIONS}\nset +e; for each in copy live; do stop $each; umount -l $each/data $each/wal; done`,
         );
+      }
+    }),
+  3_600_000,
+);
+
+const POINTS = 30;
+const IN_SYNC =
+  'lab wait --timeout 300s --for replication=Established --for alpha.disk=UpToDate --for beta.disk=UpToDate';
+const transactions = (count: number): string =>
+  `count() { sql live 'select count(*) from pgbench_history'; }; goal=$(($(count) + ${count})); while [ $(count) -lt $goal ]; do sleep 0.1; done`;
+const crash = (host: string): string => `kill -9 $(cat lab/${host}/run/drbdd.pid)`;
+
+const BETWEEN = [
+  `on beta drbdadm disconnect r0; ${transactions(30)}; on beta drbdadm connect r0`,
+  crash('beta'),
+  `lab power-off beta; ${transactions(30)}; lab start beta`,
+  crash('alpha'),
+  'on beta drbdd --reload; on alpha drbdd --reload',
+  'fstrim live/data',
+  'on beta drbdadm invalidate r0/1',
+];
+const GROW = `for host in alpha beta; do truncate -s +32M $(on $host drbdadm sh-ll-dev r0/0); done
+on alpha drbdadm resize r0/0; ${IN_SYNC}`;
+
+/** The file systems are frozen until all three backups have their moment. beta's chain and the full one are read under load. */
+const threeBackups = (round: number): string => `thaw() { fsfreeze -u live/wal; fsfreeze -u live/data; }
+fsfreeze -f live/data; fsfreeze -f live/wal; trap thaw EXIT
+on alpha udrbd backup r0 chain-alpha --incremental
+: > full.log; : > chain.log
+on alpha udrbd backup r0 full-${round} 2> full.log & full=$!
+on beta udrbd backup r0 chain-beta --incremental 2> chain.log & chain=$!
+until [ $(grep -l 'current UUID\\|udrbd:' full.log chain.log | wc -l) = 2 ]; do sleep 0.05; done
+thaw; trap 'cat chain.log' EXIT; wait $full; wait $chain`;
+
+const equalsFull = (host: string, round: number): string =>
+  `for volume in 0 1; do qemu-img compare -f raw -F qcow2 full-${round}/$volume.img chain-${host}/${String(round).padStart(6, '0')}-*.$volume.qcow2; done`;
+
+onMachine(
+  `each point of two chains of ${POINTS} under pgbench, with resyncs, crashes, power cuts and a resize, equals a full backup`,
+  () =>
+    DeviceLab.run('--volumes 2 --size 256M', async (lab) => {
+      const sh = (script: string): Promise<string> => lab.sh(`${FUNCTIONS}\n${script}`);
+      try {
+        await sh(SET_UP);
+        for (let round = 1; round <= POINTS; round++) {
+          const event = round === POINTS / 2 ? GROW : BETWEEN[round % BETWEEN.length];
+          await sh(`${transactions(30)}\n${event}\n${transactions(30)}\n${IN_SYNC}`);
+          const said = await sh(threeBackups(round));
+          const amounts = said.match(/\d+ .iB changed.*read/g) ?? [];
+          process.stderr.write(
+            `point ${round}: ${amounts.join(' | ').replaceAll(' since the last backup', '')}\n`,
+          );
+          expect({ said, incremental: amounts.length }).toEqual({ said, incremental: round === 1 ? 0 : 4 });
+        }
+        await sh('stop live');
+        for (const host of ['alpha', 'beta']) {
+          for (let round = 1; round <= POINTS; round++) await sh(equalsFull(host, round));
+          expect(await sh(`udrbd backup --check chain-${host}`)).toContain(`all ${POINTS} points`);
+        }
+        await sh(
+          'on beta udrbd backup r0 chain-beta --incremental --keep 5; udrbd backup --check chain-beta',
+        );
+        for (let round = POINTS - 3; round <= POINTS; round++) await sh(equalsFull('beta', round));
+      } finally {
+        await lab.attempt(`${FUNCTIONS}\nset +e; stop live; umount -l live/data live/wal`);
       }
     }),
   3_600_000,

@@ -67,3 +67,20 @@ onMachine.each([
   },
   600_000,
 );
+
+onMachine(
+  `after ${RELEASE} has had the disk, the next incremental backup is a full one`,
+  async () => {
+    const backup = 'on beta "$NEW/udrbd" backup r0 chain --incremental';
+    const write = 'dd if=/dev/urandom of=$A bs=4k count=1 oflag=direct';
+    const use = async (lab: DeviceLab): Promise<void> => {
+      await lab.sh(`on alpha drbdadm primary r0 && on beta "$NEW/drbdd" --reload && ${IN_SYNC} && ${backup}`);
+      expect(await lab.sh(`${write} && ${backup}`)).toContain('8 KiB changed');
+      await play(lab, '-beta', async () => void (await lab.sh(write)));
+      await play(lab, '+beta', () => Promise.resolve());
+      expect(await lab.sh(backup)).toMatch(/a full backup, because .* an earlier release/);
+    };
+    await DeviceLab.run('--size 16M', use, { PROGRAMS: `${folder}/bin`, NEW: bin });
+  },
+  600_000,
+);
