@@ -26,6 +26,7 @@ const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/',
 const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
 const RELEASE_ONLY = [
   'test/clients/administrators',
+  'test/clients/backups',
   'test/clients/changes',
   'test/clients/debian',
   'test/simulation/two-nodes',

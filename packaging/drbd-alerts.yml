@@ -75,7 +75,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.name }}: no good backup of volume {{ $labels.volume }} for two nights'
-          description: "On no host has 'udrbd backup' succeeded since. Of the nightly timer, 'journalctl -u drbd-backup@{{ $labels.name }}' says why."
+          description: "On no host has 'udrbd backup' succeeded since. Of the nightly timer, 'journalctl -u drbd-backup@{{ $labels.name }}' says why. After a one-time backup, delete its record in /var/lib/drbd/backups."
       - alert: DrbdPeerGone
         expr: drbd_connection_state{drbd_connection_state="Connected"} == 0
         for: 5m

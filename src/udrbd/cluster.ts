@@ -28,6 +28,8 @@ export interface JoinNotes {
   readonly manager: Manager | undefined;
   /** Whether the timer of `udrbd scrub` is on; undefined: it is left as it is. */
   readonly scrub?: boolean | undefined;
+  /** The folder of the nightly backups; false: their timer is off; undefined: it is left as it is. */
+  readonly backup?: string | false | undefined;
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
 }
 

@@ -18,7 +18,8 @@ export function sizeText(bytes: number): string {
   return `${bytes / 1024 ** power}${['', 'K', 'M', 'G', 'T'][power]}`;
 }
 
-export function noteLines({ revision, size, mount, services, manager, scrub, removed }: JoinNotes): string[] {
+export function noteLines(notes: JoinNotes): string[] {
+  const { revision, size, mount, services, manager, scrub, backup, removed } = notes;
   return [
     `revision ${revision}`,
     ...(size === undefined ? [] : [`size ${sizeText(size)}`]),
@@ -26,6 +27,7 @@ export function noteLines({ revision, size, mount, services, manager, scrub, rem
     ...services.map((service) => `service ${service}`),
     ...(manager === undefined ? [] : [`manager ${manager}`]),
     ...(scrub === undefined ? [] : [`scrub ${scrub ? 'yes' : 'no'}`]),
+    ...(backup === undefined ? [] : [`backup ${backup || 'no'}`]),
     ...removed.map(({ id, name }) => `removed ${id} ${name}`),
   ].map((note) => `# udrbd: ${note}`);
 }
@@ -55,7 +57,10 @@ export const isEdited = (text: string): boolean =>
 
 export const isFromInit = (text: string): boolean => statedChecksum(text) !== undefined;
 
-const KEYS = ['revision', 'size', 'mount', 'service', 'manager', 'scrub', 'removed', 'checksum'];
+/** A unit can name it as it is. */
+export const PLAIN_FOLDER = /^\/[\p{L}\p{M}\p{N}_./+@-]+$/u;
+
+const KEYS = ['revision', 'size', 'mount', 'service', 'manager', 'scrub', 'backup', 'removed', 'checksum'];
 
 export function readNotes(text: string, file: string): JoinNotes {
   const notes = notesIn(text);
@@ -72,6 +77,7 @@ export function readNotes(text: string, file: string): JoinNotes {
     services: all('service', (value) => (/^\w/.test(value) ? value : undefined)),
     manager: all('manager', (value) => MANAGERS.find((name) => name === value))[0],
     scrub: all('scrub', (value) => (/^(yes|no)$/.test(value) ? value === 'yes' : undefined))[0],
+    backup: all('backup', (value) => (value === 'no' ? false : PLAIN_FOLDER.exec(value)?.[0]))[0],
     removed: all('removed', (value) => {
       const [, id, name] = /^(\d+)\s+(\w\S*)$/.exec(value) ?? [];
       return name === undefined ? undefined : { id: Number(id), name };

@@ -7,4 +7,5 @@ function escaped(text: string): string {
 
 export const resourceTarget = (resource: string): string => `drbd@${escaped(resource)}.target`;
 export const scrubTimer = (resource: string): string => `drbd-scrub@${escaped(resource)}.timer`;
+export const backupTimer = (resource: string): string => `drbd-backup@${escaped(resource)}.timer`;
 export const mountUnit = (folder: string): string => `${escaped(folder.slice(1))}.mount`;

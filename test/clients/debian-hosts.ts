@@ -35,7 +35,7 @@ export interface Answer {
 export class DebianHosts {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-clients-'));
   private readonly root = ready ?? path.join(this.folder, 'debian');
-  private readonly base = path.join(this.folder, path.basename(this.folder));
+  readonly base = path.join(this.folder, path.basename(this.folder));
   private opened: Promise<unknown> | undefined;
 
   constructor() {

@@ -33,8 +33,11 @@ export class Site {
   readonly hosts = new DebianHosts();
   readonly running = new Set<string>();
 
-  async prepare(): Promise<void> {
-    await this.hosts.install('postgresql fence-agents-ipmilan openssh-server openssh-client xfsprogs');
+  /** `more`: packages. */
+  async prepare(more = ''): Promise<void> {
+    await this.hosts.install(
+      `postgresql fence-agents-ipmilan openssh-server openssh-client xfsprogs ${more}`,
+    );
     await this.hosts.inRoot(MACHINES);
   }
   async powerOn(node: string): Promise<void> {
@@ -57,7 +60,7 @@ export class Site {
   async type(node: string, script: string): Promise<string> {
     const { status, output } = await this.hosts.ask(
       node,
-      `cd; timeout 480 bash -ec ${quoted(script)} 2>&1 ${/udrbd (apply|remove)/.test(script) ? '<<END\nyes\nEND' : '</dev/null'}`,
+      `cd; timeout 480 bash -ec ${quoted(script)} 2>&1 ${/udrbd (apply|remove|restore)/.test(script) ? '<<END\nyes\nEND' : '</dev/null'}`,
     );
     if (status !== 0)
       throw new Error(`${node}: exit code ${status}\n${script}\n${output}\n${await this.whatTheNodesSay()}`);

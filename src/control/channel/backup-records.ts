@@ -18,6 +18,13 @@ export function recordBackup(runDirectory: string, resource: string, volume: num
   fs.renameSync(`${file}.new`, file);
 }
 
+/** So that no alert asks for backups that are not wanted any more. */
+export function forgetBackups(runDirectory: string, resource: string): void {
+  const folder = folderOf(runDirectory);
+  for (const name of fs.existsSync(folder) ? fs.readdirSync(folder) : [])
+    if (name === nameOf(resource, Number(path.extname(name).slice(1)))) fs.rmSync(path.join(folder, name));
+}
+
 export async function readBackupTimes(runDirectory: string): Promise<BackupTimes> {
   const [folder, times] = [folderOf(runDirectory), new Map<string, number>()];
   for (const name of await fs.promises.readdir(folder).catch(() => []))

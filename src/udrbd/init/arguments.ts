@@ -4,6 +4,7 @@ import path from 'node:path';
 import { canonicalHost } from '../../control/contract/host-address';
 import { parseSize } from '../../lab/size-text';
 import { type Manager } from '../cluster';
+import { PLAIN_FOLDER } from '../join-notes';
 import { SetupError } from '../setup-error';
 
 export interface InitArguments {
@@ -21,6 +22,7 @@ export interface InitArguments {
   readonly port?: string;
   readonly tls?: boolean;
   readonly scrub?: boolean;
+  readonly backup?: string | false;
   readonly newCertificates?: boolean;
   readonly from?: string;
   readonly output?: string;
@@ -77,11 +79,14 @@ export function diskSize(text: string): number {
   return Math.ceil(bytes / 4096) * 4096;
 }
 
-export function mountPoint(text: string): string {
+export const mountPoint = (text: string): string => plainFolder(text, 'mount on');
+
+/** `use`: for the message. */
+export function plainFolder(text: string, use: string): string {
   const folder = path.normalize(text).replace(/\/$/, '');
-  if (/^\/[\p{L}\p{M}\p{N}_./+@-]+$/u.test(folder)) return folder;
+  if (PLAIN_FOLDER.test(folder)) return folder;
   throw new SetupError(
-    `cannot mount on '${text}': give a full path other than /, of letters, digits and _ . + @ -, such as /srv`,
+    `cannot ${use} '${text}': give a full path other than /, of letters, digits and _ . + @ -, such as /srv`,
   );
 }
 

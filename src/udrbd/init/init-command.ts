@@ -206,6 +206,11 @@ export function initCommand(): Command {
     .option('--tls', 'encrypt replication; creates a certificate authority and certificates')
     .option('--scrub', "turn on a systemd timer that runs 'udrbd scrub' every 30 days")
     .option('--no-scrub', 'with --from: turn it off')
+    .option(
+      '--backup <folder>',
+      'turn on a systemd timer for an incremental backup each night, into FOLDER/RESOURCE/NODE',
+    )
+    .option('--no-backup', 'with --from: turn it off')
     .option('--minor <number>', 'minor number, the N of /dev/drbdN (default: the first free one)')
     .option('--port <number>', 'TCP port (default: the first free one from 7789)')
     .option(

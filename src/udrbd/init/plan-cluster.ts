@@ -11,6 +11,7 @@ import {
   hostAndDisk,
   type InitArguments,
   mountPoint,
+  plainFolder,
   resourceName,
   serviceUnit,
   wholeNumber,
@@ -102,6 +103,10 @@ function checkLayout(cluster: Cluster): void {
     );
   const inside = diskful.find(({ disk = '' }) => mount !== undefined && `${disk}/`.startsWith(`${mount}/`));
   if (inside !== undefined) refuse(`the disk ${inside.disk} would be hidden by the mount on ${mount}`);
+  if (mount !== undefined && `${cluster.backup}/`.startsWith(`${mount}/`))
+    refuse(
+      `the backups in ${cluster.backup} would be on the resource itself: give --backup a folder outside ${mount}`,
+    );
 }
 
 const tlsFiles = (folder: string, name: string): TlsFiles => ({
@@ -134,6 +139,10 @@ function changed(
     services: [...new Set([...before.services, ...given.service.map(serviceUnit)])],
     manager: given.manager ?? before.manager,
     scrub: given.scrub ?? before.scrub,
+    backup:
+      typeof given.backup === 'string'
+        ? plainFolder(given.backup, 'back up to')
+        : (given.backup ?? before.backup),
   };
   checkNodes(cluster);
   checkLayout(cluster);
@@ -181,6 +190,7 @@ export function onSameNodes(given: InitArguments, model: Cluster): InitArguments
     ...given,
     ...(manager !== undefined && { manager }),
     ...(given.scrub === undefined && model.scrub === true && { scrub: true }),
+    ...(given.backup === undefined && typeof model.backup === 'string' && { backup: model.backup }),
     node: [...texts(true), ...given.node],
     tiebreaker: [...texts(false), ...given.tiebreaker],
     tls: given.tls === true || model.tls !== undefined,

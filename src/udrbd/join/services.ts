@@ -5,6 +5,7 @@ import { type Cluster, listed, type Manager } from '../cluster';
 import { SetupError } from '../setup-error';
 import { resourceTarget, scrubTimer } from '../systemd-names';
 import { type Action, actionIf } from './action';
+import { backupActions, hasBackupUnits } from './backup-timer';
 import { deviceOf, hasUnits, type Joining } from './joining';
 import { planPacemaker, type Stage } from './pacemaker';
 import { ask, enableAndStart, isActive, isEnabled, isInstalled, run } from './programs';
@@ -48,6 +49,7 @@ function checkNeeds(joining: Joining): void {
     );
   const programs = {
     ...(mount !== undefined && me === leader && { 'mkfs.ext4': 'e2fsprogs' }),
+    ...(typeof cluster.backup === 'string' && me.disk !== undefined && { 'qemu-nbd': 'qemu-utils' }),
     ...(manager !== undefined && NEEDED[manager]),
   };
   const missing = Object.entries(programs).flatMap(([program, name]) => (isInstalled(program) ? [] : name));
@@ -67,11 +69,16 @@ function checkNeeds(joining: Joining): void {
 const canUse = (unit: string): boolean => hasUnits() && hasUnit(unit);
 const isOn = (unit: string): boolean => isEnabled(unit) && isActive(unit);
 
-export function missingUnitNotes({ name, manager, scrub }: Cluster): void {
+export function missingUnitNotes({ name, manager, scrub, backup }: Cluster): void {
   if (manager !== 'pacemaker' && !canUse('drbd@.target'))
     say(
       1,
       `# no systemd unit brings this resource up: after a boot, run 'drbdadm up ${name}'; or see 'udrbd install-units'`,
+    );
+  if (typeof backup === 'string' && !hasBackupUnits())
+    say(
+      1,
+      `# no systemd timer backs this resource up: run 'udrbd backup ${name} ${backup}/${name}/NODE --incremental --keep 14' each night; or see 'udrbd install-units'`,
     );
   if (scrub === true && !canUse('drbd-scrub@.timer'))
     say(
@@ -124,6 +131,7 @@ export function planServices(joining: Joining, stage: Stage & { isMoved: boolean
     // Pacemaker brings the resource up itself.
     ...(manager === 'pacemaker' ? [] : enabling('drbd@.target', resourceTarget(name))),
     ...scrubActions(cluster),
+    ...backupActions(joining),
     // A tiebreaker runs no services; Pacemaker needs its vote as well.
     ...(me.disk === undefined ? [] : handOver(joining)),
     ...(manager === 'pacemaker' ? planPacemaker(joining, stage) : []),

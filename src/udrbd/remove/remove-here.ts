@@ -19,6 +19,7 @@ import { wipeData, wipeMetaData } from '../join/prepare-disk';
 import { ask, run } from '../join/programs';
 import { checkSafe, putFile, readIfThere, removeFiles } from '../join/put-file';
 import { resourceState } from '../join/resource-state';
+import { disableBackupTimer } from '../join/backup-timer';
 import { disableScrubTimer } from '../join/services';
 import { UNFINISHED } from '../join/set-up';
 import { installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
@@ -166,6 +167,7 @@ export function removeHere(wanted: Cluster, deleteData: boolean): void {
   const { cluster, me } = installed;
   dismantleCluster(cluster, !isNamedIn(wanted));
   disableScrubTimer(cluster.name);
+  disableBackupTimer(cluster.name);
   const unit = resourceTarget(cluster.name);
   if (hasUnits() && ask('systemctl', 'is-enabled', unit) === 'enabled') run('systemctl', 'disable', unit);
   if (hasUnits() && ask('systemctl', 'is-active', unit) !== undefined)

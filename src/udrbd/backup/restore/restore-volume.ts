@@ -59,9 +59,9 @@ export class VolumeRestore {
       );
   }
   checkUsable(): void {
-    const { name, contents } = this.image;
+    const { name, contents, described } = this.image;
     const { largestSector = Infinity } = contents;
-    if (largestSector < this.sectorSize)
+    if (Math.max(largestSector, described?.sectorSize ?? 0) < this.sectorSize)
       throw new Damaged(
         `${name} (${contents.text}) needs sectors of ${largestSector} bytes at most, and ${this.name} has ${this.sectorSize}. ` +
           `Restore it onto disks with such sectors, and a volume without a larger block-size`,
