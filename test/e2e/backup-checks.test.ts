@@ -1,10 +1,15 @@
 /** What `udrbd backup` and `restore` check before they exit with 0. */
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type Description } from '../../src/udrbd/backup/description';
 import { withPrograms } from '../programs';
 import { until } from '../until';
+import { exportedBy } from './alerts';
 import { fails, fill, folder, image, lab, MiB, Script, succeeds } from './backup-lab';
+
+beforeAll(() => void (process.env.UDRBD_METRICS = 'socket'));
+afterAll(() => void delete process.env.UDRBD_METRICS);
 
 const flip = (file: string, at: number): string => `printf x | dd of=${file} bs=1 seek=${at} conv=notrunc`;
 
@@ -18,8 +23,11 @@ test('a file describes itself, and is checked before a byte is written', async (
   const description = JSON.parse(image('file.json').toString()) as Description;
   expect(description.volumes).toMatchObject([{ volume: 0, size: image('file').length, sectorSize: 512 }]);
   expect(description.configuration).toMatch(/^resource r0 \{/m);
-  const recorded = fs.readFileSync(path.join(lab.host('beta').runDirectory, 'lib/backups/r0.0'), 'utf8');
-  expect(Number(recorded)).toBe(Date.parse(description.time));
+  const metric = new RegExp(
+    `^udrbd_backup_last_success_timestamp_seconds\\{.*\\} ${Date.parse(description.time) / 1000}$`,
+    'm',
+  );
+  await until('the metrics have it', async () => metric.test(await exportedBy(lab.host('beta'))));
 
   await fill(2, 3);
   await fails('alpha', `${flip('file', 2 * MiB)}; udrbd restore --yes r0/0 file`, /file is damaged/);
@@ -84,4 +92,28 @@ test('a restore says what it waits for', async () => {
   );
   await lab.drbdadm('alpha', 'resume-io', 'r0');
   await restore.ends(0);
+});
+
+withPrograms('promtool')('the alert fires when no host has had a good backup for two nights', () => {
+  const series = (name: string, instance: string, hour: number) => ({
+    series: `udrbd_backup_last_success_timestamp_seconds{name="${name}",volume="0",instance="${instance}"}`,
+    values: `${hour * 3600}+0x700`,
+  });
+  const test = {
+    interval: '5m',
+    input_series: [series('old', 'a', 1), series('fresh', 'a', 1), series('fresh', 'b', 24)],
+    promql_expr_test: [
+      {
+        expr: 'count by (name) (ALERTS{alertstate="firing"})',
+        eval_time: '50h',
+        exp_samples: [{ labels: '{name="old"}', value: 1 }],
+      },
+    ],
+  };
+  const [file, rules] = [
+    path.join(folder, 'test.yml'),
+    path.join(__dirname, '../../packaging/drbd-alerts.yml'),
+  ];
+  fs.writeFileSync(file, JSON.stringify({ rule_files: [rules], evaluation_interval: '5m', tests: [test] }));
+  expect(execFileSync('promtool', ['test', 'rules', file], { encoding: 'utf8' })).toContain('SUCCESS');
 });

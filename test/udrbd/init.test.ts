@@ -262,3 +262,11 @@ test.each(
   const page = fs.readFileSync(path.join(root, 'man/udrbd.8'), 'utf8').replaceAll('\\-', '-');
   for (const option of options) expect(page).toContain(option);
 });
+
+test('--backup is kept in the file, and is a plain folder outside of the resource', () => {
+  const cluster = plan({ backup: '/mnt/backup/', mount: '/srv' });
+  expect(readCluster(written(resourceFile(cluster))).cluster.backup).toBe('/mnt/backup');
+  expect(resourceFile(plan({ backup: false }))).toContain('# udrbd: backup no\n');
+  expect(() => plan({ backup: '/a %n' })).toThrow("cannot back up to '/a %n'");
+  expect(() => plan({ backup: '/srv/backup', mount: '/srv' })).toThrow('on the resource itself');
+});
