@@ -143,7 +143,8 @@ function takeBackCurrentDisk(device: Device, { superblock }: BackingDevice): voi
   const former = superblock.currentUuid;
   if (exposedUuid !== 0n && !sameUuid(exposedUuid, former)) {
     setCurrentUuid(device, exposedUuid);
-    pushHistory(device, former);
+    // A peer that was lost meanwhile has the one between.
+    for (const uuid of new Set([former, device.exposedUuidPredecessor || former])) pushHistory(device, uuid);
     noteRelabelled(device, former);
   }
   superblock.flags = (superblock.flags | DeviceFlag.WAS_UP_TO_DATE) >>> 0;

@@ -96,13 +96,15 @@ export function isOnlyCurrentDisk(device: Device): boolean {
 export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
   !getsBitsOnly(repl) && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
 
-/** Its bitmap UUID is an older one, and yet it may have reached ours: unnoticed, by a peer's report, or since no bit is set for it. */
+/** Its bitmap UUID is an older one, and yet it may have reached ours: unnoticed, by its own or a peer's report, or since no bit is set for it. */
 function mayHaveCaughtUp(device: Device, node: number): boolean {
   if (hasNode(device.mayBeOnCurrent, node)) return true;
   const { currentUuid, peers } = superblockOf(device);
   const peer = device.peerDeviceOf(node);
   const { bitmapUuid = 0n } = peers[node] ?? {};
-  if (peer?.now.repl !== ReplicationState.Off || bitmapUuid === 0n || peer.bitmapSlot < 0) return false;
+  if (peer === undefined || bitmapUuid === 0n || peer.bitmapSlot < 0) return false;
+  if (!follows(peer) && sameUuid(peer.reportedUuid.uuid, currentUuid)) return true;
+  if (peer.now.repl !== ReplicationState.Off) return false;
   if (outOfSyncBits(peer) === 0 && isOlder(bitmapUuid, currentUuid)) return true;
   return device.peerDevices.some(
     ({ now, uuids }) =>
@@ -129,6 +131,8 @@ export const servesData = ({ now }: PeerDevice): boolean =>
 function isNeededWithoutDisk(device: Device): boolean {
   const { peerDevices, resource, options } = device;
   if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
+  if (peerDevices.some((peer) => wantsBitmap(peer) && hasNode(device.mayBeOnCurrent, peer.peerNodeId)))
+    return true;
   const servers = peerDevices.filter(servesData);
   // Until a server has confirmed the exposed UUID, its report is of the one before, and no absent node can have got it from there.
   const isUnconfirmed = device.io.unconfirmedUuid !== undefined && servers.every(hasYetToConfirmUuid);

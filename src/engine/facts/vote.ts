@@ -24,8 +24,11 @@ const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
 /** No disk knows the vote: there is none, the disks have been set back or made anew, or nothing was written under it. */
 function isVoteVoid(device: Device): boolean {
   const { options, now, vote, peerDevices } = device;
-  const isSeen = options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
-  return isSeen && peerDevices.every((peer) => !wantsBitmap(peer) || hasNode(vote.unknownTo, peer.peerNodeId));
+  const isSeen =
+    options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
+  return (
+    isSeen && peerDevices.every((peer) => !wantsBitmap(peer) || hasNode(vote.unknownTo, peer.peerNodeId))
+  );
 }
 
 const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
@@ -41,7 +44,8 @@ export function uuidToVoteFor(device: Device): bigint {
   const primary = peerDevices.find(isWorkingPrimary);
   const worksOn =
     primary && (servesData(primary) ? primary.uuids?.currentUuid : primary.session.primaryWorksOn);
-  const isInUse = (peer: PeerDevice): boolean => peer.session.peerQuorate || isOrBecomesSyncTarget(peer.now.repl);
+  const isInUse = (peer: PeerDevice): boolean =>
+    peer.session.peerQuorate || isOrBecomesSyncTarget(peer.now.repl);
   const isNewer = (peer: PeerDevice): boolean =>
     servesData(peer) && (vote.uuid === 0n || (isInUse(peer) && (knowsVote(peer) || isVoteVoid(device))));
   const heard = primary === undefined ? peerDevices.find(isNewer)?.uuids?.currentUuid : worksOn;
@@ -57,7 +61,12 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   const { now, vote, options, peerDevices } = device;
   if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return false;
   if (peerDisk < DiskState.Consistent || session.peerQuorate || knowsVote(peer)) return false;
-  if (vote.uuid === 0n ? options.intentionalDiskless || now.disk >= DiskState.Outdated : outdatesOlderDisks(device)) return false;
+  if (
+    vote.uuid === 0n
+      ? options.intentionalDiskless || now.disk >= DiskState.Outdated
+      : outdatesOlderDisks(device)
+  )
+    return false;
   return !isVoteVoid(device) || peerDevices.some((other) => hasNewerUuidThan(other, peer.uuids?.currentUuid));
 }
 

@@ -1,5 +1,5 @@
 /** Deferred actions of a device (engine.md 2.7 step 5). */
-import { DiskState, Role } from '../../control/contract/states';
+import { ReplicationState, DiskState, Role } from '../../control/contract/states';
 import { goDiskless } from '../data/disk/attach-disk';
 import { tryToGetResync } from '../handshake/get-resync';
 import { holdDeferred } from '../model/deferred-queue';
@@ -12,6 +12,7 @@ import { persistSize } from '../size/persist-size';
 import { meetsDisklessPrimary } from '../state/sanitize-disk';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
 import { sendStateToAll } from './deferred-peer';
+import { trustCaughtUpPeers } from '../uuid/receive-uuids';
 
 export function deferDevice(change: StateChange, node: DeviceChange): void {
   const { device } = node;
@@ -30,6 +31,10 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
   }
   if (from === DiskState.UpToDate && to === DiskState.Inconsistent) sendStateToAll(node);
   if (node.peers.some((peer) => meetsDisklessPrimary(node, peer) === 'other-data')) tryToGetResync(device);
+  if (
+    node.peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.pdsk === DiskState.UpToDate)
+  )
+    trustCaughtUpPeers(device);
   reconcile(device);
   createUuidIfNeeded(change, node);
   syncMetadata(device);

@@ -146,6 +146,7 @@ function newCurrentWithoutDisk(device: Device): boolean {
   startNewEpoch(resource);
   for (const uuid of takeUuidsToAnnounce(device)) tellOfCurrent(device, uuid);
   exposeNewUuid(device, ports.random.u64());
+  noteNewCurrentUuid(device);
   logLine(device, 'info', `sending new current UUID: ${hex16(device.exposedUuid)}`);
   actions.newUuidAnnounced(device);
   tellOfCurrent(device, device.exposedUuid);

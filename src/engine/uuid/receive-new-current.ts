@@ -145,7 +145,7 @@ function noteForEndOfSync(primary: PeerDevice, from: bigint, weakNodes: NodeMask
  * A resync has given us the UUID of `source`. If a diskless Primary has replaced it meanwhile, and writes to both of
  * us, the source may not have heard of that yet. With the former UUID we would count as left behind.
  */
-export function followPrimaryAfterSync({ device, peerNodeId: source }: PeerDevice): void {
+export function followPrimaryAfterSync({ device, peerNodeId: source, rsStartUuid }: PeerDevice): void {
   if (device.now.disk !== DiskState.UpToDate) return;
   for (const primary of device.peerDevices) {
     const begun = primary.session.createdDuringSync;
@@ -157,7 +157,8 @@ export function followPrimaryAfterSync({ device, peerNodeId: source }: PeerDevic
       waitForSuperblock(primary);
     }
   }
-  if (device.peerDevices.some(worksOnUnknownUuid)) outdate(device);
+  const isNews = ({ session }: PeerDevice): boolean => !sameUuid(session.primaryWorksOn, rsStartUuid);
+  if (device.peerDevices.filter(isNews).some(worksOnUnknownUuid)) outdate(device);
 }
 
 /** It has left our disk out of a UUID that our source had not received yet. */

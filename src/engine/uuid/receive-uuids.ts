@@ -128,6 +128,11 @@ function hasCaughtUp({ device, now, uuids, reportedDisk }: PeerDevice): boolean 
   );
 }
 
+/** A peer has become UpToDate, and another one has had its UUID all along. */
+export function trustCaughtUpPeers({ peerDevices }: Device): void {
+  for (const peer of peerDevices) if (hasCaughtUp(peer)) trustPeerAgain(peer);
+}
+
 function trustPeerAgain(peerDevice: PeerDevice): void {
   logLine(peerDevice, 'info', 'Peer is on same UUID now');
   changeState(peerDevice.resource, { tag: 'receive-uuids', verbose: true }, () => {

@@ -23,6 +23,7 @@ export class Application {
   private opening = false;
   private closing: (() => void) | undefined;
   private readonly writes = new Set<WriteRecord>();
+  flushFailedAt: number | undefined;
   /** Flushes and reads in flight, without the steady reads. */
   private others = 0;
   private steadyReads = 0;
@@ -183,6 +184,7 @@ export class Application {
       this.others--;
       if (error === 0) onSuccess();
       else histogram.count(`${kind}: errno ${error}`);
+      if (error !== 0 && kind === 'flush') this.flushFailedAt = this.node.cluster.world.now();
       this.closeIfIdle();
     };
     return { onIoDone };

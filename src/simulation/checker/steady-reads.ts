@@ -42,10 +42,12 @@ function checkError(node: CheckedNode, error: ErrnoCode): void {
 }
 
 /** The policy by which a read fails now; undefined: it has to be served, or to wait. */
-function whyReadsMayFail({ engine, device, isPrimary, dataSource, askedToResume }: CheckedNode): string | undefined {
+function whyReadsMayFail(node: CheckedNode): string | undefined {
+  const { engine, device, isPrimary, dataSource, askedToResume } = node;
   if (engine === undefined) return 'its host has stopped';
   if (!isPrimary) return 'it was demoted by force';
-  if (device?.io.flushFails !== undefined) return 'completed writes are lost, and no flush has failed yet';
+  if (device?.io.flushFails !== undefined || node.application.flushFailedAt === node.cluster.world.now())
+    return 'completed writes are lost, and a flush has yet to say so';
   const { hasQuorum, onNoQuorum, onNoData } = engine.ioPolicy;
   if (!hasQuorum) return onNoQuorum === 'io-error' ? 'on-no-quorum' : undefined;
   if (dataSource !== undefined)

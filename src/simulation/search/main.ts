@@ -4,17 +4,17 @@ import { parseArgs } from 'node:util';
 import { Histogram } from '../cluster/histogram';
 import { choiceOf, numberOf, print, runCommand } from '../command-line';
 import { layouts } from '../explorer/layouts';
-import { COUNTED, type Found, searchOne, shortened } from './search';
+import { isCounted, type Found, searchOne, shortened } from './search';
 import { watchBranches } from './untaken-branches';
 
 const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]...
   --seconds N     of processor time (default 60)
   --histories N   so many, however long they take
   --seed S        default: a fresh one
-  --faults N      at most so many in a history (default 2)
+  --faults N      at most so many in a history (default 2); with more, a need for an operator is only counted
   --operations N  the same for operations (default 1)
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
-  --all           also print the histories with a full sync, an outage or too few copies
+  --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
 
@@ -53,7 +53,7 @@ function processorSeconds(): number {
 
 function printFound(found: Found, command: Command): void {
   const { kind, text, layout, lines } = shortened(found, layouts.get(found.layout) ?? [], command.shorten);
-  print(`${COUNTED.includes(kind) ? 'counted' : 'FAILED'} ${kind}: ${text}`);
+  print(`${isCounted(found, command) ? 'counted' : 'FAILED'} ${kind}: ${text}`);
   print(`  npm run explore -- --layout ${layout} --play '${lines.join('; ')}'`);
 }
 
@@ -67,8 +67,8 @@ async function main(command: Command): Promise<boolean> {
     const found = searchOne(command, played);
     if (found === undefined) continue;
     kinds.count(found.kind);
-    if (!COUNTED.includes(found.kind)) failed++;
-    if (command.all || !COUNTED.includes(found.kind)) printFound(found, command);
+    if (!isCounted(found, command)) failed++;
+    if (command.all || !isCounted(found, command)) printFound(found, command);
   }
   for (const line of [...((await untaken?.()) ?? []), ...kinds.lines()]) print(line);
   print(`seed ${seed}: ${played} histories in ${Math.round(processorSeconds())} s of processor time`);

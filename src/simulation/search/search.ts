@@ -1,13 +1,16 @@
 /** Plays random histories on managed clusters, and shortens those that break a promise. */
 import { parseHistory } from '../history/parse-history';
-import { type Finding, type FindingKind, worstOf } from '../managed/finding';
+import { type Finding, worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
 import { drawHistory, type Limits } from './draw-history';
 import { shortenHistory } from './shorten-history';
 
-/** They cost time or copies, and no data: the search counts them, and does not fail. */
-export const COUNTED: readonly FindingKind[] = ['full-sync', 'unavailable', 'too-few-copies'];
+/** They cost time or copies, and no data: the search counts them, and does not fail. More than two faults may also take an operator. */
+export function isCounted({ kind }: Finding, { faults }: Limits): boolean {
+  if (kind === 'needs-operator' || kind === 'split-brain') return faults > 2;
+  return kind === 'full-sync' || kind === 'unavailable' || kind === 'too-few-copies';
+}
 
 export interface Found extends Finding {
   readonly layout: string;
@@ -26,7 +29,7 @@ export function searchOne(options: SearchOptions, index: number): Found | undefi
   const [layout, settings] = [...options.layouts][index % options.layouts.size] ?? ['', []];
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
   const { lines, findings } = drawHistory(settings, random.u32() * 2 ** 20 + random.below(2 ** 20), options);
-  const worst = worstOf(findings);
+  const worst = worstOf(findings.filter((one) => !isCounted(one, options))) ?? worstOf(findings);
   return worst && { ...worst, layout, lines };
 }
 
@@ -34,9 +37,9 @@ export function shortened(found: Found, settings: readonly string[], mostRuns: n
   let { text } = found;
   const fails = (lines: readonly string[]): boolean => {
     const { managed, steps } = parseHistory([...settings, ...lines].join(';'));
-    const worst = managed && worstOf(playManaged(managed, steps).findings);
-    if (worst?.kind === found.kind) text = worst.text;
-    return worst?.kind === found.kind;
+    const same = managed && playManaged(managed, steps).findings.find(({ kind }) => kind === found.kind);
+    text = same?.text ?? text;
+    return same !== undefined;
   };
   const lines = shortenHistory(found.lines, fails, mostRuns);
   return { ...found, lines, text };

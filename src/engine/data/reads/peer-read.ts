@@ -91,9 +91,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private waitsForDagtag(): boolean {
     const { dagtag, dagtagNodeId } = this.block;
     const { resource, device, peerNodeId } = this.peerDevice;
-    // The writes of the one who asks came before its request. An Outdated disk is sent none.
+    // The writes of the one who asks came before its request. An Outdated or Consistent disk is sent none.
     if (dagtag === 0 || dagtagNodeId === resource.nodeId || dagtagNodeId === peerNodeId) return false;
-    if (device.now.disk === DiskState.Outdated) return false;
+    if (device.now.disk === DiskState.Outdated || device.now.disk === DiskState.Consistent) return false;
     const primary = resource.connectionTo(dagtagNodeId);
     if (primary === undefined || !isConnected(primary) || primary.lastDagtag >= dagtag) return false;
     primary.io.dagtagWaiters.push(this);

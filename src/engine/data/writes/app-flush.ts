@@ -105,17 +105,9 @@ export class AppFlush implements WaitingFlush, Task {
 }
 
 /** They may have the last writes of an earlier Primary, or of this one before its daemon was restarted, only in their caches. */
-function absentSincePromotion({
-  resource,
-  hasWritten,
-  backing,
-  options,
-  lastDiskUuid,
-  peerDevices,
-}: Device): number {
+function absentSincePromotion({ resource, hasWritten, backing, options, peerDevices }: Device): number {
   if (hasWritten || resource.options.quorum === QUORUM_OFF) return 0;
-  let absent =
-    backing === undefined && !options.intentionalDiskless && lastDiskUuid === 0n ? bitOf(resource.nodeId) : 0;
+  let absent = backing === undefined && !options.intentionalDiskless ? bitOf(resource.nodeId) : 0;
   for (const peer of peerDevices)
     if (wantsBitmap(peer) && peer.now.pdsk !== DiskState.UpToDate) absent |= bitOf(peer.peerNodeId);
   return absent;

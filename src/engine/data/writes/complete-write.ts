@@ -164,6 +164,8 @@ export function answer(request: WriteRequest, error: ErrnoCode): void {
 /** Done on every peer that could do it: bits, extents, peer ack. */
 function finishWrite(request: WriteRequest): void {
   const { device } = request;
+  // Its last barrier ack may have come, or its last peer have gone, along with that of an earlier one.
+  becameSafe(request);
   if (request.stage === 'postponed') {
     // It may fail when it is tried again, and has changed our disk all the same.
     if (request.localOk) applyBits(request);

@@ -1,0 +1,50 @@
+/** Histories in which `npm run search` once found a lost write, a hang, a false split brain or a need for an operator. */
+import { layouts } from '../../../src/simulation/explorer/layouts';
+import { parseHistory } from '../../../src/simulation/history/parse-history';
+import { playHistory } from '../../../src/simulation/history/play-history';
+
+test.each([
+  [
+    'two-disks-client',
+    'crash c, until b: Consistent -> UpToDate; slow-disk b 70000, 150000 ms; mend b, 150000 ms; wait',
+  ],
+  [
+    'three-disks',
+    'kill a, until b: role( Secondary -> Primary; slow-disk c 70000, 8 ms; up a, 150000 ms; mend c, 150000 ms; wait',
+  ],
+  [
+    'three-disks',
+    'lag a c 22,; lag b a 58 data,; lag b c 43,; slow-disk c 100,; lag c a 32 data,; refuse-writes a; kill c; mend a,; slow-disk a 74,; up c',
+  ],
+  ['two-disks-client-linstor', 'lag c b 4.1 control,; replace b, until packet 11; cut c b'],
+  ['three-disks', 'lag b a 0.31,; refuse-writes a; reset b a, 100 ms; mend a'],
+  [
+    'tiebreaker-linstor',
+    'lag a b 44 data,; lag a c 7.7,; jitter a c 4.7,; lag b a 12 data,; lag b c 41 data,; lag c a 53,; replace b, 840 ms; pull a; mend a,; wait, 0.77 ms; fail a',
+  ],
+  [
+    'three-disks',
+    'luck 6594; load burst=6 think=100 flushes=0.15; lag a b 1.6,; lag b c 3.3 data,; lag c a 6.4,; fail b, until packet 3; mend b,; wait, 53 ms; refuse-writes a, until b: Preparing; replace a',
+  ],
+  ['tiebreaker', 'load flushes=0.4 sectors=40; crash a, 110 ms; resize-clean b'],
+  [
+    'two-disks-client-linstor',
+    'load later=6; reload a,; freeze a, until packet 1; thaw a, until disk-operation 1; fail a writes 0.3, 0.71 ms; mend a,; wait, until packet 31; kill a, until packet 4; up a, 0.34 ms; freeze c',
+  ],
+  [
+    'tiebreaker-io-error',
+    'slow-disk a 12,; slow-disk b 15,; invalidate b, until completion 2; half-reset c a',
+  ],
+  ['two-disks-client', 'load writers=8 burst=40; wait, 0.91 ms; half-reset c a,; freeze b'],
+  [
+    'two-disks-client',
+    'luck 28793; load burst=40; slow-disk a 0.78,; lag a b 1.5 data,; lag a c 0.34 data,; slow-disk b 0.12,; lag b a 0.13,; lag b c 0.32 data,; jitter c b 0.43,; wait, 9 ms; reload a, until disk-operation 18; freeze b, until completion 3',
+  ],
+  [
+    'three-disks-io-error',
+    'power-off c, 270 ms; refuse-writes a; up c; mend a,; wait, until completion 2; refuse-writes c',
+  ],
+  ['two-disks-client', 'lag a b 36,; resize a, until a: Began resync; wait, 33 ms; refuse-writes a; mend a'],
+])('%s: %s', (layout, steps) => {
+  expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
+});
