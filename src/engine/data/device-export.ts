@@ -299,21 +299,19 @@ class AutoPromotion {
     });
   }
   private again(code: number, started: number): void {
-    const { device } = this;
-    const { resource } = device;
+    const { resource } = this.device;
+    const hasData = (): boolean => resource.devices.every(hasUpToDateDisk);
     const left = this.deadline - this.now;
     if (code === StateCode.RefusedByPeer) {
       const pause = this.now - started < RETRY_MILLISECONDS ? RETRY_MILLISECONDS : 0;
       resource.host.ports.scheduler.after(Math.min(pause, left), { onTimer: () => this.attempt() });
     } else if (code === StateCode.TwoPrimaries) {
       const free = (): boolean =>
-        resource.now.role === Role.Primary || (!hasPrimaryPeer(resource) && hasUpToDateDisk(device));
+        resource.now.role === Role.Primary || (!hasPrimaryPeer(resource) && hasData());
       waitForState(resource, left, free, (ok) => (ok ? this.attempt() : this.fail(code)));
     } else if (code === StateCode.NoUpToDateDisk && mayImproveSoon(resource)) {
-      const better = (): boolean => hasUpToDateDisk(device) || !mayImproveSoon(resource);
-      waitForState(resource, left, better, () =>
-        hasUpToDateDisk(device) ? this.attempt() : this.fail(code),
-      );
+      const better = (): boolean => hasData() || !mayImproveSoon(resource);
+      waitForState(resource, left, better, () => (hasData() ? this.attempt() : this.fail(code)));
     } else this.fail(code);
   }
   private fail(code: number): void {

@@ -1,5 +1,5 @@
 /**
- * Who gets this node's vote (rule 4 of docs/architecture.md). Every write has completed on a majority that had stored its UUID, so any later
+ * Who gets this node's vote (rule 5 of docs/architecture.md). Every write has completed on a majority that had stored its UUID, so any later
  * majority has a node that knows of it. That node does not connect to a disk without that UUID while another disk may have it.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';

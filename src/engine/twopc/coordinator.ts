@@ -32,6 +32,7 @@ import { beginHandshake, endSession, isComparing84 } from './exchange';
 import { noteVoteGiven } from './keep-votes';
 import { largestSize } from './largest-size';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
+import { restoreUpToDate, storesOutdated } from './store-outdated';
 
 const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
@@ -277,7 +278,9 @@ class Coordinator implements LocalTransaction {
       return this.conclude(StateCode.ClusterWideSuccess);
     }
     if (anyVote(votes, 'pending')) return;
-    this.conclude(anyVote(votes, 'no') ? StateCode.RefusedByPeer : StateCode.ClusterWideSuccess);
+    if (anyVote(votes, 'no')) return this.conclude(StateCode.RefusedByPeer);
+    if (!storesOutdated(this.resource, this.word, 'disk', () => this.evaluate()))
+      this.conclude(StateCode.ClusterWideSuccess);
   }
 
   // --- the verdict
@@ -445,6 +448,7 @@ class Coordinator implements LocalTransaction {
     this.preparing = false;
     this.timer?.cancel();
     this.resource.twopc.local = undefined;
+    restoreUpToDate(this.resource);
     if (this.change.kind === 'connect') restAfterConnect(this.resource, code, () => startNext(this.resource));
     this.done(code, this.infoTexts);
     startNext(this.resource);

@@ -29,6 +29,7 @@ import { editRemoteChange } from './remote-edit';
 import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
+import { restoreUpToDate, storesOutdated } from './store-outdated';
 
 const REPLY_OF: Record<Vote, ReplyType | undefined> = {
   pending: undefined,
@@ -291,6 +292,12 @@ function nextHops(from: Connection, nodesToReach: NodeMask): { next: Connection[
 /** Also called when the handshake of a connect made progress. */
 export function answerIfReady(remote: RemoteTransaction): void {
   if (remote.answered !== undefined || !remote.ready) return;
+  const again = (): void => void (remote.resource.twopc.remote === remote && answerIfReady(remote));
+  const leaves =
+    remote.verdict === 'P_TWOPC_YES' &&
+    remote.affected !== undefined &&
+    remote.packet.type === 'P_TWOPC_PREPARE';
+  if (leaves && storesOutdated(remote.resource, remote.packet, 'peerDisk', again)) return;
   remote.answered = remote.verdict;
   if (remote.answered === 'P_TWOPC_YES') noteVoteGiven(remote.resource, remote.affected);
   for (const parent of remote.parents) {
@@ -355,6 +362,7 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
 }
 function endRemote(remote: RemoteTransaction): void {
   remote.timer?.cancel();
+  restoreUpToDate(remote.resource);
   remote.resource.twopc.remoteEnded();
 }
 /** The verdict can no longer come: forget the transaction and tell those that were asked (engine.md 6.1 step 4). */

@@ -246,7 +246,7 @@ export abstract class Node {
   attach(done: Done = ignore): void {
     this.attachEach(this.disks, done);
   }
-  private attachEach(disks: typeof this.disks, done: Done): void {
+  protected attachEach(disks: typeof this.disks, done: Done): void {
     const [disk, ...rest] = disks;
     if (this.layout.diskless || disk === undefined) return done();
     if (this.machine.holdsOpen(disk.path)) return this.attachEach(rest, done);

@@ -97,12 +97,12 @@ export class ManagedNode extends Node {
     this.cluster.observe();
   }
 
-  override attach(done?: Done, disks = this.disks): void {
-    if (this.absence !== undefined) done?.();
+  override attach(done: Done = () => undefined): void {
+    if (this.absence !== undefined) done();
     else
-      super.attach(
+      this.attachEach(
+        this.disks.filter(({ fails }) => !fails),
         done,
-        disks.filter(({ fails }) => !fails),
       );
   }
 

@@ -78,7 +78,11 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
   const end = (): number =>
     Math.min(Math.max(began, cluster.lastChange) + patience, began + ROUNDS * patience);
   const ownEvents = (): number => world.eventCount - EVENTS_A_REQUEST * nodes.length * cluster.requestCount;
-  const mostEvents = ownEvents() + (EVENTS_A_SECOND * nodes.length ** 2 * Math.max(patience, 30_000)) / 1000;
+  // The last disk stays attached although it reads nothing, and is asked ten times a second for each request.
+  const rate = nodes.some(({ disks }) => disks.some(({ faults }) => faults.readError > 0))
+    ? 10 * EVENTS_A_SECOND
+    : EVENTS_A_SECOND;
+  const mostEvents = ownEvents() + (rate * nodes.length ** 2 * Math.max(patience, 30_000)) / 1000;
   let packet = 0;
   for (let event = world.nextEvent; event !== undefined && event.time <= end(); event = world.nextEvent) {
     const arriving = endsAt && event.delivery && decisivePackets(cluster, event.delivery);

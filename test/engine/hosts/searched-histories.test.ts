@@ -4,6 +4,12 @@ import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
 test.each([
+  ['two-disks-client-linstor', 'volumes 2; kill b; fail a volume 1'],
+  ['three-disks-linstor', 'slow-disk c 30,; reload b, 110 ms; reload c'],
+  [
+    'tiebreaker',
+    'load burst=6 later=2 think=100 eager=1 flushes=0.15 reads=0.4; slow-disk b 0.33,; wait, 4.9 ms; detach a,; pull a',
+  ],
   [
     'two-disks-client',
     'crash c, until b: Consistent -> UpToDate; slow-disk b 70000, 150000 ms; mend b, 150000 ms; wait',

@@ -50,7 +50,8 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
   const isAttached = old.disk < DiskState.Inconsistent && now.disk >= DiskState.Inconsistent;
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
-  if (isGone && device.backing?.aborted === false) io.cachedOn = undefined;
+  if (isGone && device.backing?.aborted === false && !io.diskWatch?.mayHaveDroppedCache)
+    io.cachedOn = undefined;
   if (
     (isAttached || isGone) &&
     io.flushFails !== 'once' &&
