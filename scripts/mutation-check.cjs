@@ -49,8 +49,8 @@ const mutations = [
   {
     name: 'flush-without-the-peers',
     file: 'data/writes/app-flush.ts',
-    find: 'return oldest === undefined || oldest.dagtag > this.upTo;',
-    replace: 'return oldest === undefined || oldest.dagtag > -this.upTo;',
+    find: '?.dagtag ?? Infinity) <= upTo;',
+    replace: '?.dagtag ?? Infinity) <= -upTo;',
   },
   {
     name: 'no-new-generation-for-a-lost-peer',

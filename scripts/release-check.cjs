@@ -27,6 +27,12 @@ const stepsFor = (options) => ({
   image: npmRun('image'),
   explore: npmRun('explore'),
   operations: [...npmRun('test:explore'), '--', 'operations', '--all'],
+  search: [...npmRun('search'), '--', '--seconds', '3600'],
+  'many-faults': [
+    ...npmRun('search'),
+    '--',
+    ...'--seconds 3600 --faults 8 --operations 2 --data-only'.split(' '),
+  ],
   restarts: npmRun('restarts'),
   soak: npmRun('soak'),
   scenarios: scenarioCommand(options),

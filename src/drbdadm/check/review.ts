@@ -58,7 +58,7 @@ function reviewRedundancy(resource: Resource): readonly Diagnostic[] {
   const disks = diskfulHosts(resource);
   if (disks === 2 && resource.hosts.length > 2) {
     const choice =
-      "with two disks, four overlapping faults can lose writes that only one disk had; 'quorum-minimum-redundancy 2;' prevents that, but stops I/O while either disk is missing";
+      "with two disks, writes have a single copy while one is missing, and are lost with that disk; 'quorum-minimum-redundancy 2;' prevents that, but stops I/O while either disk is missing";
     return [note('failed-disk-still-votes', quorum.origin, choice)];
   }
   if (disks < 3) return [];

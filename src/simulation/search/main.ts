@@ -11,9 +11,10 @@ const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]..
   --seconds N     of processor time (default 60)
   --histories N   so many, however long they take
   --seed S        default: a fresh one
-  --faults N      at most so many in a history (default 2); with more, a need for an operator is only counted
+  --faults N      at most so many in a history (default 2)
   --operations N  the same for operations (default 1)
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
+  --data-only     only count the histories that need an operator and lose nothing
   --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
@@ -29,7 +30,13 @@ function readCommand() {
     shorten: text,
   };
   const { values } = parseArgs({
-    options: { ...numbers, layout: { ...text, multiple: true }, all: flag, branches: flag },
+    options: {
+      ...numbers,
+      layout: { ...text, multiple: true },
+      all: flag,
+      'data-only': flag,
+      branches: flag,
+    },
   });
   const names = values.layout?.map((name) => choiceOf(name, [...layouts.keys()]));
   const histories = numberOf(values.histories, 1) ?? Infinity;
@@ -37,6 +44,7 @@ function readCommand() {
     ...values,
     layouts: new Map([...layouts].filter(([name]) => names?.includes(name) ?? true)),
     histories,
+    isDataOnly: values['data-only'] === true,
     seconds: numberOf(values.seconds, 1) ?? (histories === Infinity ? 60 : Infinity),
     seed: numberOf(values.seed, 0) ?? randomInt(2 ** 40),
     faults: numberOf(values.faults, 0) ?? 2,

@@ -6,9 +6,9 @@ import { RandomStream } from '../world/random-stream';
 import { drawHistory, type Limits } from './draw-history';
 import { shortenHistory } from './shorten-history';
 
-/** They cost time or copies, and no data: the search counts them, and does not fail. More than two faults may also take an operator. */
-export function isCounted({ kind }: Finding, { faults }: Limits): boolean {
-  if (kind === 'needs-operator' || kind === 'split-brain') return faults > 2;
+/** They cost time or copies, and no data: the search counts them, and does not fail. */
+export function isCounted({ kind }: Finding, { isDataOnly }: SearchOptions): boolean {
+  if (kind === 'needs-operator' || kind === 'split-brain') return isDataOnly === true;
   return kind === 'full-sync' || kind === 'unavailable' || kind === 'too-few-copies';
 }
 
@@ -22,6 +22,8 @@ export interface SearchOptions extends Limits {
   /** The settings of each, by name. They take turns. */
   readonly layouts: ReadonlyMap<string, readonly string[]>;
   readonly seed: number;
+  /** A cluster that needs an operator, and has lost nothing, is only counted. */
+  readonly isDataOnly?: boolean;
 }
 
 /** History number `index` of a seed, if it has a finding. */

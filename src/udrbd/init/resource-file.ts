@@ -23,7 +23,7 @@ function resourceOptions(cluster: Cluster): string[] {
     'quorum majority;',
     ...(diskfulNodes(cluster).length < 3
       ? [
-          '# Four overlapping faults can lose writes that only one disk had. The next option',
+          '# While one disk is missing, writes have a single copy. The next option',
           '# prevents that, but stops I/O while either disk is missing: there is no fail-over.',
           '# quorum-minimum-redundancy 2;',
         ]
