@@ -18,6 +18,7 @@ import { isLater, lastLine, lastRequest, sinceDown } from './history';
 import { clock, sizeText } from './quantities';
 import { connectionRefusalWords } from './refusal-words';
 import { CONNECTED, connectionRefusal } from './refusals';
+import { loneSurvivor } from './stored-votes';
 
 export const LOST = /^conn\( Connected -> /;
 const DISCONNECTED_HERE = /^conn\( \w+ -> Disconnecting \).*\[disconnect\]/;
@@ -283,7 +284,8 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
 export function notConnected(subject: Case, connection: ConnectionSnapshot): Finding {
   const present = { ...subject, events: sinceDown(subject.events) };
   const refusal = connectionRefusal(subject, connection);
-  if (refusal !== undefined) return refused(present, connection, refusal);
+  const blank = refusal?.kind === 'behind-lost-primary' && loneSurvivor(present, connection, refusal.volume);
+  if (refusal !== undefined) return blank || refused(present, connection, refusal);
   return connection.info.connection === ConnectionState.StandAlone
     ? standAlone(present, connection)
     : waiting(present, connection);

@@ -1,6 +1,44 @@
 /** The votes that a host stores for quorum (drbdd(8)). */
-import { drbdadm } from './commands';
-import { type Case, type Finding, Weight } from './finding';
+import { type ConnectionSnapshot } from '../contract/snapshot';
+import { DiskState } from '../contract/states';
+import { drbdadm, inTurn } from './commands';
+import { askCluster, type Case, type Finding, isConnected, listed, peerName, Weight } from './finding';
+import { connectionRefusal } from './refusals';
+
+/** The current UUID that create-md writes. */
+const JUST_CREATED = /^0+[45]$/;
+
+/** This host has a blank disk, and refuses the only other disk that answers. So there is no choice of whose data to force. */
+export function loneSurvivor(subject: Case, survivor: ConnectionSnapshot, volume: number): Finding | undefined {
+  const { host, resource } = subject;
+  const own = resource.devices.find((device) => device.volume === volume);
+  if (own?.info.disk !== DiskState.Inconsistent || !JUST_CREATED.test(own.statistics?.currentUuid ?? '')) return undefined;
+  const others = resource.connections.filter(
+    (other) => other !== survivor && other.peerDevices.some(({ info }) => info.intentionalDiskless !== true),
+  );
+  const answers = (other: ConnectionSnapshot): boolean => isConnected(other) || connectionRefusal(subject, other) !== undefined;
+  if (others.length === 0 || others.some(answers)) return undefined;
+  const [peer, missing] = [peerName(survivor), listed(others.map(peerName))];
+  return {
+    id: 'blank-disk-waits',
+    weight: Weight.Broken,
+    title: `its blank disk gives ${peer} no quorum`,
+    meaning:
+      `The disk of ${host} is blank, and ${peer} has no quorum. ${missing} may have newer data than ${peer}, ` +
+      `so ${host} refuses to connect until it has seen that. Both keep trying to connect.`,
+    data: `Nothing is lost while ${missing} can come back.`,
+    steps: [
+      askCluster(subject),
+      {
+        where: peer,
+        first: `only if ${missing} will never come back with its data`,
+        command: inTurn(drbdadm('primary', '--force', resource.name), drbdadm('secondary', resource.name)),
+        effect: `declares the data of ${peer} the newest; ${host} then connects and is resynced`,
+        loses: `all writes on ${missing} that ${peer} lacks`,
+      },
+    ],
+  };
+}
 
 export function voteFindings({ facts, host, resource }: Case): readonly Finding[] {
   if (facts?.voteProblem === undefined || (resource.options.quorum ?? 'off') === 'off') return [];
