@@ -9,14 +9,20 @@ import { connectionRefusal } from './refusals';
 const JUST_CREATED = /^0+[45]$/;
 
 /** This host has a blank disk, and refuses the only other disk that answers. So there is no choice of whose data to force. */
-export function loneSurvivor(subject: Case, survivor: ConnectionSnapshot, volume: number): Finding | undefined {
+export function loneSurvivor(
+  subject: Case,
+  survivor: ConnectionSnapshot,
+  volume: number,
+): Finding | undefined {
   const { host, resource } = subject;
   const own = resource.devices.find((device) => device.volume === volume);
-  if (own?.info.disk !== DiskState.Inconsistent || !JUST_CREATED.test(own.statistics?.currentUuid ?? '')) return undefined;
+  if (own?.info.disk !== DiskState.Inconsistent || !JUST_CREATED.test(own.statistics?.currentUuid ?? ''))
+    return undefined;
   const others = resource.connections.filter(
     (other) => other !== survivor && other.peerDevices.some(({ info }) => info.intentionalDiskless !== true),
   );
-  const answers = (other: ConnectionSnapshot): boolean => isConnected(other) || connectionRefusal(subject, other) !== undefined;
+  const answers = (other: ConnectionSnapshot): boolean =>
+    isConnected(other) || connectionRefusal(subject, other) !== undefined;
   if (others.length === 0 || others.some(answers)) return undefined;
   const [peer, missing] = [peerName(survivor), listed(others.map(peerName))];
   return {

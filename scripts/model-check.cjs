@@ -1,0 +1,92 @@
+'use strict';
+// Checks test/model/quorum.m with Rumur: every layout has to hold, and every planted bug has to be found.
+//   node scripts/model-check.cjs                    CI's part; all with UDRBD_RELEASE
+//   node scripts/model-check.cjs DISKS=2 UUIDS=3    one run with other constants, which prints its counterexample
+const { spawnSync } = require('node:child_process');
+const fs = require('node:fs');
+const os = require('node:os');
+const path = require('node:path');
+const { ownFolder } = require('./test-run.cjs');
+
+const MODEL = fs.readFileSync(path.join(__dirname, '../test/model/quorum.m'), 'utf8');
+const isRelease = process.env.UDRBD_RELEASE !== undefined;
+
+/** A client is a tiebreaker too, so its layout has every history of the tiebreaker's. */
+const LAYOUTS = ['DISKS=3', 'DISKS=2 CLIENT=true', 'DISKS=2 CLIENT=true COPIES=2'];
+if (isRelease) LAYOUTS.push('DISKS=3 COPIES=2');
+
+/** Each with the smallest layout that shows it. */
+const BUGS = [
+  'ROTATES=false REPLACES=false',
+  'PRIMARY_STORES=false DISKS=2 REPLACES=false',
+  'WITHHOLDS=false REPLACES=false',
+];
+const MORE_BUGS = [
+  'VOTES_LAST=false REPLACES=false',
+  'LEARNS=false',
+  'PEERS_STORE=false REPLACES=false',
+  'DOUBTS_OWN_DISK=false REPLACES=false',
+  'OWN_DISK_COUNTS=false DISKS=2',
+  'TAKES_NEWEST=false',
+  'TARGET_STORES=false',
+  'KEEPS_ONLY=false DISKS=2 REPLACES=false',
+  'OUTDATES_FAR=false DISKS=2 REPLACES=false',
+  'DOUBTS_ABSENCE=false DISKS=2 REPLACES=false',
+];
+
+function withConstants(settings) {
+  return settings.split(' ').reduce((text, setting) => {
+    const [, name, value] = /^(\w+)=(\w+)$/.exec(setting) ?? [];
+    const line = new RegExp(`^  ${name}: \\w+;`, 'm');
+    if (!line.test(text)) throw new Error(`${setting} is not NAME=VALUE for a constant of the model`);
+    return text.replace(line, `  ${name}: ${value};`);
+  }, MODEL);
+}
+
+function must(folder, program, ...words) {
+  const { status, stderr, error } = spawnSync(program, words, { cwd: folder, encoding: 'utf8' });
+  if (status !== 0) throw new Error(`${program} failed: ${error?.message ?? stderr}`);
+}
+
+/** Undefined `broken`: all invariants hold. Throws if the verifier ends in any other way. */
+function check(folder, settings, optimisation) {
+  fs.writeFileSync(path.join(folder, 'model.m'), withConstants(settings));
+  const options = ['--threads', '1', '--deadlock-detection', 'off', '--colour', 'off'];
+  must(folder, 'rumur', ...options, '--output', 'model.c', 'model.m');
+  const flags = ['-std=c11', optimisation, '-DNDEBUG', ...(process.arch === 'x64' ? ['-mcx16'] : [])];
+  must(folder, 'cc', ...flags, '-o', 'model', 'model.c', '-lpthread', '-latomic');
+  const { status, stdout } = spawnSync('./model', { cwd: folder, encoding: 'utf8', maxBuffer: Infinity });
+  const states = /(\d+) states, \d+ rules fired/.exec(stdout)?.[1];
+  const broken = /^\s*(invariant ".*" failed|Assertion failed.*)/m.exec(stdout)?.[1];
+  if (states === undefined || (status === 0) !== (broken === undefined))
+    throw new Error(`the verifier for ${settings} ended with ${status}:\n${stdout.slice(-2000)}`);
+  const steps = [...stdout.matchAll(/^Rule "(.*)"(.*) fired/gm)].map(
+    ([, rule, nodes]) => `${rule}${nodes.replaceAll(/, (\w): Node_/g, ' $1=')}`,
+  );
+  return { broken, text: broken ? `${broken}: ${steps.join('; ')}` : `holds in ${states} states` };
+}
+
+function main(folder, given) {
+  const bugs = [...BUGS, ...(isRelease ? MORE_BUGS : [])];
+  const runs = given === '' ? [...LAYOUTS, ...bugs] : [given];
+  const failed = runs.filter((settings) => {
+    const isBug = given === '' && bugs.includes(settings);
+    const { broken, text } = check(folder, settings, isBug ? '-O1' : '-O2');
+    const isWrong = isBug === (broken === undefined);
+    console.log(`${isWrong ? 'FAILED' : 'ok'} ${settings}: ${text}`);
+    return isWrong;
+  });
+  console.log(`${runs.length - failed.length} passed, ${failed.length} failed`);
+  return failed.length === 0 ? 0 : 1;
+}
+
+if (['rumur', 'cc'].some((program) => spawnSync(program, ['--version']).error !== undefined)) {
+  console.error('SKIPPED: the model of quorum: rumur or cc is not installed');
+  process.exit(process.env.CI === 'true' ? 1 : 0);
+}
+const folder = ownFolder(fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-model-')));
+try {
+  process.exitCode = main(folder, process.argv.slice(2).join(' '));
+} finally {
+  fs.rmSync(folder, { recursive: true, force: true });
+}
