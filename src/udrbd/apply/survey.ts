@@ -108,6 +108,7 @@ export async function survey(joining: Joining): Promise<Survey> {
     disk.steps.length === 0 && disk.contents?.metaData[0]?.record.currentUuid !== UUID_JUST_CREATED;
   const isEmptySource = disk.steps.includes('declare-good') && disk.steps.includes('stamp-empty');
   const isUnconnected = state?.peers.every(({ isConnected }) => isConnected) !== true;
+  const keepsDisk = isAttached && disk.steps.length === 0;
   const warning = me.disk === undefined ? undefined : sparseWarning(me.disk, cluster.size);
   return {
     isInstalled: installation.installed !== undefined,
@@ -132,8 +133,7 @@ export async function survey(joining: Joining): Promise<Survey> {
     fileSystem: state?.isPrimary === true ? mountedFileSystem(joining, state.backingDevice) : undefined,
     seesPrimary: state !== undefined && hasPrimary(state),
     needsFileSystem:
-      cluster.mount !== undefined &&
-      (isEmptySource || (state !== undefined && needsFileSystem(joining, state))),
+      cluster.mount !== undefined && (isEmptySource || (keepsDisk && needsFileSystem(joining, state))),
     otherTls: setUp.otherTls,
     standAlone: cluster.nodes
       .filter((node) => state?.peers.some(({ id, isStandAlone }) => id === node.id && isStandAlone))
