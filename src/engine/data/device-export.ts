@@ -19,7 +19,8 @@ import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { changeState } from '../state/transaction';
 import { OpenFile, type OpenFileOwner } from './open-file';
 import { hasUpToDateDisk } from './writes/admit-write';
-import { awaitsLossOfDisk, writesGoOn } from './writes/drain-writes';
+import { writesGoOn } from './writes/drain-writes';
+import { awaitsLossOfDisk } from '../facts/unflushed-writes';
 
 const RETRY_MILLISECONDS = 100;
 const MAX_OPENERS_REMEMBERED = 100;

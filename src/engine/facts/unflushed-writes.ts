@@ -63,3 +63,9 @@ export function mayLackAcknowledged(peerDevice: PeerDevice): boolean {
 /** It has not said that it has stored the new current UUID of this diskless Primary. */
 export const hasYetToConfirmUuid = ({ device, peerNodeId }: PeerDevice): boolean =>
   ((device.io.unconfirmedUuid?.awaited ?? 0) & bitOf(peerNodeId)) !== 0;
+
+/** A peer has refused a write and not said yet that it has lost its disk: until then it is wrongly treated as one that has everything. */
+export const awaitsLossOfDisk = (device: Device): boolean =>
+  device.peerDevices.some(
+    ({ refusedWrite, now }) => refusedWrite !== undefined && now.pdsk === DiskState.UpToDate,
+  );

@@ -152,6 +152,8 @@ export class DeviceIo {
   flushFails: 'unless-found' | 'once' | undefined;
   /** Completed writes that are to be resent when a peer returns, oldest first (retained-data.ts). */
   readonly toResend: WriteRequest[] = [];
+  /** The last retained writes, durable where they could be sent, while a new current UUID is not. */
+  readonly heldForUuid: WriteRequest[] = [];
   /** Their number, and that of those which were sent again and are not durable yet. New requests wait. */
   repeating = 0;
   /** Sectors since attach. */

@@ -16,6 +16,7 @@ import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
 import { isSyncSource } from '../facts/derived';
+import { type WriteRequest } from '../model/write-request';
 
 /** Part of every commit. */
 export function noteNodeData(change: StateChange, node: DeviceChange): void {
@@ -101,11 +102,11 @@ export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
 }
 
 /** A sync target may have ended its resync and stored our current UUID, and the refusal has overtaken that news. */
-export function noteRefusedWrite(peer: PeerDevice): void {
+export function noteRefusedWrite(peer: PeerDevice, { stage, keeps }: WriteRequest): void {
   const { device, now, peerNodeId } = peer;
   if (now.pdsk === DiskState.Inconsistent && (peer.refusedWrite === undefined || isSyncSource(now.repl))) {
     device.mayBeOnCurrent |= nodeBit(peerNodeId);
     device.newUuid.need();
   }
-  peer.refusedWrite ??= 'in-flight';
+  peer.refusedWrite = stage === 'completed' && !keeps ? 'completed' : (peer.refusedWrite ?? 'in-flight');
 }

@@ -4,6 +4,15 @@ import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
 test.each([
+  ['two-disks-client', 'write,; power-off b, until c: pdsk(; wait, 0.45 ms; pull a; mend a; up b'],
+  ['two-disks-client', 'write,; pull a, until a: pdsk(; wait, 1.7 ms; kill b; mend a; up b'],
+  ['two-disks-client', 'write,; power-off b, until a: PingAck; wait, 0.7 ms; pull a; up b; mend a'],
+  ['tiebreaker', 'write,; pull b, until a: pdsk(; wait, 0.01 ms; fail a; mend b; mend a'],
+  [
+    'tiebreaker-linstor',
+    'lag b a 4 data,; pull b, until a: pdsk( UpToDate -> Failed; wait, 0.05 ms; fail a; mend b; mend a',
+  ],
+  ['tiebreaker-io-error', 'slow-disk b 20,; invalidate b, 20.7 ms; power-off b,; fail a; up b; mend a'],
   ['two-disks-client-linstor', 'volumes 2; kill b; fail a volume 1'],
   ['three-disks-linstor', 'slow-disk c 30,; reload b, 110 ms; reload c'],
   [

@@ -8,7 +8,7 @@ import { type IoWaiter } from '../../application-io';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';
 import { isBlocked, writableBacking } from '../../facts/may-write';
-import { hasLostWrites } from '../../facts/unflushed-writes';
+import { awaitsLossOfDisk, hasLostWrites } from '../../facts/unflushed-writes';
 import { type WaitingFlush } from '../../model/io-state';
 import { wantsBitmap, type Device } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
@@ -18,7 +18,6 @@ import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
-import { awaitsLossOfDisk } from './drain-writes';
 import { mayHaveLostCache, noteFlushFailed } from './own-cache';
 import { QUORUM_OFF } from '../../options';
 

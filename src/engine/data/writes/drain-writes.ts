@@ -1,8 +1,8 @@
 /** Waiting until every write of a device is durable on every peer that gets it. */
-import { DiskState } from '../../../control/contract/states';
 import { type Device, type Resource } from '../../model/objects';
 import { startNewEpoch } from '../../send/transfer-log';
 import { connectedNodes } from './complete-write';
+import { awaitsLossOfDisk } from '../../facts/unflushed-writes';
 
 const LOOK_AGAIN_MILLISECONDS = 5;
 
@@ -16,12 +16,6 @@ export function writesGoOn(resource: Resource): boolean {
     if (request.localPending || ((request.pendingMask | request.barrierMask) & connected) !== 0) return true;
   return false;
 }
-
-/** A peer has refused a write and not said yet that it has lost its disk: until then it is wrongly treated as one that has everything. */
-export const awaitsLossOfDisk = (device: Device): boolean =>
-  device.peerDevices.some(
-    ({ refusedWrite, now }) => refusedWrite !== undefined && now.pdsk === DiskState.UpToDate,
-  );
 
 function hasWritesUnderWay(device: Device): boolean {
   if (device.resource.isSuspended) return writesGoOn(device.resource);

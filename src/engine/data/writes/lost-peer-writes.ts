@@ -1,5 +1,5 @@
 /** Writes under way when the connection to a peer is lost, comes back, or does not (engine.md 6.1, 10.6). */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
@@ -8,6 +8,7 @@ import { forgetSentTo } from '../../send/transfer-log';
 import { connectedNodes, retire, settle } from './complete-write';
 import { retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
+import { type PeerDeviceChange } from '../../model/state-change';
 
 /** The peer's part of every write that is not durable there has failed. */
 export function loseRequests(connection: Connection): void {
@@ -93,5 +94,11 @@ export function setUnflushedBits({ io, peerNodeId }: Connection): void {
 /** The connection is lost. Its writes are retained for it, or about to be forgotten. */
 export function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void {
   for (const peerDevice of peerDevices)
-    peerDevice.io.unflushedUuid = hasUnflushed(peerDevice, areRetained) ? peerDevice.device.exposedUuid : 0n;
+    if (hasUnflushed(peerDevice, areRetained)) peerDevice.io.unflushedUuid = peerDevice.device.exposedUuid;
+}
+
+/** Only the end of another connection outdates that note. A failed attempt to connect does not. */
+export function forgetUnflushed({ peerDevice, old, new: now }: PeerDeviceChange): void {
+  if (old.repl !== ReplicationState.Off && now.repl === ReplicationState.Off)
+    peerDevice.io.unflushedUuid = 0n;
 }

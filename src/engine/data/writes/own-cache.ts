@@ -26,9 +26,13 @@ export function mayHaveLostCache(device: Device): boolean {
   return !cachedOn.isFlushedSince(cachedMark);
 }
 
-/** A peer was lost with completed writes in its cache, and others may have taken its data for ours since. */
-const mayPeersLackWrites = ({ peerDevices, exposedUuid }: Device): boolean =>
-  peerDevices.some(({ io }) => io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, exposedUuid));
+/** A peer was lost, or its disk has failed, with completed writes in its cache, and others may have taken its data for ours since. */
+const mayPeersLackWrites = ({ peerDevices, exposedUuid, backing }: Device): boolean =>
+  peerDevices.some(({ io, refusedWrite, reportedUuid }) => {
+    const lacking = refusedWrite === 'completed' ? reportedUuid.uuid : io.unflushedUuid;
+    const stored = backing?.superblockWriter.durable.currentUuid ?? exposedUuid;
+    return lacking !== 0n && (sameUuid(lacking, exposedUuid) || sameUuid(lacking, stored));
+  });
 
 /** It only lost the connection, or its daemon, and with the exposed UUID it has acknowledged every completed write. */
 const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): boolean =>

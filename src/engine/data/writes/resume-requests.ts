@@ -12,11 +12,12 @@ import { startRead } from '../reads/read-request';
 import { resendRetained, startWrite } from './admit-write';
 import { completeConfirmed, completionWithheld } from './complete-write';
 import { noteUuidConfirmed } from './confirm-uuid';
-import { loseRequests } from './lost-peer-writes';
+import { forgetUnflushed, loseRequests } from './lost-peer-writes';
 import { followOwnCache } from './own-cache';
 import { noteAttachedDisk, noteNewTarget, resendRequests } from './resend-writes';
-import { reviewRetainedWrites } from './retained-writes';
+import { restartAllWrites, reviewRetainedWrites } from './retained-writes';
 import { lookAtFlushes } from './waiting-flushes';
+import { reviewHeldForUuid } from './retained-data';
 
 const waitsForBitmap = (repl: ReplicationState): boolean =>
   repl === ReplicationState.WFBitMapS || repl === ReplicationState.WFBitMapT;
@@ -27,8 +28,10 @@ export function stateCommitted(change: StateChange): void {
   for (const { device } of change.devices) forgetReadLease(device);
   change.devices.forEach(followOwnCache);
   if (isSuspended(change, 'old')) for (const link of change.links) settleRetainedWrites(change, link);
+  if (change.resource.devices.filter(reviewHeldForUuid).length > 0) restartAllWrites(change.resource);
   reviewRetainedWrites(change.resource);
   for (const { device, peers } of change.devices) {
+    peers.forEach(forgetUnflushed);
     peers.forEach(noteAttachedDisk);
     peers.forEach(noteNewTarget);
     for (const { peerDevice, old: before, new: after } of peers) {

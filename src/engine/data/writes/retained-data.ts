@@ -5,7 +5,7 @@
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { giveBack } from '../../disk/buffer-pool';
-import { isElsewhere } from '../../facts/unflushed-writes';
+import { awaitsLossOfDisk, isElsewhere } from '../../facts/unflushed-writes';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
@@ -29,7 +29,7 @@ export function awaitsRoom(request: WriteRequest): boolean {
 export function retainData(request: WriteRequest): void {
   noteCompletedWrite(request.device, request.localOk);
   noteCachedWrite(request);
-  if (request.barrierMask === 0 || isOnOurDisk(request)) return;
+  if (request.barrierMask === 0 || isOnOurDisk(request)) return dropHeldForUuid(request.device);
   request.keeps = true;
   if (request.repeats) return;
   request.copyData();
@@ -39,7 +39,11 @@ export function retainData(request: WriteRequest): void {
 /** It is durable where it was sent to, or given up there. */
 export function becameSafe(request: WriteRequest): void {
   const { device } = request;
-  if (request.keeps) {
+  if (request.keeps && request.completed && awaitsNewUuid(device)) {
+    device.io.heldForUuid.push(Object.assign(request.successor(NOBODY), { keeps: true }));
+    request.keeps = false;
+  } else if (request.keeps) {
+    dropHeldForUuid(device);
     request.keeps = false;
     device.resource.io.retainedBytes -= request.data.length;
     // The network may still look at what was sent again.
@@ -50,6 +54,31 @@ export function becameSafe(request: WriteRequest): void {
     request.repeats = false;
     if (--device.io.repeating === 0) device.resource.host.actions.requestsMayGoOn(device);
   }
+}
+
+/** A disk has dropped out, and until the others have stored a newer UUID it would pass for having their writes. */
+const awaitsNewUuid = (device: Device): boolean =>
+  device.resource.now.role === Role.Primary &&
+  device.now.disk !== DiskState.UpToDate &&
+  (device.newUuid.isNeeded ||
+    device.newUuid.isBeingCreated ||
+    device.io.unconfirmedUuid !== undefined ||
+    awaitsLossOfDisk(device));
+
+/** Also as soon as a later write is not retained: they must not be written over that one. */
+function dropHeldForUuid({ io, resource }: Device): void {
+  while (io.heldForUuid.length > 0) resource.io.retainedBytes -= io.heldForUuid.pop()?.data.length ?? 0;
+}
+
+/** True: the last good disk has gone before that UUID was stored, so they are written again, before all later ones. */
+export function reviewHeldForUuid(device: Device): boolean {
+  const { io } = device;
+  if (!awaitsNewUuid(device)) dropHeldForUuid(device);
+  if (io.heldForUuid.length === 0 || device.hasData) return false;
+  const later = io.toResend.splice(0);
+  io.heldForUuid.splice(0).forEach(retainForResend);
+  io.toResend.push(...later);
+  return true;
 }
 
 /** Sent again to the peer that had it; new requests wait until it is durable. */
