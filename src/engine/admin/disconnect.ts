@@ -11,6 +11,7 @@ import { noteFarPrimaries } from '../state/note-far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { forgetWish } from './connect-wishes';
+import { noteLeftOut } from '../twopc/keep-votes';
 
 export interface DisconnectOptions {
   readonly force: boolean;
@@ -81,6 +82,8 @@ function tryDisconnect(
         if (connection.now.cstate !== ConnectionState.Connected) return;
         // A node that leaves a Primary will have old data. Quorum keeps one that has no data from going on without this disk.
         const hasQuorum = resource.options.quorum !== QUORUM_OFF;
+        if (outcome !== undefined && who !== 'peer')
+          noteLeftOut(resource, [connection], outcome.targetReachable);
         if (outcome !== undefined)
           noteFarPrimaries(resource, outcome.primaryNodes, hasQuorum && arePrimariesIncapable(outcome));
         for (const peerDevice of connection.peerDevices) {

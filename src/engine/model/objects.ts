@@ -142,6 +142,8 @@ export class Resource {
   leftTogether: NodeMask = NO_NODES;
   /** Told to be reachable through others when we had no quorum, and so no say in who the members are. */
   reachedByOthers: NodeMask = NO_NODES;
+  /** Nodes that took no part in some two-phase commit with a good disk since this one began to leave for a reload. */
+  leftOut: NodeMask = NO_NODES;
   /** As a tiebreaker: nodes that had quorum when we lost them, and without which we have not voted since. */
   keepsVoteFor: NodeMask = NO_NODES;
   /** The invariant that was last found violated, until `resume-io`. */

@@ -7,13 +7,15 @@ import { resourceOptions } from '../apply-options';
 import { DiskBatch } from '../disk/disk-batch';
 import { votesNeeded } from '../facts/quorum';
 import { type Host } from '../host';
-import { type Connection, type Resource } from '../model/objects';
+import { type Connection, type Resource, wantsBitmap } from '../model/objects';
 import { QUORUM_OFF } from '../options';
 import { noteWhyPrimary } from '../roles/set-role';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { awaitLeftPeers } from './await-peer';
 import { isInUse, recordOf, type ResourceRecord } from './resource-record';
 import { connectSteps, refusalText, requestStep, runSteps } from './set-up';
+import { forgetLeftOut } from '../twopc/keep-votes';
+import { hasNode } from '../node-mask';
 
 /** Milliseconds between two looks whether the peers have all writes. */
 const LOOK = 5;
@@ -126,6 +128,7 @@ export function leavePeers(resource: Resource, done: (refusal: string | undefine
       else done(`it cannot disconnect from ${connection.name}: ${refusal}`);
     });
   };
+  forgetLeftOut(resource);
   leave(inOrderOfLeaving(resource));
 }
 
@@ -171,14 +174,22 @@ export function takeDown(
     const last = recordOf(resource);
     const devices = record.snapshot.devices.map((device, index) => {
       const statistics = last.snapshot.devices[index]?.statistics;
-      return statistics === undefined ? device : { ...device, statistics };
+      const info = { ...device.info, hasQuorum: device.info.hasQuorum && !hasGivenUpQuorum(resource) };
+      return { ...device, info, ...(statistics && { statistics }) };
     });
     const volumes = (record.volumes ?? []).map((volume, index) => ({
       ...volume,
       exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
     }));
+    const votes = (record.votes ?? []).filter((node) => !hasNode(resource.leftOut, node));
     runSteps(host, [requestStep(host, { command: 'down', resource: name })], ([second]) =>
-      done({ ...record, volumes, snapshot: { ...record.snapshot, devices } }, second),
+      done({ ...record, volumes, votes, snapshot: { ...record.snapshot, devices } }, second),
     );
   });
 }
+
+/** The disk that we have left had lost the tiebreaker, and keeps quorum alone. The tiebreaker does not know, and would give us its vote. */
+const hasGivenUpQuorum = ({ devices, leftOut }: Resource): boolean =>
+  devices.some(({ peerDevices }) =>
+    peerDevices.some((peer) => !wantsBitmap(peer) && hasNode(leftOut, peer.peerNodeId)),
+  );

@@ -1,8 +1,8 @@
-/** The only writer of `Resource.keepsVoteFor` (facts/tiebreaker-vote.ts). */
+/** The only writer of `Resource.keepsVoteFor` and `leftOut` (facts/tiebreaker-vote.ts). */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type Resource } from '../model/objects';
-import { NO_NODES, nodeBit } from '../node-mask';
+import { complement, NO_NODES, type NodeMask, nodeBit } from '../node-mask';
 
 /** Of a peer that is connecting we know only what it has said in the handshake. */
 const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
@@ -36,4 +36,12 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
   for (const connection of resource.connections)
     if (!present.includes(connection)) keepVote(connection, false);
   if (resource.keepsVoteFor !== before) resource.host.settings.onRecordChanged?.(resource.name);
+}
+
+/** A two-phase commit with these neighbours has reached only so many nodes. */
+export function noteLeftOut(resource: Resource, neighbours: readonly Connection[], reached: NodeMask): void {
+  if (neighbours.some(hasGoodDisk)) resource.leftOut |= complement(reached);
+}
+export function forgetLeftOut(resource: Resource): void {
+  resource.leftOut = NO_NODES;
 }

@@ -24,7 +24,7 @@ import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-m
 import { requestPing } from '../send/keep-alive';
 import { changeState } from '../state/transaction';
 import { beginHandshake, endSession } from './exchange';
-import { noteVoteGiven } from './keep-votes';
+import { noteLeftOut, noteVoteGiven } from './keep-votes';
 import { editRemoteChange } from './remote-edit';
 import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
@@ -318,6 +318,8 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
     commitAgreedSize(remote, packet, from);
     return endRemote(remote);
   }
+  const reached = resource.connections.filter(({ peerNodeId }) => hasNode(packet.reachableNodes, peerNodeId));
+  noteLeftOut(resource, reached, packet.reachableNodes);
   logLine(
     from,
     'info',

@@ -9,7 +9,7 @@ import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { mayHaveEndedResync } from '../facts/absent-disk';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
-import { NO_NODES, nodeBit } from '../node-mask';
+import { type NodeMask, NO_NODES, nodeBit } from '../node-mask';
 import { QUORUM_OFF } from '../options';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './stored-uuids';
@@ -17,6 +17,7 @@ import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
 import { isSyncSource } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
+import { sameUuid } from '../model/lineage';
 
 /** Part of every commit. */
 export function noteNodeData(change: StateChange, node: DeviceChange): void {
@@ -25,7 +26,9 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
     const bit = nodeBit(peer.peerDevice.peerNodeId);
     // The handshake has told.
     if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off)
-      device.mayBeOnCurrent &= ~bit;
+      device.mayBeOnCurrent =
+        (device.mayBeOnCurrent & ~bit) |
+        (peer.new.pdsk >= DiskState.Outdated ? caughtUpWith(peer.peerDevice) : NO_NODES);
     if (mayHaveEndedResync(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
       device.mayBeOnCurrent |= bit;
     if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
@@ -37,6 +40,22 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.lostDiskUuid =
       old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
+}
+
+/** Absent nodes that are in sync with this peer, under our current UUID. A resync from here makes it forget that. */
+function caughtUpWith({ device, uuids, peerNodeId }: PeerDevice): NodeMask {
+  const superblock = device.backing?.superblock;
+  if (superblock === undefined || uuids === undefined || !sameUuid(uuids.currentUuid, superblock.currentUuid))
+    return NO_NODES;
+  const hasCaughtUp = ({ now, bitmapSlot, peerNodeId: node }: PeerDevice): boolean =>
+    node !== peerNodeId &&
+    now.repl === ReplicationState.Off &&
+    bitmapSlot >= 0 &&
+    superblock.peers[node]?.bitmapUuid !== 0n &&
+    uuids.bitmapUuids[node] === 0n;
+  return device.peerDevices
+    .filter(hasCaughtUp)
+    .reduce((nodes, peer) => nodes | nodeBit(peer.peerNodeId), NO_NODES);
 }
 
 /** Its resync may end, with our current UUID, before it hears that we are Ahead. */

@@ -4,6 +4,7 @@ import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
 test.each([
+  ['tiebreaker-io-error', 'reload c, until packet 6; cut a b'],
   ['two-disks-client', 'write,; power-off b, until c: pdsk(; wait, 0.45 ms; pull a; mend a; up b'],
   ['two-disks-client', 'write,; pull a, until a: pdsk(; wait, 1.7 ms; kill b; mend a; up b'],
   ['two-disks-client', 'write,; power-off b, until a: PingAck; wait, 0.7 ms; pull a; up b; mend a'],
@@ -62,4 +63,9 @@ test.each([
   ['two-disks-client', 'lag a b 36,; resize a, until a: Began resync; wait, 33 ms; refuse-writes a; mend a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
+});
+
+test('a disk that has caught up behind the back of the Primary is left behind by a new UUID, at the price of a full sync', () => {
+  const history = [...(layouts.get('three-disks-io-error') ?? []), 'down c, until packet 10; cut a b'];
+  expect(playHistory(parseHistory(history.join('; ')))).toBe('c is synced as a whole');
 });
