@@ -318,14 +318,14 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
     commitAgreedSize(remote, packet, from);
     return endRemote(remote);
   }
-  const reached = resource.connections.filter(({ peerNodeId }) => hasNode(packet.reachableNodes, peerNodeId));
-  noteLeftOut(resource, reached, packet.reachableNodes);
   logLine(
     from,
     'info',
     `Committing remote state change ${packet.tid} (primary_nodes=${packet.primaryNodes.toString(16).toUpperCase()})`,
   );
   const reachable = commitReachableNodes(packet);
+  const reached = resource.connections.filter(({ peerNodeId }) => hasNode(reachable ?? NO_NODES, peerNodeId));
+  noteLeftOut(resource, reached, reachable ?? NO_NODES);
   const outcome: ClusterOutcome = {
     reachable: reachable ?? remote.outcome.reachable,
     targetReachable: NO_NODES,
