@@ -5,11 +5,18 @@ import { DeviceFlag } from '../../metadata/superblock-flags';
 import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
-import { packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
+import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { peerDeviceOptions } from '../apply-options';
 import { isBlindVoter } from '../facts/blind-voter';
 import { isInDoubt } from '../facts/data-trust';
-import { authoritativeNodes, combinedDependency, isStable, isSyncTarget, weakNodes } from '../facts/derived';
+import {
+  authoritativeNodes,
+  combinedDependency,
+  isStable,
+  isSyncTarget,
+  weakNodes,
+  peerSays,
+} from '../facts/derived';
 import { largestRequest, logicalBlockSize } from '../facts/device-limits';
 import { hasMoreThanUuidsSay } from '../facts/equal-uuids';
 import { resolvedCurrent } from '../facts/own-uuids';
@@ -24,6 +31,7 @@ import { type Announced, type Connection, type Device, type PeerDevice } from '.
 import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
+import { QUORUM_OFF } from '../options';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -118,22 +126,25 @@ const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
   chosenAtConnect(peerDevice) !== undefined ||
   hasMoreThanUuidsSay(peerDevice);
 
+/** Under quorum a udrbd Primary compares what it reads from disks with bits between them, until it hears that these are gone. */
+const comparesReads = (peer: PeerDevice): boolean =>
+  peer.connection.now.peerRole === Role.Primary &&
+  peer.resource.options.quorum !== QUORUM_OFF &&
+  peerSays(peer, OWN_UUID_FLAGS);
+
 /**
  * A connected third node that has our current UUID, and blocks that are yet to be resynced to it or from it. Others
  * would read "no bitmap UUID" as "in sync", and clear their bits for it.
  */
-function differsByBitsOnly(
-  { device, peerNodeId, connection }: PeerDevice,
-  slot: PeerSlot09,
-  node: number,
-): boolean {
+function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): boolean {
+  const { device, peerNodeId } = peer;
   // A crashed Primary is known to have last writes of its own.
   if (node === peerNodeId || device.crashedPrimary || device.now.disk < DiskState.Outdated) return false;
   // Which of the last writes a node that is away has got is for those to settle who meet it: so recorded kernels.
   const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
   const isNews =
     !hasNode(device.announcedOutOfSync, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
-  if (isAway && isNews && connection.now.peerRole !== Role.Primary) return false;
+  if (isAway && isNews && !comparesReads(peer)) return false;
   return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
 }
 
@@ -200,9 +211,7 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   const { uuid, syncTarget } = resolvedCurrent(device, peerDevice);
   const flags = announcedFlags(peerDevice, syncTarget, extra);
   const dirtyBits = outOfSyncBits(peerDevice);
-  // A Primary compares what it reads until it hears that these bits are gone.
-  if (dirtyBits > 0 && connection.now.peerRole === Role.Primary)
-    noteAnnouncedOutOfSync(device, peerDevice.peerNodeId);
+  if (dirtyBits > 0 && comparesReads(peerDevice)) noteAnnouncedOutOfSync(device, peerDevice.peerNodeId);
   const stable = (flags & UUID_FLAG.STABLE) !== 0n;
   const authoritative = authoritativeNodes(committedState(device.resource), committedDevice(device), 'old');
   const bitmap = bitmapUuids(peerDevice);
