@@ -23,3 +23,6 @@ function takeTurn(mode: '--shared' | '--exclusive'): void {
 export const mountsFileSystems = (): void => takeTurn('--exclusive');
 /** For a test file that makes mount namespaces. */
 export const copiesMounts = (): void => takeTurn('--shared');
+
+/** For a new namespace: its copies of the file systems on labs' devices, whose tests take no turns. */
+export const DROP_MOUNTS = 'findmnt -rno TARGET | grep /udrbd-dev- | grep /mnt | xargs -r umount -l';

@@ -19,6 +19,7 @@ import {
 } from './backup-lab';
 import { DeviceLab, testWith } from './device-lab';
 import { block } from './quick-lab';
+import { DROP_MOUNTS } from '../mount-turns';
 
 /** A backup on beta that has begun, and waits for a line before it runs `then`. */
 async function begun(then = 'true', words = 'r0'): Promise<Script> {
@@ -221,7 +222,7 @@ testWith('backup --freeze', ['fsfreeze', 'mkfs.ext4', 'debugfs'])(
       await devices.sh('umount mnt && truncate -s 8M image');
       expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(/image is cut off/);
       await devices.sh(`mkdir inner && on alpha drbdadm primary r0 && mkfs.ext4 -q $A
-        unshare -m --propagation private sh -c "mount $A inner && echo new > inner/file && : > ready && exec sleep 99" &> /dev/null &
+        unshare -m --propagation private sh -c "${DROP_MOUNTS}; mount $A inner && echo new > inner/file && : > ready && exec sleep 99" &> /dev/null &
         trap "kill $!; wait" EXIT; until [ -e ready ]; do sleep 0.05; done; on alpha udrbd backup --freeze r0 contained`);
       expect(await devices.sh('debugfs -R "cat file" contained')).toContain('new');
     }),

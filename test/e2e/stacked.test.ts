@@ -83,7 +83,7 @@ resource upper {
 `;
 }
 const OWN_DEV = `mount --make-rprivate / &&
-for other in $(awk '$5 ~ "/udrbd-e2e-" { print $5 }' /proc/self/mountinfo); do umount -l $other; done
+for other in $(awk '$5 ~ "/udrbd-(e2e|dev)-" { print $5 }' /proc/self/mountinfo); do umount -l $other; done
 mount -t tmpfs -o mode=755,dev none /mnt &&
 cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty /dev/fuse /dev/loop-control /mnt/ &&
 for i in $(seq 0 63); do mknod /mnt/loop$i b 7 $i; done; ln -s /proc/self/fd /mnt/fd; mkdir /mnt/shm /mnt/pts

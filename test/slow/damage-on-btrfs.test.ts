@@ -33,6 +33,17 @@ const tool = (program: string, ...words: readonly string[]): string =>
 const run = (host: string, script: string) =>
   spawnSync('sh', ['-c', script], { env: hostEnvironment(lab.host(host), lab.configFile), encoding: 'utf8' });
 
+/** The tools of btrfs read its trees from the image, and fail if a commit moves them meanwhile. */
+function whileFrozen(program: string, ...words: readonly string[]): string {
+  const mounted = path.join(folder, 'mounted');
+  tool('fsfreeze', '--freeze', mounted);
+  try {
+    return tool(program, ...words);
+  } finally {
+    tool('fsfreeze', '--unfreeze', mounted);
+  }
+}
+
 /** Changes a byte behind the back of btrfs. Nothing may write meanwhile: that moves blocks. */
 function damage(host: string, at: number): void {
   const [disk = '', image] = [disksOf(lab.host(host))[0], path.join(folder, 'image')];
@@ -41,7 +52,7 @@ function damage(host: string, at: number): void {
   const [, first, , place] = extents.find(([, from, to]) => Number(from) <= at && at <= Number(to)) ?? [];
   const logical = (Number(place) + at - Number(first)) * BLOCK;
   const physical = Number(
-    /physical (\d+)/.exec(tool('btrfs-map-logical', '-l', String(logical), image))?.[1],
+    /physical (\d+)/.exec(whileFrozen('btrfs-map-logical', '-l', String(logical), image))?.[1],
   );
   const fd = fs.openSync(image, 'r+');
   fs.writeSync(fd, Buffer.from([0xee]), 0, 1, physical);

@@ -1,7 +1,7 @@
 /** A snapshot of the backing disk between suspend-io and resume-io is a clean file system, and nothing stays frozen. */
 import { isRelease } from '../depth';
 import { DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
-import { mountsFileSystems } from '../mount-turns';
+import { DROP_MOUNTS, mountsFileSystems } from '../mount-turns';
 
 mountsFileSystems();
 jest.setTimeout(180_000);
@@ -23,7 +23,7 @@ const snapshotOf = (lab: DeviceLab, volume = 0): Promise<string> =>
 onMachine('all volumes are frozen, also one that is mounted only in a container', () =>
   DeviceLab.run(`${LAB} --volumes 2`, async (lab) => {
     await lab.sh(`${MOUNT} && echo first >mnt/orders && mkfs.ext4 -q \${A%0}1 && mkdir pod
-      unshare --mount sh -c 'umount mnt && mount $0 pod && echo second >pod/orders && echo $$ >pid && exec sleep 300' \${A%0}1 >/dev/null 2>&1 &`);
+      unshare --mount sh -c '${DROP_MOUNTS}; mount $0 pod && echo second >pod/orders && echo $$ >pid && exec sleep 300' \${A%0}1 >/dev/null 2>&1 &`);
     await lab.untilSays('cat pid', /^\d+\n/);
     try {
       await lab.sh(`${SUSPEND} && ${SUSPEND}`);

@@ -376,6 +376,8 @@ class OneSidedPlayer implements Replay, Network {
   }
   private end(peer: string, kind: Stream, reset: boolean): void {
     this.waitForAnswers();
+    // The player's own acknowledgements may still be on their way.
+    if (reset) this.world.run(5);
     const stream = this.streams.get(`${peer} ${kind}`);
     if (stream === undefined) return;
     this.machine.input(() => stream.close(reset));
