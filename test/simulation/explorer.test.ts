@@ -69,7 +69,7 @@ test('a write that fewer disks have than the options ask for is found', () => {
     for (const { disk } of one.nodes.slice(1)) disk.medium.write = () => undefined;
     playStep(one, { verb: 'wait', words: [], pause: 100 });
   });
-  expect(cluster.findings.map(({ kind }) => kind)).toEqual(['too-few-copies']);
+  expect(cluster.findings.map(({ kind }) => kind)).toEqual(['broken-invariant', 'too-few-copies']);
 });
 
 test.each(['kill a', 'kill a,', 'wait, 5 ms', 'heal a b, until packet 7', 'up a, until a: Began resync'])(

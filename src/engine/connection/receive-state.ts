@@ -115,6 +115,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   noteStateCompared(peerDevice);
   stopAwaitingAttachAnswer(peerDevice);
   if (connecting) return stage(peerDevice, staged);
+  if (staged === 'retry') return reconnect(connection);
   return typeof staged === 'string' ? giveUp(connection) : apply(peerDevice, staged, announced);
 }
 
@@ -269,7 +270,8 @@ function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting
 }
 
 function refusal(peerDevice: PeerDevice, announced: PeerState, kind: Refused, attach: boolean): Staged {
-  if (!attach) return kind;
+  // The peer that attaches may have come to a result, and would wait for us.
+  if (!attach || (kind === 'retry' && peerDevice.device.now.disk !== DiskState.Negotiating)) return kind;
   if (peerDevice.device.now.disk === DiskState.Negotiating) noteAttachAnswer(peerDevice, 'no-result');
   return {
     repl: peerDevice.now.repl,

@@ -48,6 +48,7 @@ import { type VerifyResult } from './verify/verify-tally';
 import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
 import { peerAckArrived, receiveBarrier, receiveDagtag, receiveWrite } from './writes/receive-writes';
+import { noteWriteWithoutUs } from '../send/transfer-log';
 
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
 
@@ -338,6 +339,7 @@ const volumeRows: readonly VolumeRow[] = [
   onVolume('P_BITMAP', receiveBitmapPiece),
   onVolume('P_COMPRESSED_BITMAP', receiveBitmapPiece),
   onVolume('P_OUT_OF_SYNC', (peerDevice, { sector, size }) => {
+    noteWriteWithoutUs(peerDevice, sector, size / 512);
     setBitsByPeer(peerDevice, sector, size / 512);
     return 'ok';
   }),

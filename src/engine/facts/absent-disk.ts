@@ -35,6 +35,10 @@ export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceCha
   // Without a disk we are not its source, and do not see how far it has got.
   if (peerDevice.device.backing === undefined) return true;
   if (peerDevice.bitmapSlot < 0) return false;
+  // Nor do we if another node is its source.
+  const isSource = (other: PeerDevice): boolean =>
+    other !== peerDevice && other.now.pdsk === DiskState.UpToDate;
+  if (old.repl !== ReplicationState.SyncSource && peerDevice.device.peerDevices.some(isSource)) return true;
   const bits = outOfSyncBits(peerDevice);
   return bits * 8 <= peerDevice.connection.resyncInFlight;
 }

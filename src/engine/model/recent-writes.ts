@@ -22,6 +22,7 @@ export class RecentWrites {
   private writer = -1;
   private writes: PartialWrite[] = [];
   private next = 0;
+  private announced: (SectorRange & { readonly writer: number }) | undefined;
 
   /** Positions of two writers cannot be compared. */
   note(writer: number, write: PartialWrite): void {
@@ -29,6 +30,17 @@ export class RecentWrites {
     this.writer = writer;
     this.writes[this.next] = write;
     this.next = (this.next + 1) % WRITES;
+  }
+
+  /** Of a write that we do not get: only its writer is known to have it. A udrbd peer sends the position next. */
+  announce(writer: number, range: SectorRange): void {
+    this.announced = { writer, ...range };
+  }
+  notePosition(writer: number, dagtag: number): void {
+    const { announced } = this;
+    if (announced?.writer !== writer) return;
+    this.announced = undefined;
+    this.note(writer, { ...announced, dagtag, mask: ~bitOf(writer) });
   }
 
   /** The connection with the writer is lost: it may come back as another one, that counts anew. */

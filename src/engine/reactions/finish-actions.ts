@@ -34,9 +34,9 @@ export function finishChange(change: StateChange): void {
     for (const peer of node.peers) finishPeerDevice(node, peer, found);
     finishRolesAndDisks(change, node);
   }
+  for (const node of change.devices) noteNodeData(change, node);
   noteNeededUuids(change);
   for (const node of change.devices) {
-    noteNodeData(change, node);
     noteLastWrites(change, node);
     finishDeviceFlags(change, node);
   }

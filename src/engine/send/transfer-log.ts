@@ -6,7 +6,7 @@ import { ReplicationState, Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { isConnected } from '../facts/derived';
 import { type ResourceIo } from '../model/io-state';
-import { type Connection, type Device, type Resource } from '../model/objects';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 import { type PartialWrite } from '../model/recent-writes';
 import { type WriteRequest } from '../model/write-request';
 import { bitOf } from '../node-mask';
@@ -186,4 +186,14 @@ export function noteRecentWrite(
   );
   if (lacks && (mask & bitOf(resource.nodeId)) !== 0)
     io.recentWrites.note(writer, { sector, sectors, dagtag, mask });
+}
+
+/** P_OUT_OF_SYNC of a Primary: what a third node has said of that Primary there is out of date. */
+export function noteWriteWithoutUs(
+  { device, connection, peerNodeId }: PeerDevice,
+  sector: number,
+  sectors: number,
+): void {
+  if (device.peerDevices.length > 1 && connection.now.peerRole === Role.Primary)
+    device.io.recentWrites.announce(peerNodeId, { sector, sectors });
 }

@@ -1,6 +1,6 @@
 /** The side of a two-phase commit that is asked (engine.md 7.3). */
 import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { commitReachableNodes, TWOPC_FLAG } from '../../wire/twopc';
 import { hasOwnData, servesData } from '../facts/node-data';
@@ -30,6 +30,7 @@ import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 import { restoreUpToDate, storesOutdated } from './store-outdated';
+import { sendSizes } from '../send/announce';
 
 const REPLY_OF: Record<Vote, ReplyType | undefined> = {
   pending: undefined,
@@ -384,6 +385,11 @@ function dropRemote(remote: RemoteTransaction): void {
       reachableNodes: NO_NODES,
     });
   }
+  // The others may have grown without us.
+  const grown =
+    remote.resize && remote.answered === 'P_TWOPC_YES' ? remote.resource.volume(packet.volume) : undefined;
+  for (const peer of grown?.peerDevices ?? [])
+    if (peer.now.repl >= ReplicationState.Established) sendSizes(peer, 0);
   endRemote(remote);
   if (remote.isConnect) endSession(remote.affected);
 }

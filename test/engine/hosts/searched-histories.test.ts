@@ -4,6 +4,19 @@ import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
 test.each([
+  [
+    'three-disks-linstor',
+    'lag a b 4.8 data,; lag b a 59 data,; lag c b 73 data,; refuse-writes b; mend b,; refuse-writes a, until a: pdsk(; adjust c, until disk-operation 2; mend a',
+  ],
+  ['three-disks', 'lag a b 8.4 data,; resize a, until packet 3; isolate c, 680 ms; heal b c; power-off a'],
+  [
+    'three-disks-io-error',
+    'load seed=697 writers=8 burst=16 later=6 flushes=0.15 reads=0.4 overlaps=1 sectors=12; lag a c 0.76 data,; lag b c 7.4 data,; slow-disk c 14,; lag c b 2.9 data,; wait, 17 ms; crash b; down b, until b: Began resync; wait, 170 ms; up b',
+  ],
+  [
+    'three-disks-io-error',
+    'luck 1608; lag c b 56 data,; wait, 130 ms; fail b, 27 ms; mend b,; wait, until disk-operation 25; wait, 0.52 ms; unplug b a',
+  ],
   ['tiebreaker-io-error', 'reload c, until packet 6; cut a b'],
   ['two-disks-client', 'write,; power-off b, until c: pdsk(; wait, 0.45 ms; pull a; mend a; up b'],
   ['two-disks-client', 'write,; pull a, until a: pdsk(; wait, 1.7 ms; kill b; mend a; up b'],

@@ -128,6 +128,8 @@ export function receiveDagtag(connection: Connection, dagtag: number): void {
   if (dagtag < connection.lastDagtag) positionWentBack(connection, dagtag);
   notePosition(connection, dagtag);
   connection.receivedDagtag = true;
+  for (const { device } of connection.peerDevices)
+    device.io.recentWrites.notePosition(connection.peerNodeId, dagtag);
   dagtagReached(connection.io.dagtagWaiters, dagtag);
 }
 

@@ -9,7 +9,13 @@ import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { type ErrnoCode } from '../../ports';
 import { sendDagtagIfNeeded, sendOutOfSync, sendWrite, writeFlags } from '../../send/packet-sender';
-import { appendToLog, closeEpochBefore, precedesFlush, startNewEpoch } from '../../send/transfer-log';
+import {
+  noteRecentWrite,
+  appendToLog,
+  closeEpochBefore,
+  precedesFlush,
+  startNewEpoch,
+} from '../../send/transfer-log';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
 import { handleDiskError } from '../disk/disk-errors';
@@ -88,6 +94,7 @@ export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, clears
 function tellOutOfSync(peerDevice: PeerDevice, request: WriteRequest): void {
   const bitmap = request.backing?.bitmap;
   const slot = peerDevice.bitmapSlot;
+  noteRecentWrite(request.device, peerDevice.resource.nodeId, request, ~bitOf(peerDevice.peerNodeId));
   const isKnown = bitmap && slot >= 0 && bitmap.setRange(slot, request.sector, request.sectors) === 0;
   if (isKnown && hasOurBits(peerDevice)) return;
   sendOutOfSync(peerDevice, request.sector, request.sectors);
