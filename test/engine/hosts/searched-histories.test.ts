@@ -4,6 +4,7 @@ import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
 test.each([
+  ['tiebreaker', 'remove c, until c: Preparing; unplug b a'],
   [
     'three-disks-linstor',
     'lag a b 4.8 data,; lag b a 59 data,; lag c b 73 data,; refuse-writes b; mend b,; refuse-writes a, until a: pdsk(; adjust c, until disk-operation 2; mend a',
@@ -81,4 +82,12 @@ test.each([
 test('a disk that has caught up behind the back of the Primary is left behind by a new UUID, at the price of a full sync', () => {
   const history = [...(layouts.get('three-disks-io-error') ?? []), 'down c, until packet 10; cut a b'];
   expect(playHistory(parseHistory(history.join('; ')))).toBe('c is synced as a whole');
+});
+
+test('a disk that has failed every read for a moment is detached, since it may have lost its cache', () => {
+  const history = [...(layouts.get('three-disks-io-error') ?? []), 'hang b, 5400 ms; pull a'];
+  const trace: string[] = [];
+  const finding = playHistory(parseHistory(history.join('; ')), (line) => trace.push(line));
+  expect(trace.join('\n')).toContain('The disk fails every read.');
+  expect(finding).toBe('write 2 of a is flushed on 1 of the 2 disks needed');
 });

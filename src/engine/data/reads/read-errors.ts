@@ -166,7 +166,12 @@ class Repairs {
     const goOn = (): void => this.look(suspect, sector + block.sectors, TRIES);
     const tryAgain = (): void => this.look(suspect, sector, tries - 1);
     this.isReadable(block, goOn, () => {
-      suspect.failures++;
+      // One that has gone for a moment may have lost its cache, and would accept the next flush.
+      if (suspect.failures++ === 0)
+        this.probe(
+          () => undefined,
+          () => this.giveUpInTurn(block, 'The disk fails every read.'),
+        );
       if (tries === 0) this.noteBad(block, goOn);
       else this.fetch(block, goOn, tryAgain);
     });
@@ -233,25 +238,29 @@ class Repairs {
   /** A disk that reads neither its first nor its last block has no bad blocks, but a fault that may pass: requests are repeated. */
   private ifDiskReads(then: () => void): void {
     const { backing } = this;
-    const probe = (offset: number, otherwise: () => void): void => {
+    this.probe(then, () => {
+      this.suspects = [];
+      this.log('The disk fails every read, and no peer has its data.');
+      // A disk that has gone altogether fails this write too, and is detached for that.
+      backing.markDirty();
+      backing.syncSuperblock();
+    });
+  }
+
+  private probe(reads: () => void, readsNothing: () => void): void {
+    const { backing } = this;
+    const read = (offset: number, otherwise: () => void): void => {
       if (!this.isUsable) return this.giveUp();
       backing.hold();
       const done = new WhenDone((error) => {
-        (error === 0 ? then : otherwise)();
+        (error === 0 ? reads : otherwise)();
         backing.release();
       });
       backing.dataDisk.read(offset, new Uint8Array(4096), done);
     };
-    probe((Math.floor(backing.dataDisk.size / 4096) - 1) * 4096, () =>
-      probe(0, () => {
-        this.suspects = [];
-        this.log('The disk fails every read, and no peer has its data.');
-        // A disk that has gone altogether fails this write too, and is detached for that.
-        backing.markDirty();
-        backing.syncSuperblock();
-      }),
-    );
+    read((Math.floor(backing.dataDisk.size / 4096) - 1) * 4096, () => read(0, readsNothing));
   }
+
   private log(text: string): void {
     const now = this.device.resource.host.ports.scheduler.now();
     this.logged = this.logged.filter((time) => now - time < ERRORS_COUNT_FOR);

@@ -11,7 +11,7 @@ import { isDisconnectReason } from '../../facts/derived';
 import { votesNeeded } from '../../facts/quorum';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../../model/objects';
 import { whenStateChanges } from '../../model/waiters';
-import { hasNode } from '../../node-mask';
+import { hasNode, nodesIn } from '../../node-mask';
 import { QUORUM_MAJORITY, QUORUM_OFF } from '../../options';
 import { probePeer } from '../../send/keep-alive';
 
@@ -54,8 +54,14 @@ function reviewLease(device: Device, began: number): boolean {
 
 const needsLease = (device: Device): boolean =>
   device.resource.options.quorum !== QUORUM_OFF &&
-  device.peerDevices.length > 1 &&
+  (device.peerDevices.length > 1 || hasRemovedMember(device)) &&
   othersMayHaveQuorum(device, []);
+
+/** It may have voted with a peer before it went. The next two-phase commit tells. */
+const hasRemovedMember = (device: Device): boolean =>
+  nodesIn(device.resource.members).some(
+    (node) => node !== device.resource.nodeId && device.peerDeviceOf(node) === undefined,
+  );
 
 const term = ({ connection }: PeerDevice): number => (connection.options.pingTimeout * 100) / 2;
 const boundUntil = (peer: PeerDevice): number => peer.connection.link.answeredPingSentAt + term(peer);
@@ -78,7 +84,7 @@ function othersMayHaveQuorum(device: Device, bound: readonly PeerDevice[]): bool
   const needed = Math.max(votesNeeded(quorum, voters), votesNeeded(QUORUM_MAJORITY, voters));
   const others = device.peerDevices.filter((peer) => !bound.includes(peer));
   const votes = others.filter(hasVote).length;
-  if (votes >= needed) return true;
+  if (votes >= needed || (votes > 0 && hasRemovedMember(device))) return true;
   const tiebreakers =
     device.peerDevices.filter(isTiebreaker).length + (device.options.intentionalDiskless ? 1 : 0);
   return voters % 2 === 0 && votes === needed - 1 && others.filter(isTiebreaker).length > tiebreakers / 2;
