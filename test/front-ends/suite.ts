@@ -86,17 +86,17 @@ function flags({ it, pair }: Subject): void {
   });
 
   it('a Secondary is read-only again after blockdev --setrw', async () => {
-    await pair().run(`exec 3<>$A; soon 'role_is alpha Primary && [ $(blockdev --getro $B) = 1 ]'
+    await pair().run(`soon 'on alpha drbdsetup primary r0'; soon '[ $(blockdev --getro $B) = 1 ]'
       blockdev --setrw $B; soon '[ $(cat $(sysfs $B)/ro) = 1 ]'
-      exec 3>&-; soon 'role_is alpha Secondary && [ $(blockdev --getro $B) = 0 ]'`);
+      soon 'on alpha drbdsetup secondary r0'; soon '[ $(blockdev --getro $B) = 0 ]'`);
   });
 
   it("a Secondary's write after an unnoticed blockdev --setrw fails, and the Primary's block stays", async () => {
     const complaint = await pair()
-      .run(`exec 3<>$A; soon 'role_is alpha Primary && [ $(blockdev --getro $B) = 1 ]'
+      .run(`soon 'on alpha drbdsetup primary r0'; soon '[ $(blockdev --getro $B) = 1 ]'
       mknod unwatched b $(stat -c '%Hr %Lr' $B); blockdev --setrw unwatched
       exec 4<>unwatched; head -c 4k /dev/urandom >&4; dd if=data of=$A bs=4k count=1 ${DIRECT}
-      exec 3>&-; soon "grep ' peer( ' beta/drbdd.log | tail -n 1 | grep -q 'Primary -> Secondary'"
+      soon 'on alpha drbdsetup secondary r0'; soon "grep ' peer( ' beta/drbdd.log | tail -n 1 | grep -q 'Primary -> Secondary'"
       on beta drbdsetup primary r0
       if dd if=/dev/null conv=fsync status=none 2>&1 >&4; then exit 1; fi
       exec 4>&-; rm unwatched; on beta drbdsetup secondary r0; soon '[ $(blockdev --getro $A) = 0 ]'
