@@ -76,7 +76,7 @@ onMachine(
     const use = async (lab: DeviceLab): Promise<void> => {
       await lab.sh(`on alpha drbdadm primary r0 && on beta "$NEW/drbdd" --reload && ${IN_SYNC} && ${backup}`);
       expect(await lab.sh(`${write} && ${backup}`)).toContain('8 KiB changed');
-      await play(lab, '-beta', async () => void (await lab.sh(write)));
+      await lab.sh(`lab power-off beta && ${write} && lab start beta && ${IN_SYNC}`);
       await play(lab, '+beta', () => Promise.resolve());
       expect(await lab.sh(backup)).toMatch(/a full backup, because .* an earlier release/);
     };
