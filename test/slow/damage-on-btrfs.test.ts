@@ -6,6 +6,7 @@ import path from 'node:path';
 import { forgetConnections } from '../../src/drbdsetup/connections';
 import { disksOf, hostEnvironment } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
+import { ioctl } from '../../src/system/device-files';
 import { isRelease } from '../depth';
 import { complaintOfPromtool, exportedBy } from '../e2e/alerts';
 import { block, outcome, QuickLab, well } from '../e2e/quick-lab';
@@ -18,8 +19,7 @@ mountsFileSystems();
 const [BLOCK, BLOCKS] = [4096, 512];
 const ROUNDS = Number(process.env.UDRBD_BTRFS_ROUNDS ?? (isRelease ? 40 : 3));
 const HOSTS = ['alpha', 'beta', 'gamma'] as const;
-const canRun =
-  areInstalled('mkfs.btrfs', 'btrfs-map-logical', 'filefrag', 'promtool') && process.getuid?.() === 0;
+const canRun = areInstalled('mkfs.btrfs', 'filefrag', 'promtool') && process.getuid?.() === 0;
 const onBtrfs = canRun ? test : test.skip;
 jest.setTimeout(120_000 + 60_000 * ROUNDS);
 
@@ -33,27 +33,30 @@ const tool = (program: string, ...words: readonly string[]): string =>
 const run = (host: string, script: string) =>
   spawnSync('sh', ['-c', script], { env: hostEnvironment(lab.host(host), lab.configFile), encoding: 'utf8' });
 
-/** The tools of btrfs read its trees from the image, and fail if a commit moves them meanwhile. */
-function whileFrozen(program: string, ...words: readonly string[]): string {
-  const mounted = path.join(folder, 'mounted');
-  tool('fsfreeze', '--freeze', mounted);
-  try {
-    return tool(program, ...words);
-  } finally {
-    tool('fsfreeze', '--unfreeze', mounted);
-  }
+const [BTRFS_IOC_TREE_SEARCH, CHUNK_TREE, CHUNK_OBJECT, CHUNK_ITEM] = [0xd0009411, 3n, 256n, 228];
+/** Where an address of btrfs lies in the image. btrfs-map-logical exits with 1 for the last extent, so the kernel is asked. */
+async function placeInImage(logical: number): Promise<number> {
+  const search = Buffer.alloc(4096);
+  const key = [CHUNK_TREE, CHUNK_OBJECT, CHUNK_OBJECT, 0n, BigInt(logical), 0n, 2n ** 64n - 1n];
+  key.forEach((value, index) => search.writeBigUInt64LE(value, 8 * index));
+  [CHUNK_ITEM, CHUNK_ITEM, 4096].forEach((value, index) => search.writeUInt32LE(value, 56 + 4 * index));
+  const fd = fs.openSync(path.join(folder, 'mounted'), 'r');
+  expect(await ioctl(fd, BTRFS_IOC_TREE_SEARCH, search)).toBe(0);
+  fs.closeSync(fd);
+  let last = 104;
+  for (let found = search.readUInt32LE(64); found > 1; found--) last += 32 + search.readUInt32LE(last + 28);
+  const [chunk, stripe] = [last + 16, last + 32 + 56].map((at) => Number(search.readBigUInt64LE(at)));
+  return Number(stripe) + logical - Number(chunk);
 }
 
 /** Changes a byte behind the back of btrfs. Nothing may write meanwhile: that moves blocks. */
-function damage(host: string, at: number): void {
+async function damage(host: string, at: number): Promise<void> {
   const [disk = '', image] = [disksOf(lab.host(host))[0], path.join(folder, 'image')];
   tool('sync', '-f', disk);
   const extents = [...tool('filefrag', '-b4096', '-v', disk).matchAll(/^ *\d+: +(\d+)\.\. *(\d+): +(\d+)/gm)];
   const [, first, , place] = extents.find(([, from, to]) => Number(from) <= at && at <= Number(to)) ?? [];
   const logical = (Number(place) + at - Number(first)) * BLOCK;
-  const physical = Number(
-    /physical (\d+)/.exec(whileFrozen('btrfs-map-logical', '-l', String(logical), image))?.[1],
-  );
+  const physical = await placeInImage(logical);
   const fd = fs.openSync(image, 'r+');
   fs.writeSync(fd, Buffer.from([0xee]), 0, 1, physical);
   fs.fsyncSync(fd);
@@ -130,7 +133,7 @@ onBtrfs('random damage under load, crashes and resyncs is never read, and costs 
   for (let round = 0; round < ROUNDS; round++) {
     // One disk for each block, so that a good copy is left whichever host fails. Fewer than would detach a disk.
     const blocks = new Set(Array.from({ length: 6 }, () => random.below(BLOCKS)));
-    for (const at of blocks) damage(random.pick(HOSTS), at);
+    for (const at of blocks) await damage(random.pick(HOSTS), at);
     await faults[round % faults.length]?.(random.pick(['beta', 'gamma']));
     await lab.until(...well);
     expect(run('alpha', 'udrbd scrub r0')).toMatchObject({ status: 0 });
@@ -141,8 +144,8 @@ onBtrfs('random damage under load, crashes and resyncs is never read, and costs 
 });
 
 onBtrfs('a block without a good copy is named everywhere, and the printed command ends that', async () => {
-  damage('alpha', 4);
-  damage('beta', 4);
+  await damage('alpha', 4);
+  await damage('beta', 4);
   await lab.drbdadm('gamma', 'invalidate', 'r0');
   await lab.untilLogged('gamma', /Block lost/);
   await lab.until(...well);
