@@ -43,3 +43,13 @@ test('verify starts on either side when both know the algorithm', async () => {
   for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
   await cluster.run(0, 'drbdadm', 'verify', 'r0');
 });
+
+test('another port for a peer that has died unnoticed: adjust waits for the ping that tells', async () => {
+  change(/ping-timeout \d+;|(?=protocol C;)/, 'ping-timeout 65;');
+  for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
+  process.kill(cluster.daemon(1), 'SIGSTOP');
+  change(/(address .*):(\d+)(;\s+volume 0 \{ disk .*\s+\}\s+connection-mesh)/, '$1:17798$3');
+  const answer = await cluster.ask(0, 'drbdadm', 'adjust', 'r0');
+  process.kill(cluster.daemon(1), 'SIGCONT');
+  expect(answer).toMatchObject({ exitCode: 0, stderr: '' });
+});
