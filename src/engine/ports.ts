@@ -98,7 +98,10 @@ export interface Disk {
    */
   readonly needsWriteBack?: boolean;
   read(offset: number, into: Uint8Array, waiter: DiskWaiter): void;
-  /** With `fua` the bytes are on stable storage when the waiter is called. */
+  /**
+   * With `fua` the bytes are on stable storage when the waiter is called. ENODATA: it covers 4 KiB only in part, and the old
+   * data could not be read; nothing else is wrong with the disk. So also for `discard` and `zeroOut`.
+   */
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void;
   flush(waiter: DiskWaiter): void;
   discard(offset: number, length: number, waiter: DiskWaiter): void;

@@ -9,7 +9,7 @@ import { RandomStream } from '../../src/simulation/world/random-stream';
 import { ioctl } from '../../src/system/device-files';
 import { isRelease } from '../depth';
 import { complaintOfPromtool, exportedBy } from '../e2e/alerts';
-import { block, outcome, QuickLab, well } from '../e2e/quick-lab';
+import { outcome, QuickLab, well } from '../e2e/quick-lab';
 import { mountsFileSystems } from '../mount-turns';
 import { areInstalled } from '../programs';
 import { until } from '../until';
@@ -25,8 +25,10 @@ jest.setTimeout(120_000 + 60_000 * ROUNDS);
 
 let folder: string;
 let lab: QuickLab;
-/** What each block is filled with. */
-const expected = Array.from({ length: BLOCKS }, () => 1);
+const expected = Buffer.alloc(BLOCKS * BLOCK, 1);
+const expectedBlock = (at: number): Buffer => expected.subarray(at * BLOCK, (at + 1) * BLOCK);
+/** Of this round. Half of the writes of one sector go there. */
+let damaged: readonly number[] = [];
 
 const tool = (program: string, ...words: readonly string[]): string =>
   execFileSync(program, words, { encoding: 'utf8', stdio: 'pipe' });
@@ -67,15 +69,26 @@ async function damage(host: string, at: number): Promise<void> {
   ).toThrow(/Input\/output error/);
 }
 
-/** Reads and writes single blocks for as long as `fault` takes. */
+function wrongBlocksOn(host: string): number[] {
+  const disk = fs.readFileSync(disksOf(lab.host(host))[0] ?? '');
+  return Array.from({ length: BLOCKS }, (_, at) => at).filter(
+    (at) => !expectedBlock(at).equals(disk.subarray(at * BLOCK, (at + 1) * BLOCK)),
+  );
+}
+
+/** Reads blocks, and writes blocks and sectors, for as long as `fault` takes. */
 async function underLoad(host: string, random: RandomStream, fault: () => Promise<void>): Promise<void> {
   const device = await lab.open(host);
   let isOver = false;
+  const write = (offset: number, length: number): Promise<void> =>
+    device.write(offset, expected.subarray(offset, offset + length).fill(random.below(200)));
   const load = async (): Promise<void> => {
     for (let requests = 0; requests < 50 || !isOver; requests++) {
       const at = random.below(BLOCKS);
-      if (random.chance(0.1)) await device.write(at * BLOCK, block((expected[at] = random.below(200))));
-      else expect(await device.read(at * BLOCK, BLOCK)).toEqual(block(expected[at] ?? 0));
+      if (random.chance(0.1)) await write(at * BLOCK, BLOCK);
+      else if (random.chance(0.1))
+        await write((random.chance(0.5) ? random.pick(damaged) : at) * BLOCK + 512 * random.below(8), 512);
+      else expect([at, expectedBlock(at).equals(await device.read(at * BLOCK, BLOCK))]).toEqual([at, true]);
     }
   };
   await Promise.all([load(), fault().finally(() => (isOver = true))]);
@@ -96,7 +109,7 @@ beforeAll(async () => {
   await lab.beginScene();
   await lab.on('alpha', 'primary', 'r0');
   const device = await lab.open('alpha');
-  await device.write(0, Buffer.alloc(BLOCKS * BLOCK, 1));
+  await device.write(0, expected);
   await device.flush();
   await device.close();
 });
@@ -132,15 +145,32 @@ onBtrfs('random damage under load, crashes and resyncs is never read, and costs 
   ];
   for (let round = 0; round < ROUNDS; round++) {
     // One disk for each block, so that a good copy is left whichever host fails. Fewer than would detach a disk.
-    const blocks = new Set(Array.from({ length: 6 }, () => random.below(BLOCKS)));
-    for (const at of blocks) await damage(random.pick(HOSTS), at);
+    damaged = [...new Set(Array.from({ length: 6 }, () => random.below(BLOCKS)))];
+    for (const at of damaged) await damage(random.pick(HOSTS), at);
     await faults[round % faults.length]?.(random.pick(['beta', 'gamma']));
     await lab.until(...well);
     expect(run('alpha', 'udrbd scrub r0')).toMatchObject({ status: 0 });
-    for (const host of HOSTS) expect(lab.onDisk(host, BLOCKS)).toEqual(expected);
+    for (const host of HOSTS) expect([round, host, wrongBlocksOn(host)]).toEqual([round, host, []]);
   }
   expect(lab.logs()).toContain('Read error repaired from a peer');
-  expect(lab.logs()).not.toContain('Block lost');
+  expect(lab.logs()).not.toMatch(/Block lost|Detaching/);
+  const times = (text: string): number => lab.logs().split(text).length - 1;
+  process.stderr.write(`${ROUNDS} rounds, ${times('Read error repaired')} repairs from a peer\n`);
+});
+
+onBtrfs('a write of one sector into a damaged block costs no disk, and nothing that a peer has', async () => {
+  await lab.beginScene();
+  await damage('alpha', 20);
+  await damage('beta', 21);
+  for (const host of HOSTS) await damage(host, 22);
+  const device = await lab.open('alpha');
+  for (const at of [20, 21, 22]) await device.write(at * BLOCK, expectedBlock(at).subarray(0, 512).fill(201));
+  expect(await device.read(22 * BLOCK, 512)).toEqual(Buffer.alloc(512, 201));
+  expect(await outcome(device.read(22 * BLOCK + 512, 512))).not.toBe('done');
+  await device.write(22 * BLOCK, expectedBlock(22));
+  await device.close();
+  await until('every disk has all blocks', () => HOSTS.every((host) => wrongBlocksOn(host).length === 0));
+  expect(lab.logs()).not.toContain('Detaching');
 });
 
 onBtrfs('a block without a good copy is named everywhere, and the printed command ends that', async () => {
@@ -154,7 +184,7 @@ onBtrfs('a block without a good copy is named everywhere, and the printed comman
   await lab.until(...well);
   const device = await lab.open('alpha');
   expect(await outcome(device.read(4 * BLOCK, BLOCK))).not.toBe('done');
-  expect(await device.read(5 * BLOCK, BLOCK)).toEqual(block(expected[5] ?? 0));
+  expect(await device.read(5 * BLOCK, BLOCK)).toEqual(expectedBlock(5));
   await device.close();
   expect(run('gamma', `udrbd backup r0 ${folder}/backup`)).toMatchObject({
     status: 1,

@@ -11,7 +11,7 @@ import { CommitPattern } from './commit-pattern';
 import { type CallWaiter, type DiskCalls } from './disk-calls';
 import { OpenedDisk, type OpenedFile } from './opened-disk';
 import { SharedFlushes } from './shared-flushes';
-import { Transfer, type TransferOwner } from './transfer';
+import { PAGE, Transfer, type TransferOwner } from './transfer';
 import { TransferQueue } from './transfer-queue';
 
 /** Milliseconds that a write stays in the page cache at most, and so until its error is known. */
@@ -29,7 +29,7 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
   constructor(
     file: OpenedFile,
     readonly calls: DiskCalls,
-    private isDirect: boolean,
+    public isDirect: boolean,
   ) {
     super(file);
     this.transfers = new TransferQueue(this.alignment);
@@ -49,7 +49,9 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
     if (!this.beginRange('write', offset, from.length, waiter)) return;
-    const { hasDurableWrites } = this.file.geometry;
+    // Else the error of a page that cannot be read would look like that of a write-back.
+    const hasDurableWrites =
+      this.file.geometry.hasDurableWrites && (this.isDirect || (offset % PAGE === 0 && from.length % PAGE === 0));
     const isDurable =
       hasDurableWrites && (fua || (this.commits.onWrite() && this.isDirect && !this.flushes.isNeeded));
     const then = fua && !isDurable ? this.flushingFor(waiter) : waiter;

@@ -2,12 +2,18 @@
  * One read or write of a real disk, through an aligned buffer of its own: the caller's needs no alignment, and is free
  * again when the disk is abandoned. A write that covers a block of the disk only in part reads that block first.
  */
+import os from 'node:os';
 import { type DiskWaiter, Errno, type ErrnoCode } from '../../engine/ports';
 import { type AlignedMemory } from '../../system/memory';
 import { giveBackAligned, takeAligned } from './aligned-pool';
 import { type CallWaiter, type DiskCalls } from './disk-calls';
 
+export const PAGE = 4096;
+/** What btrfs, a drive and dm-integrity say of a bad block. */
+const UNREADABLE: readonly ErrnoCode[] = [Errno.EIO, Errno.ENODATA, os.constants.errno.EILSEQ];
+
 export interface TransferOwner {
+  readonly isDirect: boolean;
   readonly calls: DiskCalls;
   readonly isAbandoned: boolean;
   transferred(transfer: Transfer, error: ErrnoCode): void;
@@ -59,7 +65,8 @@ export class Transfer implements CallWaiter {
     const { memory } = this;
     if (memory === undefined) throw new Error('a transfer has completed twice');
     // Nothing read: the file is shorter than it was when it was opened.
-    if (result <= 0 || this.owner.isAbandoned) return this.finish(memory, result < 0 ? -result : Errno.EIO);
+    if (result <= 0 || this.owner.isAbandoned)
+      return this.finish(memory, result < 0 ? this.errorOf(-result) : Errno.EIO);
     this.done += result;
     if (this.done < this.length) return this.goOn(memory);
     const skipped = this.offset - this.start;
@@ -76,6 +83,13 @@ export class Transfer implements CallWaiter {
       );
     }
     this.finish(memory, 0);
+  }
+  /** ENODATA of a write has the meaning of `Disk.write`. The page cache reads the rest of a page by itself. */
+  private errorOf(error: ErrnoCode): ErrnoCode {
+    if (this.kind === 'read' || !UNREADABLE.includes(error)) return error;
+    const isPartOfPage = this.start % PAGE !== 0 || this.end % PAGE !== 0;
+    if (this.reading || (isPartOfPage && !this.fua && !this.owner.isDirect)) return Errno.ENODATA;
+    return error === Errno.ENODATA ? Errno.EIO : error;
   }
   private finish(memory: AlignedMemory, error: ErrnoCode): void {
     this.memory = undefined;

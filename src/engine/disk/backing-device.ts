@@ -69,6 +69,8 @@ export class BackingDevice implements MetaDataTarget {
   differing: DifferingBlocks;
   /** Data are read by `readData`, and written with `healing`, which heed them. */
   bad: BadBlocks;
+  /** Asks the peers for a block that cannot be read. False: on-io-error was applied instead. */
+  seekCopy: (block: { readonly sector: number; readonly sectors: number }) => boolean = () => true;
   /** I/O in flight on the data disk: the statistics counter lower-pending. */
   references = 0;
   /** Set by a forced detach: I/O in flight counts as failed. */

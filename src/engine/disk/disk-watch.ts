@@ -109,7 +109,7 @@ export class DiskWatch {
     if (this.gaveUp) return;
     this.answeredAt = this.owner.scheduler.now();
     if (error !== 0) this.lastError = error;
-    if (error !== 0 && request.changesData && error !== Errno.ENOSPC) this.mayHaveDroppedCache = true;
+    if (error !== 0 && request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA) this.mayHaveDroppedCache = true;
     const { older, newer } = request;
     if (older) older.newer = newer;
     else this.oldest = newer;
@@ -178,6 +178,9 @@ export class WatchedDisk implements Omit<Disk, 'abandon'> {
   }
   get needsWriteBack(): boolean {
     return this.port.needsWriteBack === true;
+  }
+  get longestWait(): number {
+    return this.watch.longestWait;
   }
   /** What had completed when `flushMark` had that value is on stable storage. */
   isFlushedSince(mark: number): boolean {

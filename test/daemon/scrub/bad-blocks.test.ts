@@ -25,9 +25,9 @@ function started(shape: Partial<Shape> = {}) {
     using(host, (opener) => {
       for (const at of range(blocks, block)) expect(host.write(opener, at * BLOCK, filled(value))).toBe(0);
     });
-  const read = (host: RottingHost, block: number): number | 'EIO' | undefined =>
+  const read = (host: RottingHost, block: number, bytes = BLOCK): number | 'EIO' | undefined =>
     using(host, (opener) => {
-      const into = new Uint8Array(BLOCK);
+      const into = new Uint8Array(bytes);
       let error: number | undefined;
       host.machine.input(() => opener.read(block * BLOCK, into, { onIoDone: (code) => (error = code) }));
       world.runUntil(() => error !== undefined, 2000, 5);
@@ -189,6 +189,77 @@ describe('the source is repaired', () => {
     cluster.boot(a);
     cluster.awaitSync();
     expect([read(a, 4), read(b, 4)]).toEqual(['EIO', 'EIO']);
+  });
+});
+
+describe('a write of a part of an unreadable block', () => {
+  function withSectors(shape: Partial<Shape> = {}) {
+    const all = started(shape);
+    /** All at once; each is a first sector and a count. Zeros are written by a request without data. */
+    const writeSectors = (host: RottingHost, value: number, ...writes: readonly [number, number][]): void =>
+      all.using(host, (opener) => {
+        const errors: number[] = [];
+        const waiter = { onIoDone: (error: number) => errors.push(error) };
+        host.machine.input(() => {
+          for (const [sector, sectors] of writes)
+            if (value === 0) opener.zeroOut(sector * 512, sectors * 512, false, waiter);
+            else opener.write(sector * 512, new Uint8Array(sectors * 512).fill(value), false, waiter);
+        });
+        all.world.run(10_000);
+        expect(errors).toEqual(writes.map(() => 0));
+      });
+    const readSectors = (host: RottingHost, block: number): (number | 'EIO' | undefined)[] =>
+      range(8).map((sector) => all.read(host, block + sector / 8, 512));
+    return { ...all, writeSectors, readSectors };
+  }
+  const sectorsOf = (host: RottingHost, block: number) => range(8).map((at) => host.block(block)[at * 512]);
+
+  test.each([0, 1])('is completed from the peer (on host %i)', (victim) => {
+    const { cluster, a, writeSectors } = withSectors();
+    for (const block of [4, 6, 7, 8, 10]) cluster.host(victim).rot(block, 5);
+    writeSectors(a, NEW, [33, 1], [35, 1], [36, 1], [55, 10]);
+    writeSectors(a, 0, [81, 2]);
+    for (const host of cluster.disks) {
+      expect([host.disk, host.badBlocks, host.rotten]).toEqual([UpToDate, [], []]);
+      expect([4, 6, 7, 8, 10].map((block) => sectorsOf(host, block).join(''))).toEqual([
+        '12122111',
+        '11111112',
+        '22222222',
+        '21111111',
+        '10011111',
+      ]);
+    }
+  });
+  test('costs the rest of that block if no disk has it, also after a restart, and no disk', () => {
+    const { cluster, a, b, read, restart, writeSectors, readSectors } = withSectors({ disks: 3 });
+    for (const host of cluster.disks) host.rot(4, 5);
+    writeSectors(a, NEW, [32, 1], [34, 1]);
+    const expected = [NEW, 'EIO', NEW, 'EIO', 'EIO', 'EIO', 'EIO', 'EIO'];
+    expect([readSectors(a, 4), read(a, 5)]).toEqual([expected, OLD]);
+    restart(...cluster.hosts);
+    expect([readSectors(b, 4), cluster.disks.map((host) => host.disk)]).toEqual([
+      expected,
+      [UpToDate, UpToDate, UpToDate],
+    ]);
+  });
+  test('does not detach the last disk, and reaches the peer that returns', () => {
+    const { world, a, b, link, writeSectors, readSectors } = withSectors();
+    link(b, false);
+    a.rot(4);
+    b.rot(4);
+    writeSectors(a, NEW, [39, 1]);
+    link(b, true);
+    world.run(30_000);
+    a.secondary();
+    link(a, false);
+    expect([a.disk, readSectors(b, 4)]).toEqual([UpToDate, [...range(7).map(() => 'EIO'), NEW]]);
+  });
+  test('gives up no data of a disk that reads nothing', () => {
+    const { world, a, b } = withSectors();
+    for (const block of range(a.machine.medium('/dev/sda').size / BLOCK)) b.unreadable.add(block);
+    a.write(a.open(true), 4 * BLOCK, new Uint8Array(512).fill(NEW));
+    world.run(2000);
+    expect([b.disk, sectorsOf(b, 4).join('')]).toEqual([Diskless, '11111111']);
   });
 });
 

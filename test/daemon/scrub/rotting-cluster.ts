@@ -36,12 +36,29 @@ class RottingDisk extends DiskInFront {
   }
   override write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
     const { host } = this;
+    if (this.refuses(offset, from.length, waiter)) return;
     if (offset < BLOCKS * BLOCK) host.onWrite(offset, from);
     const onDiskDone = (error: number): void => {
       if (host.replacesSectors) for (const at of blocksOf(offset, from.length)) host.unreadable.delete(at);
       waiter.onDiskDone(error);
     };
     super.write(offset, from, fua, { onDiskDone });
+  }
+  override zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
+    if (!this.refuses(offset, length, waiter)) super.zeroOut(offset, length, mayUnmap, waiter);
+  }
+  override discard(offset: number, length: number, waiter: DiskWaiter): void {
+    if (!this.refuses(offset, length, waiter)) super.discard(offset, length, waiter);
+  }
+  /** As the daemon's disks, it reads first if it is to write a part of a block. */
+  private refuses(offset: number, length: number, waiter: DiskWaiter): boolean {
+    const { host } = this;
+    const hasChecksums = host.machine.faults('/dev/sda').damagedFill !== undefined;
+    const isBad = (at: number): boolean => host.unreadable.has(at) || (hasChecksums && host.block(at).includes(ROT));
+    const isPartial = offset % BLOCK !== 0 || length % BLOCK !== 0;
+    if (!isPartial || !blocksOf(offset, length).some(isBad)) return false;
+    super.read(offset, new Uint8Array(512), { onDiskDone: () => waiter.onDiskDone(Errno.ENODATA) });
+    return true;
   }
 }
 

@@ -1,5 +1,6 @@
 /** The decisions of a scrub, and the repair of read errors, on simulated hosts. */
 import { DiskState, Role } from '../../../src/control/contract/states';
+import { Errno } from '../../../src/engine/ports';
 import { setLink } from '../../engine/hosts/clients';
 import { BLOCK, blocksIn, filled, RottingCluster, ScrubRun, type Shape } from './rotting-cluster';
 
@@ -150,10 +151,21 @@ describe('a read error', () => {
     expect([read(), a.disk]).toEqual([5, DiskState.Diskless]);
     expect(a.kernelLog()).toContain('More than 64 read errors');
   });
-  test('is not repaired if the peers differ there', () => {
-    const { a, b, read, rotten } = withBadBlocks({ disks: 3 }, 7);
+  test('fails if the peers differ there, until one of them is chosen', () => {
+    const { world, a, b, rotten } = withBadBlocks({ disks: 3 }, 7);
     b.rot(7);
-    expect([read(), a.disk, a.badBlocks, rotten()]).toEqual([5, DiskState.UpToDate, [7], [[], [7], []]]);
+    const opener = a.open(true);
+    const errors: number[] = [];
+    const readBlocks = (): number[] => {
+      for (const at of [7, 7, 7, 8])
+        a.machine.input(() => opener.read(at * BLOCK, filled(0), { onIoDone: (code) => errors.push(code) }));
+      world.run(2000);
+      return errors.splice(0).sort();
+    };
+    expect([readBlocks(), readBlocks()]).toEqual([0, 1].map(() => [0, Errno.EIO, Errno.EIO, Errno.EIO]));
+    expect([a.disk, a.badBlocks, rotten()]).toEqual([DiskState.UpToDate, [7], [[], [7], []]]);
+    a.scrub({ repair: true, keep: 'charlie' });
+    expect([readBlocks(), a.badBlocks, rotten()]).toEqual([[0, 0, 0, 0], [], [[], [], []]]);
   });
   test('is repaired when a peer that was lost returns', () => {
     const { cluster, world, a, b } = clusterOf({ disks: 2 }, 0);

@@ -17,7 +17,7 @@ import { Errno } from '../../ports';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 import { changeState } from '../../state/transaction';
 import { noteDetached } from '../../uuid/note-node-data';
-import { watchBadBlocks } from '../reads/read-errors';
+import { handleReadError, watchBadBlocks } from '../reads/read-errors';
 import { releaseWrittenExtents } from '../writes/peer-write';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
 import { giveUpHangingDisk, handleDiskError, patienceWithDisk } from './disk-errors';
@@ -58,6 +58,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
       backing.activityLog.updatesDisabled = !options.alUpdates;
       backing.activityLog.onStarving = () => relieveActivityLog(device);
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);
+      backing.seekCopy = (block) => handleReadError(device, backing, block) !== 'failed';
       if (backing.superblock.lostSectors) watchBadBlocks(device, backing);
       waiter.onBackingOpened(backing);
     },

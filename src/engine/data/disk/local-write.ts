@@ -3,8 +3,10 @@ import { type BackingDevice } from '../../disk/backing-device';
 import { DiskBatch } from '../../disk/disk-batch';
 import { type WatchedDisk } from '../../disk/disk-watch';
 import { type Device } from '../../model/objects';
+import { type SectorRange } from '../../model/sector-range';
 import { type WriteOperation } from '../../model/write-request';
 import { type DiskWaiter } from '../../ports';
+import { isWholeBlocks, writePartially } from './partial-writes';
 
 export interface LocalWrite {
   readonly operation: WriteOperation;
@@ -22,8 +24,18 @@ export function writeLocally(
   device: Device,
   backing: BackingDevice,
   request: LocalWrite,
-  done: DiskWaiter,
+  waiter: DiskWaiter,
 ): void {
+  if (isWholeBlocks(request)) return startWriting(device, backing, request, waiter);
+  const { operation, sector, sectors, data, fua, mayUnmap } = request;
+  const start = (part: SectorRange, done: DiskWaiter): void => {
+    const bytes = data.subarray((part.sector - sector) * 512).subarray(0, part.sectors * 512);
+    startWriting(device, backing, { ...part, operation, data: bytes, fua, mayUnmap }, done);
+  };
+  writePartially(backing, { sector, sectors, data, start, waiter });
+}
+
+function startWriting(device: Device, backing: BackingDevice, request: LocalWrite, done: DiskWaiter): void {
   const waiter = backing.healing(request.sector, request.sectors, done);
   const disk = backing.dataDisk;
   const offset = request.sector * 512;

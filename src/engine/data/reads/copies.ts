@@ -15,6 +15,7 @@ import { type WaiterHandle, whenStateChanges } from '../../model/waiters';
 import { type ErrnoCode } from '../../ports';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
+import { writeLocally } from '../disk/local-write';
 import { askPeer, knowsBadBlocks } from './ask-peer';
 
 /** Undefined: it could not be read. */
@@ -164,21 +165,15 @@ export function rewriteOwnCopy(
   noteOverwritten(device, write);
   device.io.intervals.insert(write);
   backing.hold();
-  backing.dataDisk.write(
-    sector * 512,
-    data,
-    true,
-    backing.healing(sector, write.sectors, {
-      onDiskDone: (error) => {
-        device.io.intervals.remove(write);
-        wakeConflicts(device);
-        if (error !== 0) {
-          backing.setInAllSlots(sector, write.sectors);
-          handleDiskError(device, 'drbd_endio_write_sec_final', 'data');
-        }
-        done(error);
-        backing.release();
-      },
-    }),
-  );
+  const onDiskDone = (error: ErrnoCode): void => {
+    device.io.intervals.remove(write);
+    wakeConflicts(device);
+    if (error !== 0) {
+      backing.setInAllSlots(sector, write.sectors);
+      handleDiskError(device, 'drbd_endio_write_sec_final', 'data');
+    }
+    done(error);
+    backing.release();
+  };
+  writeLocally(device, backing, { ...write, operation: 'write', data, fua: true, mayUnmap: false }, { onDiskDone });
 }

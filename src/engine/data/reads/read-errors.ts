@@ -193,8 +193,17 @@ class Repairs {
       else if (!isQuiet) device.resource.host.ports.scheduler.after(PAUSE, { onTimer: tryAgain });
       else if (data && others.every((other) => other.every((byte, at) => byte === data[at])))
         this.writeBack(block, data, goOn);
+      else if (block.sectors > 1 && copies.size > 0)
+        this.fetchLostSectors(block, () => this.noteBad(block, goOn));
       else this.noteBad(block, goOn);
     });
+  }
+  /** A peer has those that were written since the block was lost. */
+  private fetchLostSectors({ sector, sectors }: SectorRange, goOn: () => void): void {
+    if (sectors === 0) return goOn();
+    const next = (): void => this.fetchLostSectors({ sector: sector + 1, sectors: sectors - 1 }, goOn);
+    if (this.backing.bad.findLost(sector, 1)) this.fetch({ sector, sectors: 1 }, next, next);
+    else next();
   }
   private writeBack(block: SectorRange, data: Uint8Array, goOn: () => void): void {
     const { device, backing } = this;

@@ -10,10 +10,11 @@ import { targetRunOf } from '../../model/resync-run';
 import { bitOf } from '../../node-mask';
 import { Errno, type ErrnoCode } from '../../ports';
 import { answer, askPeer, leavePeer } from './ask-peer';
+import { RangeWatch, readPeerCopies } from './copies';
 import { handleReadError } from './read-errors';
 import { awaitReadLease, holdsReadLease } from './read-lease';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
-import { copiesMayDiffer, readAndSettle, readNeedsUuid } from './settle-read';
+import { copiesMayDiffer, differing, readAndSettle, readNeedsUuid } from './settle-read';
 
 /** Milliseconds between two tries, and at most until a peer that refuses reads has said what it has. */
 const PAUSE = 100;
@@ -172,8 +173,29 @@ export function localReadDone(request: ReadRequest, error: ErrnoCode): void {
     request.localTried = true;
     if (backing && handleReadError(device, backing, request, 'drbd_request_endio') === 'bad')
       request.badOn |= bitOf(device.resource.nodeId);
-    submitRead(request);
+    if (device.now.disk === DiskState.UpToDate && candidates(request).length > 1) readIfPeersAgree(request);
+    else submitRead(request);
   } else answer(request, 0);
+}
+
+/** Where they differ, one of them is damaged. The read waits for our disk, and fails if that has a bad block there. */
+function readIfPeersAgree(request: ReadRequest): void {
+  const { device } = request;
+  const watch = new RangeWatch(device, request);
+  readPeerCopies(device, request, () => candidates(request), (copies) => {
+    const [data, ...others] = [...copies.values()].filter((bytes) => bytes !== undefined);
+    const disputed = data ? differing(request, data, others).filter(watch.quietness()) : [];
+    watch.close();
+    if (data === undefined) return submitRead(request);
+    if (disputed.length === 0) {
+      request.into.set(data);
+      return answer(request, 0);
+    }
+    const isBad = disputed.some(({ sector, sectors }) => device.backing?.bad.overlaps(sector, sectors));
+    if (!isBad && isNewsAwaited(request)) return tryAgainSoon(request);
+    logLine(device, 'error', `IO ERROR: the peers' copies differ, sector ${request.sector}+${request.sectors}`);
+    answer(request, Errno.EIO);
+  });
 }
 
 /** P_NEG_DREPLY, P_BAD_BLOCK, or P_RS_CANCEL in place of a digest: the next candidate is asked. */

@@ -66,7 +66,7 @@ export function copiesMayDiffer(request: ReadRequest): boolean {
 }
 
 /** The sectors in which some copy is not `data`. */
-function differing(
+export function differing(
   { sector, sectors }: SectorRange,
   data: Uint8Array,
   copies: readonly Uint8Array[],

@@ -1,0 +1,114 @@
+/**
+ * A disk with checksums or large sectors cannot write a part of a block that it cannot read (`Disk.write`). Such a block is
+ * listed as lost and written whole, with zeros around the new sectors. The rest of it then comes from a peer, if one has it.
+ */
+import { type BackingDevice } from '../../disk/backing-device';
+import { WhenDone } from '../../disk/disk-batch';
+import { type SectorRange } from '../../model/sector-range';
+import { type DiskWaiter, Errno, type ErrnoCode } from '../../ports';
+
+const BLOCK_SECTORS = 8;
+/** Failed reads before the old data are given up. */
+const READS = 3;
+
+type Done = (error: ErrnoCode) => void;
+
+export interface PartialWrite extends SectorRange {
+  /** Empty: zeros. */
+  readonly data: Uint8Array;
+  readonly start: (part: SectorRange, waiter: DiskWaiter) => void;
+  readonly waiter: DiskWaiter;
+}
+
+export const isWholeBlocks = ({ sector, sectors }: SectorRange): boolean =>
+  sector % BLOCK_SECTORS === 0 && sectors % BLOCK_SECTORS === 0;
+
+/** Up to three, of which only the first and the last can be less than a block. */
+function partsOf({ sector, sectors }: SectorRange): SectorRange[] {
+  const end = sector + sectors;
+  const first = Math.min(end, Math.ceil(sector / BLOCK_SECTORS) * BLOCK_SECTORS);
+  const last = Math.max(first, end - (end % BLOCK_SECTORS));
+  return [
+    { sector, sectors: first - sector },
+    { sector: first, sectors: last - first },
+    { sector: last, sectors: end - last },
+  ].filter((part) => part.sectors > 0);
+}
+
+const queues = new WeakMap<BackingDevice, PartialWrites>();
+
+export function writePartially(backing: BackingDevice, write: PartialWrite): void {
+  const queue = queues.get(backing) ?? new PartialWrites(backing);
+  queues.set(backing, queue);
+  queue.add(write);
+}
+
+/** A refused write is repeated alone, or its zeros could replace what another one puts into the same block. */
+class PartialWrites {
+  private running = 0;
+  /** The first one is being repeated, once none is running. */
+  private readonly refused: PartialWrite[] = [];
+  private readonly held: PartialWrite[] = [];
+
+  constructor(private readonly backing: BackingDevice) {}
+
+  add(write: PartialWrite): void {
+    if (this.refused.length > 0) return void this.held.push(write);
+    this.running++;
+    const ended = (error: ErrnoCode): void => {
+      if (error === Errno.ENODATA) this.refused.push(write);
+      if (--this.running === 0) this.goOn();
+      if (error !== Errno.ENODATA) write.waiter.onDiskDone(error);
+    };
+    write.start(write, new WhenDone(ended));
+  }
+  private goOn(): void {
+    const [write] = this.refused;
+    if (write === undefined) return this.held.splice(0).forEach((held) => this.add(held));
+    this.repeat(write, partsOf(write), (error) => {
+      this.refused.shift();
+      this.goOn();
+      write.waiter.onDiskDone(error === Errno.ENODATA ? Errno.EIO : error);
+    });
+  }
+  private repeat(write: PartialWrite, [part, ...rest]: readonly SectorRange[], done: Done): void {
+    if (part === undefined) return done(0);
+    const next: Done = (error) => (error === 0 ? this.repeat(write, rest, done) : done(error));
+    const plainly = (): void => write.start(part, new WhenDone(next));
+    if (isWholeBlocks(part)) return plainly();
+    const first = part.sector - (part.sector % BLOCK_SECTORS);
+    const lastBlock = (Math.floor(this.backing.dataDisk.size / 4096) - 1) * BLOCK_SECTORS;
+    const replace = (): void => this.replace(first, write, part, next);
+    // A disk that reads nothing has no bad block, but a fault that may pass.
+    this.readAny(Array<number>(READS).fill(first), plainly, () =>
+      this.readAny([lastBlock, 0], replace, () => done(Errno.EIO)),
+    );
+  }
+  private readAny([sector, ...rest]: readonly number[], reads: () => void, fails: () => void): void {
+    if (sector === undefined) return fails();
+    const done = new WhenDone((error) => (error === 0 ? reads() : this.readAny(rest, reads, fails)));
+    this.backing.dataDisk.read(sector * 512, new Uint8Array(4096), done);
+  }
+
+  private replace(sector: number, write: PartialWrite, part: SectorRange, done: Done): void {
+    const { backing } = this;
+    const block = { sector, sectors: BLOCK_SECTORS };
+    if (!backing.seekCopy(block) || !backing.bad.addLost([block])) return done(Errno.EIO);
+    const listedAt = backing.scheduler.now();
+    const bytes = new Uint8Array(4096);
+    const from = (part.sector - write.sector) * 512;
+    bytes.set(write.data.subarray(from, from + part.sectors * 512), (part.sector - sector) * 512);
+    const written = new WhenDone((error) => {
+      if (error === 0) backing.seekCopy(block);
+      done(error);
+    });
+    // A read that began before the block was listed must not get the zeros.
+    const onTimer = (): void => {
+      const { scheduler, dataDisk } = backing;
+      if (dataDisk.longestWait >= scheduler.now() - listedAt) scheduler.after(1, { onTimer });
+      else dataDisk.write(sector * 512, bytes, true, backing.healing(part.sector, part.sectors, written));
+    };
+    backing.markDirty();
+    backing.syncSuperblock(new WhenDone((error) => (error === 0 ? onTimer() : done(error))));
+  }
+}
