@@ -1,5 +1,5 @@
 /** The entry point for a scrub: the disks of one volume on all connected nodes, by the names of their hosts. Ranges are bytes. */
-import { Role } from '../control/contract/states';
+import { DiskState, Role } from '../control/contract/states';
 import { UUID_FLAG } from '../wire/uuids110';
 import { type ExportedDevice } from './application-io';
 import { knowsBadBlocks } from './data/reads/ask-peer';
@@ -97,6 +97,15 @@ export class VolumeCopies {
     const { options, peerDevices } = this.device;
     const own = options.intentionalDiskless ? [] : [this.ownName];
     return [...new Set([...this.upToDate, ...own, ...peerDevices.filter(wantsBitmap).map(nameOf)])];
+  }
+  /** Connected disks that are Inconsistent, and out of sync in this range. */
+  lacking(range: Range): string[] {
+    const { sector, sectors } = inSectors(range);
+    const { peerDevices, backing } = this.device;
+    return peerDevices
+      .filter(({ now, connection }) => now.pdsk === DiskState.Inconsistent && isConnected(connection))
+      .filter(({ bitmapSlot }) => bitmapSlot >= 0 && backing?.bitmap.anyInRange(bitmapSlot, sector, sectors))
+      .map(nameOf);
   }
   /** `mayReorder`: its reply to a read may overtake the writes in its transfer log. */
   get otherPrimaries(): { readonly name: string; readonly mayReorder: boolean }[] {

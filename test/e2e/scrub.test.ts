@@ -133,6 +133,49 @@ test('damage that was found wins no majority by a resync', async () => {
   expect([(await run('alpha', 'udrbd scrub r0 --repair --keep gamma')).status, rotten()]).toEqual([0, []]);
 });
 
+test('damage that resyncs have copied to every disk is reported on every node, until it is accepted', async () => {
+  rot('alpha', 10);
+  expect((await run('alpha', 'udrbd scrub r0')).status).toBe(2);
+  await untilWhy('gamma', (text) => text.includes('damaged blocks on alpha'));
+  for (const host of ['beta', 'gamma']) {
+    await lab.drbdadm('alpha', 'invalidate-remote', `r0:${host}`);
+    await until('the damage is copied', () => rotten().includes(host));
+    await lab.until(...well);
+  }
+  expect(await run('gamma', 'udrbd scrub r0 --repair --keep gamma')).toMatchObject({
+    status: 2,
+    stdout: expect.stringContaining('40960+4096: it was wrong on alpha, and has been copied to every disk'),
+    stderr: expect.stringContaining('cannot be kept'),
+  });
+  const accept = 'udrbd scrub r0 --repair --keep alpha --only 40960+4096';
+  await untilWhy('beta', (text) => text.includes('damage on every disk') && text.includes(accept));
+  expect((await run('beta', accept)).status).toBe(0);
+  await lab.write('alpha', 10, 1);
+  for (const host of HOSTS) await untilWhy(host, (text) => !text.includes('scrub'));
+});
+
+test('every --only counts, a second --keep is refused, and one command repairs two disks', async () => {
+  rot('beta', 22);
+  rot('gamma', 24);
+  const found = await run('beta', 'udrbd scrub r0 --only 90112+4096 --only 98304+4096 --json');
+  const [volume] = (JSON.parse(found.stdout) as Report).volumes;
+  const command = 'udrbd scrub r0 --repair --only 90112+4096,98304+4096';
+  expect([found.status, volume?.commands]).toMatchObject([2, [{ where: 'alpha', command }]]);
+  const refused = await run('alpha', 'udrbd scrub r0 --repair --keep beta --keep alpha --json');
+  expect([refused.status, JSON.parse(refused.stdout), rotten()]).toMatchObject([
+    1,
+    { result: 'failed', error: expect.stringContaining('one host') },
+    ['beta', 'gamma'],
+  ]);
+  await untilWhy('alpha', (text) => text.includes(command));
+  await lab.drbdadm('gamma', 'down', 'r0');
+  await untilWhy('alpha', (text) => /bring\s+gamma\s+back/.test(text));
+  await lab.drbdadm('gamma', 'up', 'r0');
+  await lab.until(...well);
+  expect([(await run('alpha', command)).status, rotten()]).toEqual([0, []]);
+  for (const host of HOSTS) await untilWhy(host, (text) => !text.includes('scrub'));
+});
+
 test.each([
   ['cut off', (file: string) => fs.writeFileSync(file, '{"volumes":[{'), 'is damaged'],
   ['of another shape', (file: string) => fs.writeFileSync(file, '{"volumes":[1]}'), 'is damaged'],

@@ -84,9 +84,9 @@ async function underLoad(host: string, random: RandomStream, fault: () => Promis
     device.write(offset, expected.subarray(offset, offset + length).fill(random.below(200)));
   const load = async (): Promise<void> => {
     for (let requests = 0; requests < 50 || !isOver; requests++) {
-      const at = random.below(BLOCKS);
-      if (random.chance(0.1)) await write(at * BLOCK, BLOCK);
-      else if (random.chance(0.1))
+      const [at, kind] = [random.below(BLOCKS), random.below(10)];
+      if (kind === 0) await write(at * BLOCK, BLOCK);
+      else if (kind === 1)
         await write((random.chance(0.5) ? random.pick(damaged) : at) * BLOCK + 512 * random.below(8), 512);
       else expect([at, expectedBlock(at).equals(await device.read(at * BLOCK, BLOCK))]).toEqual([at, true]);
     }

@@ -14,6 +14,7 @@ export const jobRequestSchema: Schema = tagged('type', {
     'keep?': text,
     'zeroLost?': flag,
     'known?': list(object({ ...range, hosts: list(text) })),
+    'suspects?': list(object({ offset: range.offset, crc32: bytes, hosts: list(text) })),
     'rate?': { ...bytes, minimum: 1 },
     awaited: list(text),
   },

@@ -99,6 +99,8 @@ export interface VolumeFacts {
   readonly differingNodes?: readonly number[];
   /** Bytes that this node's disk cannot give, and that no peer had a copy of; ascending, and the first 1024 ranges at most. */
   readonly badBlocks?: readonly { readonly offset: number; readonly length: number }[];
+  /** Without a disk: the bytes of the last read that met a bad block on every peer, while nothing has changed there. */
+  readonly badRead?: { readonly offset: number; readonly length: number };
   readonly otherSectorSizes?: readonly OtherSectorSize[];
   /** Milliseconds for which the oldest request to the disk has been under way. */
   readonly diskWait?: number;

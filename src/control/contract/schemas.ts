@@ -372,6 +372,7 @@ export const serverMessageSchema: Schema = {
           'isResyncDue?': flag,
           'differingNodes?': list(count),
           'badBlocks?': list(object({ offset: count, length: count })),
+          'badRead?': object({ offset: count, length: count }),
           'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
           'diskWait?': count,
           'blockDevice?': object({ node: text, driver: text, 'growsWhenClosed?': flag }),

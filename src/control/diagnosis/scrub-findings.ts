@@ -1,5 +1,5 @@
 /** What `udrbd scrub` has found on any node and not seen repaired. */
-import { blocksIn, type Damage, isLost, union } from '../scrub/findings';
+import { blocksIn, type Damage, isCopied, isLost, isOpen, union } from '../scrub/findings';
 import { udrbd } from './commands';
 import { type Case, type Finding, listed, ofVolume, Weight } from './finding';
 import { repairSteps } from './repair-steps';
@@ -7,15 +7,20 @@ import { repairSteps } from './repair-steps';
 export const blocksText = (count: number): string => `${count} block${count === 1 ? '' : 's'}`;
 
 /** `wrong on beta; alpha and gamma agree`. */
-export function verdictText({ groups, wrong, wasWrong, kept, unreadable = [] }: Damage): string {
+export function verdictText({ groups, wrong, wasWrong, kept, unreadable = [], copiedFrom }: Damage): string {
+  if (copiedFrom !== undefined)
+    return wasWrong === undefined
+      ? `the disks differed, and all have now what ${listed(copiedFrom)} had; a resync may have copied the wrong side`
+      : `it was wrong on ${listed(copiedFrom)}, and has been copied to every disk`;
   const right = groups.flat().filter((host) => !wrong.includes(host));
   const differing = wrong.filter((host) => !unreadable.includes(host));
-  const isOpen = wrong.length === 0 && groups.length > 0;
+  const isTie = wrong.length === 0 && groups.length > 0;
   const parts = [
     unreadable.length > 0 && `unreadable on ${listed(unreadable)}`,
     groups.length === 0 && 'no disk has a copy',
-    isOpen && `no majority: ${groups.map(listed).join(' against ')}`,
-    isOpen && wasWrong && `it was wrong on ${listed(wasWrong)} before, and a resync may have copied that`,
+    isTie && `no majority: ${groups.map(listed).join(' against ')}`,
+    isTie && wasWrong && `it was wrong on ${listed(wasWrong)} before, and a resync may have copied that`,
+    isTie && kept !== undefined && `${kept} was chosen, but nothing is overwritten yet`,
     differing.length > 0 && `wrong on ${listed(differing)}`,
     wrong.length > 0 &&
       (kept === undefined
@@ -56,26 +61,31 @@ function damagedBlocks(subject: Case): readonly Finding[] {
     const [first] = damaged;
     if (first === undefined || !subject.resource.devices.some((one) => one.volume === volume)) return [];
     const wrong = union(damaged.flatMap((one) => (one.kept === undefined ? one.wrong : [])));
-    const isOpen = damaged.some((one) => !isLost(one) && (one.wrong.length === 0 || one.kept !== undefined));
-    const isAllLost = damaged.every(isLost);
+    const [isAllLost, isAllCopied] = [damaged.every(isLost), damaged.every(isCopied)];
     const where = `${damaged.length === 1 ? 'at' : 'the first at'} byte ${first.offset}`;
     const data = [
-      ...(wrong.length === 0 ? [] : [`The damage is on ${listed(wrong)}; the other disks agree.`]),
-      ...(isOpen ? ['Where the disks have no majority, it is unknown which has the right data.'] : []),
-      ...(damaged.some(isLost) ? ['Reads of the blocks that no disk has fail until they are written.'] : []),
-      ...(isAllLost
-        ? []
-        : ['All disks count as UpToDate: a damaged block can be read, and a resync can copy it.']),
-    ];
+      wrong.length > 0 && `The damage was found on ${listed(wrong)}; the other disks agreed then.`,
+      damaged.some(isOpen) && 'Where the disks have no majority, it is unknown which has the right data.',
+      damaged.some(isCopied) &&
+        'Where one copy has replaced the others, reads return it, and no repair can bring another back: check what is stored there, and restore it from a backup. A write ends the finding.',
+      damaged.some(isLost) && 'Reads of the blocks that no disk has fail until they are written.',
+      !isAllLost &&
+        !isAllCopied &&
+        'All disks count as UpToDate: a damaged block can be read, and any resync can copy it, also that after a crash.',
+    ].filter((sentence) => sentence !== false);
+    const [title, what] = isAllLost
+      ? ['lost blocks', 'that no disk can read']
+      : isAllCopied
+        ? ['damage on every disk', 'whose damage may be on every disk now']
+        : [
+            wrong.length === 0 ? 'disks differ' : `damaged blocks on ${listed(wrong)}`,
+            'in which the disks differ',
+          ];
     return {
       id: 'damaged-blocks',
       weight: Weight.Degraded,
-      title: isAllLost
-        ? 'lost blocks'
-        : wrong.length === 0
-          ? 'disks differ'
-          : `damaged blocks on ${listed(wrong)}`,
-      meaning: `'udrbd scrub' has found ${blocksText(blocksIn(damaged))}${ofVolume(subject, volume)} ${isAllLost ? 'that no disk can read' : 'in which the disks differ'}, ${where}.`,
+      title,
+      meaning: `'udrbd scrub' has found ${blocksText(blocksIn(damaged))}${ofVolume(subject, volume)} ${what}, ${where}.`,
       data: data.join(' '),
       steps: repairSteps(subject, volume, damaged),
     };

@@ -19,10 +19,19 @@ export interface Damage extends Range {
   readonly wrong: readonly string[];
   /** Only without a majority: the hosts that an earlier scrub found wrong there. */
   readonly wasWrong?: readonly string[] | undefined;
-  /** `wrong` follows from no majority, but from the choice of this host. */
+  /** There is no majority, and this host was chosen. `wrong` follows from that, once it is carried out. */
   readonly kept?: string | undefined;
   /** They cannot read it, and are in no group. */
   readonly unreadable?: readonly string[] | undefined;
+  /** The disks agree now, but on the `Suspect` data of these hosts. */
+  readonly copiedFrom?: readonly string[] | undefined;
+}
+
+/** What these hosts had in a damaged block, and what was not known to be right. It tells a resync from a write or a repair. */
+export interface Suspect {
+  readonly offset: number;
+  readonly crc32: number;
+  readonly hosts: readonly string[];
 }
 
 /** These disks have no vote there: a resync may have copied their damage since it was found. */
@@ -42,6 +51,7 @@ export interface Stretch extends Range {
   readonly missing: readonly string[];
   readonly repaired: readonly Damage[];
   readonly damaged: readonly Damage[];
+  readonly suspects?: readonly Suspect[];
   readonly readErrors: readonly ReadError[];
   /** Written at each of many looks. */
   readonly busy: readonly Range[];
@@ -64,6 +74,8 @@ export interface VolumeRecord {
   readonly last?: (Pass & { readonly finishedAt: number; readonly found: number }) | undefined;
   /** Found, and not seen repaired; ascending. */
   readonly damaged: readonly Damage[];
+  /** Ascending. Earlier releases did not keep them. */
+  readonly suspects?: readonly Suspect[] | undefined;
   /** By host: how often its scrubs have changed `damaged` (shared-findings.ts). */
   readonly versions?: Readonly<Record<string, number>> | undefined;
   /** Blocks, ever. */
@@ -80,20 +92,27 @@ export interface ScrubRecords {
 /** In a list of damage with more ranges, those of one verdict are packed: up to so many runs into one. */
 const [MOST_RANGES, MOST_RUNS] = [4096, 8192];
 
+const MOST_SUSPECTS = 32768;
+
 export const endOf = ({ offset, length }: Range): number => offset + length;
 export const blocksIn = (damage: readonly Damage[]): number =>
   damage.reduce((sum, { blocks }) => sum + blocks, 0);
 export const union = (...lists: readonly (readonly string[])[]): string[] =>
   [...new Set(lists.flat())].sort();
-const byOffset = (one: Range, two: Range): number => one.offset - two.offset;
+const byOffset = (one: Pick<Range, 'offset'>, two: Pick<Range, 'offset'>): number => one.offset - two.offset;
 const between = (offset: number, end: number): Range => ({ offset, length: end - offset });
 /** No disk can read it. */
 export const isLost = ({ groups }: Damage): boolean => groups.length === 0;
+export const isCopied = ({ copiedFrom }: Damage): boolean => copiedFrom !== undefined;
+/** The user has to choose between the copies. */
+export const isOpen = (one: Damage): boolean =>
+  !isLost(one) && !isCopied(one) && (one.wrong.length === 0 || one.kept !== undefined);
 
 const verdicts = new WeakMap<Damage, string>();
 function verdictOf(damage: Damage): string {
-  const { groups, wrong, wasWrong, kept, unreadable } = damage;
-  const verdict = verdicts.get(damage) ?? JSON.stringify([groups, wrong, wasWrong, kept, unreadable]);
+  const { groups, wrong, wasWrong, kept, unreadable, copiedFrom } = damage;
+  const verdict =
+    verdicts.get(damage) ?? JSON.stringify([groups, wrong, wasWrong, kept, unreadable, copiedFrom]);
   verdicts.set(damage, verdict);
   return verdict;
 }
@@ -191,17 +210,36 @@ export function outside(damage: readonly Damage[], ranges: readonly Range[]): Da
   });
 }
 
-/** An earlier finding stays where nothing new is known: the block was busy, or the disk in question was missing. */
+/** Of two accounts of a block, the first counts. */
+export function joinedSuspects(
+  first: readonly Suspect[] = [],
+  second: readonly Suspect[] = [],
+): Pick<VolumeRecord, 'suspects'> {
+  const known = new Set(first.map(({ offset }) => offset));
+  const all = [...first, ...second.filter(({ offset }) => !known.has(offset))].sort(byOffset);
+  const end = all[MOST_SUSPECTS]?.offset ?? Infinity;
+  return { suspects: all.length === 0 ? undefined : all.filter(({ offset }) => offset < end) };
+}
+
+/** An earlier finding stays where nothing new is known: the block was busy, or a disk that matters was missing. */
 export function withStretch(record: VolumeRecord, stretch: Stretch): VolumeRecord {
-  const [judged, found] = [without(stretch, stretch.busy), [...stretch.damaged, ...stretch.repaired]];
+  const isUnsure = ({ copiedFrom }: Damage): boolean =>
+    copiedFrom !== undefined && stretch.missing.length > 0;
+  const damaged = stretch.damaged.filter((one) => !isUnsure(one));
+  const judged = without(stretch, [...stretch.busy, ...stretch.damaged.filter(isUnsure).flatMap(unpacked)]);
+  const found = [...damaged, ...stretch.repaired];
   const kept = record.damaged.flatMap((old) => {
     if (!overlaps(stretch)(old)) return [old];
-    const suspects = old.wrong.length > 0 ? old.wrong : [...old.groups.flat(), ...(old.unreadable ?? [])];
-    return outside([old], suspects.some((host) => stretch.missing.includes(host)) ? found : judged);
+    const hosts = old.wrong.length > 0 ? old.wrong : [...old.groups.flat(), ...(old.unreadable ?? [])];
+    return outside([old], hosts.some((host) => stretch.missing.includes(host)) ? found : judged);
   });
+  const left = [...kept.filter(overlaps(stretch)), ...damaged].flatMap(unpacked);
+  const isLeft = ({ offset }: Suspect): boolean =>
+    offset < stretch.offset || offset >= endOf(stretch) || left.some(overlaps({ offset, length: 1 }));
   return {
     ...record,
-    damaged: joined([...kept, ...stretch.damaged]),
+    damaged: joined([...kept, ...damaged]),
+    ...joinedSuspects(stretch.suspects, record.suspects?.filter(isLeft)),
     repairedTotal: record.repairedTotal + repairedIn(stretch),
   };
 }

@@ -28,8 +28,18 @@ function isPass(value: unknown, ...more: readonly string[]): boolean {
   return hasCounts(pass, 'startedAt', 'position', 'repaired', ...more) && isHosts(pass.missing);
 }
 function isDamage(value: unknown): boolean {
-  const { groups, wrong, wasWrong = [], kept = '', unreadable = [], runs = [], ...counts } = fieldsOf(value);
-  const hasVerdict = Array.isArray(groups) && [...groups, wrong, wasWrong, [kept], unreadable].every(isHosts);
+  const {
+    groups,
+    wrong,
+    wasWrong = [],
+    kept = '',
+    unreadable = [],
+    copiedFrom = [],
+    runs = [],
+    ...counts
+  } = fieldsOf(value);
+  const hasVerdict =
+    Array.isArray(groups) && [...groups, wrong, wasWrong, [kept], unreadable, copiedFrom].every(isHosts);
   return (
     hasVerdict &&
     Array.isArray(runs) &&
@@ -37,8 +47,12 @@ function isDamage(value: unknown): boolean {
     hasCounts(counts, 'offset', 'length', 'blocks')
   );
 }
+function isSuspect(value: unknown): boolean {
+  const fields = fieldsOf(value);
+  return hasCounts(fields, 'offset', 'crc32') && isHosts(fields.hosts);
+}
 export function isVolumeRecord(value: unknown): value is VolumeRecord {
-  const { unfinished, last, damaged, versions = {}, ...counts } = fieldsOf(value);
+  const { unfinished, last, damaged, suspects = [], versions = {}, ...counts } = fieldsOf(value);
   return (
     hasCounts(counts, 'volume', 'repairedTotal') &&
     (unfinished === undefined || isPass(unfinished)) &&
@@ -46,6 +60,8 @@ export function isVolumeRecord(value: unknown): value is VolumeRecord {
     typeof versions === 'object' &&
     versions !== null &&
     Object.values(versions).every(isCount) &&
+    Array.isArray(suspects) &&
+    suspects.every(isSuspect) &&
     Array.isArray(damaged) &&
     damaged.every(isDamage)
   );

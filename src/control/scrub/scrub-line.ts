@@ -7,7 +7,7 @@
  *
  * `share` is a job of its own: the daemon reads the stored findings, sends them to the peers, and answers `done`.
  */
-import { type KnownDamage, type Range, type Stretch } from './findings';
+import { type KnownDamage, type Range, type Stretch, type Suspect } from './findings';
 
 export interface ScrubOrder {
   readonly resource: string;
@@ -20,6 +20,8 @@ export interface ScrubOrder {
   /** Blocks that no disk can read get zeros. */
   readonly zeroLost?: boolean | undefined;
   readonly known?: readonly KnownDamage[] | undefined;
+  /** Ascending. */
+  readonly suspects?: readonly Suspect[] | undefined;
   /** Bytes a second, at most. */
   readonly rate?: number | undefined;
   /** Hosts that were compared before the daemon was restarted: they get time to connect. */

@@ -2,9 +2,9 @@
  * All nodes know what any scrub has found. A scrub counts its changes to the list of damage in a version vector, so a node
  * can tell whether another list is newer than its own, older, or was made without knowledge of it.
  */
-import { blocksIn, joined, outside, unpacked, type VolumeRecord } from './findings';
+import { blocksIn, joined, joinedSuspects, outside, unpacked, type VolumeRecord } from './findings';
 
-export type Findings = Pick<VolumeRecord, 'damaged' | 'versions'>;
+export type Findings = Pick<VolumeRecord, 'damaged' | 'suspects' | 'versions'>;
 type Versions = Readonly<Record<string, number>>;
 
 /** The findings of an earlier release count as a change that no other node knows of. */
@@ -25,12 +25,13 @@ export function includes(one: Findings, two: Findings): boolean {
 
 /** Of two lists that do not know each other, no finding is dropped. The next scrub sees what has been repaired. */
 export function merged(one: Findings, two: Findings): Findings {
-  if (includes(one, two)) return { damaged: one.damaged, versions: versionsOf(one) };
-  if (includes(two, one)) return { damaged: two.damaged, versions: versionsOf(two) };
+  if (includes(one, two)) return { damaged: one.damaged, suspects: one.suspects, versions: versionsOf(one) };
+  if (includes(two, one)) return { damaged: two.damaged, suspects: two.suspects, versions: versionsOf(two) };
   const [first, second] = [versionsOf(one), versionsOf(two)];
   const hosts = Object.keys({ ...first, ...second });
   return {
     damaged: joined([...one.damaged, ...outside(two.damaged, one.damaged.flatMap(unpacked))]),
+    ...joinedSuspects(one.suspects, two.suspects),
     versions: Object.fromEntries(
       hosts.map((host) => [host, Math.max(countOf(first, host), countOf(second, host))]),
     ),

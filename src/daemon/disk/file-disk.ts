@@ -51,7 +51,8 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
     if (!this.beginRange('write', offset, from.length, waiter)) return;
     // Else the error of a page that cannot be read would look like that of a write-back.
     const hasDurableWrites =
-      this.file.geometry.hasDurableWrites && (this.isDirect || (offset % PAGE === 0 && from.length % PAGE === 0));
+      this.file.geometry.hasDurableWrites &&
+      (this.isDirect || (offset % PAGE === 0 && from.length % PAGE === 0));
     const isDurable =
       hasDurableWrites && (fua || (this.commits.onWrite() && this.isDirect && !this.flushes.isNeeded));
     const then = fua && !isDurable ? this.flushingFor(waiter) : waiter;

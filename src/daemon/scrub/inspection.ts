@@ -1,10 +1,19 @@
 /** A piece that was not equal at first sight: block by block, until each is equal, or known to be damaged, or too busy to tell. */
-import { BLOCK, covering, type Damage, endOf, overlaps, type Range } from '../../control/scrub/findings';
+import {
+  BLOCK,
+  covering,
+  type Damage,
+  endOf,
+  overlaps,
+  type Range,
+  type Suspect,
+} from '../../control/scrub/findings';
 import { type OldData, type ScrubOrder } from '../../control/scrub/scrub-line';
 import { type ErrnoCode, type Scheduler } from '../../engine/ports';
 import { type Copies, type CopyWatch, type VolumeCopies } from '../../engine/volume-copies';
 import { type Rewriter } from './rewriter';
 import { Pending, sleep, type Steps, wait } from './steps';
+import { type Suspects } from './suspects';
 import { type Verdict, verdictOn } from './verdict';
 
 /** Looks at a block, and milliseconds between two: longer than a Secondary waits for a peer ack. */
@@ -19,6 +28,7 @@ export interface Inspector {
   readonly scheduler: Scheduler;
   readonly order: Pick<ScrubOrder, 'repair' | 'keep' | 'zeroLost' | 'known'>;
   readonly rewriter: Rewriter;
+  readonly suspects: Suspects;
   /** Waits until differences mean something; then the hosts to compare. */
   awaitJudgement(): Steps<readonly string[]>;
   /** All copies that were asked for: some may have failed. */
@@ -30,6 +40,7 @@ export interface Inspector {
 interface Block extends Range {
   /** At the last look at which it was quiet. */
   verdict?: Verdict;
+  suspects?: readonly Suspect[];
   /** Looks in a row at which a disk could not read it. Until then that disk may still repair it by itself. */
   failures: number;
   outcome: 'open' | 'rewritten' | 'equal' | 'damaged';
@@ -66,7 +77,13 @@ export class Inspection {
     return this.having('equal', 'rewritten').flatMap(damageOf);
   }
   get damaged(): Damage[] {
-    return this.having('damaged', 'open').flatMap(damageOf);
+    // A choice that was not carried out has shown no disk to be wrong.
+    return this.having('damaged', 'open')
+      .flatMap(damageOf)
+      .map((one) => (one.kept === undefined ? one : { ...one, wrong: [] }));
+  }
+  get suspects(): Suspect[] {
+    return this.having('damaged', 'open').flatMap(({ suspects = [] }) => suspects);
   }
   get busy(): Range[] {
     return covering(this.having('open').filter(({ verdict }) => verdict === undefined));
@@ -138,22 +155,33 @@ export class Inspection {
     hosts: readonly string[],
     read: ReadonlyMap<Block, Copies>,
   ): Repair[] {
-    const { volume, order } = this.inspector;
+    const { volume, order, suspects } = this.inspector;
     const [isQuiet, disks] = [watch.quietness(), volume.diskful.length];
     const known = order.known?.filter(overlaps(span));
     return [...read].flatMap(([block, copies]) => {
       if (hosts.some((host) => !copies.has(host))) return [];
-      const verdict = verdictOn(copies, disks, known?.find(overlaps(block))?.hosts, order.keep);
+      const wasWrong = known?.find(overlaps(block))?.hosts;
+      const verdict =
+        verdictOn(copies, disks, wasWrong, order.keep) ?? this.copiedDamage(block, copies, wasWrong);
       if (verdict === undefined) block.outcome = 'equal';
       block.failures = verdict?.unreadable !== undefined && isQuiet(block) ? block.failures + 1 : 0;
       if (verdict === undefined || !isQuiet(block) || (verdict.unreadable && block.failures < FAILED_LOOKS))
         return [];
       block.verdict = verdict;
+      block.suspects = suspects.after(block.offset, copies, verdict);
       // A disk that has not kept what it was given gets it no second time.
       const repair = block.outcome === 'open' ? this.repairOf(block, verdict, copies) : undefined;
       if (repair === undefined) block.outcome = 'damaged';
       return repair ?? [];
     });
+  }
+  /** Of equal copies. If `keep` names a host that had these data, they are right. */
+  private copiedDamage(block: Block, copies: Copies, wasWrong: Verdict['wasWrong']): Verdict | undefined {
+    const { suspects, order, volume } = this.inspector;
+    const copiedFrom = block.outcome === 'open' ? suspects.find(block.offset, copies)?.hosts : undefined;
+    const isChosen = copies.size === volume.diskful.length && copiedFrom?.some((host) => host === order.keep);
+    if (copiedFrom === undefined || isChosen === true) return undefined;
+    return { groups: [[...copies.keys()].sort()], wrong: [], wasWrong, copiedFrom };
   }
   private repairOf(
     block: Block,
@@ -166,7 +194,8 @@ export class Inspection {
     if (!order.repair || (order.keep !== undefined && !right.includes(order.keep))) return undefined;
     const data = copies.get(right[0] ?? '');
     if (data !== undefined) return { block, wrong, copies, data };
-    const isZeroed = order.zeroLost === true && unreadable.length === volume.diskful.length;
+    const without = unreadable.length + volume.lacking(block).length;
+    const isZeroed = order.zeroLost === true && groups.length === 0 && without === volume.diskful.length;
     return isZeroed ? { block, wrong: unreadable, copies, data: new Uint8Array(block.length) } : undefined;
   }
   private *repair(watch: CopyWatch, repairs: readonly Repair[]): Steps {

@@ -22,16 +22,14 @@ import { type JobContext } from '../jobs/job-server';
 const LONGEST = 64 << 20;
 
 async function encodeNote(record: VolumeRecord): Promise<Uint8Array> {
-  const pack = (damaged: VolumeRecord['damaged']) =>
-    promisify(zlib.deflate)(JSON.stringify({ ...record, damaged }));
-  const whole = await pack(record.damaged);
+  const brief = { ...record, suspects: undefined };
   // The counts stay exact without the runs.
-  const note =
-    whole.length <= LIMIT.MAX_BIO_SIZE
-      ? whole
-      : await pack(record.damaged.map((one) => ({ ...one, runs: undefined })));
-  if (note.length > LIMIT.MAX_BIO_SIZE) throw new Error('they are too many for a packet');
-  return note;
+  const briefest = () => ({ ...brief, damaged: record.damaged.map((one) => ({ ...one, runs: undefined })) });
+  for (const form of [() => record, () => brief, briefest]) {
+    const note = await promisify(zlib.deflate)(JSON.stringify(form()));
+    if (note.length <= LIMIT.MAX_BIO_SIZE) return note;
+  }
+  throw new Error('they are too many for a packet');
 }
 
 async function decodeNote(note: Uint8Array): Promise<VolumeRecord> {

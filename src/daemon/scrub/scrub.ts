@@ -12,6 +12,7 @@ import { Pace } from '../jobs/pace';
 import { whyNotHere } from './disks';
 import { Inspection, type Inspector } from './inspection';
 import { Rewriter } from './rewriter';
+import { Suspects } from './suspects';
 import { Pending, runSteps, sleep, type Steps, wait } from './steps';
 
 /** Milliseconds: of a stretch; between two looks while it waits; for a disk to return; for the command to save blocks. */
@@ -49,6 +50,7 @@ export class Scrub {
 class Run implements Inspector {
   readonly scheduler: Scheduler;
   readonly rewriter: Rewriter;
+  readonly suspects: Suspects;
   onSaved: ((isSaved: boolean) => void) | undefined;
   private readonly pace: Pace;
   /** The disks of the last piece. */
@@ -68,6 +70,7 @@ class Run implements Inspector {
   ) {
     this.scheduler = host.ports.scheduler;
     this.rewriter = new Rewriter(volume);
+    this.suspects = new Suspects(order.suspects);
     this.pace = new Pace(this.scheduler, () => (volume.traffic - this.rewriter.traffic) / BLOCK, {
       mostRest: 9,
       mostBytes: ALONE.piece * ALONE.depth,
@@ -124,6 +127,7 @@ class Run implements Inspector {
       missing: [...this.missing].sort(),
       repaired,
       damaged,
+      suspects: inspections.flatMap((one) => one.suspects),
       readErrors: this.readErrors.splice(0).filter(hasPassed),
       busy: inspections.flatMap(({ busy }) => busy),
     });
@@ -132,7 +136,7 @@ class Run implements Inspector {
   }
   /** Equal copies need no second look, whatever was being written. */
   private *sweep(from: number, end: () => number): Steps<{ reached: number; doubts: Range[] }> {
-    const { volume, pace, scheduler } = this;
+    const { volume, pace, scheduler, suspects } = this;
     const deadline = scheduler.now() + STRETCH;
     const underWay: Pending<void>[] = [];
     const doubts: Range[] = [];
@@ -151,7 +155,7 @@ class Run implements Inspector {
       }
       const compare = (copies: Copies): void => {
         this.noteReads(piece, copies);
-        if (!areEqual([...copies.values()])) doubts.push(piece);
+        if (!areEqual([...copies.values()]) || suspects.next(piece.offset) < endOf(piece)) doubts.push(piece);
         ended();
       };
       underWay.push(new Pending((done) => volume.readFingerprints(piece, (copies) => done(compare(copies)))));
@@ -162,7 +166,7 @@ class Run implements Inspector {
         volume.findData(offset, (found) => (dataAt = found - (found % BLOCK)));
       }
       while (underWay.length >= depth) yield* underWay.shift()?.value() ?? [];
-      offset = Math.max(offset, Math.min(dataAt ?? 0, end()));
+      offset = Math.max(offset, Math.min(dataAt ?? 0, end(), suspects.next(offset)));
     } while (offset < end() && doubts.length < MOST_DOUBTS && scheduler.now() < deadline);
     for (const piece of underWay) yield* piece.value();
     return { reached: offset, doubts };
@@ -183,7 +187,10 @@ class Run implements Inspector {
     for (let since = scheduler.now(), told = ''; ; yield* this.pause(LOOK)) {
       if (volume.isDown) throw new Stop('it was taken down');
       const { upToDate: hosts, running } = volume;
-      const [copy, problem] = [running && `the ${running.kind} with ${running.peer}`, whyNotHere(volume)];
+      const [copy, problem] = [
+        running && `the ${running.kind} with ${running.peer}`,
+        whyNotHere(volume, this.order.zeroLost === true),
+      ];
       const gone = this.hosts.filter((host) => !hosts.includes(host));
       if (copy !== undefined) since = scheduler.now();
       const isPatient = this.hosts.length > 0 && scheduler.now() - since < RETURN_PATIENCE;

@@ -2,7 +2,7 @@
 import { type Damage } from '../../control/scrub/findings';
 import { type Copies } from '../../engine/volume-copies';
 
-export type Verdict = Pick<Damage, 'groups' | 'wrong' | 'wasWrong' | 'kept' | 'unreadable'>;
+export type Verdict = Pick<Damage, 'groups' | 'wrong' | 'wasWrong' | 'kept' | 'unreadable' | 'copiedFrom'>;
 
 /**
  * More than half of all `disks` have to agree, missing ones included: these may side with the others. One that `wasWrong`

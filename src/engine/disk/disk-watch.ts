@@ -109,7 +109,8 @@ export class DiskWatch {
     if (this.gaveUp) return;
     this.answeredAt = this.owner.scheduler.now();
     if (error !== 0) this.lastError = error;
-    if (error !== 0 && request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA) this.mayHaveDroppedCache = true;
+    if (error !== 0 && request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA)
+      this.mayHaveDroppedCache = true;
     const { older, newer } = request;
     if (older) older.newer = newer;
     else this.oldest = newer;

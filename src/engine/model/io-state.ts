@@ -133,6 +133,8 @@ export class DeviceIo {
   readonly conflictTask = new SingleTask();
   /** Writes, own and of peers, that were let in and did not reach the disk. */
   lostWrites = 0;
+  /** The last read that met a bad block on every disk, until it succeeds, is overwritten, or the state changes. */
+  badRead: SectorRange | undefined;
   /** Writes of resync data that have begun. */
   resyncWrites = 0;
   /** Internal suspensions (attach, detach, resize): new requests wait while it is above 0. */

@@ -67,6 +67,7 @@ function volumeFacts(device: Device): VolumeFacts {
     offset: sector * 512,
     length: sectors * 512,
   }));
+  const { badRead } = device.io;
   const sectorSizes = device.backing === undefined ? [] : otherSectorSizes(device);
   return {
     volume: device.vnr,
@@ -80,6 +81,7 @@ function volumeFacts(device: Device): VolumeFacts {
     ),
     ...(differingNodes.length > 0 && { differingNodes }),
     ...(badBlocks.length > 0 && { badBlocks }),
+    ...(badRead && { badRead: { offset: badRead.sector * 512, length: badRead.sectors * 512 } }),
     ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
     diskWait: Math.floor(device.io.diskWatch?.longestWait ?? 0),
   };

@@ -73,7 +73,9 @@ export class Ledger {
     const changed: number[] = [];
     for (const [volume, record] of volumes) {
       const before = this.stored.get(volume) ?? emptyRecord(volume);
-      const isChanged = JSON.stringify(record.damaged) !== JSON.stringify(before.damaged);
+      const isChanged =
+        JSON.stringify([record.damaged, record.suspects]) !==
+        JSON.stringify([before.damaged, before.suspects]);
       volumes.set(volume, {
         ...record,
         versions: isChanged ? versionsAfter(before, this.host) : before.versions,

@@ -27,7 +27,8 @@ export interface VolumeReport {
 
 export interface Report {
   readonly resource: string;
-  readonly host: string;
+  /** Absent if it has failed before it began. */
+  readonly host?: string;
   readonly result: keyof typeof EXIT_CODES;
   readonly error?: string;
   /** The archive of what was overwritten. */
@@ -65,7 +66,11 @@ function volumeLines(subject: Subject, report: VolumeReport, isWhole: boolean): 
     ...(busyBlocks > 0 ? [`Left out, because they were being written: ${blocksText(busyBlocks)}.`] : []),
     ...section(
       'Read errors, repaired from a peer:',
-      rangeLines(readErrors, ({ host }) => `on ${host}; look at the health of that disk`),
+      rangeLines(
+        readErrors,
+        ({ host }) =>
+          `within this range on ${host}, whose log names the blocks; look at the health of that disk`,
+      ),
     ),
     ...section(
       `Repaired ${blocksText(blocksIn(repaired))} (offset+length in bytes):`,

@@ -6,7 +6,7 @@ import { sameHost } from '../../config/host-names';
 import { ControlError } from '../../control/channel/control-error';
 import { listed, peerName } from '../../control/diagnosis/finding';
 import { repairSteps } from '../../control/diagnosis/repair-steps';
-import { unpacked } from '../../control/scrub/findings';
+import { type Damage, unpacked } from '../../control/scrub/findings';
 import { scrubFolderOf } from '../../control/scrub/records';
 import { say } from '../../lab/say';
 import { parseSize } from '../../lab/size-text';
@@ -22,9 +22,9 @@ import { VolumeScrub } from './volume-scrub';
 
 interface ScrubOptions {
   readonly repair?: boolean;
-  readonly keep?: string;
+  readonly keep?: readonly string[];
   readonly zeroLost?: boolean;
-  readonly only?: string;
+  readonly only?: readonly string[];
   readonly save?: string;
   readonly rate?: string;
   readonly restart?: boolean;
@@ -34,7 +34,15 @@ interface ScrubOptions {
 
 const HOUR = 3_600_000;
 
-function keptHost({ host, resource }: Subject, { keep, repair }: ScrubOptions): string | undefined {
+const collect = (value: string, before: readonly string[] = []): string[] => [...before, value];
+
+function keptHost(
+  { host, resource }: Subject,
+  { keep: named = [], repair }: ScrubOptions,
+): string | undefined {
+  const [keep, other] = new Set(named);
+  if (other !== undefined)
+    throw new SetupError(`--keep takes one host, not both ${keep} and ${other}: use --only for each`);
   if (keep === undefined) return undefined;
   if (repair !== true) throw new SetupError('--keep needs --repair');
   const hosts = [
@@ -61,7 +69,7 @@ function saveFolder({ directory }: Subject, given: string | undefined): string {
 }
 
 function tasksOf({ resource, devices }: Subject, ledger: Ledger, options: ScrubOptions): readonly Task[] {
-  const only = options.only === undefined ? undefined : parseRanges(options.only);
+  const only = options.only === undefined ? undefined : parseRanges(options.only.join());
   if (only !== undefined && devices.length > 1)
     throw new SetupError(`--only needs one volume, such as ${resource.name}/${devices[0]?.volume}`);
   // Half a day less: a daily timer comes a little earlier or later each time.
@@ -95,8 +103,40 @@ async function failureOf(work: () => Promise<void>): Promise<string | undefined>
   }
 }
 
+/** Why `--keep` has left damage. */
+function choiceLines(keep: string | undefined, left: readonly Damage[]): string[] {
+  if (keep === undefined) return [];
+  return [
+    left.some(({ wrong, kept }) => kept === undefined && wrong.includes(keep)) &&
+      `where the other disks outvote ${keep}, nothing was changed: a disk that --keep names is never overwritten`,
+    left.some(({ kept }) => kept === keep) &&
+      `the data of ${keep} were not copied everywhere: only a node that is the one Primary, or can become it, writes the disks of others`,
+    left.some(({ copiedFrom }) => copiedFrom?.includes(keep) === false) &&
+      `what ${keep} had in some blocks has been overwritten since they were found, and cannot be kept`,
+  ].filter((line) => line !== false);
+}
+
+async function namedSubject(given: string): Promise<Subject> {
+  return subjectOf(given).catch((error: unknown) => {
+    if (given !== 'all' || !(error instanceof SetupError)) throw error;
+    throw new SetupError("a scrub takes one resource, not 'all': 'drbdadm sh-resources' lists them");
+  });
+}
+
+/** With `--json` also a scrub that cannot begin has a result. */
+async function scrubOrTell(given: string, options: ScrubOptions): Promise<void> {
+  await scrub(given, options).catch((error: unknown) => {
+    if (options.json === true && (error instanceof SetupError || error instanceof ControlError)) {
+      const resource = given.replace(/\/\d+$/, '');
+      const report: Report = { resource, result: 'failed', error: error.message, volumes: [] };
+      say(1, JSON.stringify(report, undefined, 2));
+    }
+    throw error;
+  });
+}
+
 async function scrub(given: string, options: ScrubOptions): Promise<void> {
-  const subject = await subjectOf(given);
+  const subject = await namedSubject(given);
   const { name } = subject.resource;
   const wishes = {
     repair: options.repair === true,
@@ -137,12 +177,11 @@ async function scrub(given: string, options: ScrubOptions): Promise<void> {
     ? [JSON.stringify(report, undefined, 2)]
     : reportLines(subject, report))
     say(1, line);
-  const { keep } = wishes;
-  if (keep !== undefined && volumes.some(({ damaged }) => damaged.some(({ wrong }) => wrong.includes(keep))))
-    say(
-      2,
-      `${name}: where the other disks outvote ${keep}, nothing was changed: a disk that --keep names is never overwritten.`,
-    );
+  for (const line of choiceLines(
+    wishes.keep,
+    volumes.flatMap(({ damaged }) => damaged),
+  ))
+    say(2, `${name}: ${line}.`);
   const goesOn = volumes.some(({ volume }) => (ledger.of(volume).unfinished?.position ?? 0) > 0);
   if (error !== undefined)
     say(
@@ -162,10 +201,11 @@ export const scrubCommand = (): Command =>
     .option(
       '--keep <host>',
       "with --repair: where there is no majority, this host's data are right; it is never overwritten",
+      collect,
     )
     .option('--zero-lost', 'with --repair: write zeros to the blocks that no disk can read')
     .option('--save <folder>', 'where that file goes (default: /var/lib/drbd/scrub)')
-    .option('--only <ranges>', 'only these bytes of one volume, such as 8192+4096,1G+64M')
+    .option('--only <ranges>', 'only these bytes of one volume, such as 8192+4096,1G+64M', collect)
     .option('--rate <bytes>', 'at most so many a second, such as 50M; it always gives way to the application')
     .option('--restart', 'begin anew, and not where the last scrub was interrupted')
     .option(
@@ -177,4 +217,4 @@ export const scrubCommand = (): Command =>
       'after',
       '\nExit code: 0 no damage is left, 1 it has not come to the end, 2 damage is left, 3 a disk was missing.',
     )
-    .action(scrub);
+    .action(scrubOrTell);

@@ -60,8 +60,16 @@ export class VolumeScrub implements Listener {
         2,
         `${volumeName(subject, task)}: going on at ${sizeText(this.before / 512)}; --restart begins anew.`,
       );
-    const known = knownDamage(ledger.of(volume));
-    const order = { ...wishes, resource: subject.resource.name, volume, ranges, known, awaited: [] };
+    const [known, { suspects }] = [knownDamage(ledger.of(volume)), ledger.of(volume)];
+    const order = {
+      ...wishes,
+      resource: subject.resource.name,
+      volume,
+      ranges,
+      known,
+      suspects,
+      awaited: [],
+    };
     await carryOut(subject.directory, order, this).finally(() => this.progress.end());
     const record = ledger.of(volume);
     if (pass !== undefined) ledger.put(finished(record, record.unfinished ?? pass, Date.now()));

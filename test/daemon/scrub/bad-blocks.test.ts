@@ -3,7 +3,15 @@ import { DiskState } from '../../../src/control/contract/states';
 import { type Extent, type Opener } from '../../../src/engine/application-io';
 import { MOST_LOST_RANGES } from '../../../src/metadata/lost-sectors';
 import { setLink } from '../../engine/hosts/clients';
-import { BLOCK, BLOCKS, filled, RottingCluster, type RottingHost, type Shape } from './rotting-cluster';
+import {
+  BLOCK,
+  BLOCKS,
+  blocksIn,
+  filled,
+  RottingCluster,
+  type RottingHost,
+  type Shape,
+} from './rotting-cluster';
 
 const { UpToDate, Inconsistent, Diskless } = DiskState;
 const [OLD, NEW, LATEST] = [1, 2, 3];
@@ -94,6 +102,21 @@ describe('a lost block', () => {
       'EIO',
       NEW,
     ]);
+  });
+  test('is named on a node without a disk that has failed to read it, until it is written', () => {
+    const { cluster, world, a, loseBlocks } = started({ hasClient: true });
+    const client = cluster.host(2);
+    loseBlocks([4]);
+    a.secondary();
+    client.primary();
+    const opener = client.open(true);
+    client.machine.input(() => opener.read(4 * BLOCK, filled(0), { onIoDone: () => undefined }));
+    world.run(2000);
+    expect(client.findings).toMatchObject([
+      { id: 'bad-blocks', meaning: expect.stringContaining('16384+4096') },
+    ]);
+    client.write(opener, 4 * BLOCK, filled(LATEST));
+    expect(client.findings).toEqual([]);
   });
   test('is no hole', () => {
     const { world, a, b, using, link } = started();
@@ -278,6 +301,22 @@ describe('many read errors', () => {
     link(b, true);
     cluster.awaitSync();
     expect([a.badBlocks, b.badBlocks]).toEqual([[], []]);
+  });
+  test('get zeros only where the Inconsistent target has nothing, and that lets the resync end', () => {
+    const { cluster, a, b, link, loseBlocks } = started();
+    const blocks = range(MOST_LOST_RANGES + 2, 0, 2);
+    loseBlocks(blocks);
+    expect(a.findings.find(({ id }) => id === 'bad-blocks')?.steps).toMatchObject([
+      { command: expect.stringContaining('--zero-lost') },
+      { command: expect.stringContaining('disconnect') },
+    ]);
+    a.rot(250);
+    expect(blocksIn(a.scrub({ repair: true, zeroLost: true }).all('repaired'))).toHaveLength(2);
+    link(b, false);
+    link(b, true);
+    cluster.awaitSync();
+    a.scrub({ repair: true, zeroLost: true });
+    expect([a.badBlocks, b.badBlocks, a.rotten, a.block(250)[0]]).toEqual([[], [], [], NEW]);
   });
   test('that pass lose nothing: the resync waits for the disk', () => {
     const { world, a, b } = started();

@@ -1,5 +1,7 @@
 /** Simulated hosts whose disks rot: blocks change by themselves, or cannot be read until they are written. */
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { diagnose } from '../../../src/control/diagnosis/diagnose';
+import { type Finding, Weight } from '../../../src/control/diagnosis/finding';
 import { type Damage, type Stretch } from '../../../src/control/scrub/findings';
 import { type OldData, type ScrubOrder } from '../../../src/control/scrub/scrub-line';
 import { DiskInFront } from '../../../src/daemon/disk/disk-in-front';
@@ -54,7 +56,8 @@ class RottingDisk extends DiskInFront {
   private refuses(offset: number, length: number, waiter: DiskWaiter): boolean {
     const { host } = this;
     const hasChecksums = host.machine.faults('/dev/sda').damagedFill !== undefined;
-    const isBad = (at: number): boolean => host.unreadable.has(at) || (hasChecksums && host.block(at).includes(ROT));
+    const isBad = (at: number): boolean =>
+      host.unreadable.has(at) || (hasChecksums && host.block(at).includes(ROT));
     const isPartial = offset % BLOCK !== 0 || length % BLOCK !== 0;
     if (!isPartial || !blocksOf(offset, length).some(isBad)) return false;
     super.read(offset, new Uint8Array(512), { onDiskDone: () => waiter.onDiskDone(Errno.ENODATA) });
@@ -142,6 +145,12 @@ export class RottingHost extends TestHost {
   get badBlocks(): number[] {
     const ranges = this.engine.facts('r0')[0]?.volumes[0]?.badBlocks ?? [];
     return ranges.flatMap(({ offset, length }) => blocksOf(offset, length));
+  }
+  /** Those of `drbdadm why` that are more than a note. */
+  get findings(): Finding[] {
+    const [[resource], [facts]] = [this.engine.snapshots('r0'), this.engine.facts('r0')];
+    const all = resource === undefined ? [] : diagnose({ host: this.name, resource, facts, events: [] });
+    return all.filter(({ weight }) => weight > Weight.Note);
   }
   seesUpToDate(peer: RottingHost): boolean {
     const now = this.engine.minors.get(0)?.peerDeviceOf(peer.nodeId)?.now;

@@ -1,8 +1,12 @@
 /** The decisions of a scrub, and the repair of read errors, on simulated hosts. */
 import { DiskState, Role } from '../../../src/control/contract/states';
+import { verdictText } from '../../../src/control/diagnosis/scrub-findings';
+import { knownDamage, withStretch } from '../../../src/control/scrub/findings';
+import { type ScrubOrder } from '../../../src/control/scrub/scrub-line';
+import { emptyRecord } from '../../../src/control/scrub/shared-findings';
 import { Errno } from '../../../src/engine/ports';
 import { setLink } from '../../engine/hosts/clients';
-import { BLOCK, blocksIn, filled, RottingCluster, ScrubRun, type Shape } from './rotting-cluster';
+import { BLOCK, BLOCKS, blocksIn, filled, RottingCluster, ScrubRun, type Shape } from './rotting-cluster';
 
 function clusterOf(shape: Shape, primary?: number) {
   const cluster = new RottingCluster(7, shape);
@@ -92,6 +96,101 @@ test('holes that all disks have are not read, and data in the hole of another di
   // Reading all of it would take 37 s.
   expect(blocksIn(a.scrub({ rate: 65536 }).all('damaged'))).toEqual([590]);
   expect(world.now() - began).toBeLessThan(5000);
+});
+
+test('a repair does not give way to its own writes', () => {
+  const took = (victim: number): number => {
+    const { cluster, world, a, rotten } = clusterOf({ disks: 3 }, 0);
+    for (let block = 0; block < BLOCKS; block += 2) cluster.host(victim).rot(block);
+    const began = world.now();
+    new ScrubRun(a, { repair: true }).savingTakes = 500;
+    world.runUntil(() => cluster.host(victim).block(BLOCKS - 2)[0] === 0, 60_000, 50);
+    const time = world.now() - began;
+    world.run(1000);
+    expect(rotten()).toEqual([[], [], []]);
+    return time;
+  };
+  // Its own disk gets no write that looks like the application's.
+  expect(took(1)).toBeLessThan(1.5 * took(0));
+});
+
+describe('a finding', () => {
+  /** alpha is Primary. Scrubs go through one record, as the command's do. */
+  function withRecord(disks: number) {
+    const all = clusterOf({ disks }, 0);
+    let record = emptyRecord(0);
+    const scrub = (wishes: Partial<ScrubOrder> = {}): string[] => {
+      const run = all.a.scrub({ known: knownDamage(record), suspects: record.suspects, ...wishes });
+      record = run.stretches.reduce(withStretch, record);
+      expect(record.suspects !== undefined).toBe(record.damaged.length > 0);
+      return record.damaged.map((one) => `${one.offset / BLOCK}: ${verdictText(one)}`);
+    };
+    const resync = (...targets: readonly number[]): void => {
+      for (const target of targets) {
+        all.cluster.host(target).must({ command: 'invalidate', minor: 0 });
+        all.world.run(1000);
+        all.cluster.awaitSync();
+      }
+    };
+    const write = (block: number, value: number): void => {
+      all.a.write(all.a.open(true), block * BLOCK, filled(value));
+      all.world.run(2000);
+    };
+    return { ...all, scrub, resync, write };
+  }
+
+  test('stays when resyncs have copied the damage everywhere, until the block is written', () => {
+    const { cluster, a, b, scrub, resync, write } = withRecord(3);
+    a.rot(9);
+    expect(scrub()).toEqual(['9: wrong on alpha; bravo and charlie agree']);
+    b.rot(9);
+    expect(scrub()[0]).toContain('no majority');
+    cluster.host(2).rot(9);
+    resync(1, 2);
+    const copied = ['9: it was wrong on alpha, and has been copied to every disk'];
+    expect([scrub(), scrub({ repair: true }), scrub({ repair: true, keep: 'charlie' })]).toEqual([
+      copied,
+      copied,
+      copied,
+    ]);
+    write(9, 0);
+    expect(scrub()).toEqual([]);
+  });
+  test('ends when a resync has brought the right data', () => {
+    const { b, scrub, resync } = withRecord(3);
+    b.rot(9);
+    expect(scrub()).toHaveLength(1);
+    resync(1);
+    expect(scrub()).toEqual([]);
+  });
+  test('between two disks stays after a resync, also in a hole, until the side that is left is chosen', () => {
+    const { a, b, scrub } = withRecord(2);
+    b.rot(590);
+    expect(scrub()).toEqual(['590: no majority: alpha against bravo']);
+    b.machine.medium('/dev/sda').writeNow(590 * BLOCK, a.block(590));
+    expect(scrub({ repair: true, keep: 'bravo' })).toEqual([
+      expect.stringContaining('all have now what alpha had'),
+    ]);
+    expect(scrub({ repair: true, keep: 'alpha' })).toEqual([]);
+  });
+  test('is not changed while the disk with the other copy is missing', () => {
+    const { cluster, world, a, b, scrub } = withRecord(3);
+    a.rot(9);
+    const found = scrub();
+    b.rot(9);
+    cluster.host(2).machine.stop('power-lost');
+    world.run(15_000);
+    expect([scrub(), scrub({ repair: true, keep: 'alpha' })]).toEqual([found, found]);
+  });
+});
+
+test('a choice that a Secondary cannot carry out accuses no disk', () => {
+  const { b, rotten } = clusterOf({ disks: 2 }, 0);
+  b.rot(9);
+  expect(b.scrub({ repair: true, keep: 'bravo' }).all('damaged')).toMatchObject([
+    { wrong: [], kept: 'bravo' },
+  ]);
+  expect(rotten()).toEqual([[], [9]]);
 });
 
 describe('a block that no disk can read', () => {

@@ -16,6 +16,7 @@ import { hangingSteps } from './hanging-steps';
 import { closeReaders, harmlessSteps, networkRemedy } from './harmless-steps';
 import { acceptOlderData, initializeDisks, isCopying, lastResorts } from './last-resorts';
 import { restartSteps } from '../engine-defect';
+import { afterBadBlocks, unblockResync } from './after-bad-blocks';
 import { afterScrub, afterVerify } from './after-verify';
 
 export interface Wishes {
@@ -121,8 +122,13 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   if (network.length > 0) return only(network);
   if (isCopying(view)) return { notes: ['A resync or verify is under way, and ends by itself.'], steps: [] };
   if (keep === undefined && !view.hosts.some((host) => view.hasData(host))) return firstSource(view);
-  const differences = wishes.gone.length === 0 ? (afterScrub(view) ?? afterVerify(view, keep)) : undefined;
-  return differences ?? only(lastResorts(view, wishes.gone, keep));
+  const differences =
+    wishes.gone.length === 0
+      ? (unblockResync(view) ?? afterScrub(view) ?? afterVerify(view, keep))
+      : undefined;
+  if (differences !== undefined) return differences;
+  const last = lastResorts(view, wishes.gone, keep);
+  return (last.length === 0 ? afterBadBlocks(view) : undefined) ?? only(last);
 }
 
 function reachStep({ name, hosts }: ClusterView, { host, lacksResource }: SilentHost): PlanStep {

@@ -4,6 +4,7 @@ import { UUID_FLAG } from '../../../wire/uuids110';
 import { peerSays } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
+import { without } from '../../model/sector-range';
 import { type ErrnoCode } from '../../ports';
 import { watchRequests } from '../writes/request-timer';
 
@@ -51,6 +52,9 @@ export function readAnswered(
   if (data.length !== request.into.length) return false;
   request.into.set(data);
   if (data.length === request.sectors * 512) peerDevice.io.countReceived(request.sectors);
+  const { io } = request.device;
+  if (io.badRead && request.wanted === 'any-disk' && without(io.badRead, [request]).length === 0)
+    io.badRead = undefined;
   leavePeer(request);
   answer(request, 0);
   return true;

@@ -175,5 +175,10 @@ export function rewriteOwnCopy(
     done(error);
     backing.release();
   };
-  writeLocally(device, backing, { ...write, operation: 'write', data, fua: true, mayUnmap: false }, { onDiskDone });
+  writeLocally(
+    device,
+    backing,
+    { ...write, operation: 'write', data, fua: true, mayUnmap: false },
+    { onDiskDone },
+  );
 }

@@ -7,6 +7,7 @@ import { logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
 import { targetRunOf } from '../../model/resync-run';
+import { whenStateChanges } from '../../model/waiters';
 import { bitOf } from '../../node-mask';
 import { Errno, type ErrnoCode } from '../../ports';
 import { answer, askPeer, leavePeer } from './ask-peer';
@@ -65,8 +66,20 @@ function submitRead(request: ReadRequest): void {
   else if (isNewsAwaited(request)) tryAgainSoon(request);
   else {
     logLine(device, 'error', `IO ERROR: neither local nor remote data, sector ${sector}+${sectors}`);
+    if (isBadEverywhere(request)) noteBadRead(request);
     answer(request, Errno.EIO);
   }
+}
+
+/** A node without a disk has no list of bad blocks for `drbdadm why`. */
+function noteBadRead({ device: { io, resource, backing }, sector, sectors }: ReadRequest): void {
+  if (backing !== undefined) return;
+  if (io.badRead === undefined)
+    whenStateChanges(resource, () => {
+      io.badRead = undefined;
+      return true;
+    });
+  io.badRead = { sector, sectors };
 }
 
 /**
@@ -182,20 +195,29 @@ export function localReadDone(request: ReadRequest, error: ErrnoCode): void {
 function readIfPeersAgree(request: ReadRequest): void {
   const { device } = request;
   const watch = new RangeWatch(device, request);
-  readPeerCopies(device, request, () => candidates(request), (copies) => {
-    const [data, ...others] = [...copies.values()].filter((bytes) => bytes !== undefined);
-    const disputed = data ? differing(request, data, others).filter(watch.quietness()) : [];
-    watch.close();
-    if (data === undefined) return submitRead(request);
-    if (disputed.length === 0) {
-      request.into.set(data);
-      return answer(request, 0);
-    }
-    const isBad = disputed.some(({ sector, sectors }) => device.backing?.bad.overlaps(sector, sectors));
-    if (!isBad && isNewsAwaited(request)) return tryAgainSoon(request);
-    logLine(device, 'error', `IO ERROR: the peers' copies differ, sector ${request.sector}+${request.sectors}`);
-    answer(request, Errno.EIO);
-  });
+  readPeerCopies(
+    device,
+    request,
+    () => candidates(request),
+    (copies) => {
+      const [data, ...others] = [...copies.values()].filter((bytes) => bytes !== undefined);
+      const disputed = data ? differing(request, data, others).filter(watch.quietness()) : [];
+      watch.close();
+      if (data === undefined) return submitRead(request);
+      if (disputed.length === 0) {
+        request.into.set(data);
+        return answer(request, 0);
+      }
+      const isBad = disputed.some(({ sector, sectors }) => device.backing?.bad.overlaps(sector, sectors));
+      if (!isBad && isNewsAwaited(request)) return tryAgainSoon(request);
+      logLine(
+        device,
+        'error',
+        `IO ERROR: the peers' copies differ, sector ${request.sector}+${request.sectors}`,
+      );
+      answer(request, Errno.EIO);
+    },
+  );
 }
 
 /** P_NEG_DREPLY, P_BAD_BLOCK, or P_RS_CANCEL in place of a digest: the next candidate is asked. */

@@ -5,6 +5,7 @@ import { getsBitsOnly, isConnected, isSyncSource, shouldReplicate } from '../../
 import { IntervalKind } from '../../model/interval-set';
 import { sameUuid } from '../../model/lineage';
 import { type PeerDevice, type Resource } from '../../model/objects';
+import { overlap } from '../../model/sector-range';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { type ErrnoCode } from '../../ports';
@@ -42,6 +43,7 @@ export function submit(request: WriteRequest): void {
   const { resource } = device;
   request.submittedAt = resource.host.ports.scheduler.now();
   noteOverwritten(device, request);
+  if (device.io.badRead && overlap(device.io.badRead, request)) device.io.badRead = undefined;
   appendToLog(resource, request);
   for (const peerDevice of device.peerDevices) {
     const { connection } = peerDevice;
