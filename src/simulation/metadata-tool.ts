@@ -23,7 +23,7 @@ export interface MetadataPlace {
   readonly index: number;
 }
 
-function layoutFor(deviceBytes: number, index: number, superblock: Superblock09): Layout {
+export function layoutFor(deviceBytes: number, index: number, superblock: Superblock09): Layout {
   const { bmMaxPeers: maxPeers, bmBytesPerBit: bytesPerBit, alStripes, alStripeSize4k } = superblock;
   return computeLayout({ deviceBytes, index, maxPeers, bytesPerBit, alStripes, alStripeSize4k });
 }

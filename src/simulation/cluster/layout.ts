@@ -59,6 +59,9 @@ export const DEFAULT_LOAD = {
   /** How many blocks are in use, and the most sectors of a request; 0: always one aligned block. */
   blocks: 32,
   sectors: 0,
+  /** The probability of a write to another extent, which the activity log has no room for, and its blocks. */
+  scatter: 0,
+  scattered: 1,
 };
 export type Load = Readonly<typeof DEFAULT_LOAD>;
 

@@ -1,9 +1,7 @@
 /** The backing disk of one volume on one node, with internal meta-data, as drbdmeta sees it. */
 import { takeBases } from '../../metadata/bitmap-basis';
 import { bitmapBytePosition } from '../../metadata/bitmap-geometry';
-import { INDEX_INTERNAL, superblockByte } from '../../metadata/layout';
-import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
-import { decodeRecord } from '../../metadata/meta-record';
+import { INDEX_INTERNAL } from '../../metadata/layout';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import {
@@ -19,6 +17,7 @@ import { type DiskMedium } from '../world/disk-medium';
 import { type DiskFaults, healthyDisk } from '../world/simulated-disk';
 import { type DiskClaims } from './engine-view';
 import { type Node } from './node';
+import { StoredMetaData } from './stored-meta-data';
 import { Violation } from './violation';
 
 type Found = Readonly<Superblock09> | { readonly defect: string };
@@ -28,6 +27,7 @@ export class NodeDisk implements MetadataPlace {
   medium!: DiskMedium;
   faults!: DiskFaults;
   private lastRead: { readonly version: number; readonly found: Found } | undefined;
+  stored!: StoredMetaData;
   /** Sizes that it had before, the last one first: there tools look for meta-data that did not follow. */
   private formerSizes: number[] = [];
 
@@ -47,6 +47,7 @@ export class NodeDisk implements MetadataPlace {
     const { machine, cluster } = this.node;
     this.medium = machine.addDisk(this.path, size, cluster.garbage ? cluster.garbage.u32() | 1 : 0);
     [this.faults, this.lastRead, this.formerSizes] = [machine.faults(this.path), undefined, []];
+    this.stored = new StoredMetaData(this.medium, () => this.sizeOfMetadata);
     createMetadata(this, this.maxPeers);
   }
 
@@ -71,13 +72,6 @@ export class NodeDisk implements MetadataPlace {
     if (this.lastRead?.version !== version)
       this.lastRead = { version, found: readSuperblock(this, this.sizeOfMetadata) };
     return this.lastRead.found;
-  }
-
-  /** The superblock that a power cut would leave. */
-  get storedSuperblock(): Superblock09 {
-    const bytes = new Uint8Array(SUPERBLOCK_BYTES);
-    this.medium.readStable(superblockByte(this.sizeOfMetadata, this.index), bytes);
-    return decodeRecord('v09', bytes);
   }
 
   /** The current UUID on the medium, without its lowest bit (engine.md 0). */

@@ -2,13 +2,17 @@
 import { DEFAULT_LOAD, type Load, type ClusterSettings, type Layout, layoutOf } from '../cluster/layout';
 import { OPTION_GROUPS, optionValue } from '../cluster/option-groups';
 
+/** `change`: of the status of any node. */
+const COUNTED = ['completion', 'disk-operation', 'change'] as const;
+export type Counted = (typeof COUNTED)[number];
+
 /** What passes after a step: milliseconds, the time to settle, until a host logs a text, a packet is about to arrive, or a request has ended. */
 export type Pause =
   | number
   | 'settle'
   | { readonly host: string; readonly text: string }
   | { readonly packet: number }
-  | { readonly count: number; readonly of: 'completion' | 'disk-operation' };
+  | { readonly count: number; readonly of: Counted };
 export interface Step {
   readonly verb: string;
   readonly words: readonly string[];
@@ -70,19 +74,19 @@ function managedSetting(line: string): Partial<Layout> | undefined {
 
 export function parseStep(line: string): Step {
   const parts =
-    /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+)| until (packet|completion|disk-operation) (\d+))?)?$/.exec(
+    /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+)| until (packet|completion|disk-operation|change) (\d+))?)?$/.exec(
       line,
     );
   if (parts === null)
     throw new Error(
-      `'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT' or 'until packet|completion|disk-operation N'`,
+      `'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT' or 'until packet|${COUNTED.join('|')} N'`,
     );
   const [, action = '', comma, milliseconds = '0', host, text = '', of, count] = parts;
   const [verb = '', ...words] = action.split(' ');
   if (host !== undefined) return { verb, words, pause: { host, text } };
   if (of === 'packet') return { verb, words, pause: { packet: Number(count) } };
-  if (of === 'completion' || of === 'disk-operation')
-    return { verb, words, pause: { of, count: Number(count) } };
+  const counted = COUNTED.find((one) => one === of);
+  if (counted !== undefined) return { verb, words, pause: { of: counted, count: Number(count) } };
   return { verb, words, pause: comma === undefined && verb !== 'expect' ? 'settle' : Number(milliseconds) };
 }
 
@@ -113,6 +117,9 @@ export function parseHistory(text: string): History {
     else if (extra !== undefined) extras = { ...extras, ...extra };
     else steps.push(parseStep(line));
   }
+  // Less than drbd.conf allows, so that a device of two extents fills the activity log.
+  if ((extras.load?.scatter ?? 0) > 0)
+    settings = { ...settings, disk: { ...settings.disk, 'al-extents': 1 } };
   const managed = manager === undefined ? undefined : { ...layoutOf(settings, manager), ...extras };
   return { settings, steps, managed };
 }

@@ -3,7 +3,7 @@
  * as under a block device: requests wait, and those that were not completed are sent again.
  */
 import { type ExportedDevice, type IoWaiter, type Opener } from '../../engine/application-io';
-import { sectorBytes } from '../model/tagged-sectors';
+import { sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
 import { type FindingKind } from './finding';
 import { KnownContents } from './known-contents';
 import { type ManagedNode } from './managed-node';
@@ -219,6 +219,11 @@ export class ManagedApplication implements Requests {
     };
     this.submit(volumeOf(write), (opener, waiter) => sendWrite(kind, write, opener, waiter), ended);
     return write;
+  }
+
+  scatter(volume: number, blocks: number, done: Request['done']): void {
+    const bytes = new Uint8Array(blocks * sectorsPerBlock * sectorBytes);
+    this.submit(volume, (opener, waiter) => opener.write(0, bytes, false, waiter), done);
   }
 
   flush(volume: number, done: Request['done']): void {

@@ -20,7 +20,7 @@ import { ManagedNode } from './managed-node';
 import { statusHash } from './node-status';
 import { Promoter } from './promoter';
 import { DEVICE_BLOCKS, UNTOUCHED_BLOCKS, volumeOf, type Write, WriteLedger } from './write-ledger';
-import { brokenBy } from './stored-invariants';
+import { brokenBy, brokenByRaising } from './stored-invariants';
 
 /** Milliseconds, one way, of a link with protocol A or B: these are chosen for distance. */
 const ASYNCHRONOUS_LAG = 10;
@@ -45,10 +45,13 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   watcher: Watcher | undefined;
   /** When a status last changed. */
   lastChange = 0;
+  lastChanged: ManagedNode | undefined;
+  changes = 0;
   lastRefusal = '';
   requestCount = 0;
   failedRequests = 0;
   completedWrites = 0;
+  private readonly upToDate = new Set<ManagedNode>();
   private readonly hashes: number[] = [];
 
   constructor(layout: Layout, traceSink?: (line: string) => void) {
@@ -139,6 +142,14 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     if (broken !== undefined) this.report('broken-invariant', broken);
   }
 
+  private checkRaised(node: ManagedNode): void {
+    const isRaised = node.diskIsUpToDate && !this.upToDate.has(node);
+    if (node.diskIsUpToDate) this.upToDate.add(node);
+    else this.upToDate.delete(node);
+    const broken = isRaised && !isAsynchronous(this.layout) ? brokenByRaising(node) : undefined;
+    if (broken !== undefined) this.report('broken-invariant', broken);
+  }
+
   requestFailed(node: ManagedNode): void {
     this.failedRequests++;
     this.availability.check(node, 'gets an I/O error');
@@ -156,7 +167,10 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       if (hash === this.hashes[node.index]) continue;
       this.hashes[node.index] = hash;
       this.lastChange = this.world.now();
+      this.lastChanged = node;
+      this.changes++;
       node.wasAway ||= this.manager.isOn && (node.diskState < DiskState.Inconsistent || node.hasCutLink);
+      this.checkRaised(node);
       this.watcher?.statusChanged(node);
       this.fenceAgent.liftBans();
       if (!node.alive) continue;
@@ -168,7 +182,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     this.watcher?.logged(node, line);
     if (/Split-Brain detected.*unresolved|Unrelated data/.test(line))
       this.report('split-brain', `${node.letter} logs: ${line}`);
-    else if (!node.mayGetFullSync && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
+    else if (!node.mayGetFullSync && !this.layout.load?.scatter && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
       this.report('full-sync', `${node.letter} is synced as a whole`);
   }
 }

@@ -8,7 +8,7 @@ import { type StopKind } from '../world/simulated-host';
 import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
 import { AREA_SECTORS, areaOf, offsetOf, volumeOf, type Write } from './write-ledger';
-import { sectorBytes } from '../model/tagged-sectors';
+import { sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
 
 export class ManagedNode extends Node {
   declare readonly cluster: ManagedCluster;
@@ -52,6 +52,14 @@ export class ManagedNode extends Node {
     if (when === 'stored') medium?.readStable(offsetOf(write), bytes);
     else medium?.visible.read(offsetOf(write), bytes);
     return this.cluster.ledger.isHeldIn(bytes, write);
+  }
+
+  /** Those of the device in which its disk does not have that write, or a later one. */
+  blocksThatLack(write: Write, when: 'now' | 'stored'): number[] {
+    const sectors = Array.from({ length: write.count }, (_, index) => write.first + index);
+    const lacking = sectors.filter((first) => !this.holds({ ...write, first, count: 1 }, when));
+    const blockOf = (first: number): number => offsetOf({ first, count: 1 }) / sectorBytes / sectorsPerBlock;
+    return [...new Set(lacking.map((first) => Math.floor(blockOf(first))))];
   }
 
   override get inFlight(): number {

@@ -1,7 +1,7 @@
 /** Plays steps on a managed cluster, and checks the promise whenever it has settled. */
 import { PACKETS } from '../../wire/packet-table';
 import { failureOf, Violation } from '../cluster/violation';
-import { type Step } from '../history/parse-history';
+import { type Counted, type Step } from '../history/parse-history';
 import { BadStep } from '../history/arguments';
 import { awaitLine, perform } from '../history/steps';
 import { type Delivery } from '../world/event-queue';
@@ -55,12 +55,13 @@ export function playStep(cluster: ManagedCluster, step: Step, interruptions?: In
   else awaitLine(cluster, step, pause, ROUNDS * cluster.patience);
 }
 
-function awaitCount(cluster: ManagedCluster, of: 'completion' | 'disk-operation', count: number): void {
+function awaitCount(cluster: ManagedCluster, of: Counted, count: number): void {
   const { world, nodes, patience } = cluster;
-  const counted = (): number =>
-    of === 'completion'
-      ? cluster.completedWrites
-      : nodes.reduce((sum, { disk }) => sum + disk.medium.operations, 0);
+  const counted = {
+    completion: () => cluster.completedWrites,
+    change: () => cluster.changes,
+    'disk-operation': () => nodes.reduce((sum, { disk }) => sum + disk.medium.operations, 0),
+  }[of];
   const [goal, end] = [counted() + count, world.now() + patience];
   while (counted() < goal && world.step(end));
 }

@@ -2,11 +2,14 @@
  * What has to be on stable storage whenever a write or a flush completes under protocol C (docs/architecture.md). Where that is broken,
  * some further faults lose the write, so the search does not have to hit upon them.
  */
-import { lineageOf, relationTo } from '../../engine/model/lineage';
+import { absentNodes } from '../../engine/disk/absent-nodes';
+import { hasNode } from '../../engine/node-mask';
+import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
 import { type Superblock09 } from '../../metadata/superblock-09';
-import { DeviceFlag } from '../../metadata/superblock-flags';
+import { DeviceFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type ManagedNode } from './managed-node';
-import { volumeOf, type Write } from './write-ledger';
+import { sectorBytes } from '../model/tagged-sectors';
+import { AREA_SECTORS, volumeOf, type Write } from './write-ledger';
 import { resourceName } from '../cluster/requests';
 
 /** One disk, as a power cut would leave it. */
@@ -30,27 +33,91 @@ export function brokenBy(
   excused: readonly ManagedNode[] | 'flushed',
 ): string | undefined {
   const isFlushed = excused === 'flushed';
-  const members = primary.cluster.nodes.filter(({ absence }) => absence !== 'removed');
-  const nodes = members.filter(({ layout }) => !layout.diskless);
-  const holders = nodes.filter((node) => node.holds(write, isFlushed ? 'stored' : 'now'));
-  if (holders.length === nodes.length) return undefined;
-  const what = `write ${write.id} ${isFlushed ? 'is flushed' : 'has completed'}`;
-  // An unflushed write may be lost with the caches that had it.
-  if (holders.length === 0) return isFlushed ? `${what}, and is on no stable storage` : undefined;
-  const disks = nodes.flatMap((node) => {
-    const superblock = node.disks[volumeOf(write)]?.storedSuperblock;
-    return superblock === undefined ? [] : { node, superblock, hasWrite: holders.includes(node) };
+  const when = isFlushed ? 'stored' : 'now';
+  const disks = storedDisks(primary, write, when);
+  const lacking = disks.filter(({ node, hasWrite }) => !hasWrite && (isFlushed || !excused.includes(node)));
+  const broken = (): string | undefined => {
+    // An unflushed write may be lost with the caches that had it.
+    if (!disks.some(({ hasWrite }) => hasWrite)) return isFlushed ? 'is on no stable storage' : undefined;
+    for (const behind of lacking) {
+      const wrong =
+        takenForCurrent(primary, behind, disks, isFlushed ? volumeOf(write) : undefined) ??
+        uncovered(behind, disks, write, when);
+      if (wrong !== undefined) return `${behind.node.letter} lacks it, and ${wrong}`;
+    }
+    return twoQuorums(primary, disks, volumeOf(write));
+  };
+  const wrong = broken();
+  return wrong && `write ${write.id} ${isFlushed ? 'is flushed' : 'has completed'}, ${wrong}`;
+}
+
+const storedDisks = (any: ManagedNode, write: Write, when: 'now' | 'stored'): Stored[] =>
+  membersOf(any).flatMap((node) => {
+    const superblock = node.layout.diskless ? undefined : node.disks[volumeOf(write)]?.stored.superblock;
+    return superblock ? { node, superblock, hasWrite: node.holds(write, when) } : [];
   });
-  for (const behind of disks.filter(
-    (disk) => !disk.hasWrite && saysUpToDate(disk) && (isFlushed || !excused.includes(disk.node)),
-  )) {
-    const lacks = `${what}, ${behind.node.letter} lacks it and says UpToDate`;
-    if (!disks.some((disk) => disk.hasWrite && isNewer(disk, behind))) {
-      return `${lacks}, and no disk that has it has a newer current UUID`;
-    } else if (isFlushed && primary.layout.resource.quorum === 'majority') {
-      const voters = blindVoters(primary, behind, disks, volumeOf(write));
-      if (voters.includes(behind.node) && 2 * voters.length > members.length)
-        return `${lacks}, and the majority ${voters.map(({ letter }) => letter).join(' ')} knows no newer UUID`;
+
+const membersOf = ({ cluster }: ManagedNode): ManagedNode[] =>
+  cluster.nodes.filter(({ absence }) => absence !== 'removed');
+const lettersOf = (nodes: readonly ManagedNode[]): string => nodes.map(({ letter }) => letter).join(' ');
+
+/** `flushedVolume`: undefined while the write is not flushed, when no majority has to know of it. */
+function takenForCurrent(
+  primary: ManagedNode,
+  behind: Stored,
+  disks: readonly Stored[],
+  flushedVolume: number | undefined,
+): string | undefined {
+  if (!saysUpToDate(behind)) return undefined;
+  if (!disks.some((disk) => disk.hasWrite && isNewer(disk, behind)))
+    return 'says UpToDate, and no disk that has it has a newer current UUID';
+  if (flushedVolume === undefined || primary.layout.resource.quorum !== 'majority') return undefined;
+  const voters = blindVoters(primary, behind, disks, flushedVolume);
+  return voters.includes(behind.node) && 2 * voters.length > membersOf(primary).length
+    ? `says UpToDate, and the majority ${lettersOf(voters)} knows no newer UUID`
+    : undefined;
+}
+
+/** A resync from a disk that has the write would not copy it: neither side has its bits, nor its extent in the activity log. */
+function uncovered(
+  behind: Stored,
+  disks: readonly Stored[],
+  write: Write,
+  when: 'now' | 'stored',
+): string | undefined {
+  if (sameUuid(behind.superblock.currentUuid, UUID_JUST_CREATED)) return undefined;
+  const blocks = behind.node.blocksThatLack(write, when);
+  const unknownTo = (one: Stored, other: Stored, some: readonly number[]): readonly number[] => {
+    const bits =
+      some.length > 0 ? one.node.disks[volumeOf(write)]?.stored.areOutOfSync(other.node.nodeId, some) : [];
+    return some.filter((_, index) => bits?.[index] !== true);
+  };
+  const source = disks.find(
+    (disk) =>
+      disk.hasWrite &&
+      saysUpToDate(disk) &&
+      unknownTo(behind, disk, unknownTo(disk, behind, blocks)).length > 0,
+  );
+  return source && `neither it nor ${source.node.letter} has stored that it is out of sync`;
+}
+
+/** One disk has stored that others do not vote, and those could have quorum among themselves. */
+function twoQuorums(primary: ManagedNode, disks: readonly Stored[], volume: number): string | undefined {
+  if (primary.layout.resource.quorum !== 'majority') return undefined;
+  const leftOutBy = ({ node, superblock }: Stored): Stored[] =>
+    (node.machine.votes.recall(resourceName, volume) & 1n) !== 0n
+      ? []
+      : disks.filter((other) => other.node !== node && hasNode(absentNodes(superblock), other.node.nodeId));
+  for (const one of disks.filter(saysUpToDate)) {
+    const others = leftOutBy(one);
+    for (const rival of others.filter(saysUpToDate)) {
+      const votes = (node: ManagedNode): boolean =>
+        node === rival.node ||
+        !knowsBetter(node, rival, disks, node.machine.votes.recall(resourceName, volume));
+      const voters = others.map(({ node }) => node).filter(votes);
+      const isEnough = disks.every((disk) => voters.includes(disk.node) || leftOutBy(rival).includes(disk));
+      if (isEnough || 2 * voters.length > disks.length)
+        return `and both ${one.node.letter} and ${rival.node.letter} could get quorum, without each other`;
     }
   }
   return undefined;
@@ -59,7 +126,7 @@ export function brokenBy(
 /** By its disk, or by its stored vote. */
 function knowsBetter(node: ManagedNode, behind: Stored, disks: readonly Stored[], heard: bigint): boolean {
   const own = disks.find((disk) => disk.node === node);
-  if (own !== undefined && (own.hasWrite || isNewer(own, behind))) return true;
+  if (own !== undefined && ((own.hasWrite && !behind.hasWrite) || isNewer(own, behind))) return true;
   return heard > 1n && relationTo(lineageOf(behind.superblock), heard) === 'unknown';
 }
 
@@ -79,4 +146,19 @@ function blindVoters(
     const heard = node.machine.votes.recall(resourceName, volume);
     return hasVote(node) && !knowsBetter(node, behind, disks, heard);
   });
+}
+
+/** This disk has just become UpToDate. */
+export function brokenByRaising(raised: ManagedNode): string | undefined {
+  const [write] = raised.cluster.ledger.missingIn(
+    raised.readWrittenArea().subarray(0, AREA_SECTORS * sectorBytes),
+  );
+  if (write === undefined) return undefined;
+  const disks = storedDisks(raised, write, 'stored');
+  const behind = disks.find(({ node }) => node === raised);
+  const { superblock } = raised.device?.backing ?? {};
+  if (behind === undefined || superblock === undefined) return undefined;
+  return disks.some((disk) => disk.hasWrite && isNewer(disk, { ...behind, superblock }))
+    ? undefined
+    : `${raised.letter} becomes UpToDate without flushed write ${write.id}, and no disk that has it has a newer current UUID`;
 }

@@ -16,6 +16,8 @@ export interface Requests {
   readonly issued: number;
   isBeingWritten(range: Range): boolean;
   write(kind: WriteKind, range: Range, done: Done): Write;
+  /** Writes the zeros that are there already to the first extent. */
+  scatter(volume: number, blocks: number, done: Done): void;
   flush(volume: number, done: Done): void;
   readRange(range: Range, done: Done): void;
   after(milliseconds: number, action: () => void): void;
@@ -107,7 +109,9 @@ export class Bursts implements Workload {
     if (this.hasUnflushed && random.chance(load.flushes)) {
       this.hasUnflushed = requests.volumes > 1;
       requests.flush(volumeOf(range), done);
-    } else if (random.chance(load.reads) || (requests.isBeingWritten(range) && !random.chance(load.overlaps)))
+    } else if (load.scatter > 0 && random.chance(load.scatter))
+      requests.scatter(volumeOf(range), load.scattered, done);
+    else if (random.chance(load.reads) || (requests.isBeingWritten(range) && !random.chance(load.overlaps)))
       requests.readRange(range, done);
     else requests.write(this.pickKind(), range, () => ((this.hasUnflushed = true), done()));
   }

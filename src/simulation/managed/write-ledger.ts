@@ -68,6 +68,10 @@ export class WriteLedger {
     return this.writes.length;
   }
 
+  get last(): Write | undefined {
+    return this.writes.at(-1);
+  }
+
   issue(session: number, { first, count }: Range, isZeros = false): Write {
     const id = this.issued + 1;
     const bytes = isZeros ? undefined : taggedSectors(id, first, count);

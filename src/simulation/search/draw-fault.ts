@@ -1,15 +1,35 @@
 /** The faults of the search, as steps of a history. */
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type RandomStream } from '../world/random-stream';
+import { type ManagedNode } from '../managed/managed-node';
 
 const OF_HOSTS = ['kill', 'power-off', 'crash', 'freeze', 'isolate'];
 const OF_LINKS = ['unplug', 'hold', 'cut', 'reset', 'half-reset'];
 const OF_DISKS = ['fail', 'pull', 'refuse-writes', 'hang', 'fail-sometimes'];
 export const FAULTS = [...OF_HOSTS, ...OF_LINKS, ...OF_DISKS];
 
+/** Those that have a write which another disk lacks. */
+function soleHolders({ ledger: { last }, nodesWithDisks }: ManagedCluster): readonly ManagedNode[] {
+  const holders = nodesWithDisks.filter((node) => last !== undefined && node.holds(last, 'now'));
+  return holders.length < nodesWithDisks.length ? holders : [];
+}
+
+/** Most faults aim at a node that has what nobody else has, or that has just decided something and may not have stored it yet. */
+function drawVictim(cluster: ManagedCluster, random: RandomStream): ManagedNode {
+  const { nodes, lastChanged } = cluster;
+  const groups = [
+    soleHolders(cluster),
+    nodes.filter((node) => node.isPrimary),
+    nodes.filter((node) => node === lastChanged),
+    nodes,
+    nodes,
+  ];
+  return random.pick(random.pick(groups.filter(({ length }) => length > 0)));
+}
+
 /** Undefined: this kind cannot hit the node that was drawn. */
 export function drawFault(cluster: ManagedCluster, random: RandomStream, kind: string): string | undefined {
-  const node = random.pick(cluster.nodes);
+  const node = drawVictim(cluster, random);
   const { letter } = node;
   if (!node.alive || node.machine.isFrozen || node.peers.length === 0) return undefined;
   if (OF_LINKS.includes(kind)) {

@@ -36,6 +36,8 @@ const drawLoad = (random: RandomStream): Load => ({
   overlaps: random.pick([0, 0, 1]),
   blocks: random.pick([4, 32, 32]),
   sectors: random.pick([0, 0, 12, 40]),
+  scatter: random.pick([0, 0, 0, 0, 0.3]),
+  scattered: random.chance(0.1) ? 1024 : 1,
 });
 
 function drawSettings(random: RandomStream): string[] {
@@ -75,10 +77,21 @@ class Drawing {
       if (repairs.length > 0 && (faults + operations === 0 || random.chance(0.35)))
         this.repair(printStep(random.pick(repairs)));
       else if (faults + operations === 0) return;
-      else if (random.below(faults + operations) < faults)
-        faults -= Number(this.step(drawFault(cluster, random, random.pick(this.faults))));
+      else if (random.below(faults + operations) < faults) faults -= this.faultsOfOneKind(faults);
       else operations -= Number(this.step(this.drawOperation()));
     }
+  }
+
+  /** One cause may hit several nodes at once: a rack's power, a switch, thin pools that fill up alike. Returns how many. */
+  private faultsOfOneKind(most: number): number {
+    const { cluster, random } = this;
+    const kind = random.pick(this.faults);
+    const first = drawFault(cluster, random, kind);
+    if (first === undefined || most < 2 || random.chance(0.85)) return Number(this.step(first));
+    this.line(`${first},`);
+    const [verb, hit, ...rest] = first.split(' ');
+    const alike = cluster.nodes.filter(({ letter, alive }) => alive && letter !== hit && letter !== rest[0]);
+    return 1 + Number(alike.length > 0 && this.step([verb, random.pick(alike).letter, ...rest].join(' ')));
   }
 
   private line(text: string): void {
@@ -142,8 +155,10 @@ class Drawing {
     const { random } = this;
     if (action === undefined) return false;
     const pause = random.chance(this.hurry) ? this.drawPause() : '';
+    if (random.chance(0.15)) this.line('write,');
     this.line(action + pause);
-    if (pause.includes('until') && random.chance(0.5)) this.line(`wait, ${this.shortly()} ms`);
+    if (pause.includes('until') && random.chance(0.6))
+      this.line(`wait, ${random.chance(0.5) ? this.between(0.005, 1) : this.shortly()} ms`);
     // Longer than `ko-count` and `disk-timeout` allow.
     if (/^(hang|freeze)/.test(action) && random.chance(0.4))
       this.line(`wait, ${this.between(40_000, 80_000)} ms`);
@@ -163,6 +178,9 @@ class Drawing {
       () => `, until packet ${few()}`,
       () => `, until completion ${1 + random.below(4)}`,
       () => `, until disk-operation ${few()}`,
+      () => `, until change ${few()}`,
+      () => `, until change ${1 + random.below(4)}`,
+      () => `, until change ${1 + random.below(4)}`,
       () => `, until ${random.pick(cluster.nodes).letter}: ${random.pick(MOMENTS)}`,
       () => `, until ${random.pick(cluster.nodes).letter}: ${random.pick(MOMENTS)}`,
     ])();

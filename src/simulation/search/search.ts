@@ -26,9 +26,13 @@ export interface SearchOptions extends Limits {
   readonly isDataOnly?: boolean;
 }
 
+/** A history on three nodes takes a third of the time. */
+const turnsOf = (settings: readonly string[]): number => (settings.includes('hosts 3') ? 4 : 1);
+
 /** History number `index` of a seed, if it has a finding. */
 export function searchOne(options: SearchOptions, index: number): Found | undefined {
-  const [layout, settings] = [...options.layouts][index % options.layouts.size] ?? ['', []];
+  const turns = [...options.layouts].flatMap((one) => Array.from({ length: turnsOf(one[1]) }, () => one));
+  const [layout, settings] = turns[index % turns.length] ?? ['', []];
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
   const { lines, findings } = drawHistory(settings, random.u32() * 2 ** 20 + random.below(2 ** 20), options);
   const worst = worstOf(findings.filter((one) => !isCounted(one, options))) ?? worstOf(findings);

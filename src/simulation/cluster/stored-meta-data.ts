@@ -1,0 +1,62 @@
+/** The meta-data that a power cut at this moment would leave. They are read at every completion, and decoded only when they have changed. */
+import { replayActivityLog } from '../../metadata/activity-log-replay';
+import { bitmapBytePosition, EXTENT_SECTORS } from '../../metadata/bitmap-geometry';
+import { INDEX_INTERNAL, SECTOR, superblockByte } from '../../metadata/layout';
+import { decodeRecord } from '../../metadata/meta-record';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
+import { layoutFor } from '../metadata-tool';
+import { type DiskMedium } from '../world/disk-medium';
+
+interface Decoded<T> {
+  readonly bytes: Uint8Array;
+  readonly value: T;
+}
+
+const decoded = <T>(last: Decoded<T> | undefined, bytes: Uint8Array, decode: () => T): Decoded<T> =>
+  last !== undefined && Buffer.compare(last.bytes, bytes) === 0 ? last : { bytes, value: decode() };
+
+export class StoredMetaData {
+  private lastSuperblock: Decoded<Superblock09> | undefined;
+  private lastLog: Decoded<readonly number[]> | undefined;
+
+  /** `end`: the size of the disk at whose end they lie. */
+  constructor(
+    private readonly medium: DiskMedium,
+    private readonly end: () => number,
+  ) {}
+
+  get superblock(): Superblock09 {
+    const bytes = this.read(superblockByte(this.end(), INDEX_INTERNAL), SUPERBLOCK_BYTES);
+    return (this.lastSuperblock = decoded(this.lastSuperblock, bytes, () => decodeRecord('v09', bytes)))
+      .value;
+  }
+
+  /** For each of these blocks, after `apply-al`. */
+  areOutOfSync(nodeId: number, blocks: readonly number[]): boolean[] {
+    const { superblock } = this;
+    const { bitmapIndex = -1, flags = 0 } = superblock.peers[nodeId] ?? {};
+    if (bitmapIndex < 0 || (flags & PeerFlag.FULL_SYNC) !== 0) return blocks.map(() => true);
+    const { bitmapByte, alByte, alBytes } = layoutFor(this.end(), INDEX_INTERNAL, superblock);
+    let hot: readonly number[] | undefined;
+    return blocks.map((block) => {
+      const { byte, mask } = bitmapBytePosition(block, bitmapIndex, superblock.bmMaxPeers);
+      if (((this.read(bitmapByte + byte, 1)[0] ?? 0) & mask) !== 0) return true;
+      hot ??= this.hotExtents(superblock, alByte, alBytes);
+      return hot.includes(Math.floor((block * superblock.bmBytesPerBit) / SECTOR / EXTENT_SECTORS));
+    });
+  }
+
+  private hotExtents(superblock: Superblock09, offset: number, length: number): readonly number[] {
+    if ((superblock.flags & DeviceFlag.PRIMARY_IND) === 0) return [];
+    const bytes = this.read(offset, length);
+    const replay = (): number[] => [...replayActivityLog(bytes, superblock, () => undefined).hotExtents];
+    return (this.lastLog = decoded(this.lastLog, bytes, replay)).value;
+  }
+
+  private read(offset: number, length: number): Uint8Array {
+    const bytes = Buffer.allocUnsafe(length);
+    this.medium.readStable(offset, bytes);
+    return bytes;
+  }
+}
