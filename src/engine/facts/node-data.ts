@@ -131,8 +131,7 @@ export const servesData = ({ now }: PeerDevice): boolean =>
 function isNeededWithoutDisk(device: Device): boolean {
   const { peerDevices, resource, options } = device;
   if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
-  if (peerDevices.some((peer) => wantsBitmap(peer) && hasNode(device.mayBeOnCurrent, peer.peerNodeId)))
-    return true;
+  if (peerDevices.some(({ peerNodeId }) => hasNode(device.mayBeOnCurrent, peerNodeId))) return true;
   const servers = peerDevices.filter(servesData);
   // Until a server has confirmed the exposed UUID, its report is of the one before, and no absent node can have got it from there.
   const isUnconfirmed = device.io.unconfirmedUuid !== undefined && servers.every(hasYetToConfirmUuid);

@@ -20,7 +20,7 @@ export interface View {
   readonly self: ComparedNode;
   readonly peer: ComparedNode;
   readonly ownDisk: DiskState;
-  /** As the peer reads what we announced: one that is negotiating is Consistent to it, at best (engine.md 5.6). */
+  /** As the peer reads what we announced: one that is negotiating is Consistent or Inconsistent to it (engine.md 5.6). */
   readonly ownDiskAsSeen: DiskState;
   readonly peerDisk: DiskState;
   readonly peerRole: Role;
@@ -68,7 +68,11 @@ export function makeView(
       flags: uuids.flags,
     },
     ownDisk: negotiating ? fromMetadata : disk,
-    ownDiskAsSeen: negotiating ? DiskState.Consistent : disk,
+    ownDiskAsSeen: negotiating
+      ? fromMetadata === DiskState.Inconsistent
+        ? fromMetadata
+        : DiskState.Consistent
+      : disk,
     peerDisk,
     peerRole,
     attach,

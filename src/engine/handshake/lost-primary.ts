@@ -86,7 +86,9 @@ function tellOthersOfLostPrimary(lost: Connection, primary: LostPrimary): void {
     const hasToldBefore = hasNode(primary.lostBeforeBy, other.peerNodeId);
     for (const peerDevice of diskful) {
       const { device } = peerDevice;
-      const own = device.now.disk >= DiskState.Inconsistent ? currentUuidOf(device) : 0n;
+      // From a Primary this packet names the UUID that it writes under.
+      const least = lost.resource.now.role === Role.Primary ? DiskState.UpToDate : DiskState.Inconsistent;
+      const own = device.now.disk >= least ? currentUuidOf(device) : 0n;
       const uuid = own || device.exposedUuid;
       sendCurrentUuid(peerDevice, uuid, weakNodes(committedDevice(device), 'old'));
       if (peerDevice.reconciliation !== 'resync')

@@ -76,7 +76,7 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
   });
 }
 
-/** A comparison during the resync asked for one that could not begin meanwhile; the peer came to the same result. */
+/** A comparison during the resync asked for one that could not begin meanwhile; the peer has probably come to the same result. */
 export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void {
   if (peerDevice.session.resyncAgain === 0) return;
   peerDevice.session.resyncAgain--;
@@ -86,6 +86,7 @@ export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void 
     changeState(peerDevice.resource, { tag: 'resync-again', verbose: true }, () => {
       peerDevice.next.repl = repl;
     });
+    expectBitmap(peerDevice.connection, [peerDevice]);
   });
 }
 /** Part of every commit: a resync that was postponed is off with either disk. */

@@ -63,7 +63,7 @@ function replaceInconsistent({ self, peer }: View): Strategy | undefined {
 }
 
 function asDisksDemand(view: View, decision: Decision): Strategy {
-  const { peerDevice, ownDisk, peerDisk, self, peer } = view;
+  const { peerDevice, ownDiskAsSeen: ownDisk, peerDisk, self, peer } = view;
   const { agreedProtocol } = peerDevice.connection;
   const strategy = overrideByDisks(decision, { own: ownDisk, peer: peerDisk }, self, peer, agreedProtocol);
   if (strategy === undefined) return decision.strategy;
@@ -202,7 +202,8 @@ export function refuseTargetAsPrimary(view: View, decision: Decision, strategy: 
   if (strategy.kind !== 'target' || strategy.how === 'if-both-failed') return strategy;
   // Whatever its meta-data say, the application reads nothing from a disk that is being attached.
   if (resource.now.role !== Role.Primary || device.now.disk < DiskState.Consistent) return strategy;
-  if (view.selfBits === 0 && view.peerBits === 0 && strategy.how === 'use-bitmap') return strategy;
+  const copiesNothing = view.selfBits === 0 && view.peerBits === 0 && strategy.how === 'use-bitmap';
+  if (copiesNothing && (view.attach || view.peerDisk === DiskState.UpToDate)) return strategy;
   switch (connection.options.rrConflict) {
     case 'violently':
       logLine(peerDevice, 'warning', 'Becoming SyncTarget, violating the stable-dataassumption');

@@ -1,6 +1,7 @@
 import { type PacketOf } from '../../wire/packets';
 import { unallocatedNode, UUID_NOT_IN_SYNC, uuidLists } from '../../wire/uuids110';
-import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { MAX_NODES, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
+import { relationTo } from './lineage';
 
 /** A peer's UUIDs as last received (engine.md 1.4, wire-protocol.md p_uuids110). */
 export interface PeerUuids {
@@ -54,4 +55,15 @@ export function uuidsOfCurrent(current: bigint, nodeMask: NodeMask): PeerUuids {
 export function readBitmapUuid(uuid: bigint | undefined): 'in-sync' | 'differs' | 'behind' {
   if (uuid === undefined || uuid === 0n) return 'in-sync';
   return uuid === UUID_NOT_IN_SYNC ? 'differs' : 'behind';
+}
+
+/** The peer is about to take a Primary's new current UUID, and to leave the `weak` nodes at the present one. It says so only later. */
+export function assumeNewCurrent(uuids: PeerUuids, uuid: bigint, weak: NodeMask): void {
+  const { currentUuid, bitmapUuids, historyUuids } = uuids;
+  if (relationTo(uuids, uuid) === 'unknown' && uuids.knownNodes !== NO_NODES) {
+    for (const node of nodesIn(weak & uuids.knownNodes)) bitmapUuids[node] ||= currentUuid;
+    historyUuids.unshift(currentUuid);
+    historyUuids.pop();
+  }
+  uuids.currentUuid = uuid;
 }

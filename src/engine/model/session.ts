@@ -48,6 +48,9 @@ export class Session {
   /** `DeviceIo.writtenSectors` when the handshake began. */
   writtenBefore: number | undefined;
 
+  /** While UUIDs wait to be stored: what is to be sent after them. */
+  behindUuids: (() => void)[] | undefined;
+
   /** P_SCRUB_NOTE packets received. */
   scrubNotes = 0;
 

@@ -2,6 +2,7 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/extents';
+import { currentUuidOf } from '../facts/data-trust';
 import { isConnected, isSync, peerSays } from '../facts/derived';
 import { APP_WRITES, IntervalKind } from '../model/interval-set';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
@@ -27,11 +28,13 @@ function isComparable(peerDevice: PeerDevice): boolean {
   const { now, bitmapSlot, connection, device } = peerDevice;
   if (bitmapSlot < 0 || !isConnected(connection)) return false;
   if (isSync(now.repl)) return true;
-  const { Established } = ReplicationState;
-  // It may be getting writes that we are not.
-  if (device.now.disk !== DiskState.UpToDate) return false;
-  return now.repl === Established && now.pdsk === DiskState.UpToDate && !isElsewhere(peerDevice);
+  // Else it may be getting writes that we are not.
+  const isAsGood =
+    now.pdsk === device.now.disk && (now.pdsk === DiskState.UpToDate || isOutdatedAlike(peerDevice));
+  return now.repl === ReplicationState.Established && isAsGood && !isElsewhere(peerDevice);
 }
+const isOutdatedAlike = ({ now, uuids, device }: PeerDevice): boolean =>
+  now.pdsk === DiskState.Outdated && sameUuid(uuids?.currentUuid ?? 0n, currentUuidOf(device));
 const isElsewhere = (peerDevice: PeerDevice): boolean =>
   peerDevice.data.tookOtherData || isAhead(peerDevice) || keepsBitsForUs(peerDevice);
 

@@ -5,7 +5,7 @@ import { sendBitmap, startFullSync } from '../data/resync/bitmap-exchange';
 import { resyncStopped } from '../data/resync/follow-state';
 import { syncPostponedStorage } from '../data/resync/new-storage';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
-import { beginResync } from '../data/resync/resync-start';
+import { beginResync, watchDecision } from '../data/resync/resync-start';
 import { announcePeerReplication } from '../data/resync/without-replication';
 import { settleDifferences } from '../data/verify/settle-differences';
 import { startVerify } from '../data/verify/verify-run';
@@ -31,7 +31,7 @@ import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../m
 import { writeBitmapLazily } from '../out-of-sync/lazy-bitmap';
 import { notePeersBits } from '../out-of-sync/peer-data';
 import { announceNeighbour } from '../out-of-sync/peers-in-sync';
-import { noteAnnouncedOutOfSync, sendSizes, sendState, sendUuids } from '../send/announce';
+import { noteAnnouncedOutOfSync, sendBehindUuids, sendSizes, sendState, sendUuids } from '../send/announce';
 import { runHelper } from '../send/run-helper';
 import { createNeededUuid, hasRefusedWrites } from '../uuid/create-needed-uuid';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
@@ -84,7 +84,11 @@ export function deferPeerDevice(
   const { WFBitMapS } = ReplicationState;
   if (peer.old.repl !== WFBitMapS && peer.new.repl === WFBitMapS && peerDevice.now.repl === WFBitMapS) {
     setUnflushedOutOfSync(peerDevice);
-    sendBitmap(peerDevice);
+    const stands = watchDecision(peerDevice);
+    sendBehindUuids(
+      peerDevice,
+      () => stands() && peerDevice.now.repl === WFBitMapS && sendBitmap(peerDevice),
+    );
   }
   const attached = node.old.disk === DiskState.Attaching && node.new.disk >= DiskState.Negotiating;
   if (attached && connected()) {

@@ -16,7 +16,7 @@ import { noteNeededUuids } from '../state/need-new-uuid';
 import { askCluster } from '../twopc/ask-cluster';
 import { noteLastWrites } from '../uuid/last-writes';
 import { noteNodeData } from '../uuid/note-node-data';
-import { forgetUnusedOnDisk, takeBackOnDemotion } from '../uuid/unused-uuids';
+import { forgetUnusedOnDisk, takeBackUnstored, takeBackOnDemotion } from '../uuid/unused-uuids';
 import { finishLink } from './finish-link';
 import { type FinishNotes, finishPeerDevice, finishReplication } from './finish-peer';
 import { updateMetadataFlags } from './metadata-flags';
@@ -82,7 +82,10 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
     device.newUuid.withdraw();
     takeBackOnDemotion(device);
   }
-  if (sharesCurrentUuid(change, node)) forgetUnusedOnDisk(device);
+  const isShared = sharesCurrentUuid(change, node);
+  const isOutdated = node.old.disk > DiskState.Outdated && node.new.disk === DiskState.Outdated;
+  if (isShared || isOutdated) takeBackUnstored(device);
+  if (isShared) forgetUnusedOnDisk(device);
 }
 
 /** From now on writes may complete under it here, or on a peer that learns it. */

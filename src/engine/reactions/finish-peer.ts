@@ -21,7 +21,7 @@ import { reviewPostponedResyncs } from '../handshake/resync-after-unstable';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
 import { notePeerData, noteResyncDecided } from '../out-of-sync/peer-data';
 import { announceDagtag } from '../send/packet-sender';
-import { expectAnswerTo } from '../state/peer-reports';
+import { expectAnswerTo, reviewExposedByPeer } from '../state/peer-reports';
 import { compareAtNextState } from '../twopc/exchange';
 import { noteResyncStart } from '../uuid/resync-uuids';
 
@@ -62,7 +62,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
     resumeActivityLog(node.device);
   }
   notePeerData(node, peer);
-
+  reviewExposedByPeer(peer);
   reviewPostponedResyncs(node, peer);
 }
 

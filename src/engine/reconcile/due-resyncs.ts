@@ -26,7 +26,9 @@ export interface DueResync {
     /** The peer has a later UUID: both compare again. */
     | 'compare'
     /** Our disk is Inconsistent, or behind a diskless Primary: the best of the UpToDate peers is asked. */
-    | 'find-source';
+    | 'find-source'
+    /** No disk is UpToDate, and a diskless Primary works on our UUID: their handshake raises our disk, if it lacks nothing. */
+    | 'reconnect';
   /** Milliseconds for which it has to be due, since others may make it needless. Infinity: something else has to end first. */
   readonly patience: number;
 }
@@ -132,6 +134,8 @@ function dueByDisks(device: Device): DueResync[] {
     return due('find-source', ahead, unlessHeld(PATIENCE_WITHOUT_OFFER));
   if (ahead !== undefined) return due('compare', ahead, patience);
   if (device.resource.now.role === Role.Primary || !mayReturnToUpToDate(node, 'new')) return [];
+  if (!node.peers.some((peer) => peer.new.pdsk === UpToDate))
+    return due('reconnect', device.peerDevices.find(waitsForOurData), patience);
   return due('catch-up', sources.find(hasOurUuid), patience);
 }
 
@@ -141,6 +145,10 @@ const bringsNothing = ({ now: { repl } }: PeerDevice): boolean =>
 
 const isDisklessPrimary = ({ connection, now }: PeerDevice): boolean =>
   connection.now.peerRole === Role.Primary && now.pdsk === DiskState.Diskless;
+
+/** Under fencing a lost connection would cost us the host. */
+const waitsForOurData = (peer: PeerDevice): boolean =>
+  isDisklessPrimary(peer) && hasOurUuid(peer) && peer.connection.options.fencing === 'dont-care';
 
 const isSource = ({ now: { repl, pdsk } }: PeerDevice): boolean =>
   repl === ReplicationState.Established && pdsk === UpToDate;

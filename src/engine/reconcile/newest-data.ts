@@ -1,9 +1,9 @@
 /**
- * A Primary without a disk outdates the disks that it leaves, and raises them when it returns. If it returns as a Secondary, as after a
- * reload that lost its links or its power, no disk would ever be UpToDate again.
+ * Two ways to disks that are all Outdated and have every write. A Primary without a disk outdates the disks that it leaves, and may return as
+ * a Secondary, as after a reload that lost its power. And a disk that fails stores Outdated if another is UpToDate, which may fail at the same moment.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { currentUuidOf } from '../facts/data-trust';
+import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
@@ -16,12 +16,14 @@ export function raiseNewestData(device: Device): void {
   changeState(device.resource, { tag: 'newest-data' }, () => void raiseDisk(device, 'diskless-primary'));
 }
 
-/** All nodes are here, the Primary that has left among them, and all disks are equal. */
-function hasNewestData({ now, resource, peerDevices }: Device): boolean {
+/** All nodes are here, and all disks are equal. */
+function hasNewestData(device: Device): boolean {
+  const { now, resource, peerDevices, lastDiskUuid } = device;
   if (now.disk !== DiskState.Outdated || resource.now.role !== Role.Secondary) return false;
   if (resource.options.quorum === QUORUM_OFF || !peerDevices.every(agrees)) return false;
   // A blank disk may have replaced the only one with newer data. Then only a diskless Primary's memory tells.
   const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
+  if (!hasFilledDisk && sameUuid(lastDiskUuid, currentUuidOf(device))) return true;
   return peerDevices.some(
     (peer) => hasLeftAsPrimary(peer) && (!hasFilledDisk || (!wantsBitmap(peer) && hasOurUuid(peer))),
   );
@@ -37,5 +39,5 @@ function agrees(peer: PeerDevice): boolean {
   if (now.repl !== ReplicationState.Established || connection.now.peerRole !== Role.Secondary) return false;
   if (wantsBitmap(peer))
     return now.pdsk === DiskState.Outdated && hasOurUuid(peer) && outOfSyncBits(peer) === 0;
-  return hasOurUuid(peer) || uuids?.currentUuid === 0n;
+  return uuids !== undefined && !isUnknownTo(peer.device, uuids.currentUuid);
 }

@@ -1,10 +1,11 @@
 /** Starts each resync that has been due for long enough (due-resyncs.ts). Nobody has to remember to try again: what stays due is tried again. */
 import { StateCode } from '../../control/contract/codes';
-import { ReplicationState } from '../../control/contract/states';
+import { ConnectionState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { tryToGetResync } from '../handshake/get-resync';
 import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
 import { outOfSyncBits } from '../model/meta-data';
+import { logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { noteResyncRefused } from '../out-of-sync/peer-data';
 import { type TimerHandle } from '../ports';
@@ -67,6 +68,11 @@ function start(due: DueResync, done: () => void): void {
   const { peer, kind } = due;
   if (kind === 'find-source') {
     tryToGetResync(peer.device);
+    return done();
+  }
+  if (kind === 'reconnect') {
+    logLine(peer, 'info', 'The Primary waits for our data, connecting again.');
+    peer.resource.host.actions.failConnection(peer.connection, ConnectionState.NetworkFailure);
     return done();
   }
   if (kind === 'compare') {

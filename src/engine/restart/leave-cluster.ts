@@ -5,6 +5,7 @@ import { disconnect } from '../admin/disconnect';
 import { flushDisks } from '../admin/suspend-io';
 import { resourceOptions } from '../apply-options';
 import { DiskBatch } from '../disk/disk-batch';
+import { isDetached } from '../facts/data-trust';
 import { votesNeeded } from '../facts/quorum';
 import { type Host } from '../host';
 import { type Connection, type Resource, wantsBitmap } from '../model/objects';
@@ -74,6 +75,12 @@ export function whyNotNow(snapshot: ResourceSnapshot): string | undefined {
 export const hasPrimaryPeer = ({ connections }: Resource): boolean =>
   connections.some(({ now }) => now.peerRole === Role.Primary);
 
+/** The record for the next daemon was made before. Call the result to learn whether it is still true. */
+function watchDisks({ devices }: Resource): () => string | undefined {
+  const attached = devices.filter(({ now }) => !isDetached(now.disk));
+  return () => (attached.some(({ now }) => isDetached(now.disk)) ? 'its disk has just failed' : undefined);
+}
+
 /**
  * Finds out, without changing anything, whether leaving would be quick: the disks answer, and the peers have all writes.
  * `done` gets what is still not so after `patience` milliseconds. The caller holds back new requests.
@@ -85,6 +92,7 @@ export function drain(
 ): void {
   const { ports } = resource.host;
   const deadline = ports.scheduler.now() + patience;
+  const lostDisk = watchDisks(resource);
   let isFlushed = false;
   const flushes = new DiskBatch(() => (isFlushed = true));
   for (const device of resource.devices) flushDisks(device, flushes.add());
@@ -92,7 +100,7 @@ export function drain(
   const look = (): void => {
     startNewEpoch(resource);
     flushPeerAck(resource);
-    if (isFlushed && resource.io.logHead === undefined) done(undefined);
+    if (isFlushed && resource.io.logHead === undefined) done(lostDisk());
     else if (ports.scheduler.now() < deadline) ports.scheduler.after(LOOK, { onTimer: look });
     else done(isFlushed ? 'a peer has not received all writes yet' : 'its disk does not answer');
   };
@@ -112,7 +120,9 @@ export function leavePeers(resource: Resource, done: (refusal: string | undefine
   const rivals = resource.connections
     .flatMap(({ peerDevices }) => peerDevices)
     .filter(({ now }) => resource.now.role === Role.Primary && now.pdsk === DiskState.UpToDate);
+  const lostDisk = watchDisks(resource);
   const leave = ([connection, ...rest]: readonly Connection[]): void => {
+    if (lostDisk() !== undefined) return done(lostDisk());
     if (connection === undefined) {
       // A connection that breaks meanwhile counts as disconnected, too.
       const missed = rivals.find(

@@ -201,12 +201,8 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   if (
     hasUnstoredUuid(device) ||
     (confirms && device.now.disk === DiskState.UpToDate && device.vote.isStoring)
-  ) {
-    const { session } = peerDevice;
-    return syncMetadata(device, (error) => {
-      if (error === 0 && peerDevice.session === session) sendUuids(peerDevice, extra, weak);
-    });
-  }
+  )
+    return sendWhenStored(peerDevice, () => sendUuids(peerDevice, extra, weak));
   const { superblock } = device.backing;
   const { uuid, syncTarget } = resolvedCurrent(device, peerDevice);
   const flags = announcedFlags(peerDevice, syncTarget, extra);
@@ -232,6 +228,20 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     dirtyBits,
   });
 }
+
+/** The peer judges a state or a bitmap by the UUIDs that it has last received, so these wait behind UUIDs that are not stored yet. */
+function sendWhenStored(peerDevice: PeerDevice, sendUuidsNow: () => void): void {
+  const { session } = peerDevice;
+  const held = (session.behindUuids ??= []);
+  syncMetadata(peerDevice.device, (error) => {
+    if (peerDevice.session !== session) return;
+    if (session.behindUuids === held) session.behindUuids = undefined;
+    if (error === 0) sendUuidsNow();
+    for (const send of held.splice(0)) sendBehindUuids(peerDevice, send);
+  });
+}
+export const sendBehindUuids = ({ session }: PeerDevice, send: () => void): void =>
+  void (session.behindUuids?.push(send) ?? send());
 
 export function sendCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weak: NodeMask): void {
   if (!peerDevice.connection.capabilities.followsNewUuids) return;
@@ -266,13 +276,11 @@ export function stateWord(peerDevice: PeerDevice): number {
 export function sendState(peerDevice: PeerDevice): void {
   const { connection, device } = peerDevice;
   if (connection.capabilities.speaks84) return device.resource.host.actions.drbd84.sendState(peerDevice);
-  const state = stateWord(peerDevice);
-  connection.link.sendData({
-    type: 'P_STATE',
-    volume: device.vnr,
-    state: stateToWire(state, connection.agreedProtocol),
+  sendBehindUuids(peerDevice, () => {
+    const state = stateToWire(stateWord(peerDevice), connection.agreedProtocol);
+    connection.link.sendData({ type: 'P_STATE', volume: device.vnr, state });
+    noteAnnounced(peerDevice, { disk: device.now.disk });
   });
-  noteAnnounced(peerDevice, { disk: device.now.disk });
 }
 /** After a demotion. */
 export function sendRole(connection: Connection): void {

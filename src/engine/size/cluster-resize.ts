@@ -79,8 +79,6 @@ export function adoptAgreedSize(
     logLine(device, 'info', 'Writing the whole bitmap, size changed');
     persistSize(device);
   }
-  for (const { sizes } of device.peerDevices)
-    if (sizes.maxSize > 0) sizes.maxSize = Math.max(sizes.maxSize, agreed.size);
   host.deviceResized(device);
   host.notices.deviceChanged(device);
   if (grown && !resync) logLine(device, 'info', 'Resync of new storage suppressed with --assume-clean');
@@ -102,7 +100,7 @@ function resyncNewStorage(peerDevice: PeerDevice, agreed: AgreedSize): void {
     peerDevice.next.repl = repl;
   });
 }
-/** The Primary has gone on without it since the size was agreed. */
+/** The Primary has created a current UUID without this peer since the size was agreed. */
 function hasMissedUuid({ device, peerNodeId, uuids }: PeerDevice): boolean {
   const { currentUuid, peers } = superblockOf(device);
   return peers[peerNodeId]?.bitmapUuid !== 0n && !sameUuid(uuids?.currentUuid ?? 0n, currentUuid);

@@ -29,6 +29,10 @@ export function persistSize(device: Device): void {
 /** False: it has that size already. */
 export function setSize(device: Device, size: number): boolean {
   if (device.size === size) return false;
+  // It grows only when all disks have room: what peers have told us may be from before that.
+  if (device.size > 0)
+    for (const { sizes } of device.peerDevices)
+      if (sizes.maxSize > 0) sizes.maxSize = Math.max(sizes.maxSize, size);
   device.size = size;
   logLine(device, 'info', `size = ${sizeText(size)}`);
   return true;

@@ -1,17 +1,34 @@
 /** The only writer of what a peer has said of itself, in either protocol, or is known to have done without saying so. */
-import { type DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isDetached } from '../facts/data-trust';
 import { isStartingSync } from '../facts/derived';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type PeerUuids } from '../model/peer-uuids';
+import { type PeerDeviceChange } from '../model/state-change';
 
 /** Undefined: a DRBD 8.4 without a disk, which has none. */
 export function notePeerUuids(peer: PeerDevice, uuids: PeerUuids | undefined): void {
   peer.uuids = uuids;
   peer.session.uuidsReceived = uuids !== undefined;
 }
-/** 0: it works on its own disk. */
+/** 0: it works on its own disk, or has not said. */
 export function noteExposedByPeer({ session }: PeerDevice, uuid: bigint): void {
   session.primaryWorksOn = uuid;
+}
+
+/** Part of every commit. */
+export function reviewExposedByPeer({
+  peerDevice: { session, uuids },
+  link,
+  old,
+  new: now,
+}: PeerDeviceChange): void {
+  // A Secondary follows newer UUIDs without telling.
+  if (link.old.peerRole === Role.Secondary && link.new.peerRole === Role.Primary) session.primaryWorksOn = 0n;
+  // What a Primary has said last may be of a disk that was behind, and that it has lost now.
+  const isLost = old.pdsk > DiskState.Failed && old.pdsk < DiskState.Consistent && isDetached(now.pdsk);
+  if (isLost && link.new.peerRole === Role.Primary && uuids !== undefined && session.primaryWorksOn !== 0n)
+    uuids.currentUuid = session.primaryWorksOn;
 }
 
 export function noteReportedDisk(peer: PeerDevice, disk: DiskState): void {

@@ -32,7 +32,7 @@ import { beginHandshake, endSession, isComparing84 } from './exchange';
 import { noteVoteGiven } from './keep-votes';
 import { largestSize } from './largest-size';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
-import { restoreUpToDate, storesOutdated } from './store-outdated';
+import { outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
 
 const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
@@ -333,6 +333,7 @@ class Coordinator implements LocalTransaction {
     const { resource, outcome, change } = this;
     // Its vote is stale: a commit would outdate every disk for a Primary that may be dead.
     if (lostSincePrepare(resource, outcome.primaryNodes) !== NO_NODES) return StateCode.ConcurrentStateChange;
+    if (change.kind === 'empty' && outdatesFirst(resource, outcome)) return StateCode.ConcurrentStateChange;
     const roleChange = changedField(this.word, 'role');
     const promoting = roleChange === Role.Primary && change.kind !== 'connect';
     const staysPrimary =

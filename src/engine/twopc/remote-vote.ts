@@ -1,6 +1,6 @@
 /** A participant's own vote. */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isAboutToLeaveBehind } from '../facts/left-in-order';
 import { openersInShort } from '../facts/opener-texts';
 import { changedField } from '../model/change-words';
@@ -24,6 +24,7 @@ export function validate(remote: RemoteTransaction): Vote {
     (isOfferOfOtherData(remote.edit, affected) || isOfferOfOldData(remote.edit, affected))
   )
     return 'no';
+  if (isOfferBeforeOurEnd(remote)) return 'retry';
   if (takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
   const code = changeState(
     resource,
@@ -52,6 +53,13 @@ function createsUuidFirst({ resource, affected, edit }: RemoteTransaction): bool
   const devices = resource.devices.filter(isAboutToLeaveBehind);
   for (const device of devices) resource.host.actions.createNeededUuid(device);
   return devices.length > 0;
+}
+
+/** The initiator has ended a resync that we are yet to begin, when our handler returns. We would take the two for one. */
+function isOfferBeforeOurEnd({ affected, packet }: RemoteTransaction): boolean {
+  const peer = affected?.peerDevice(packet.volume);
+  const isResync = (changedField(packet, 'conn') ?? 0) > ReplicationState.Established;
+  return isResync && peer?.decision?.endedAs !== undefined && peer.now.repl > ReplicationState.Established;
 }
 
 const isFarPromotion = (remote: RemoteTransaction): boolean =>

@@ -4,16 +4,24 @@
  */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
+import { neighbours } from '../facts/far-primaries';
 import { changedField, type ChangeWord } from '../model/change-words';
 import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
 import { type Device, type Resource } from '../model/objects';
+import { arePrimariesIncapable, type ClusterOutcome } from '../model/twopc-state';
+import { complement, NO_NODES } from '../node-mask';
 import { QUORUM_OFF } from '../options';
+import { noteFarPrimaries } from '../state/note-far-primaries';
+import { changeState } from '../state/transaction';
 import { whenAll } from '../when-all';
 
 const { WAS_UP_TO_DATE } = DeviceFlag;
 
 const goodDisks = ({ devices, options }: Resource): Device[] =>
   devices.filter(({ now }) => options.quorum !== QUORUM_OFF && now.disk > DiskState.Outdated);
+
+const hasStoredUpToDate = ({ backing }: Device): boolean =>
+  ((backing?.superblockWriter.durable.flags ?? 0) & WAS_UP_TO_DATE) !== 0;
 
 /** `own`: the field of the word that speaks of our disk. True: `stored` is called when that is over. */
 export function storesOutdated(
@@ -27,11 +35,24 @@ export function storesOutdated(
     changedField(word, own) !== DiskState.Outdated
   )
     return false;
-  const due = goodDisks(resource).filter(
-    ({ backing }) => ((backing?.superblockWriter.durable.flags ?? 0) & WAS_UP_TO_DATE) !== 0,
-  );
+  const due = goodDisks(resource).filter(hasStoredUpToDate);
   if (due.length > 0) whenAll(due, (device, done) => storeFlag(device, 0, done), stored);
   return due.length > 0;
+}
+
+/**
+ * A far Primary takes the initiator of an empty change for Outdated. True: our disk has yet to store that. The change is tried again, so
+ * that a disk which hangs keeps no other node's change waiting.
+ */
+export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): boolean {
+  const isFar = (outcome.primaryNodes & complement(neighbours(resource))) !== NO_NODES;
+  if (resource.options.quorum === QUORUM_OFF || !isFar || arePrimariesIncapable(outcome)) return false;
+  changeState(resource, { tag: 'lost-peer', verbose: true }, () =>
+    noteFarPrimaries(resource, outcome.primaryNodes, false),
+  );
+  return resource.devices.some(
+    (device) => device.now.disk === DiskState.Outdated && hasStoredUpToDate(device),
+  );
 }
 
 /** A two-phase commit is over, and may have left the disks as they were. */

@@ -3,18 +3,27 @@
  * quorum rests on a tiebreaker, on a peer that is not UpToDate or on a peer's report has no such majority, and the lost
  * peer may still be running: it asks the cluster before it writes again.
  */
+import { DiskState, ReplicationState } from '../../control/contract/states';
 import { awaitsPrecedence } from '../facts/far-primaries';
 import { computeQuorum } from '../facts/quorum-view';
-import { type Device } from '../model/objects';
+import { type Device, type PeerDevice } from '../model/objects';
 import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
+import { hasNode } from '../node-mask';
 import { QUORUM_OFF } from '../options';
 import { askCluster } from '../twopc/ask-cluster';
 
 const lacksMajority = (device: Device): boolean =>
   device.resource.options.quorum !== QUORUM_OFF &&
   device.now.haveQuorum &&
-  !computeQuorum(committedDevice(device), 'new').byUpToDateDisks;
+  (!computeQuorum(committedDevice(device), 'new').byUpToDateDisks ||
+    device.peerDevices.some(isOutdatedFromAfar));
+
+/** It is no voter since a commit that others pass on to it, and that may not have arrived. */
+const isOutdatedFromAfar = ({ now, resource, peerNodeId }: PeerDevice): boolean =>
+  now.repl === ReplicationState.Off &&
+  now.pdsk === DiskState.Outdated &&
+  hasNode(resource.members, peerNodeId);
 
 /**
  * Before the UUID is created, possibly at once: the two-phase commit after the loss brings the peers' reports up to date, outdates the lost

@@ -1,8 +1,8 @@
 /** What a peer's UUIDs tell of resyncs that have ended elsewhere (engine.md 4.8). */
 import { ReplicationState } from '../../control/contract/states';
+import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { hasThirdNode } from '../facts/equal-uuids';
 import { resolvedCurrent } from '../facts/own-uuids';
 import { isAnnounced, sameUuid } from '../model/lineage';
 import {
@@ -79,11 +79,15 @@ function wasSyncedByOthers(
   bitsOfTarget: number,
   areWeTarget: boolean,
 ): boolean {
-  if (bitsOfTarget === 0 || !hasThirdNode(peerDevice)) return false;
+  const { device, resource, peerNodeId } = peerDevice;
+  // By the nodes that either side has announced: only one may have been told to forget the third.
+  const isThird = (slot: PeerSlot09, node: number): boolean =>
+    isAnnounced(slot) && node !== resource.nodeId && node !== peerNodeId;
+  if (bitsOfTarget === 0 || !superblockOf(device).peers.some(isThird)) return false;
   const { uuidFlags } = peerDevice.announced;
   const [source, target] = areWeTarget ? [flags, uuidFlags] : [uuidFlags, flags];
   const hasSurvived = (source & ~target & UUID_FLAG.RECONNECT) !== 0n;
-  const hasPrimary = ((currentUuid | superblockOf(peerDevice.device).currentUuid) & 1n) !== 0n;
+  const hasPrimary = ((currentUuid | superblockOf(device).currentUuid) & 1n) !== 0n;
   return !hasSurvived && !hasPrimary;
 }
 

@@ -11,9 +11,11 @@ import {
   peerKeepingItsUuid,
   servesData,
 } from '../facts/node-data';
+import { sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
+import { assumeNewCurrent } from '../model/peer-uuids';
 import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
@@ -55,7 +57,10 @@ export function newCurrentUuid(device: Device, forced: boolean, done: Settled = 
 }
 
 function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void {
-  rotateOnDisk(device, (outcome) => {
+  const { disk, haveQuorum } = device.now;
+  // A disk that hangs can take so long that another node has been promoted meanwhile.
+  const mayGoOn = (): boolean => device.now.disk >= disk && (device.now.haveQuorum || !haveQuorum);
+  rotateOnDisk(device, mayGoOn, (outcome) => {
     if (outcome === 'rotated') announceNewCurrent(device, forced);
     done(outcome !== 'failed');
   });
@@ -63,7 +68,8 @@ function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void 
 
 /** `new-current-uuid` (engine.md 4.11): whatever the disk's state is, and nobody is told. */
 export function newCurrentUuidByAdmin(device: Device, done: Done): void {
-  rotateOnDisk(device, (outcome) => {
+  const mayGoOn = (): boolean => device.now.disk >= DiskState.Negotiating;
+  rotateOnDisk(device, mayGoOn, (outcome) => {
     if (outcome === 'rotated') logNewCurrent(device);
     done();
   });
@@ -76,15 +82,14 @@ type Rotation = 'rotated' | 'needless' | 'failed';
  * A crash may tear the superblock. A UUID that will only be in the history has to be stored there before it is
  * replaced: else a node that has it would find a split brain.
  */
-function rotateOnDisk(device: Device, done: (outcome: Rotation) => void): void {
+function rotateOnDisk(device: Device, mayGoOn: () => boolean, done: (outcome: Rotation) => void): void {
   if (!isNeededOnDisk(device)) return done('needless');
   if (!isCurrentUnnamed(device)) return beginOnDisk(device, done);
   rememberCurrent(device);
   const stored = device.newUuid.store();
   syncMetadata(device, (error) => {
     stored();
-    if (error !== 0 || device.backing === undefined || device.now.disk < DiskState.Negotiating)
-      done('failed');
+    if (error !== 0 || device.backing === undefined || !mayGoOn()) done('failed');
     else beginOnDisk(device, done);
   });
 }
@@ -101,6 +106,8 @@ function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
   const stored = device.newUuid.store();
   syncMetadata(device, (error) => {
     stored();
+    // It was taken back meanwhile.
+    if (sameUuid(superblock.currentUuid, before.currentUuid)) return done('failed');
     // A disk that is being detached may have it, and no peer is told of what such a disk holds.
     const leaves = error === 0 && device.now.disk < DiskState.Negotiating;
     if (leaves || error !== 0) noteUnannounced(device, superblock.currentUuid, before.currentUuid);
@@ -161,7 +168,7 @@ function tellOfCurrent(device: Device, uuid: bigint): void {
   const weak = weakNodes(committedDevice(device), 'new');
   for (const peerDevice of device.peerDevices) {
     if (peerDevice.now.repl < ReplicationState.Established) continue;
-    if (peerDevice.uuids && !keepsItsUuid(peerDevice, weak)) peerDevice.uuids.currentUuid = uuid;
+    if (peerDevice.uuids && !keepsItsUuid(peerDevice, weak)) assumeNewCurrent(peerDevice.uuids, uuid, weak);
     sendCurrentUuid(peerDevice, uuid, weak);
   }
 }

@@ -6,10 +6,11 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
+import { hasOwnData } from '../facts/node-data';
 import { mayHaveEndedResync } from '../facts/absent-disk';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
-import { type NodeMask, NO_NODES, nodeBit } from '../node-mask';
+import { hasNode, type NodeMask, NO_NODES, nodeBit } from '../node-mask';
 import { QUORUM_OFF } from '../options';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './stored-uuids';
@@ -24,12 +25,16 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
   const { device, old, new: now } = node;
   for (const peer of node.peers) {
     const bit = nodeBit(peer.peerDevice.peerNodeId);
-    // The handshake has told.
-    if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off)
+    if (isCompared(peer))
       device.mayBeOnCurrent =
         (device.mayBeOnCurrent & ~bit) |
         (peer.new.pdsk >= DiskState.Outdated ? caughtUpWith(peer.peerDevice) : NO_NODES);
-    if (mayHaveEndedResync(peer) || isTargetLeftBehind(peer) || mayWorkOnOurData(node, peer))
+    if (
+      mayHaveEndedResync(peer) ||
+      isTargetLeftBehind(peer) ||
+      mayWorkOnOurData(change, peer) ||
+      mayBeSyncedByOthers(change, peer)
+    )
       device.mayBeOnCurrent |= bit;
     if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
       peer.peerDevice.refusedWrite = undefined;
@@ -40,6 +45,13 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.lostDiskUuid =
       old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
+}
+
+/** A handshake tells nothing of a disk that is detached. */
+function isCompared({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
+  const isSeen = ({ repl, pdsk }: typeof now): boolean =>
+    repl > ReplicationState.Off && (pdsk >= DiskState.Inconsistent || !wantsBitmap(peerDevice));
+  return isSeen(now) && !isSeen(old);
 }
 
 /** Absent nodes that are in sync with this peer, under our current UUID. A resync from here makes it forget that. */
@@ -68,19 +80,33 @@ const isTargetLeftBehind = ({ old, new: now }: PeerDeviceChange): boolean =>
  * A Primary without data of its own has the UUID of the disks that it works on, whatever its bitmap UUID says. If it
  * was frozen, it would take what another Primary has written under that UUID for its own, and keep writing.
  */
-function mayWorkOnOurData(node: DeviceChange, { peerDevice, link, old }: PeerDeviceChange): boolean {
-  const { bitmapUuid = 0n } = node.device.backing?.superblock.peers[peerDevice.peerNodeId] ?? {};
-  if (link.new.peerRole !== Role.Unknown || bitmapUuid === 0n) return false;
-  const wasSeenAtWork = link.old.peerRole === Role.Primary && old.pdsk < DiskState.UpToDate;
-  return wasSeenAtWork || (!wantsBitmap(peerDevice) && rejoins(node));
+function mayWorkOnOurData(
+  change: StateChange,
+  { peerDevice, link, old, new: now }: PeerDeviceChange,
+): boolean {
+  if (link.new.peerRole !== Role.Unknown) return false;
+  const { bitmapUuid = 0n, flags = 0 } =
+    peerDevice.device.backing?.superblock.peers[peerDevice.peerNodeId] ?? {};
+  if (link.old.peerRole === Role.Primary) return old.pdsk < DiskState.UpToDate && bitmapUuid !== 0n;
+  // Our own disk tells that already.
+  if (bitmapUuid === 0n && hasOwnData(peerDevice.device)) return false;
+  // We need not have seen who was Primary before us.
+  const isPromoted = change.old.role === Role.Secondary && change.new.role === Role.Primary;
+  const isVoter = now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0;
+  return (
+    isPromoted && (!wantsBitmap(peerDevice) || (isVoter && change.resource.options.quorum !== QUORUM_OFF))
+  );
 }
 
-/** We have not seen who was Primary meanwhile. */
-function rejoins({ device, old, new: now, peers }: DeviceChange): boolean {
-  if (device.resource.now.role === Role.Primary || now.disk !== DiskState.UpToDate) return false;
+/** Our neighbours reach it. A resync that one of them began while it knew of no Primary may end at any moment, without our next write. */
+function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean {
+  if (change.new.role !== Role.Primary || now.repl !== ReplicationState.Off || !wantsBitmap(peerDevice))
+    return false;
+  const joins = change.links.some(
+    (link) => link.old.peerRole === Role.Unknown && link.new.peerRole !== Role.Unknown,
+  );
   return (
-    old.disk !== DiskState.UpToDate ||
-    peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.repl !== ReplicationState.Off)
+    (joins || change.old.role !== Role.Primary) && hasNode(change.resource.members, peerDevice.peerNodeId)
   );
 }
 
@@ -112,6 +138,11 @@ export function noteUnconfirmed({ device, peerNodeId }: PeerDevice, former: bigi
 /** No absent node can have it. */
 export function noteNewCurrentUuid(device: Device): void {
   device.mayBeOnCurrent = NO_NODES;
+  for (const { now, peerNodeId } of device.peerDevices) {
+    const slot = device.backing?.superblock.peers[peerNodeId];
+    if (slot !== undefined && now.repl === ReplicationState.Off)
+      slot.flags = (slot.flags & ~PeerFlag.CONNECTED) >>> 0;
+  }
 }
 
 export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {

@@ -8,7 +8,7 @@ import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta
 import { hex16, logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { pauseReading } from '../model/packet-handler';
-import { type PeerUuids, uuidsOfCurrent } from '../model/peer-uuids';
+import { assumeNewCurrent, type PeerUuids, uuidsOfCurrent } from '../model/peer-uuids';
 import { type CreatedUuid } from '../model/session';
 import { hasNode, MAX_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { noteSentNewUuid } from '../out-of-sync/bitmap-basis';
@@ -33,7 +33,7 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
   const sources = device.peerDevices.filter(isSource);
   if (sources.length > 0) {
     for (const { uuids, peerNodeId } of sources)
-      if (uuids && !hasNode(weak, peerNodeId)) uuids.currentUuid = uuid;
+      if (uuids && !hasNode(weak, peerNodeId)) assumeNewCurrent(uuids, uuid, weak);
     return;
   }
   if (device.backing === undefined) {
@@ -157,15 +157,14 @@ export function followPrimaryAfterSync({ device, peerNodeId: source, rsStartUuid
       waitForSuperblock(primary);
     }
   }
-  const isNews = ({ session }: PeerDevice): boolean => !sameUuid(session.primaryWorksOn, rsStartUuid);
-  if (device.peerDevices.filter(isNews).some(worksOnUnknownUuid)) outdate(device);
+  if (device.peerDevices.some((peer) => worksOnUnknownUuid(peer, rsStartUuid))) outdate(device);
 }
 
-/** It has left our disk out of a UUID that our source had not received yet. */
-const worksOnUnknownUuid = ({ device, connection, now, session }: PeerDevice): boolean =>
-  connection.now.peerRole === Role.Primary &&
-  now.pdsk !== DiskState.UpToDate &&
-  isUnknownTo(device, session.primaryWorksOn);
+/** It has left our disk out of a UUID that our source had not received yet, or not stored. `left`: the UUID that we had before the resync. */
+function worksOnUnknownUuid({ device, connection, now, session, uuids }: PeerDevice, left: bigint): boolean {
+  const uuid = now.pdsk === DiskState.UpToDate ? (uuids?.currentUuid ?? 0n) : session.primaryWorksOn;
+  return connection.now.peerRole === Role.Primary && !sameUuid(uuid, left) && isUnknownTo(device, uuid);
+}
 /** It may have given that up, and have attached its disk. */
 function worksOnLast({ uuids }: PeerDevice, begun: readonly CreatedUuid[]): boolean {
   const last = begun.at(-1);

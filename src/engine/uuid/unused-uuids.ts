@@ -9,7 +9,7 @@ import { weakNodes } from '../facts/derived';
 import { follows } from '../facts/node-data';
 import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
 import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
-import { superblockOf, syncMetadata } from '../model/meta-data';
+import { hasUnstoredUuid, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { committedDevice, type DeviceChange } from '../model/state-change';
@@ -86,6 +86,11 @@ export function takeBackOnAttach(device: Device): void {
     sameUuid(uuid, device.exposedUuid) || reports.some((report) => relationTo(report, uuid) !== 'unknown');
   if (sameUuid(predecessor, device.exposedUuid) || (isKnown(predecessor) && !isKnown(currentUuidOf(device))))
     takeBackOnDisk(device);
+}
+
+/** Another node is about to work on our data. It has not heard of a UUID that a former Primary is still storing, as on a disk that hangs. */
+export function takeBackUnstored(device: Device): void {
+  if (hasUnstoredUuid(device) && device.resource.now.role !== Role.Primary) takeBackOnDisk(device);
 }
 
 /** Writes are about to complete under it, or a peer is about to learn it. False: it counted as used already. */

@@ -75,13 +75,77 @@ test.each([
     'power-off c, 270 ms; refuse-writes a; up c; mend a,; wait, until completion 2; refuse-writes c',
   ],
   ['two-disks-client', 'lag a b 36,; resize a, until a: Began resync; wait, 33 ms; refuse-writes a; mend a'],
+  ['two-disks-client-linstor', 'refuse-writes a; detach b; power-off b; up b; attach b'],
+  [
+    'two-disks-client-linstor',
+    'luck 5182; load seed=643 writers=2 burst=40 later=2 think=1 eager=1 flushes=0.03 zeros=0.2 scatter=0.3; unplug a c; heal a c,; wait; wait, 0.36 ms; freeze a,; wait, 65000 ms; thaw a, 6.2 ms',
+  ],
+  [
+    'three-disks',
+    'down b; hang a, until b: uuid_compare; mend a,; fail c flushes; fail a writes; mend c,; wait, until disk-operation 4; fail c flushes',
+  ],
+  [
+    'three-disks-linstor',
+    'lag a b 7.6 data,; lag b a 24 data,; jitter b a 19,; lag b c 4.7 control,; lag c b 24 data,; unplug c a; down a',
+  ],
+  ['four-disks-io-error', 'freeze a; resize b; hang c'],
+  [
+    'four-disks-client-two-copies',
+    'luck 37963; lag b d 1.6,; resize a, until disk-operation 3; kill c, until d: disk(; kill e',
+  ],
+  [
+    'four-disks-client-linstor',
+    'lag a d 1.2 data,; lag b a 0.8 data,; lag c a 0.6,; refuse-writes a; resize b; mend a,; power-off c, until packet 4; up c',
+  ],
+  [
+    'three-disks-io-error',
+    'luck 47569; volumes 2; load seed=313 writers=2 burst=0 later=2 think=1 flushes=0.4 reads=0.4 sectors=40; lag a c 14 data,; lag b a 32 data,; lag b c 4 data,; wait, 4.5 ms; half-reset c a,; remove b, 49 ms; crash a',
+  ],
+  ['three-disks', 'volumes 2; lag a b 1.5 data,; reload a, 0.29 ms; fail a volume 1, until change 4; mend a'],
+  ['tiebreaker-io-error', 'fail a writes,; fail b writes,; wait; mend a, 700 ms; mend b, 700 ms'],
+  [
+    'three-disks-io-error',
+    'fail a writes,; fail b writes,; fail c writes,; wait; mend a, 700 ms; mend b, 700 ms; mend c, 700 ms',
+  ],
+  ['three-disks-linstor', 'hang a,; hang c, until c: Resync done; reload b'],
+  [
+    'two-disks-client',
+    'load think=100; lag b c 0.24 control,; half-reset a c,; half-reset b c,; invalidate a',
+  ],
+  ['two-disks-client', 'cut b c; crash a; power-off b'],
+  ['three-disks-io-error', 'load eager=1 flushes=0.15 sectors=40 scatter=0.3; slow-disk b 50,; replace c'],
+  [
+    'two-disks-client',
+    'luck 28024; load seed=333 writers=2 burst=0 later=2 reads=0.4 blocks=4 sectors=12 scatter=0.3; slow-disk b 0.27,; wait, 0.061 ms; write,; reload c, until packet 1; wait, 6.4 ms; hang b',
+  ],
+  ['two-disks-client-both', 'fail b writes,; fail a writes'],
+  ['tiebreaker-io-error', 'lag a b 1.4,; lag a c 8.6 data,; fail a,; fail b'],
+  [
+    'three-disks',
+    'lag a b 9.6 data,; lag b a 35 data,; lag b c 20 data,; lag c b 77 control,; power-off c, until packet 3; write,; half-reset b a, 2.3 ms; reload b, until change 2; up c',
+  ],
+  [
+    'three-disks-io-error',
+    'load; lag b a 4.3,; lag c a 6 control,; freeze c; thaw c, until c: -> Inconsistent; wait, 0.37 ms; replace c, until change 1; freeze a',
+  ],
+  ['three-disks-client-io-error', 'lag d b 12 data,; crash c, until packet 3; wait, 0.29 ms; crash d'],
+  ['tiebreaker-linstor', 'hang a,; hang b, until b: -> Outdated; down a; mend b'],
+  [
+    'three-disks-io-error',
+    'lag a b 67 data,; lag c b 53,; wait, 29 ms; power-off a,; write,; power-off b; wait; resize c; up b, until change 1; up a',
+  ],
+  [
+    'three-disks',
+    'luck 64737; load seed=756 writers=2 later=6 think=100 flushes=0.03 zeros=0.2 sectors=40; slow-disk a 66,; reset a c, until packet 31; detach b,; reset a b',
+  ],
+  [
+    'four-disks',
+    'luck 3399; lag b d 0.18 data,; replace d, until packet 11; isolate a, 1700 ms; heal a d,; lag a d 1.6 control,; slow-disk d 1.1,; wait, until disk-operation 31; pull b, until a: -> Inconsistent; heal a c,; wait, 14 ms; heal a b,; lag a b 0.18 data,; lag b a 0.6 control,; wait, until a: Began resync; mend b',
+  ],
+  ['three-disks-linstor', 'hang b, until change 1; hang a, until disk-operation 31; down a; mend a,; mend b'],
+  ['three-disks-io-error', 'down c, until packet 10; cut a b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
-});
-
-test('a disk that has caught up behind the back of the Primary is left behind by a new UUID, at the price of a full sync', () => {
-  const history = [...(layouts.get('three-disks-io-error') ?? []), 'down c, until packet 10; cut a b'];
-  expect(playHistory(parseHistory(history.join('; ')))).toBe('c is synced as a whole');
 });
 
 test('a disk that has failed every read for a moment is detached, since it may have lost its cache', () => {

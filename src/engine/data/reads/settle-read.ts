@@ -18,7 +18,7 @@ import { QUORUM_OFF } from '../../options';
 import { whenAll } from '../../when-all';
 import { startWrite, writeFlow } from '../writes/admit-write';
 import { answer } from './ask-peer';
-import { readOwnCopy, readPeerCopies, upToDateBacking, upToDatePeers } from './copies';
+import { readOwnCopy, readPeerCopies, upToDateBacking } from './copies';
 
 const isSolePrimary = ({ resource: { now, options, connections } }: Device): boolean =>
   now.role === Role.Primary &&
@@ -121,7 +121,12 @@ function readAllCopies(
   const { device, sector, into } = request;
   const backing = upToDateBacking(device);
   const withPeers = (...own: (Uint8Array | undefined)[]): void =>
-    readPeerCopies(device, request, upToDatePeers, (copies) => done([...own, ...copies.values()]));
+    readPeerCopies(
+      device,
+      request,
+      () => device.peerDevices.filter(servesData),
+      (copies) => done([...own, ...copies.values()]),
+    );
   if (backing === undefined) withPeers();
   else readOwnCopy(backing, sector, new Uint8Array(into.length), withPeers);
 }

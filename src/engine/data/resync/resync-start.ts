@@ -96,7 +96,7 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   const done = peerDevice.decision?.endedAs;
   if (side === 'source' && done !== undefined) {
     // The target was through before our helper was (engine.md 5.6 step 3), be it that this resync is paused now.
-    afterDeferred(resource, () => finishResyncAsSource(peerDevice, done));
+    afterDeferred(resource, () => finishResyncAsSource(peerDevice, peerDevice.reportedDisk));
   }
 }
 

@@ -1,10 +1,11 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
-import { ConnectionState, Role } from '../../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { maxDiscardSize } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
 import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
 import { type ReceiveEpoch } from '../../model/io-state';
+import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type HandlerResult } from '../../model/packet-handler';
@@ -143,6 +144,11 @@ export function receiveBarrier(connection: Connection, barrier: number): void {
   finishEpochs(connection);
 }
 
+const differsFromGoodDisk = (peer: PeerDevice): boolean =>
+  peer.now.repl === ReplicationState.Established &&
+  peer.now.pdsk >= DiskState.Outdated &&
+  outOfSyncBits(peer) > 0;
+
 /** P_PEER_ACK: what becomes of all writes up to `dagtag`. False: there is no such write. */
 export function peerAckArrived(connection: Connection, mask: number, dagtag: number): boolean {
   const { io } = connection;
@@ -152,8 +158,9 @@ export function peerAckArrived(connection: Connection, mask: number, dagtag: num
     noteRecentWrite(write.peerDevice.device, connection.peerNodeId, write, mask);
     write.applyPeerAck(mask);
   }
-  // A forced demotion overtakes the peer acks of the writes that it fails. No new current UUID follows the bits that they set.
-  if (connection.now.peerRole !== Role.Primary) connection.resource.devices.forEach(reconcile);
+  // No change of state need follow the bits that it sets, or that a full activity log has set before it came.
+  for (const device of connection.resource.devices)
+    if (device.peerDevices.some(differsFromGoodDisk)) reconcile(device);
   return true;
 }
 

@@ -56,7 +56,7 @@ export function becameSafe(request: WriteRequest): void {
   }
 }
 
-/** A disk has dropped out, and until the others have stored a newer UUID it would pass for having their writes. */
+/** A disk has dropped out. Until the others have stored a newer UUID, its UUID says that it has their writes. */
 const awaitsNewUuid = (device: Device): boolean =>
   device.resource.now.role === Role.Primary &&
   device.now.disk !== DiskState.UpToDate &&
