@@ -140,6 +140,10 @@ export class BackingDevice implements MetaDataTarget {
     const inMemory = this.superblock.flags & DeviceFlag.PRIMARY_IND;
     return inMemory === 0 || this.superblockWriter.hasPrimaryFlag;
   }
+  /** A Primary's resent writes may come before the commit of the connect, which names its role. */
+  setPrimaryFlag(): void {
+    this.superblock.flags = (this.superblock.flags | DeviceFlag.PRIMARY_IND) >>> 0;
+  }
   storePrimaryFlag(waiter: DiskWaiter): void {
     this.superblockWriter.markDirty();
     this.superblockWriter.sync(waiter);

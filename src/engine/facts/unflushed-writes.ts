@@ -48,7 +48,7 @@ export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boo
 /** Is any write of the resource on its way? */
 export const hasWritesInLog = (resource: Resource): boolean => resource.io.logHead !== undefined;
 
-const wasRestarted = ({ uuids }: PeerDevice): boolean =>
+export const wasRestarted = ({ uuids }: PeerDevice): boolean =>
   uuids !== undefined && (uuids.flags & UUID_FLAG.RECONNECT) === 0n;
 
 /** The connecting peer was restarted before it had flushed all retained writes that it acknowledged, and we cannot resend them. */

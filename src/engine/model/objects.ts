@@ -218,7 +218,7 @@ export class Connection {
   leftInOrder = false;
   /** From its loss as a Primary until it connects again. */
   lostPrimary: LostPrimary | undefined;
-  /** Its role when the last connection ended. */
+  /** Its role when the last connection ended, or when it outdated us from afar. */
   lastPeerRole: Role = Role.Unknown;
 
   /** True on exactly one side: the one that accepted the control socket. */

@@ -17,7 +17,7 @@ import { askCluster } from '../twopc/ask-cluster';
 import { noteLastWrites } from '../uuid/last-writes';
 import { noteNodeData } from '../uuid/note-node-data';
 import { forgetUnusedOnDisk, takeBackUnstored, takeBackOnDemotion } from '../uuid/unused-uuids';
-import { finishLink } from './finish-link';
+import { finishLink, noteOutdatedFromAfar } from './finish-link';
 import { type FinishNotes, finishPeerDevice, finishReplication } from './finish-peer';
 import { updateMetadataFlags } from './metadata-flags';
 
@@ -86,6 +86,7 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   const isOutdated = node.old.disk > DiskState.Outdated && node.new.disk === DiskState.Outdated;
   if (isShared || isOutdated) takeBackUnstored(device);
   if (isShared) forgetUnusedOnDisk(device);
+  if (isOutdated) noteOutdatedFromAfar(device.resource, change.new.farPrimaries);
 }
 
 /** From now on writes may complete under it here, or on a peer that learns it. */

@@ -5,7 +5,7 @@ import { isDisconnectReason } from '../facts/derived';
 import { noteLostPrimary } from '../handshake/lost-primary';
 import { type Connection, type Resource } from '../model/objects';
 import { type LinkChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
-import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
 import { endSession } from '../twopc/exchange';
 import { keepVoteForLostPeer } from '../twopc/keep-votes';
@@ -51,6 +51,11 @@ export function finishLink(change: StateChange, link: LinkChange): void {
 export function noteFormerConnection(connection: Connection, peerRole: Role): void {
   connection.reconnect = true;
   connection.lastPeerRole = peerRole;
+}
+/** Our disk is Outdated for these Primaries, as if they had left us. */
+export function noteOutdatedFromAfar({ connections }: Resource, primaries: NodeMask): void {
+  for (const connection of connections)
+    if (hasNode(primaries, connection.peerNodeId)) connection.lastPeerRole = Role.Primary;
 }
 /** Nodes that reconnect with equal UUIDs count as in sync, but this disk had no part in connections that ended without it. */
 export function forgetFormerConnections({ connections }: Resource): void {

@@ -7,8 +7,10 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
+import { isDetached } from '../facts/data-trust';
 import { isOrBecomesSyncTarget } from '../facts/derived';
 import { servesData } from '../facts/node-data';
+import { wasRestarted } from '../facts/unflushed-writes';
 import { lineageOf, remembers, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
@@ -42,6 +44,7 @@ export class SameData {
   private seen: Resource | undefined;
   /** Each minor whose users saw the data of its own disk, as that was right after the attach. */
   private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
+  private readonly seenDetached = new Set<PeerDevice>();
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
@@ -59,7 +62,8 @@ export class SameData {
   }
   /** All data have been compared with the record: own disks are attached, and peers serve the other volumes. */
   isVerified({ devices, now }: Resource): boolean {
-    const isServed = (device: Device): boolean => this.isOnOwnDisk(device) || exposesPeersData(device);
+    const isServed = (device: Device): boolean =>
+      this.isOnOwnDisk(device) || (exposesPeersData(device) && !this.mayLackUnflushed(device));
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
@@ -86,6 +90,7 @@ export class SameData {
         this.doubt ??= 'a peer has different data';
     }
     for (const device of resource.devices) {
+      for (const peer of device.peerDevices) if (isDetached(peer.now.pdsk)) this.seenDetached.add(peer);
       const before = this.onOwnDisk.find(({ minor }) => minor === device.minor);
       this.doubt ??= before === undefined ? this.doubtOfPeers(device) : this.doubtOfDisk(before, device);
     }
@@ -131,10 +136,18 @@ export class SameData {
   private doubtOfPeers(device: Device): string | undefined {
     const { minor, exposedUuid, resource } = device;
     if (!exposesPeersData(device) || resource.now.role === Role.Primary) return undefined;
+    if (this.mayLackUnflushed(device) && this.missingPeers(resource, ConnectionState.Connected).length === 0)
+      return 'each disk with its data was attached anew, and may lack unflushed writes';
     const recorded = volumeOf(this.before, minor)?.exposedUuid;
     return recorded !== undefined && sameUuid(fromHex64(recorded), exposedUuid)
       ? undefined
       : 'a peer has newer data';
+  }
+
+  /** The writes that a diskless Primary retained are gone with its daemon. A disk that has stayed attached still has them. */
+  private mayLackUnflushed({ peerDevices }: Device): boolean {
+    const isNew = (peer: PeerDevice): boolean => wasRestarted(peer) || this.seenDetached.has(peer);
+    return this.before.snapshot.info.role === Role.Primary && peerDevices.filter(servesData).every(isNew);
   }
 
   /** Peers that have not compared their data with ours yet, of those whose connection was at least in that state. */

@@ -2,7 +2,7 @@
 import { errorCodeText, isSuccess, stateCodeText } from '../../control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { type ConnectionSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
-import { ConnectionState } from '../../control/contract/states';
+import { DiskState, ConnectionState } from '../../control/contract/states';
 import { type Answer } from '../admin/answer';
 import { attach } from '../admin/attach';
 import { handleRequest } from '../admin/handle-request';
@@ -73,10 +73,12 @@ export function diskSteps(
   { devices, info }: ResourceSnapshot,
   bitmaps: ReadonlyMap<number, FormerBitmap>,
 ): Step[] {
-  return devices.flatMap(({ minor, disk }) => {
+  return devices.flatMap(({ minor, disk, info: { disk: state } }) => {
     const steps: Step[] = [];
     const device = host.minors.get(minor);
-    if (disk !== undefined && device !== undefined && device.backing === undefined) {
+    // One that was just detached is named until it is closed.
+    const wasAttached = disk !== undefined && state !== DiskState.Diskless;
+    if (wasAttached && device !== undefined && device.backing === undefined) {
       const request = {
         command: 'attach',
         minor,

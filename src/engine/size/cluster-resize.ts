@@ -91,8 +91,10 @@ function resyncNewStorage(peerDevice: PeerDevice, agreed: AgreedSize): void {
   if (now.repl !== ReplicationState.Established || !bothHaveDisks || peerDevice.bitmapSlot < 0) return;
   const repl = sideInResync(peerDevice, agreed);
   if (repl === undefined) return;
-  if (repl === ReplicationState.SyncTarget && hasMissedUuid(peerDevice)) {
-    logLine(peerDevice, 'warning', 'The source of the new storage has older data, connecting again.');
+  // This resync exchanges no bitmaps.
+  const mayLackMore = device.now.disk < DiskState.UpToDate && now.pdsk >= DiskState.Outdated;
+  if (repl === ReplicationState.SyncTarget && (mayLackMore || hasMissedUuid(peerDevice))) {
+    logLine(peerDevice, 'warning', 'More than the new storage may be out of sync, connecting again.');
     return resource.host.actions.failConnection(peerDevice.connection, ConnectionState.NetworkFailure);
   }
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');

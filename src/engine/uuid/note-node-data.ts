@@ -91,11 +91,11 @@ function mayWorkOnOurData(
   // Our own disk tells that already.
   if (bitmapUuid === 0n && hasOwnData(peerDevice.device)) return false;
   // We need not have seen who was Primary before us.
-  const isPromoted = change.old.role === Role.Secondary && change.new.role === Role.Primary;
-  const isVoter = now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0;
-  return (
-    isPromoted && (!wantsBitmap(peerDevice) || (isVoter && change.resource.options.quorum !== QUORUM_OFF))
-  );
+  if (change.old.role !== Role.Secondary || change.new.role !== Role.Primary) return false;
+  const { leftInOrder, lastPeerRole } = peerDevice.connection;
+  if (change.resource.options.quorum === QUORUM_OFF)
+    return !wantsBitmap(peerDevice) && !(leftInOrder && lastPeerRole === Role.Secondary);
+  return !wantsBitmap(peerDevice) || (now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0);
 }
 
 /** Our neighbours reach it. A resync that one of them began while it knew of no Primary may end at any moment, without our next write. */

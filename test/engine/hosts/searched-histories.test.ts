@@ -144,6 +144,15 @@ test.each([
   ],
   ['three-disks-linstor', 'hang b, until change 1; hang a, until disk-operation 31; down a; mend a,; mend b'],
   ['three-disks-io-error', 'down c, until packet 10; cut a b'],
+  ['two-disks-client-io-error', 'unplug b c; resize a, until change 1; crash c'],
+  [
+    'tiebreaker-linstor',
+    'luck 59358; load later=6 reads=0.1 blocks=4 sectors=12; fail a writes 0.1, until change 3; reload a; mend a',
+  ],
+  ['tiebreaker', 'load burst=0; freeze a; write; crash b, until change 2; thaw a'],
+  ['two-disks-client-linstor', 'load; reset b c, until packet 2; write,; pull a; crash c'],
+  ['two-disks-client', 'load; cut b c; write,; pull a; crash c,; mend a'],
+  ['three-disks-linstor', 'isolate b; unplug c a; heal a c'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

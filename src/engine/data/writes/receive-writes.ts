@@ -66,6 +66,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
     ? overlapsOwnWrite(peerDevice, sector, sectors)
     : undefined;
   if (rival !== undefined) return rival;
+  if (connection.now.peerRole === Role.Unknown) backing.setPrimaryFlag();
   epoch.active++;
   io.countReceived(sectors);
   const write = new IncomingWrite(peerDevice, backing, packet, epoch);
