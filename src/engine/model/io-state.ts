@@ -191,6 +191,9 @@ export class DeviceIo {
     this.writtenSectors += sectors;
     if (isResync) this.resyncWrittenSectors += sectors;
   }
+  setBadRead(range: SectorRange | undefined): void {
+    this.badRead = range;
+  }
   countLostWrite(): void {
     this.lostWrites++;
   }

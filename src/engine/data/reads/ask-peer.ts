@@ -54,7 +54,7 @@ export function readAnswered(
   if (data.length === request.sectors * 512) peerDevice.io.countReceived(request.sectors);
   const { io } = request.device;
   if (io.badRead && request.wanted === 'any-disk' && without(io.badRead, [request]).length === 0)
-    io.badRead = undefined;
+    io.setBadRead(undefined);
   leavePeer(request);
   answer(request, 0);
   return true;

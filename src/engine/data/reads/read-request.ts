@@ -76,10 +76,10 @@ function noteBadRead({ device: { io, resource, backing }, sector, sectors }: Rea
   if (backing !== undefined) return;
   if (io.badRead === undefined)
     whenStateChanges(resource, () => {
-      io.badRead = undefined;
+      io.setBadRead(undefined);
       return true;
     });
-  io.badRead = { sector, sectors };
+  io.setBadRead({ sector, sectors });
 }
 
 /**

@@ -43,7 +43,7 @@ export function submit(request: WriteRequest): void {
   const { resource } = device;
   request.submittedAt = resource.host.ports.scheduler.now();
   noteOverwritten(device, request);
-  if (device.io.badRead && overlap(device.io.badRead, request)) device.io.badRead = undefined;
+  if (device.io.badRead && overlap(device.io.badRead, request)) device.io.setBadRead(undefined);
   appendToLog(resource, request);
   for (const peerDevice of device.peerDevices) {
     const { connection } = peerDevice;
