@@ -29,6 +29,7 @@ const may = {
     'lab',
     'rehearse',
     'drbdadm/report',
+    'drbdadm/check',
     'config',
     'language',
     'metadata',

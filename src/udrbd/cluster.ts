@@ -10,6 +10,8 @@ export interface ClusterNode {
   /** Undefined for a diskless node, such as a tiebreaker. */
   readonly disk: string | undefined;
   readonly minor: number;
+  /** Only if a hand edit has made it other than 0. */
+  readonly volume?: number;
 }
 
 export { MAX_PEERS_OF_INIT as MAX_PEERS } from '../config/file-of-init';

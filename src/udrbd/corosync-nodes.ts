@@ -15,7 +15,7 @@ export const corosyncEntry = ({ name, id, address }: ClusterNode): string =>
   `    node {\n        name: ${name}\n        nodeid: ${id + 1}\n        ring0_addr: ${address}\n    }`;
 
 /** With the nodes and addresses of `cluster`, and without the nodes that it has removed. */
-export function withCorosyncNodes(text: string, { nodes, removed }: Cluster): string {
+export function withCorosyncNodes(text: string, { nodes, removed }: Cluster, shown: string): string {
   const kept = text.replace(ENTRY, (entry) => {
     const node = nodes.find((one) => isEntryOf(entry, one));
     if (node === undefined) return removed.some((one) => isEntryOf(entry, one)) ? '' : entry;
@@ -24,11 +24,13 @@ export function withCorosyncNodes(text: string, { nodes, removed }: Cluster): st
   const entries = [...kept.matchAll(ENTRY)];
   const added = nodes.filter((node) => !entries.some(([entry]) => isEntryOf(entry, node)));
   const [last] = entries.slice(-1);
-  if (last === undefined) throw new SetupError('corosync.conf has no nodelist: add one');
+  const count = (brace: string): number => text.replace(/#.*/g, '').split(brace).length;
+  if (count('{') !== count('}')) throw new SetupError(`${shown} is cut off, or its braces do not match`);
+  if (last === undefined) throw new SetupError(`${shown} has no nodelist: add one`);
   const taken = added.find(({ id }) => valuesOf('nodeid', kept).includes(`${id + 1}`));
   if (taken !== undefined)
     throw new SetupError(
-      `another node has nodeid ${taken.id + 1} in corosync.conf: add ${taken.name} to that file by hand, on each node`,
+      `another node has nodeid ${taken.id + 1} in ${shown}: add ${taken.name} to that file by hand, on each node`,
     );
   const at = last.index + last[0].length;
   return kept.slice(0, at) + added.map((node) => `${corosyncEntry(node)}\n`).join('') + kept.slice(at);

@@ -26,7 +26,9 @@ function notesOf({ cluster }: ClusterFile): ReadonlyMap<string, string> {
   const notes = noteLines(cluster).map((line) => line.split(' ').slice(2));
   const valueOf = (key: string): string =>
     notes.flatMap(([name, ...value]) => (name === key ? value : [])).join(' ');
-  const keys = ['size', 'mount', 'service', 'manager', 'scrub'].filter((key) => valueOf(key) !== '');
+  const keys = ['size', 'mount', 'service', 'manager', 'scrub', 'backup'].filter(
+    (key) => valueOf(key) !== '',
+  );
   return new Map(keys.map((key) => [key, valueOf(key)]));
 }
 

@@ -19,6 +19,14 @@ export interface ClusterFile {
   readonly text: string;
 }
 
+export interface ParsedFile extends ClusterFile {
+  readonly resource: Resource;
+}
+
+/** The way to change what a running resource cannot. */
+export const setUpAnew = ({ name }: Cluster): string =>
+  `Run 'udrbd remove ${name}', which keeps the data, then 'udrbd init' anew and 'udrbd apply --data-on HOST'.`;
+
 export const thisNodeName = (): string => hostName(process.env, os.hostname);
 export const mainConfigFile = (): string => path.resolve(process.env.UDRBD_CONFIG || defaultConfigFile());
 
@@ -48,6 +56,7 @@ function nodeOf(host: Host, refuse: (why: string) => never): ClusterNode {
     port: Number(address.port),
     disk: volume.disk === undefined ? undefined : fromBytes(volume.disk),
     minor: volume.minor,
+    ...(volume.vnr !== 0 && { volume: volume.vnr }),
   };
 }
 
@@ -89,7 +98,7 @@ export function fileOrInstalled(given: string): string {
 }
 
 /** `-` is standard input. */
-export function readCluster(file: string): ClusterFile {
+export function readCluster(file: string): ParsedFile {
   const read = machineFiles.read(toBytes(file));
   const shown = file === '-' ? 'standard input' : file;
   if (read.kind !== 'text')
@@ -97,14 +106,14 @@ export function readCluster(file: string): ClusterFile {
   return clusterIn(read, file, shown);
 }
 
-export const clusterOfText = (text: string, shown: string): ClusterFile =>
+export const clusterOfText = (text: string, shown: string): ParsedFile =>
   clusterIn({ kind: 'text', text: toBytes(text) }, '-', shown);
 
 function clusterIn(
   read: { readonly kind: 'text'; readonly text: string },
   file: string,
   shown: string,
-): ClusterFile {
+): ParsedFile {
   const loaded = loadConfig({
     configFile: toBytes(file),
     nodeName: thisNodeName(),
@@ -118,7 +127,11 @@ function clusterIn(
   };
   const { resources, files } = loaded.config;
   const [resource] = resources;
-  if (resource === undefined || resources.length > 1) return refuse(`has ${resources.length} resources`);
+  if (resource === undefined)
+    throw new SetupError(
+      `${shown} has no resource: it is empty, or cut off. Copy it again, or run 'udrbd init --from RESOURCE' on a node.`,
+    );
+  if (resources.length > 1) refuse(`has ${resources.length} resources`);
   if (files.length > 1) refuse('includes other files');
   if (!/^\w[\w.-]*$/.test(resource.name)) refuse('has a resource name with special characters');
   const text = fromBytes([...loaded.sources.values()][0] ?? read.text);
@@ -129,5 +142,5 @@ function clusterIn(
     tls: tlsOf(resource),
     ...readNotes(text, shown),
   };
-  return { cluster, text };
+  return { cluster, text, resource };
 }

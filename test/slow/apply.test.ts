@@ -1,7 +1,8 @@
 /** `apply` and `remove` on hosts of this machine. */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { isRelease } from '../depth';
+import { isRelease, sample } from '../depth';
+import { IMPOSSIBLE } from '../udrbd/hand-edits';
 import { type Machines } from '../udrbd/machines';
 import { machinesWithSsh, typed } from '../udrbd/over-ssh';
 import { until } from '../until';
@@ -119,6 +120,65 @@ test('a rival waits for the lock of a run, which a kill does not leave behind; s
   expect(await machines.must('b', 'env', ...typed('apply --yes r0'))).toContain('max-buffers 8000 -> 9000');
   expect(fs.readFileSync(machines.file('a/drbd.d/r0.res'), 'utf8')).toContain('9000; # mine');
 }, 240_000);
+
+test('a hand edit that apply cannot make is refused, and remove goes by what runs', async () => {
+  await machines.init('abc', '--size=16M', '--minor=0');
+  await udrbd('apply --yes r0.res');
+  const text = fs.readFileSync(machines.file('r0.res'), 'utf8');
+  for (const [edit, why] of sample(Object.values(IMPOSSIBLE), 4)) {
+    fs.writeFileSync(machines.file('edited.res'), edit(text, 'c'));
+    expect(await refusal('apply --yes edited.res')).toMatch(why);
+  }
+  for (const host of 'abc') expect(fs.readFileSync(machines.file(host, 'drbd.d/r0.res'), 'utf8')).toBe(text);
+
+  await machines.init('abc', '--size=16M', '--output=fresh/r0.res');
+  expect(await refusal('remove --yes fresh/r0.res')).toContain("run 'udrbd remove r0' there");
+  await machines.must('c', 'drbdadm', 'primary', 'r0');
+  expect(await udrbd('remove --dry-run --without=c r0')).toContain(
+    'c is not off: it is connected, and Primary',
+  );
+  await machines.must('b', 'sh', '-ec', 'echo mine >other.img; sed -i s/b.img/other.img/ b/drbd.d/r0.res');
+  expect(await refusal('remove --yes --delete-data r0')).toMatch(/b: r0 runs with the disk .*b\.img/);
+  await machines.must('b', 'drbdsetup', 'down', 'r0');
+  // Never applied: it has lost c, and has a node that does not exist.
+  fs.writeFileSync(machines.file('d.off'), '');
+  fs.writeFileSync(machines.file('edited.res'), text.replaceAll('"c"', '"d"'));
+  expect(await udrbd('remove --yes --delete-data edited.res')).toContain('removed from a, b and c');
+  expect(['a.img', 'b.img', 'c.img', 'other.img'].filter(has)).toEqual(['b.img', 'other.img']);
+}, 240_000);
+
+(isRelease ? test : test.skip)(
+  'the lock of a run that gives no sign of life lapses, and that run changes nothing when it wakes up',
+  async () => {
+    await machines.init('ab', '--size=16M');
+    await udrbd('apply --yes r0.res');
+    await udrbd('init --from r0 --size=24M --output=late/r0.res');
+    await udrbd('init --from r0 --option=max-buffers=8000');
+    const late = spawn('env', typed('apply late/r0.res'), {
+      env: machines.environment('a'),
+      cwd: machines.folder,
+    });
+    const ended = new Promise((resolve) => late.on('close', resolve));
+    let said = '';
+    late.stderr.on('data', (more: Buffer) => (said += more.toString()));
+    try {
+      await until('it asks', () => said.includes('Type yes'));
+      late.kill('SIGSTOP');
+      const isDone = async (): Promise<boolean> => {
+        const { status, output } = await machines.on('b', 'env', ...typed('apply --yes r0.res'));
+        if (status !== 0) expect(output).toContain("'udrbd apply late/r0.res' on a");
+        return status === 0;
+      };
+      await until('the lock has lapsed', isDone, 300_000);
+    } finally {
+      late.kill('SIGCONT');
+      late.stdin.end('yes\n');
+    }
+    expect([await ended, said]).toEqual([1, expect.stringContaining('lost its lock')]);
+    expect(await udrbd('apply r0.res')).toContain('There is nothing to change.');
+  },
+  600_000,
+);
 
 const forRelease = isRelease && process.geteuid?.() === 0 ? test : test.skip;
 

@@ -158,10 +158,21 @@ test("the managers' files keep their edits, and get the new nodes", () => {
   const files = changedManagerFiles(next, (suffix) => edit(managerFiles(cluster)[suffix]));
   for (const [suffix, text] of Object.entries(managerFiles(next))) expect(files[suffix]).toBe(edit(text));
   const less = changedCluster({ ...nothing, remove: ['b'] }, next);
-  expect(withCorosyncNodes(files['.corosync.conf'] ?? '', less)).toBe(
+  expect(withCorosyncNodes(files['.corosync.conf'] ?? '', less, '')).toBe(
     edit(managerFiles(less)['.corosync.conf']),
   );
 });
+
+test('a corosync.conf that is cut off is refused under its own name', () => {
+  const { cluster } = first('abc', { manager: 'pacemaker', mount: '/srv' });
+  const text = managerFiles(cluster)['.corosync.conf']?.slice(0, -20) ?? '';
+  expect(() => withCorosyncNodes(text, cluster, 'r0.corosync.conf')).toThrow('r0.corosync.conf is cut off');
+});
+
+test('a disk for a node that is not there is refused with the names of the nodes', () =>
+  expect(() => changed(first('abc'), { disk: ['cc=/x'] })).toThrow(
+    'no node cc with a disk, only a, b and c',
+  ));
 
 test('every object of Pacemaker has an id of its own', () => {
   const service = ['app@1', 'app_1', 'app_1_2', 'fs', 'clone', 'after'];

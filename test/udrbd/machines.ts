@@ -20,6 +20,8 @@ interface Result {
 
 export class Machines {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-join-'));
+  /** Variables for all commands, and so for the daemons. */
+  settings: NodeJS.ProcessEnv = {};
   private readonly used = new Set<string>();
   private addresses: readonly string[] = [];
 
@@ -47,6 +49,7 @@ export class Machines {
       UDRBD_CONFIG: this.file(host, 'drbd.conf'),
       UDRBD_DEVICE_DIR: this.file(`dev-${host}`),
       UDRBD_RESIDENT: 'no',
+      ...this.settings,
     };
   }
 

@@ -38,6 +38,32 @@ test('only what has changed in the file is loaded again', () => {
   });
 });
 
+test('a replacement names the values that it drops, and a file that has lost objects is refused', () => {
+  const texts = (wanted: string): string[] =>
+    whatToLoad(cluster, { wanted, applied: crm, cib: parseCib(xml) }).changes.map(({ text }) => text);
+  expect(texts(crm.replace('options=_netdev', 'options=noatime'))).toEqual([
+    'replace fs-db in Pacemaker, as db.crm says, which drops options=_netdev and start timeout=999s',
+  ]);
+  expect(() => texts(crm.replace(/^order.*/m, ''))).toThrow('db.crm lacks after-db');
+});
+
+test.each([
+  ['<crm_config><set><nvpair name="maintenance-mode" value="true"/></set></crm_config>', 'maintenance mode'],
+  [
+    '<nodes><node uname="n2"><set><nvpair name="maintenance" value="on"/></set></node></nodes>',
+    'n2 in maintenance',
+  ],
+  [
+    '<group id="services-db"><set><nvpair name="is-managed" value="false"/></set></group>',
+    'not manage services-db',
+  ],
+])('a removal knows that Pacemaker would stop nothing: %s', (part, reason) => {
+  const holdIn = (text: string): string | undefined =>
+    deletionIn(parseCib(text), [...statements.keys()]).hold?.reason;
+  expect(holdIn(xml)).toBeUndefined();
+  expect(holdIn(xml.replace('<configuration>', `$&${part}`))).toContain(reason);
+});
+
 test('without crmsh the objects are those that crmsh makes', () => {
   const meaning = ({
     tag,

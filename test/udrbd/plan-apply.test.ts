@@ -42,6 +42,20 @@ test('running nodes come before a new one, and the Primary is the last of them',
     /^set-up b, set-up c, set-up a, set-up d, /,
   ));
 
+test('a mounted file system is not moved, and the mount after a mkfs that was cut short is in the plan', () => {
+  const plan = (a: Survey): string[] =>
+    planApply(
+      { ...three, mount: '/mnt' },
+      new Map(
+        Object.entries({ a: { ...a, seesPrimary: true }, b: { ...good, changesMount: true }, c: good }),
+      ),
+    ).lines.map(([, { text }]) => text);
+  const fileSystem = { kind: 'ext4', folder: '/srv', bytes: GIB, obstacle: undefined };
+  expect(() => plan({ ...primary, fileSystem })).toThrow('umount /srv');
+  expect(plan({ ...primary, fileSystem: { ...fileSystem, folder: '/mnt' } })).toEqual(['install the file']);
+  expect(plan({ ...primary, needsFileSystem: true })).toContain('mount it on /mnt');
+});
+
 test('a disk is replaced only when the one before it is in sync', () => {
   const replaced = { ...good, changesDisk: true };
   expect(order(three, { a: primary, b: replaced, c: replaced })).toMatch(

@@ -84,6 +84,39 @@ function stopped(elements: readonly CibElement[]): Hold | undefined {
       };
 }
 
+const isTrue = (value = ''): boolean => /^(on|true|yes|y|1)$/i.test(value);
+
+/** Why Pacemaker would not stop one of these objects. */
+export function whyUnmanaged(cib: CibElement, objects: readonly CibElement[]): Hold | undefined {
+  if (objects.length === 0) return undefined;
+  const configuration = configurationOf(cib);
+  if (isTrue(settingOf(below(configuration, 'crm_config')[0], 'maintenance-mode')))
+    return {
+      reason: 'Pacemaker is in maintenance mode',
+      command: 'crm_attribute --name maintenance-mode --delete',
+    };
+  const node = below(configuration, 'node').find((one) => isTrue(settingOf(one, 'maintenance')))?.attributes
+    .uname;
+  if (node !== undefined)
+    return {
+      reason: `Pacemaker has ${node} in maintenance`,
+      command: `crm_attribute --node ${node} --name maintenance --delete`,
+    };
+  for (const one of [...below(configuration, 'rsc_defaults'), ...objects]) {
+    const isOff = !isTrue(settingOf(one, 'is-managed') ?? 'true');
+    const name = isOff ? 'is-managed' : 'maintenance';
+    if (isOff || isTrue(settingOf(one, name)))
+      return {
+        reason: `Pacemaker does not manage ${idOf(one) || 'its resources'}`,
+        command:
+          one.tag === 'rsc_defaults'
+            ? `crm_attribute --type rsc_defaults --name ${name} --delete`
+            : `crm_resource --resource ${idOf(one)} --meta --delete-parameter ${name}`,
+      };
+  }
+  return undefined;
+}
+
 /** The exit codes of an agent after which Pacemaker gives a node up: from bad arguments to not configured. */
 const HARD_ERROR = /^[2-6]$/;
 
@@ -111,7 +144,7 @@ export function managementOf(cib: CibElement, resource: string, node: string): M
   const services = below(configuration, 'group', 'primitive')
     .filter((one) => followers.includes(idOf(one)))
     .flatMap((one) => [one, ...below(one, 'primitive')]);
-  const standby = /^(on|true|yes|1)$/i.test(settingOf(own, 'standby') ?? '')
+  const standby = isTrue(settingOf(own, 'standby'))
     ? { reason: `Pacemaker has ${node} on standby`, command: `crm_standby --node ${node} --delete` }
     : undefined;
   return {

@@ -36,7 +36,7 @@ function refused(
   return [error('refused-option', written?.origin ?? otherwise, `'up' refuses ${what}: ${why}`)];
 }
 
-function reviewRefusals(resource: Resource): readonly Diagnostic[] {
+export function reviewRefusals(resource: Resource): readonly Diagnostic[] {
   const { origin, hosts } = resource;
   const ofConnections = netOptionsOf(resource).flatMap((net) => {
     const name = setting(net, '_name');

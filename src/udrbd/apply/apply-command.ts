@@ -9,6 +9,7 @@ import { type ClusterFile, fileOrInstalled, installedFile, readCluster } from '.
 import { SetupError } from '../setup-error';
 import { shellWord } from '../shell-word';
 import {
+  aboutLeftOut,
   askAll,
   chosenNodes,
   confirmPlan,
@@ -17,7 +18,9 @@ import {
   type PlanOptions,
   withPlanOptions,
 } from './ask-all';
+import { checkFile } from './check-edits';
 import { withClusterLock } from './cluster-lock';
+import { type Survey } from './node-messages';
 import { type ApplyPlan, planApply, type PlannedStep } from './plan-apply';
 import { tellNode } from './reach-node';
 import { corosyncOf, lostAlongWith, removedNames, requestFor, type Subject, subjectOf } from './subject';
@@ -29,6 +32,7 @@ interface ApplyOptions extends PlanOptions {
 interface Job {
   readonly subject: Subject;
   readonly plan: ApplyPlan;
+  readonly surveys: readonly Survey[];
   /** Another resource of this run makes new nodes members of the Pacemaker cluster. */
   readonly hasCluster: boolean;
 }
@@ -42,7 +46,7 @@ async function jobOf(subject: Subject, hasCluster: boolean): Promise<Job> {
     requests.map((one) => ({ ...one, hasCluster })),
     'survey',
   );
-  return { subject, plan: planApply(subject.cluster, surveys), hasCluster };
+  return { subject, plan: planApply(subject.cluster, surveys), surveys: [...surveys.values()], hasCluster };
 }
 
 /** Undefined if another resource than the one that was named cannot be brought back: that is a warning. */
@@ -113,8 +117,9 @@ function linesOf({ subject, plan }: Job): PlanLines {
   return [...texts.flatMap((text) => (text === false ? [] : [['here', { text }] as const])), ...plan.lines];
 }
 
-const warningsOf = ({ subject: { silent, cluster }, plan }: Job): string[] => [
+const warningsOf = ({ subject: { silent, cluster }, plan, surveys }: Job, options: PlanOptions): string[] => [
   ...plan.warnings,
+  ...aboutLeftOut(surveys, options, 'It keeps its present settings, which may not fit those of the others.'),
   ...(plan.lines.length === 0 ? [] : silent).map(
     (node) => `${node} does not answer. Should it return with ${cluster.name}, apply again.`,
   ),
@@ -159,6 +164,7 @@ async function apply(given: string, options: ApplyOptions): Promise<void> {
     options,
   ];
   const read = readCluster(file);
+  checkFile(read, file);
   const all = read.cluster.nodes.map(({ name }) => name);
   const chosen = chosenNodes(read.cluster, [...all, ...removedNames(read.cluster)], options);
   const named = { ...(await subjectOf(file, read, without)), dataOn: options.dataOn };
@@ -174,7 +180,10 @@ async function apply(given: string, options: ApplyOptions): Promise<void> {
     const lines = jobs.flatMap((job) =>
       linesOf(job).map(([node, change]) => [label(job, node), change] as const),
     );
-    if (!(await confirmPlan(lines, [...jobs.flatMap(warningsOf), ...warnings], options))) return;
+    if (
+      !(await confirmPlan(lines, [...jobs.flatMap((job) => warningsOf(job, options)), ...warnings], options))
+    )
+      return;
     if (isWrittenBack(named)) writeBack(named, read);
     await carryOut(jobs, holder, command);
     for (const job of jobs) await checkResult(job, command);

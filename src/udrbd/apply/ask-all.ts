@@ -5,7 +5,7 @@ import { sameHost } from '../../config/host-names';
 import { say } from '../../lab/say';
 import { type Cluster } from '../cluster';
 import { SetupError } from '../setup-error';
-import { type Change, type Request } from './node-messages';
+import { type Change, type Request, type Survey } from './node-messages';
 import { askNode, type Outcome } from './reach-node';
 
 export interface PlanOptions {
@@ -25,15 +25,26 @@ export const withPlanOptions = (command: Command): Command =>
     .option('--yes', 'do not ask');
 
 /** `names` but those of --without. */
-export function chosenNodes(
-  { name }: Cluster,
-  names: readonly string[],
-  { without = [] }: PlanOptions,
-): string[] {
-  for (const host of without)
+export function chosenNodes({ name }: Cluster, names: readonly string[], options: PlanOptions): string[] {
+  for (const host of options.without ?? [])
     if (!names.some((one) => sameHost(one, host)))
       throw new SetupError(`--without: ${name} has no node ${host}`);
-  return names.filter((one) => !without.some((host) => sameHost(one, host)));
+  return names.filter((one) => !isLeftOut(one, options));
+}
+
+export const isLeftOut = (node: string, { without = [] }: PlanOptions): boolean =>
+  without.some((host) => sameHost(node, host));
+
+/** --without is meant for nodes that are off. `effect`: what this run does to one that is not. */
+export function aboutLeftOut(surveys: Iterable<Survey>, options: PlanOptions, effect: string): string[] {
+  const peers = [...surveys].flatMap(({ connected = [] }) => connected);
+  const warnings = peers
+    .filter(({ name }) => isLeftOut(name, options))
+    .map(
+      ({ name, isPrimary }) =>
+        `${name} is not off: it is connected${isPrimary ? ', and Primary' : ''}. ${effect}`,
+    );
+  return [...new Set(warnings)];
 }
 
 /** Fails unless every node is ready. Nodes in `mayBeGone` need not be within the reach of ssh. */

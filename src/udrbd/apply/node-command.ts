@@ -19,7 +19,7 @@ import { awaitPeers } from './await-peers';
 import { keepLock } from './cluster-lock';
 import { growDisk, growFileSystem, resize } from './grow';
 import { look } from './look';
-import { FORMAT, type NodeAnswer, type NodeRequest, type NodeStep } from './node-messages';
+import { FORMAT, type NodeAnswer, type NodeRequest, type NodeStep, UPGRADE } from './node-messages';
 import { survey } from './survey';
 import { connect, switchTls } from './switch-tls';
 
@@ -103,7 +103,10 @@ async function serve(): Promise<void> {
   const answer = (found: Omit<NodeAnswer, 'format'> | void): void =>
     say(1, JSON.stringify({ format: FORMAT, id, ...found }));
   try {
-    if (format !== FORMAT) throw new SetupError('all nodes need the same release of udrbd');
+    if (format !== FORMAT)
+      throw new SetupError(
+        `all nodes need the same release of udrbd, and this one has ${format < FORMAT ? 'a later' : 'an earlier'} one. ${UPGRADE}`,
+      );
     say(1, id);
     if (!sameHost(node, thisNodeName()))
       throw new SetupError(`the machine that answers is called ${thisNodeName()} ('uname -n')`);

@@ -4,6 +4,10 @@ import { type Hold } from '../../control/pacemaker/cib';
 /** Changes when a release cannot work with the messages of another. */
 export const FORMAT = 2;
 
+export const UPGRADE =
+  "Upgrade udrbd on all nodes first, one by one ('apt install ./udrbd_*.deb'): the resources go on meanwhile. " +
+  "Until then, 'udrbd join FILE' on each node makes a change.";
+
 export type NodeStep =
   | 'look'
   | 'hold-lock'
@@ -58,6 +62,8 @@ export interface NodeRequest extends Request {
 export interface Look {
   /** The names of all that are configured there. */
   readonly resources: readonly string[];
+  /** Its file of the resource with this name. */
+  readonly installed?: string | undefined;
   /** In PEM: the authorities that it trusts, and its own certificate. */
   readonly authority?: string | undefined;
   readonly certificate?: string | undefined;
@@ -84,6 +90,8 @@ export interface Survey {
   /** Its disk is about to be declared the source of the first sync. */
   readonly becomesSource?: boolean;
   readonly isMoved?: boolean;
+  readonly changesMount?: boolean;
+  readonly connected?: readonly { readonly name: string; readonly isPrimary: boolean }[] | undefined;
   /** Its disk is attached, and another one is to take its place. */
   readonly changesDisk?: boolean;
   /** Of the running device. */
@@ -100,7 +108,11 @@ export interface Survey {
   readonly hold?: Hold | undefined;
   /** What it would change in Pacemaker's configuration for all, as the leader. */
   readonly ofManager?:
-    | { readonly texts: readonly string[]; readonly warnings: readonly string[] }
+    | {
+        readonly texts: readonly string[];
+        readonly warnings: readonly string[];
+        readonly hold?: Hold | undefined;
+      }
     | undefined;
   readonly membership?: 'none' | 'ours' | 'other' | undefined;
 }

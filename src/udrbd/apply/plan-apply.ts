@@ -75,7 +75,7 @@ function checkData({ cluster, members, leavers }: Situation): void {
   for (const { name, room } of members)
     if (room !== undefined && room.now < needed)
       refuse(
-        `the disk of ${name} is too small: it has room for ${room.now / 1024} KiB, and ${cluster.name} has ${needed / 1024} KiB.`,
+        `the disk of ${name} is too small: it has room for ${room.now / 1024} KiB, and ${cluster.name} has ${needed / 1024} KiB. Enlarge it; for a file, give 'udrbd init --from' a larger --size.`,
       );
 }
 
@@ -118,6 +118,16 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
   if (!hasQuorum)
     refuse(
       `${primary.name} would lose quorum: during this change only ${good} of ${disks} disks are UpToDate, and ${staying.length} of ${votes} nodes are up. Bring the others back first, or change one node at a time.${absent.join('')}`,
+    );
+}
+
+/** Only a manager moves a file system that is mounted. */
+function checkMount({ cluster: { name, mount, manager }, members, primary }: Situation): void {
+  const folder = primary?.fileSystem?.folder;
+  if (manager !== undefined || mount === undefined || folder === undefined || folder === mount) return;
+  if (members.some(({ changesMount }) => changesMount))
+    refuse(
+      `${name} is mounted on ${folder} of ${primary?.name}, and apply does not move it to ${mount}. First run there: umount ${folder}`,
     );
 }
 
@@ -265,7 +275,10 @@ function leaderOf({ cluster, members }: Situation): Node {
 
 function firstUse({ cluster: { mount, manager }, members }: Situation, leader: Node): PlanLines {
   const isNew = !members.some(({ hasData, becomesSource }) => hasData === true || becomesSource === true);
-  const isUnused = mount !== undefined && !members.some(({ seesPrimary }) => seesPrimary);
+  // A run that was cut short in its mkfs has left the leader Primary.
+  const isUnused =
+    mount !== undefined &&
+    (leader.needsFileSystem === true || !members.some(({ seesPrimary }) => seesPrimary));
   const texts = [
     isNew && 'declare the empty disks UpToDate, without a sync',
     mount !== undefined &&
@@ -318,7 +331,7 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
   const [ofNodes, grown] = [nodeLines(situation), growth(situation, leader)];
   if (members.some(({ hold }) => hold !== undefined))
     return whileHeld(situation, leader, [...ofNodes, ...grown.lines]);
-  for (const check of [checkData, checkMembership, checkTls, checkService]) check(situation);
+  for (const check of [checkData, checkMembership, checkMount, checkTls, checkService]) check(situation);
   const ofUse = firstUse(situation, leader);
   const lines = [...ofNodes, ...ofUse, ...grown.lines];
   const isBegun = ofUse.length > 0 || (cluster.manager !== undefined && lines.length > 0);

@@ -8,7 +8,7 @@ import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { FORMAT, type NodeAnswer, type NodeStep, type Request } from './node-messages';
+import { FORMAT, type NodeAnswer, type NodeStep, type Request, UPGRADE } from './node-messages';
 
 const SSH = 'ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10';
 const SSH_FAILED = 255;
@@ -43,9 +43,11 @@ function answerIn(line: string, id: string): NodeAnswer | undefined {
   const at = line.lastIndexOf('{"format":');
   try {
     const answer = at < 0 ? undefined : (JSON.parse(line.slice(at)) as NodeAnswer);
-    return answer?.id === id || (answer?.format !== FORMAT && typeof answer?.error === 'string')
-      ? answer
-      : undefined;
+    if (answer?.id === id) return answer;
+    if (answer?.format === FORMAT || typeof answer?.error !== 'string') return undefined;
+    return answer.format < FORMAT
+      ? { format: FORMAT, error: `it has an earlier release of udrbd. ${UPGRADE}` }
+      : answer;
   } catch {
     return undefined;
   }
@@ -54,8 +56,9 @@ function answerIn(line: string, id: string): NodeAnswer | undefined {
 function withoutAnswer(code: number | null, complaint: string): Outcome {
   const said = complaint.trim().split('\n').slice(-3).join('\n').slice(-600) || `exit code ${code}`;
   if (code === SSH_FAILED) return { error: said, isSilent: true };
-  const isMissing = code === 127 || complaint.includes('unknown command');
-  return { error: isMissing ? `install this release of udrbd there (${said})` : said };
+  if (complaint.includes('unknown command'))
+    return { error: `it has an earlier release of udrbd. ${UPGRADE}` };
+  return { error: code === 127 ? `install this release of udrbd there (${said})` : said };
 }
 
 /** What the step prints is shown behind the name of the node. The request has secrets, so it is no argument. */

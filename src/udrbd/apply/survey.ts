@@ -16,9 +16,11 @@ import { describeLoading, refuseTakenIds, retryActions } from '../join/pacemaker
 import { dataBytes, describeContents, type DiskPlan } from '../join/plan-disk';
 import { ask } from '../join/programs';
 import { hasContent } from '../join/put-file';
+import { connectedPeers } from '../join/resource-state';
 import { planSetUp, type SetUp } from '../join/set-up';
 import { mainConfigFile } from '../read-cluster';
 import { sparseWarning } from '../sparse-files';
+import { checkEdits } from './check-edits';
 import { mountedFileSystem } from './grow';
 import { type Change, type Survey } from './node-messages';
 
@@ -101,7 +103,7 @@ function roomOf({ cluster: { size = 0 }, me }: Joining, { steps, contents }: Dis
 
 export async function survey(joining: Joining): Promise<Survey> {
   const { cluster, me } = joining;
-  const setUp = await planSetUp(joining);
+  const setUp = await planSetUp(joining, checkEdits);
   const { state, disk, installation, isMoved } = setUp;
   const isAttached = state?.isAttached === true;
   const isStored =
@@ -127,6 +129,9 @@ export async function survey(joining: Joining): Promise<Survey> {
     hasData: me.disk !== undefined && (isAttached ? !state.isJustCreated : isStored),
     becomesSource: disk.steps.includes('declare-good'),
     isMoved,
+    changesMount:
+      installation.installed !== undefined && installation.installed.cluster.mount !== cluster.mount,
+    connected: connectedPeers(state),
     changesDisk: disk.steps.includes('detach'),
     deviceBytes: state?.hasGoodData === true ? state.bytes : 0,
     room: roomOf(joining, disk),

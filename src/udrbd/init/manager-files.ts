@@ -136,7 +136,7 @@ export function changedManagerFiles(
 ): Readonly<Record<string, string>> {
   const kept = ([suffix, fresh]: [string, string]): [string, string] => {
     const text = former(suffix) ?? fresh;
-    if (suffix === '.corosync.conf') return [suffix, withCorosyncNodes(text, cluster)];
+    if (suffix === '.corosync.conf') return [suffix, withCorosyncNodes(text, cluster, cluster.name + suffix)];
     return [suffix, suffix === '.crm' ? withNodeRules(text, cluster) : text];
   };
   return Object.fromEntries(Object.entries(managerFiles(cluster)).map(kept));

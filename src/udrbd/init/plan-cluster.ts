@@ -3,7 +3,8 @@ import { randomBytes } from 'node:crypto';
 import net from 'node:net';
 import path from 'node:path';
 import { sameHost } from '../../config/host-names';
-import { type Cluster, type ClusterNode, diskfulNodes, MAX_PEERS, type TlsFiles } from '../cluster';
+import { type Cluster, type ClusterNode, diskfulNodes, listed, MAX_PEERS, type TlsFiles } from '../cluster';
+import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import {
   diskSize,
@@ -48,7 +49,11 @@ function addedNodes(
     refuse('each node has one disk: give --disk PATH once, or --disk HOST=PATH for each');
   for (const host of hosts)
     if (host !== undefined && ![...withDisks, ...diskfulNodes(before)].some(({ name }) => name === host))
-      refuse(`--disk names ${host}, which is not given with --node`);
+      refuse(
+        before.nodes.length === 0
+          ? `--disk names ${host}, which is not given with --node`
+          : `--disk: ${before.name} has no node ${host} with a disk, only ${listed(diskfulNodes(before).map(({ name }) => name))}`,
+      );
   if (hosts.includes(undefined) && withDisks.length === 0)
     refuse('--disk PATH is for new nodes; to replace a disk, give --disk HOST=PATH');
   // The meta-data of a node that missed a removal would take a new node with that id for the old one.
@@ -202,9 +207,7 @@ export function changedCluster(given: InitArguments, before: Cluster, folder = '
     refuse(`${before.name} has no certificates; --tls makes them`);
   for (const option of ['minor', 'port', 'mount', 'manager', 'service'] as const)
     if (String(given[option] ?? '') !== '')
-      refuse(
-        `--${option} cannot be changed while ${before.name} runs. Run 'udrbd remove ${before.name}', which keeps the data, then 'udrbd init' anew and 'udrbd apply --data-on HOST'.`,
-      );
+      refuse(`--${option} cannot be changed while ${before.name} runs. ${setUpAnew(before)}`);
   const tls = before.tls ?? (given.tls === true ? tlsFiles(folder, before.name) : undefined);
   const cluster = changed(given, { ...before, tls }, before.nodes[0] ?? refuse(`${given.from} has no nodes`));
   if ((cluster.size ?? 0) < (before.size ?? 0)) refuse('--size cannot make the disks smaller');

@@ -1,5 +1,4 @@
 /** One effect of a set-up: a plan shows the text, and the same list is then carried out. */
-import { hasContent, putFile } from './put-file';
 
 export interface Action {
   readonly text: string;
@@ -8,6 +7,3 @@ export interface Action {
 
 export const actionIf = (isNeeded: boolean, text: string, run: () => void): Action[] =>
   isNeeded ? [{ text, run }] : [];
-
-export const fileAction = (file: string, content: string | Buffer): Action[] =>
-  actionIf(!hasContent(file, content), `write ${file}`, () => putFile(file, content));

@@ -15,6 +15,10 @@ import { isInstalled, run } from './programs';
 
 export const hasCrmsh = (): boolean => isInstalled('crm');
 
+/** For an administrator to type. */
+export const deleteCommand = (id: string): string =>
+  hasCrmsh() ? `crm configure delete ${id}` : `pcs resource delete ${id}`;
+
 /** Each is a command without its last argument, and the contents of the file which that names. */
 type Load = readonly [command: readonly [string, ...string[]], content: string];
 
@@ -66,11 +70,18 @@ export function load(loads: readonly Load[]): void {
   }
 }
 
+export const objectsAmong = (
+  cib: CibElement,
+  ids: readonly string[],
+  ...tags: readonly string[]
+): CibElement[] => below(configurationOf(cib), ...tags).filter((one) => ids.includes(idOf(one)));
+
+export const constraintsNaming = (cib: CibElement, ids: readonly string[]): CibElement[] =>
+  constraintsOf(cib).filter((one) => namedBy(one).some((id) => ids.includes(id)));
+
 /** Stops them first, and also deletes the constraints that name them. */
 export function deleteObjects(cib: CibElement, ids: readonly string[]): void {
-  const present = (...tags: readonly string[]): CibElement[] =>
-    below(configurationOf(cib), ...tags).filter((one) => ids.includes(idOf(one)));
-  const [sets, primitives] = [present('group', 'clone'), present('primitive')];
+  const [sets, primitives] = [objectsAmong(cib, ids, 'group', 'clone'), objectsAmong(cib, ids, 'primitive')];
   if (hasCrmsh()) {
     if (sets.length > 0) run('crm', '--wait', 'resource', 'stop', ...sets.map(idOf));
     // Without --force it refuses what still runs.
@@ -88,7 +99,6 @@ export function deleteObjects(cib: CibElement, ids: readonly string[]): void {
       '--parameter-value=Stopped',
     );
   if (tops.length > 0) run('crm_resource', '--wait', '--timeout=300s');
-  const constraints = constraintsOf(cib).filter((one) => namedBy(one).some((id) => ids.includes(id)));
-  for (const one of [...constraints, ...tops])
+  for (const one of [...constraintsNaming(cib, ids), ...tops])
     run('cibadmin', '--delete', '--xml-text', element(one.tag, { id: idOf(one) }));
 }

@@ -5,9 +5,10 @@ import { loadConfig } from '../../config/load-config';
 import { type Config } from '../../config/model';
 import { toBytes } from '../../language/characters';
 import { machineFiles } from '../../language/read-files';
-import { besides, type Cluster } from '../cluster';
+import { besides } from '../cluster';
 import { fileDifferences } from '../file-differences';
-import { areEditsOfOneVersion, isHandEdited, isMadeFrom } from '../file-history';
+import { areEditsOfOneVersion, hasHistory, isHandEdited, isMadeFrom } from '../file-history';
+import { managerFiles } from '../init/manager-files';
 import {
   type ClusterFile,
   errorsOf,
@@ -15,6 +16,7 @@ import {
   loadFile,
   mainConfigFile,
   readCluster,
+  setUpAnew,
   thisNodeName,
 } from '../read-cluster';
 import { SetupError } from '../setup-error';
@@ -29,10 +31,24 @@ export interface Installation {
   readonly files: ReadonlyMap<string, string | Buffer>;
 }
 
+/** `written`: as `init` writes that file. Unlike a resource file, it has no closing brace that would be missed. */
+function whole(content: string | Buffer, file: string, written = ''): string | Buffer {
+  const plain = (text: string): string => text.replace(/\s+/g, ' ').trim();
+  const [found, all] = [plain(content.toString()), plain(written)];
+  if (found === all || !all.startsWith(found)) return content;
+  throw new SetupError(
+    `${file} is cut off: it lacks the end of what 'udrbd init' writes. Copy it again; or, if that is meant, end it with a comment.`,
+  );
+}
+
 /** A file that `init` wrote next to the resource file. It need not be brought along once it is `installed`. */
-export function companion({ file, companions }: Joining, suffix: string, installed: string): string | Buffer {
+export function companion(
+  { file, cluster, companions }: Joining,
+  suffix: string,
+  installed: string,
+): string | Buffer {
   const content = companions(suffix) ?? readIfThere(installed);
-  if (content !== undefined) return content;
+  if (content !== undefined) return whole(content, besides(file, suffix), managerFiles(cluster)[suffix]);
   throw new SetupError(
     file === '-'
       ? `this resource needs several files: copy all that 'udrbd init' wrote here, and name the .res file`
@@ -40,8 +56,15 @@ export function companion({ file, companions }: Joining, suffix: string, install
   );
 }
 
-function refuseOtherResource({ cluster }: Joining, target: string, installed: Cluster): void {
-  const { name, secret } = installed;
+function refuseOtherResource(joining: Joining, target: string, installed: ClusterFile): void {
+  const [{ cluster }, { name, secret }] = [joining, installed.cluster];
+  const isRelated =
+    [joining.text, installed.text].every(hasHistory) &&
+    (isMadeFrom(joining, installed) || isMadeFrom(installed, joining));
+  if (name === cluster.name && secret !== cluster.secret && isRelated)
+    throw new SetupError(
+      `the shared-secret was edited in this file or in ${target}. It marks the disks of ${name}, and cannot be changed: undo the edit. For a new one: ${setUpAnew(cluster)}`,
+    );
   if (name !== cluster.name || secret !== cluster.secret)
     throw new SetupError(
       `${target} differs from this file: it has another ${name === cluster.name ? 'shared-secret' : 'resource'}. ` +
@@ -117,7 +140,7 @@ export function planInstallation(joining: Joining): Installation {
   checkSafe(mainConfigFile(), ...withCopies(target));
   const installed = fs.existsSync(target) ? readCluster(target) : undefined;
   if (installed !== undefined) {
-    refuseOtherResource(joining, target, installed.cluster);
+    refuseOtherResource(joining, target, installed);
     refuseStaleFile(joining, target, installed);
   }
   refuseSharedDisk(joining, withNewFile(joining, target));

@@ -15,13 +15,13 @@ import { type Cluster, listed } from '../cluster';
 import { nodeRules, withNodeRules } from '../init/manager-files';
 import { SetupError } from '../setup-error';
 import { type Action, actionIf } from './action';
-import { load, loadsOf } from './change-cib';
+import { deleteCommand, load, loadsOf } from './change-cib';
 import { contentsOf } from './disk-contents';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
+import { keep, lastApplied } from './kept-files';
 import { membership, readCib, resourcesFile, waitForCoordinator } from './pacemaker';
 import { run } from './programs';
-import { putFile, readIfThere } from './put-file';
 
 const OBJECT = /^(?:primitive|group|clone|ms|location|colocation|order|tag) (\S+)/;
 
@@ -53,6 +53,27 @@ interface Loading {
   readonly missing: readonly string[];
 }
 
+/** The values of an object, not of its members, that `statement` does not have. */
+function lostBy(statement: string, object: CibElement | undefined): string[] {
+  const [head = '', ...operations] = ` ${statement.replace(/["']/g, '')} `.split(/(?<=\s)op\s/);
+  const has = (text: string, pair: string): boolean => text.replace(/\s+/g, ' ').includes(` ${pair} `);
+  const own = (object?.children ?? []).filter(({ tag }) => !/^(primitive|group)$/.test(tag));
+  const values = own
+    .flatMap((one) => below(one, 'nvpair'))
+    .map(({ attributes: { name, value } }) => `${name}=${value}`)
+    .filter((pair) => pair !== 'target-role=Started' && !has([head, ...operations].join(' '), pair));
+  const ofOperations = own
+    .flatMap((one) => below(one, 'op'))
+    .flatMap(({ attributes: { id: _, name, ...rest } }) =>
+      Object.entries(rest)
+        .map(([key, value]) => `${key}=${value}`)
+        .filter((pair) => !/^interval=0s?$/.test(pair))
+        .filter((pair) => !operations.some((text) => text.startsWith(`${name} `) && has(text, pair)))
+        .map((pair) => `${name} ${pair}`),
+    );
+  return [...values, ...ofOperations];
+}
+
 export function whatToLoad(cluster: Cluster, { wanted, applied, cib }: Sources): Loading {
   const statements = crmStatements(withNodeRules(wanted, cluster));
   const ids = [...statements].filter(([, statement]) => OBJECT.test(statement)).map(([id]) => id);
@@ -62,13 +83,18 @@ export function whatToLoad(cluster: Cluster, { wanted, applied, cib }: Sources):
   }
   const objects = new Map(below(configurationOf(cib)).map((one) => [idOf(one), one]));
   const before = crmStatements(applied ?? wanted);
+  // Once such a file is installed, the whole one would count as changed, and overwrite these objects.
+  const dropped = [...before.keys()].filter((id) => objects.has(id) && !statements.has(id));
+  if (dropped.length > 0)
+    throw new SetupError(
+      `${cluster.name}.crm lacks ${listed(dropped)}, which Pacemaker has, and apply deletes no object. If the file is cut off, copy it again. Else first run: ${dropped.map(deleteCommand).join('; ')}`,
+    );
   const changeOf = (id: string, statement: string): string | undefined => {
     const [rule, object] = [nodeRules(cluster).find((one) => one.id === id), objects.get(id)];
     if (rule === undefined) {
-      const verb = object === undefined ? 'add' : 'replace';
-      return before.get(id) === statement
-        ? undefined
-        : `${verb} ${id} in Pacemaker, as ${cluster.name}.crm says`;
+      if (before.get(id) === statement) return undefined;
+      const [verb, lost] = [object === undefined ? 'add' : 'replace', lostBy(statement, object)];
+      return `${verb} ${id} in Pacemaker, as ${cluster.name}.crm says${lost.length === 0 ? '' : `, which drops ${listed(lost)}`}`;
     }
     const present = below(object, 'expression').flatMap(({ attributes }) => attributes.value ?? []);
     if (object === undefined || present.toSorted().join() === rule.nodes.toSorted().join()) return undefined;
@@ -87,7 +113,7 @@ export function whatToLoad(cluster: Cluster, { wanted, applied, cib }: Sources):
 function sourcesOf(joining: Joining, cib: CibElement | undefined): Sources {
   const { cluster, me } = joining;
   const kinds = me.disk === undefined ? [] : (contentsOf(me.disk)?.kinds ?? []);
-  const applied = readIfThere(resourcesFile(cluster))?.toString();
+  const applied = lastApplied(resourcesFile(cluster))?.toString();
   return {
     wanted: withFileSystemType(companion(joining, '.crm', resourcesFile(cluster)).toString(), kinds),
     applied: applied && withFileSystemType(applied, kinds),
@@ -194,5 +220,5 @@ export async function loadResources(joining: Joining, patience: number): Promise
       cib,
     ),
   );
-  putFile(resourcesFile(cluster), companion(joining, '.crm', resourcesFile(cluster)));
+  keep(resourcesFile(cluster), companion(joining, '.crm', resourcesFile(cluster)));
 }

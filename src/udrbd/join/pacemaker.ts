@@ -8,9 +8,10 @@ import { besides, type Cluster, listed } from '../cluster';
 import { valuesOf, withCorosyncNodes, withoutMovedNodes } from '../corosync-nodes';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { type Action, actionIf, fileAction } from './action';
+import { type Action, actionIf } from './action';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
+import { keeping, lastApplied } from './kept-files';
 import { ask, enableAndStart, isActive, isEnabled, run } from './programs';
 import { putFile, readIfThere } from './put-file';
 import { pause, resourceState } from './resource-state';
@@ -108,15 +109,15 @@ function corosyncActions(joining: Joining, { isStarting }: Stage): Action[] {
   const { cluster } = joining;
   const kept = besides(installedFile(cluster.name), '.corosync.conf');
   const given = companion(joining, '.corosync.conf', kept).toString();
-  const keep = fileAction(kept, given);
+  const [keep, shown] = [keeping(kept, given), besides(joining.file, '.corosync.conf')];
   const member = membership(cluster);
   if (member === 'other' || (member === 'none' && joining.hasCluster === true)) return keep;
   if (member === 'none')
-    return [enterCluster(cluster, withCorosyncNodes(joining.corosync ?? given, cluster)), ...keep];
+    return [enterCluster(cluster, withCorosyncNodes(joining.corosync ?? given, cluster, shown)), ...keep];
   const present = readIfThere(COROSYNC)?.toString() ?? '';
   const settings = (text: string): string => text.replace(/\bnode\s*\{[^}]*\}|#.*|\s/g, '');
-  const isEdited = settings(readIfThere(kept)?.toString() ?? given) !== settings(given);
-  const wanted = withCorosyncNodes(isEdited ? given : present, cluster);
+  const isEdited = settings(lastApplied(kept)?.toString() ?? given) !== settings(given);
+  const wanted = withCorosyncNodes(isEdited ? given : present, cluster, isEdited ? shown : COROSYNC);
   const what = isEdited
     ? `replace ${COROSYNC}`
     : `set the nodes in ${COROSYNC} to ${listed(valuesOf('name', wanted))}`;
@@ -136,7 +137,7 @@ export function planPacemaker(joining: Joining, stage: Stage & { isMoved: boolea
     stage.isMoved || !['corosync', 'pacemaker'].every((unit) => isEnabled(unit) && isActive(unit));
   const isToStart = member === 'none' ? joining.hasCluster !== true : stage.isStarting && isOff;
   return [
-    ...fileAction(file, companion(joining, '.crm', file)).map((action) =>
+    ...keeping(file, companion(joining, '.crm', file)).map((action) =>
       isDeferred ? { ...action, run: () => undefined } : action,
     ),
     ...corosyncActions(joining, stage),

@@ -183,12 +183,16 @@ function planMissing({ cluster, me, dataOn }: Joining, disk: string): DiskStep[]
   return ['make-file', 'set-size', 'create-md', 'stamp-empty', 'stamp'];
 }
 
+export function isSameDisk(one: string, other: string): boolean {
+  const real = (name: string): string => machineFiles.realPath(toBytes(name)) ?? name;
+  return real(one) === real(other);
+}
+
 /** Changes nothing. `isInstalled`: the configuration of this node has the resource already, with this disk. */
 export function planDisk(joining: Joining, state: ResourceState | undefined, isInstalled: boolean): DiskPlan {
   const { disk } = joining.me;
   if (disk === undefined) return { steps: [], contents: undefined };
-  const real = (name: string): string => machineFiles.realPath(toBytes(name)) ?? name;
-  if (state?.isAttached === true && real(state.backingDevice) !== real(disk)) {
+  if (state?.isAttached === true && !isSameDisk(state.backingDevice, disk)) {
     if (!state.peers.some((peer) => peer.disk === DiskState.UpToDate))
       throw new SetupError(
         `${disk} can take the place of ${state.backingDevice} only while a connected peer is UpToDate`,

@@ -5,17 +5,17 @@ import { besides, type Cluster } from '../cluster';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { mountUnit } from '../systemd-names';
-import { type Action, actionIf, fileAction } from './action';
+import { type Action, actionIf } from './action';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
+import { keeping, lastApplied } from './kept-files';
 import { ask, isEnabled, run } from './programs';
-import { putFile, readIfThere } from './put-file';
+import { putFile } from './put-file';
 
-/** The copy next to the resource file, which shows what was applied last. */
 const kept = ({ name }: Cluster, suffix: string): string => besides(installedFile(name), suffix);
 
 function hasChanged(copy: string, wanted: string | Buffer): boolean {
-  return readIfThere(copy)?.equals(Buffer.from(wanted)) === false;
+  return lastApplied(copy)?.equals(Buffer.from(wanted)) === false;
 }
 
 export const promoterFile = ({ name }: Cluster): string => `/etc/drbd-reactor.d/${name}.toml`;
@@ -55,7 +55,7 @@ export function planReactor(joining: Joining): Action[] {
       putFile(unit, mount, 0o644);
       run('systemctl', 'daemon-reload');
     }),
-    ...fileAction(keptMount, mount),
+    ...keeping(keptMount, mount),
     ...actionIf(
       fs.existsSync(file) && hasChanged(keptPromoter, promoter),
       `replace ${file}, and reload drbd-reactor`,
@@ -64,7 +64,7 @@ export function planReactor(joining: Joining): Action[] {
         run('systemctl', 'try-reload-or-restart', 'drbd-reactor');
       },
     ),
-    ...fileAction(keptPromoter, promoter),
+    ...keeping(keptPromoter, promoter),
     // The leader starts it after mkfs: when a mount fails, drbd-reactor demotes its node by force.
     ...startReactor(joining).map((action) => (me === leader ? { ...action, run: () => undefined } : action)),
   ];

@@ -6,6 +6,7 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 
 export interface PeerState {
   readonly id: number;
+  readonly name: string;
   readonly isDiskful: boolean;
   readonly isConnected: boolean;
   /** Its sockets are there; the handshake may not be over. */
@@ -23,6 +24,10 @@ export interface PeerState {
 }
 
 export interface ResourceState {
+  readonly nodeId: number;
+  /** Undefined before it has a device. */
+  readonly minor: number | undefined;
+  readonly volume: number | undefined;
   readonly isPrimary: boolean;
   readonly isAttached: boolean;
   readonly backingDevice: string;
@@ -42,6 +47,7 @@ export interface ResourceState {
 
 function peerState({
   peerNodeId,
+  name,
   info,
   options,
   paths,
@@ -49,6 +55,7 @@ function peerState({
 }: ConnectionSnapshot): PeerState {
   return {
     id: peerNodeId,
+    name,
     isDiskful: device?.options.bitmap !== false,
     isConnected: device !== undefined && device.info.replication > ReplicationState.Off,
     isReached: paths.some(({ established }) => established),
@@ -62,11 +69,14 @@ function peerState({
   };
 }
 
-function stateOf({ info, options, devices: [device], connections }: ResourceSnapshot): ResourceState {
+function stateOf({ nodeId, info, options, devices: [device], connections }: ResourceSnapshot): ResourceState {
   const peers = connections.map(peerState);
   const disk = device?.info.disk ?? DiskState.Diskless;
   const usesQuorum = options.quorum !== 0;
   return {
+    nodeId,
+    minor: device?.minor,
+    volume: device?.volume,
     isPrimary: info.role === Role.Primary,
     backingDevice: device?.disk?.backingDevice ?? '',
     isAttached: disk !== DiskState.Diskless,
@@ -87,6 +97,9 @@ export async function resourceState(name: string): Promise<ResourceState | undef
   const resource = (await daemon?.dump(name))?.find((each) => each.name === name);
   return resource === undefined ? undefined : stateOf(resource);
 }
+
+export const connectedPeers = (state: ResourceState | undefined): Pick<PeerState, 'name' | 'isPrimary'>[] =>
+  (state?.peers ?? []).filter((peer) => peer.isConnected).map(({ name, isPrimary }) => ({ name, isPrimary }));
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

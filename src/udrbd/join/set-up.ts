@@ -1,7 +1,7 @@
 /** Makes this machine a node of the resource, or brings it up to date. Everything is checked before anything is changed. */
 import fs from 'node:fs';
 import { type Hold } from '../../control/pacemaker/cib';
-import { besides } from '../cluster';
+import { besides, type Cluster } from '../cluster';
 import { SetupError } from '../setup-error';
 import { type Action } from './action';
 import { checkOwnAddress } from './check-peers';
@@ -45,11 +45,15 @@ function adjust({ cluster, me }: Joining, isGrowing: boolean): void {
     if (!cluster.nodes.some((node) => node.id === id)) run('drbdsetup', 'forget-peer', cluster.name, `${id}`);
 }
 
-/** Changes nothing. */
-export async function planSetUp(joining: Joining): Promise<SetUp> {
+/** Changes nothing. `check` may refuse a file that is neither stale nor another resource's. */
+export async function planSetUp(
+  joining: Joining,
+  check?: (joining: Joining, installed: Cluster | undefined, state: ResourceState | undefined) => void,
+): Promise<SetUp> {
   const { cluster, me } = joining;
   const state = await resourceState(cluster.name);
   const installation = planInstallation(joining);
+  check?.(joining, installation.installed?.cluster, state);
   const before = installation.installed?.cluster.nodes.find(({ id }) => id === me.id);
   const isMoved = before !== undefined && before.address !== me.address;
   if (state === undefined || isMoved) await checkOwnAddress(joining);

@@ -2,52 +2,94 @@
 import { Command } from 'commander';
 import { sameHost } from '../../config/host-names';
 import { say } from '../../lab/say';
-import { askAll, chosenNodes, confirmPlan, type PlanOptions, withPlanOptions } from '../apply/ask-all';
+import {
+  aboutLeftOut,
+  askAll,
+  chosenNodes,
+  confirmPlan,
+  isLeftOut,
+  type PlanOptions,
+  withPlanOptions,
+} from '../apply/ask-all';
 import { withClusterLock } from '../apply/cluster-lock';
-import { type NodeStep, type Request } from '../apply/node-messages';
+import { type NodeStep, type Request, type Survey } from '../apply/node-messages';
 import { tellNode } from '../apply/reach-node';
 import { listed } from '../cluster';
-import { type ClusterFile, fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
+import { fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
+import { SetupError } from '../setup-error';
+import { shellWord } from '../shell-word';
+import { findHere, findNodes } from './find-nodes';
 
 interface RemoveOptions extends PlanOptions {
   readonly deleteData?: boolean;
   readonly here?: boolean;
 }
 
+interface Removal {
+  readonly name: string;
+  /** As it was typed. */
+  readonly command: string;
+  /** By node: a resource file that names it. */
+  readonly texts: ReadonlyMap<string, string>;
+  readonly chosen: readonly string[];
+}
+
+/** False if there is nothing to do, or for a dry run. */
+async function confirmRemoval(
+  surveys: ReadonlyMap<string, Survey>,
+  options: RemoveOptions,
+): Promise<boolean> {
+  // Every node that Pacemaker runs on says the same of it.
+  const ofManager =
+    options.here === true ? undefined : [...surveys.values()].find((one) => one.ofManager)?.ofManager;
+  if (ofManager?.hold !== undefined)
+    throw new SetupError(
+      `${ofManager.hold.reason}, so it would not stop the services, and nothing was changed. First run: ${ofManager.hold.command}`,
+    );
+  const lines = [
+    ...(ofManager?.texts ?? []).map((one) => ['all', { text: one }] as const),
+    ...[...surveys].flatMap(([node, { changes }]) => changes.map((change) => [node, change] as const)),
+  ];
+  const warnings = [
+    ...[...surveys].flatMap(([node, survey]) => survey.warnings.map((warning) => `${node}: ${warning}`)),
+    ...(ofManager?.warnings ?? []),
+    ...aboutLeftOut(
+      surveys.values(),
+      options,
+      'It loses these peers, and with them its quorum or its other copies.',
+    ),
+  ];
+  return (await confirmPlan(lines, warnings, options)) && lines.length > 0;
+}
+
 async function removeFrom(
-  chosen: readonly string[],
-  file: ClusterFile,
+  { name, command, texts, chosen }: Removal,
   options: RemoveOptions,
   holder = '',
 ): Promise<void> {
-  const { cluster, text } = file;
   const { deleteData = false, here = false } = options;
-  const all = cluster.nodes.map(({ name }) => name);
-  const request = (node: string, step: NodeStep): Request => ({ node, step, text, deleteData, holder });
-  const surveys = [
-    ...(await askAll(
-      chosen.map((node) => request(node, 'survey-removal')),
-      'survey',
-    )),
-  ];
-  // Every node that Pacemaker runs on says the same of it.
-  const ofManager = here ? undefined : surveys.find(([, survey]) => survey.ofManager)?.[1].ofManager;
-  const lines = [
-    ...(ofManager?.texts ?? []).map((one) => ['all', { text: one }] as const),
-    ...surveys.flatMap(([node, { changes }]) => changes.map((change) => [node, change] as const)),
-  ];
-  const warnings = [
-    ...surveys.flatMap(([node, survey]) => survey.warnings.map((warning) => `${node}: ${warning}`)),
-    ...(ofManager?.warnings ?? []),
-  ];
-  if (!(await confirmPlan(lines, warnings, options)) || lines.length === 0) return;
+  const request = (node: string, step: NodeStep): Request => ({
+    node,
+    step,
+    text: texts.get(node) ?? '',
+    deleteData,
+    holder,
+  });
+  const surveys = await askAll(
+    chosen.map((node) => request(node, 'survey-removal')),
+    'survey',
+  );
+  if (!(await confirmRemoval(surveys, options))) return;
 
-  const present = surveys.filter(([, { isInstalled }]) => isInstalled);
+  const present = [...surveys].filter(([, { isInstalled }]) => isInstalled);
   // The Primary is stopped last, so that no other node is promoted in its place.
   const nodes = present
     .toSorted(([, a], [, b]) => Number(a.isPrimary) - Number(b.isPrimary))
     .map(([node]) => node);
-  const tell = (node: string, step: NodeStep): Promise<void> => tellNode(request(node, step), 'udrbd remove');
+  const erases = (node: string): boolean =>
+    surveys.get(node)?.changes.some(({ destroysData }) => destroysData) === true;
+  const tell = (node: string, step: NodeStep): Promise<void> =>
+    tellNode({ ...request(node, step), deleteData: erases(node) }, command);
   for (const node of nodes) {
     await tell(node, here ? 'leave' : 'unmanage');
     await tell(node, 'release');
@@ -55,22 +97,25 @@ async function removeFrom(
   // This node keeps the file to the end, for a repetition.
   const isHere = (node: string): number => Number(sameHost(node, thisNodeName()));
   for (const node of nodes.toSorted((a, b) => isHere(a) - isHere(b))) await tell(node, 'remove');
-  say(
-    1,
-    `${cluster.name} is removed from ${listed(nodes.toSorted())}.${deleteData ? '' : ' The data are kept.'}`,
-  );
-  const left = here ? [] : all.filter((node) => !chosen.includes(node));
-  if (left.length > 0) say(1, `Left out: ${listed(left)}. There, run 'udrbd remove --here ${cluster.name}'.`);
+  say(1, `${name} is removed from ${listed(nodes.toSorted())}.${deleteData ? '' : ' The data are kept.'}`);
+  const left = [...texts.keys()].filter((node) => !chosen.includes(node));
+  if (left.length > 0) say(1, `Left out: ${listed(left)}. There, run 'udrbd remove --here ${name}'.`);
 }
 
 async function remove(given: string, options: RemoveOptions): Promise<void> {
+  const { deleteData = false, here = false, without = [] } = options;
   const file = readCluster(fileOrInstalled(given));
-  const all = file.cluster.nodes.map(({ name }) => name);
-  const chosen = options.here === true ? [thisNodeName()] : chosenNodes(file.cluster, all, options);
-  const work = (holder?: string): Promise<void> => removeFrom(chosen, file, options, holder);
-  await (options.dryRun === true
-    ? work()
-    : withClusterLock(`udrbd remove ${file.cluster.name}`, chosen, work));
+  const flags = [
+    ...(deleteData ? ['--delete-data'] : []),
+    ...(here ? ['--here'] : []),
+    ...without.flatMap((host) => ['--without', host]),
+  ];
+  const command = ['udrbd', 'remove', ...flags, given].map(shellWord).join(' ');
+  const texts = here ? await findHere(file) : await findNodes(file, (node) => !isLeftOut(node, options));
+  const chosen = here ? [...texts.keys()] : chosenNodes(file.cluster, [...texts.keys()], options);
+  const work = (holder?: string): Promise<void> =>
+    removeFrom({ name: file.cluster.name, command, texts, chosen }, options, holder);
+  await (options.dryRun === true ? work() : withClusterLock(command, chosen, work));
 }
 
 export function removeCommand(): Command {

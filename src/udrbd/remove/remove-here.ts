@@ -9,20 +9,24 @@ import { scrubFileOf, SET_ASIDE, SHARED } from '../../control/scrub/records';
 import { voteFilesOf, votesFolderOf } from '../../control/votes/vote-files';
 import { type Change, type Survey } from '../apply/node-messages';
 import { besides, type Cluster, type ClusterNode } from '../cluster';
+import { isHandEdited } from '../file-history';
 import { isFromInit } from '../join-notes';
 import { contentsOf, isInUse } from '../join/disk-contents';
 import { backgroundLog } from '../join/first-use';
 import { includeLine } from '../join/install-resource';
-import { hasUnits, mountsOf } from '../join/joining';
+import { deviceOf, hasUnits, mountsOf } from '../join/joining';
+import { APPLIED } from '../join/kept-files';
 import { membership, stopOwnCluster } from '../join/pacemaker';
+import { isSameDisk } from '../join/plan-disk';
 import { wipeData, wipeMetaData } from '../join/prepare-disk';
 import { ask, run } from '../join/programs';
 import { checkSafe, putFile, readIfThere, removeFiles } from '../join/put-file';
-import { resourceState } from '../join/resource-state';
+import { connectedPeers, resourceState, type ResourceState } from '../join/resource-state';
+import { deviceStamp } from '../join/stamps';
 import { disableBackupTimer } from '../join/backup-timer';
 import { disableScrubTimer } from '../join/services';
 import { UNFINISHED } from '../join/set-up';
-import { installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
+import { type ClusterFile, installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { resourceTarget } from '../systemd-names';
 import {
@@ -33,9 +37,8 @@ import {
   stopPromoter,
 } from './undo-managers';
 
-interface Installed {
+interface Installed extends ClusterFile {
   readonly file: string;
-  readonly cluster: Cluster;
   /** Undefined if the file does not name this machine. */
   readonly me: ClusterNode | undefined;
 }
@@ -48,14 +51,47 @@ function installedAs({ name, secret }: Cluster): Installed | undefined {
   const { cluster, text } = readCluster(file);
   if (cluster.name !== name || cluster.secret !== secret) return undefined;
   if (!isFromInit(text)) throw new SetupError(`${file} was not written by 'udrbd init'. Use drbdadm for it.`);
-  return { file, cluster, me: cluster.nodes.find((node) => sameHost(node.name, thisNodeName())) };
+  return { file, cluster, text, me: cluster.nodes.find((node) => sameHost(node.name, thisNodeName())) };
 }
 
 const isNamedIn = ({ nodes }: Cluster): boolean => nodes.some(({ name }) => sameHost(name, thisNodeName()));
 
-function removalChanges({ file, cluster, me }: Installed, deleteData: boolean): Change[] {
+/** The installed file may have an edit that was never applied: it must not lead to another device or disk. */
+function refuseOtherThanRunning(
+  { file, cluster: { name }, me }: Installed,
+  state: ResourceState,
+  deleteData: boolean,
+): void {
+  const refuse = (what: string): never => {
+    throw new SetupError(
+      `${name} runs with ${what}, and ${file} says otherwise. Undo that edit, or copy another node's file over it.`,
+    );
+  };
+  if (me !== undefined && (state.minor ?? me.minor) !== me.minor) refuse(`minor ${state.minor} here`);
+  if (deleteData && state.isAttached && !isSameDisk(state.backingDevice, me?.disk ?? ''))
+    refuse(`the disk ${state.backingDevice}`);
+}
+
+/** Of a disk that is not attached. One that was replaced with drbdadm has no stamp. */
+function hasOurMetaData(disk: string, installed: Installed): boolean {
+  const found = contentsOf(disk)?.metaData ?? [];
+  return found.some(
+    ({ record }) => record.deviceUuid === deviceStamp(installed.cluster) || !isHandEdited(installed),
+  );
+}
+
+function diskChanges(installed: Installed, state: ResourceState | undefined, deleteData: boolean): Change[] {
+  const disk = state?.isAttached === true ? state.backingDevice : installed.me?.disk;
+  if (disk === undefined || !fs.existsSync(disk)) return [];
+  if (!deleteData) return [{ text: `keep the data on ${disk}` }];
+  if (state?.isAttached === true || hasOurMetaData(disk, installed))
+    return [{ text: `erase ${disk}`, destroysData: true }];
+  return [{ text: `keep ${disk}, which is not attached and has no meta-data of ${installed.cluster.name}` }];
+}
+
+function removalChanges({ file, cluster, me }: Installed, state: ResourceState | undefined): Change[] {
   const { name, manager, services } = cluster;
-  const folders = me === undefined ? [] : mountsOf(me).map(({ folder }) => folder);
+  const folders = me === undefined || state === undefined ? [] : mountsOf(me).map(({ folder }) => folder);
   const texts = [
     ...(folders.length > 0 && services.length > 0
       ? [`stop ${services.join(', ')}, and leave it disabled`]
@@ -64,15 +100,17 @@ function removalChanges({ file, cluster, me }: Installed, deleteData: boolean): 
     ...(manager === undefined ? [] : [`end fail-over by ${manager}`]),
     `take ${name} down, and delete ${file} and what belongs to it`,
   ];
-  const ofDisk = deleteData
-    ? { text: `erase ${me?.disk}`, destroysData: true }
-    : { text: `keep the data on ${me?.disk}` };
-  return [...texts.map((text) => ({ text })), ...(me?.disk === undefined ? [] : [ofDisk])];
+  return texts.map((text) => ({ text }));
 }
 
 /** Changes nothing. `wanted` may be a later revision, which no longer has this node. */
 export async function surveyRemoval(wanted: Cluster, deleteData: boolean): Promise<Survey> {
   const installed = installedAs(wanted);
+  const state = await resourceState(wanted.name);
+  if (state !== undefined && !fs.existsSync(installedFile(wanted.name)))
+    throw new SetupError(
+      `${wanted.name} runs here, but has no resource file. Run 'udrbd apply ${wanted.name}' on another node first, or 'drbdsetup down ${wanted.name}' here.`,
+    );
   if (installed === undefined)
     return { isInstalled: false, isUp: false, isPrimary: false, changes: [], warnings: [] };
   const { file, cluster, me } = installed;
@@ -85,20 +123,21 @@ export async function surveyRemoval(wanted: Cluster, deleteData: boolean): Promi
     throw new SetupError(
       `this node would leave the Pacemaker cluster: remove it from ${others.join(', ')} first`,
     );
-  const unknown = cluster.nodes.filter(
-    ({ id }) => ![...wanted.nodes, ...wanted.removed].some((node) => node.id === id),
-  );
-  const state = await resourceState(cluster.name);
+  if (state !== undefined) refuseOtherThanRunning(installed, state, deleteData);
+  const unknown =
+    state?.peers.filter(({ id }) => ![...cluster.nodes, ...cluster.removed].some((node) => node.id === id)) ??
+    [];
   return {
     isInstalled: true,
     isUp: state !== undefined,
     isPrimary: state?.isPrimary === true,
     isUpToDate: state?.disk === DiskState.UpToDate,
     hasData: me?.disk !== undefined,
-    changes: removalChanges(installed, deleteData),
+    changes: [...removalChanges(installed, state), ...diskChanges(installed, state, deleteData)],
+    connected: connectedPeers(state),
     warnings: unknown.map(
       ({ name }) =>
-        `${cluster.name} is also on ${name}, which this file does not know. There, run 'udrbd remove --here ${cluster.name}'.`,
+        `${cluster.name} is also on ${name}, which ${file} does not know. There, run 'udrbd remove --here ${cluster.name}'.`,
     ),
     ofManager: describeDeletion(cluster),
   };
@@ -125,8 +164,17 @@ export function unmanage(wanted: Cluster): void {
 export async function release(wanted: Cluster): Promise<void> {
   const { cluster, me } = installedAs(wanted) ?? {};
   if (cluster === undefined || me === undefined) return;
-  for (const { folder } of mountsOf(me).toReversed()) run('umount', folder);
-  if ((await resourceState(cluster.name))?.isPrimary === true) run('drbdadm', 'secondary', cluster.name);
+  // Else its minor may be another resource's.
+  if ((await resourceState(cluster.name)) === undefined) return;
+  try {
+    for (const { folder } of mountsOf(me).toReversed()) run('umount', folder);
+    if ((await resourceState(cluster.name))?.isPrimary === true) run('drbdadm', 'secondary', cluster.name);
+  } catch (error) {
+    if (!(error instanceof SetupError)) throw error;
+    throw new SetupError(
+      `${error.message}\nEnd the programs that use it: 'fuser -vm ${deviceOf(me)}' lists them.`,
+    );
+  }
 }
 
 function erase(disk: string): void {
@@ -134,16 +182,18 @@ function erase(disk: string): void {
   if (contents === undefined) return;
   if (isInUse(disk, contents)) throw new SetupError(`${disk} is in use: mounted, or below another device`);
   if (contents.isFile) return run('rm', disk);
-  wipeMetaData(disk, contents);
   wipeData(disk, contents);
+  wipeMetaData(disk, contents);
 }
 
 function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
   removeFiles(
     ...(tls === undefined ? [] : [tls.authority, tls.certificate, tls.key]),
-    ...['.crm', '.corosync.conf', '.toml', '.mount', '.mkfs-begun', UNFINISHED].map((suffix) =>
+    ...['.crm', '.corosync.conf', '.toml', '.mount'].flatMap((suffix) => [
       besides(file, suffix),
-    ),
+      besides(file, suffix + APPLIED),
+    ]),
+    ...['.mkfs-begun', UNFINISHED].map((suffix) => besides(file, suffix)),
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
     ...voteFilesOf(votesFolderOf(process.env), name),

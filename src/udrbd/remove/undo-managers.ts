@@ -1,22 +1,16 @@
 /** Undoes what join/pacemaker.ts and join/reactor.ts have made. */
 import fs from 'node:fs';
 import path from 'node:path';
-import {
-  below,
-  type CibElement,
-  configurationOf,
-  constraintsOf,
-  idOf,
-  namedBy,
-} from '../../control/pacemaker/cib';
+import { below, type CibElement, idOf, namedBy, whyUnmanaged } from '../../control/pacemaker/cib';
 import { say } from '../../lab/say';
 import { type Survey } from '../apply/node-messages';
 import { besides, type Cluster, listed } from '../cluster';
-import { deleteObjects, hasCrmsh } from '../join/change-cib';
+import { constraintsNaming, deleteCommand, deleteObjects, hasCrmsh, objectsAmong } from '../join/change-cib';
+import { lastApplied } from '../join/kept-files';
 import { AUTHKEY, awaitPacemaker, COROSYNC, isMadeByJoin, readCib } from '../join/pacemaker';
 import { crmStatements } from '../join/pacemaker-resources';
 import { ask, run } from '../join/programs';
-import { readIfThere, removeFiles } from '../join/put-file';
+import { removeFiles } from '../join/put-file';
 import { mountUnitFile, promoterFile } from '../join/reactor';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
@@ -41,18 +35,16 @@ export function otherResources({ name, manager }: Cluster): string[] {
 }
 
 const ownIds = ({ name }: Cluster): string[] => [
-  ...crmStatements(readIfThere(besides(installedFile(name), '.crm'))?.toString() ?? '').keys(),
+  ...crmStatements(lastApplied(besides(installedFile(name), '.crm'))?.toString() ?? '').keys(),
 ];
 
 const removal = (id: string): string =>
-  hasCrmsh() ? `crm resource stop ${id}; crm configure delete ${id}` : `pcs resource delete ${id}`;
+  `${hasCrmsh() ? `crm resource stop ${id}; ` : ''}${deleteCommand(id)}`;
 
 /** What goes with the resource in Pacemaker's configuration, and what depends on it and stays. */
 export function deletionIn(cib: CibElement, own: readonly string[]): NonNullable<Survey['ofManager']> {
-  const objects = below(configurationOf(cib)).filter((one) => own.includes(idOf(one)));
-  const foreign = constraintsOf(cib).filter(
-    (one) => !own.includes(idOf(one)) && namedBy(one).some((id) => own.includes(id)),
-  );
+  const objects = objectsAmong(cib, own);
+  const foreign = constraintsNaming(cib, own).filter((one) => !objects.includes(one));
   const members = objects.flatMap((one) => below(one, 'primitive')).map(idOf);
   const stranger = members.find((id) => !own.includes(id));
   if (stranger !== undefined && !hasCrmsh())
@@ -61,6 +53,7 @@ export function deletionIn(cib: CibElement, own: readonly string[]): NonNullable
     );
   const dependents = new Set([...foreign.flatMap(namedBy), ...members].filter((id) => !own.includes(id)));
   return {
+    hold: whyUnmanaged(cib, objects),
     texts: [
       ...(objects.length === 0 ? [] : [`stop and delete ${listed(objects.map(idOf))} in Pacemaker`]),
       ...foreign.map((one) => `delete the constraint ${idOf(one)}, which ties ${listed(namedBy(one))}`),

@@ -1,0 +1,136 @@
+/** What a hand edit can say, and `apply` cannot do to a resource that is set up. `init --from` writes none of it. */
+import { type PathEnd } from '../../config/model';
+import { reviewRefusals } from '../../drbdadm/check/review-options';
+import { fromBytes } from '../../language/characters';
+import { shownText } from '../../language/diagnostic';
+import { type Cluster, type ClusterNode, listed } from '../cluster';
+import { contentsOf } from '../join/disk-contents';
+import { companion } from '../join/install-resource';
+import { type Joining } from '../join/joining';
+import { resourcesFile } from '../join/pacemaker';
+import { type ResourceState } from '../join/resource-state';
+import { sizeText } from '../join-notes';
+import { type ParsedFile, setUpAnew } from '../read-cluster';
+import { SetupError } from '../setup-error';
+
+function refuse(why: string): never {
+  throw new SetupError(why);
+}
+
+/** Two nodes without a disk have nothing to exchange. */
+function unconnected({ cluster: { nodes }, resource }: ParsedFile): string[] {
+  const paths = resource.connections.flatMap((connection) => connection.paths);
+  const isAt = ({ host, address }: PathEnd, node: ClusterNode): boolean =>
+    host === undefined
+      ? address?.address.replace(/[[\]]/g, '') === node.address
+      : host.names[0] === node.name;
+  return nodes
+    .flatMap((node, index) => nodes.slice(index + 1).map((peer) => [node, peer]))
+    .filter((pair) => pair.some(({ disk }) => disk !== undefined))
+    .filter((pair) => !paths.some(({ ends }) => pair.every((node) => ends.some((end) => isAt(end, node)))))
+    .map((pair) => pair.map(({ name }) => name).join(' with '));
+}
+
+/** What is wrong whatever the nodes have. */
+export function checkFile(file: ParsedFile, shown: string): void {
+  const [pairs, hosts] = [unconnected(file), file.cluster.nodes.map(({ name }) => name)];
+  if (pairs.length > 0)
+    refuse(
+      `${shown} does not connect ${listed(pairs)}, and nothing was changed. It needs: connection-mesh { hosts ${hosts.join(' ')}; }`,
+    );
+  const refusals = new Set(reviewRefusals(file.resource).map((one) => fromBytes(shownText(one))));
+  if (refusals.size > 0)
+    refuse(`${shown} cannot be used, and nothing was changed:\n${[...refusals].join('\n')}`);
+}
+
+/** What runs counts, so that an edit which was installed, and has never had an effect, can be undone. */
+function checkNumbers({ cluster, me }: Joining, was?: ClusterNode, state?: ResourceState): void {
+  const id = state?.nodeId ?? was?.id ?? me.id;
+  if (id !== me.id && cluster.removed.some((node) => node.id === id)) {
+    if (state === undefined) return;
+    refuse(
+      `${me.name} was removed and added again, and still runs as node-id ${id}. First run there: udrbd remove --here ${cluster.name}`,
+    );
+  }
+  if (id !== me.id)
+    refuse(
+      `${me.name} has node-id ${id}, which cannot become ${me.id}: the meta-data of all disks have it. Undo the edit.`,
+    );
+  const { volume = 0 } = me;
+  // A manager's files name the device, too.
+  const minor = state?.minor ?? (cluster.manager === undefined ? undefined : was?.minor) ?? me.minor;
+  if (minor !== me.minor || (state?.volume ?? volume) !== volume)
+    refuse(`the device or volume number cannot be changed while ${cluster.name} runs. ${setUpAnew(cluster)}`);
+}
+
+function checkNodes({ name, nodes, removed }: Cluster, before: Cluster): void {
+  for (const was of before.nodes) {
+    const now = nodes.find((node) => node.name === was.name);
+    const isRenamed = nodes.some(({ id, address }) => id === was.id && address === was.address);
+    if (now === undefined && !isRenamed && !removed.some(({ id }) => id === was.id))
+      refuse(
+        `this file would cut ${was.name} off, and leave it running. To retire that node, undo the edit and run: udrbd init --from ${name} --remove ${was.name}`,
+      );
+    if (now?.id === was.id && (now.disk === undefined) !== (was.disk === undefined))
+      refuse(
+        `${was.name} cannot gain or lose its disk. Undo the edit, run 'udrbd init --from ${name} --remove ${was.name}', and add the node again in a second step.`,
+      );
+  }
+}
+
+function checkSize({ cluster: { size }, me }: Joining, { size: was = 0 }: Cluster): void {
+  if (size === undefined || size >= was || me.disk === undefined) return;
+  const contents = contentsOf(me.disk);
+  if (contents?.isFile === true && contents.bytes > size)
+    refuse(
+      `'# udrbd: size ${sizeText(size)}' cannot make the disks smaller. Put ${sizeText(was)} back, or more.`,
+    );
+}
+
+/** A manager mounts and starts what its own files say. */
+function checkManager(joining: Joining, before: Cluster): void {
+  const { cluster } = joining;
+  const { name, manager, mount, services } = cluster;
+  if (manager !== before.manager)
+    refuse(`the manager cannot be changed while ${name} runs. ${setUpAnew(cluster)}`);
+  const isMoved = manager !== undefined && mount !== before.mount;
+  const changed = [...services, ...before.services].filter(
+    (unit) => services.includes(unit) !== before.services.includes(unit),
+  );
+  if (!isMoved && changed.length === 0) return;
+  if (manager !== 'pacemaker')
+    refuse(
+      `${isMoved ? 'the mount' : 'services'} cannot be changed while ${name} runs. ${setUpAnew(cluster)}`,
+    );
+  const words = companion(joining, '.crm', resourcesFile(cluster))
+    .toString()
+    .replaceAll('"', '')
+    .split(/\s+/);
+  const starts = (unit: string): boolean =>
+    [unit, unit.replace(/\.service$/, '')].some((one) => words.includes(`systemd:${one}`));
+  const unmet = [
+    ...(isMoved && !words.includes(`directory=${mount}`) ? ['mount'] : []),
+    ...changed.filter((unit) => starts(unit) !== services.includes(unit)).map((unit) => `service ${unit}`),
+  ];
+  if (unmet.length > 0)
+    refuse(
+      `Pacemaker goes by ${name}.crm, not by the comment '# udrbd: ${unmet[0]}'. Make the same change in the ${name}.crm next to this file.`,
+    );
+}
+
+/** `before`: of the installed file. A mount without a manager is judged with the Primary in view (plan-apply.ts). */
+export function checkEdits(
+  joining: Joining,
+  before: Cluster | undefined,
+  state: ResourceState | undefined,
+): void {
+  checkNumbers(
+    joining,
+    before?.nodes.find(({ name }) => name === joining.me.name),
+    state,
+  );
+  if (before === undefined) return;
+  checkNodes(joining.cluster, before);
+  checkSize(joining, before);
+  checkManager(joining, before);
+}
