@@ -1,6 +1,8 @@
 /** What installing one resource file in place of another changes, in words. */
 import { fromBytes, toBytes } from '../language/characters';
 import { type ClusterNode, endpoint } from './cluster';
+import { hasHistory } from './file-history';
+import { resourceFile } from './init/resource-file';
 import { noteLines, tokensOf } from './join-notes';
 import { type ClusterFile } from './read-cluster';
 import { type Statement, statementsOf } from './statements';
@@ -60,17 +62,27 @@ function changedNodes(before: readonly ClusterNode[], after: readonly ClusterNod
   ];
 }
 
-const commentsOf = ({ text }: ClusterFile): string =>
+const commentsIn = (text: string): string[] =>
   tokensOf(text)
     .filter((token) => /^#(?!\W*udrbd(-history)?:)/.test(token))
-    .join()
-    .replace(/\s/g, '');
+    .map((token) => token.replace(/\s+/g, ' ').trim());
+const commentsOf = ({ text }: ClusterFile): string => commentsIn(text).join().replace(/\s/g, '');
+
+/** A file of an earlier release does not show that a comment was added to it, so nothing else protects that comment. */
+function droppedComments(before: ClusterFile, after: ClusterFile): string[] {
+  if (hasHistory(before.text)) return [];
+  const known = new Set([after.text, resourceFile(before.cluster)].flatMap(commentsIn));
+  return commentsIn(before.text)
+    .filter((comment) => !known.has(comment))
+    .map((comment) => `drop the comment '${comment}'`);
+}
 
 export function fileDifferences(before: ClusterFile, after: ClusterFile): string[] {
   const found = [
     ...changedNodes(before.cluster.nodes, after.cluster.nodes),
     ...changedValues(notesOf(before), notesOf(after)),
     ...changedValues(settingsOf(before), settingsOf(after)),
+    ...droppedComments(before, after),
   ];
   return found.length === 0 && commentsOf(before) !== commentsOf(after) ? ['change comments'] : found;
 }

@@ -9,6 +9,8 @@ import { type ResourceSnapshot } from '../../src/control/contract/snapshot';
 import { DiskState } from '../../src/control/contract/states';
 import { forgetConnections, sharedConnections } from '../../src/drbdsetup/connections';
 import { RandomStream } from '../../src/simulation/world/random-stream';
+import { hasHistory } from '../../src/udrbd/file-history';
+import { isEdited } from '../../src/udrbd/join-notes';
 import { isRelease } from '../depth';
 import { type HandEdit, IMPOSSIBLE, POSSIBLE } from '../udrbd/hand-edits';
 import { type Machines } from '../udrbd/machines';
@@ -227,7 +229,8 @@ class Cluster {
           expect.stringContaining(`drop the node ${gone}`),
           expect.stringMatching(`removed \\d+ ${gone}`),
         ]);
-      expect(marksOf(now.text)).toEqual(expect.arrayContaining(marksOf(was.text)));
+      const named = hasHistory(was.text ?? '') ? '' : lines;
+      expect(marksOf(`${now.text}${named}`)).toEqual(expect.arrayContaining(marksOf(was.text)));
     }
   }
 
@@ -292,7 +295,10 @@ class Cluster {
     this.edit(this.installed(host));
     const others = this.members().filter((one) => one !== host);
     const other = this.random.below(2) === 0 ? this.installed(this.pick(others)) : this.pick(this.drafts);
-    expect(await this.apply(other)).toBe(false);
+    // Nothing shows a new comment in the file of an earlier release: there the plan names it.
+    const text = this.read(this.installed(host)) ?? '';
+    const isSeen = hasHistory(text) || isEdited(text);
+    if (await this.apply(other)) return expect(isSeen).toBe(false);
     const file = this.random.below(2) === 0 ? this.installed(host) : undefined;
     if (file !== undefined) expect(await this.apply(file, host)).toBe(true);
     else expect((await this.udrbd(host, 'apply --yes r0')).status).toBe(0);

@@ -141,6 +141,12 @@ describe.each(['80f28fd7', 'b190ca9c'])('a file of %s', (release) => {
     expect(checksumOf(next.text)).toBe(checksumOf(resourceFile(next.cluster)));
   });
 
+  test('does not lose a comment without a word', () => {
+    const noted = read(`${old.text}# Ask me first.\n`);
+    expect(fileDifferences(noted, old)).toEqual(["drop the comment '# Ask me first.'"]);
+    expect(fileDifferences(noted, changed(noted, { size: '2G' })).join()).not.toContain('Ask me');
+  });
+
   test('can be edited, and its edit is not overwritten', () => {
     const tuned = edited(old, 'protocol C;', 'protocol C; max-buffers 8000;');
     expect([isMadeFrom(asRevision(tuned), old), isMadeFrom(old, tuned)]).toEqual([true, false]);
