@@ -147,6 +147,17 @@ test('a hand edit that apply cannot make is refused, and remove goes by what run
   expect(['a.img', 'b.img', 'c.img', 'other.img'].filter(has)).toEqual(['b.img', 'other.img']);
 }, 240_000);
 
+test.each([
+  ['b190ca9c', `echo '{"format":1,"error":"all nodes need the same release of udrbd"}'`],
+  ['80f28fd7', `echo "error: unknown command 'node'" >&2; exit 1`],
+])('a node that answers as %s does is named with the upgrade, and nothing changes', async (_, answer) => {
+  await machines.init('ab', '--size=16M');
+  fs.writeFileSync(machines.file('earlier'), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
+  machines.settings = { UDRBD_REMOTE_UDRBD: './earlier' };
+  expect(await refusal('apply --yes r0.res')).toMatch(/b: it has an earlier release.*apt install/);
+  expect(['a', 'b', 'a.img'].filter(has)).toEqual([]);
+});
+
 (isRelease ? test : test.skip)(
   'the lock of a run that gives no sign of life lapses, and that run changes nothing when it wakes up',
   async () => {
