@@ -5,7 +5,7 @@
  * A backup against nbdcopy from the bare file, both from a cold cache to stable storage; a scrub against dd on both copies at
  * once; fio on the Primary alone, during backups from the Secondary and during scrubs; and a disk of 1 TiB that is nearly all
  * holes. Medians of rounds that take turns, and the range of the rounds' ratios. Needs fio and nbdcopy, and takes about two minutes.
- * `--only incremental --gibibytes 50` has the targets of incremental backups, and needs qemu-utils and three times that space.
+ * `--only incremental --gibibytes 50` has the three targets of incremental backups, and needs qemu-utils and 2.1 times that space.
  */
 const { execFileSync, spawn } = require('node:child_process');
 const fs = require('node:fs');
@@ -174,50 +174,89 @@ function holes() {
 }
 
 const chain = path.join(folder, 'chain');
-const addPoint = () => secondsOf(udrbd, ...backupWords, chain, '--incremental');
+/** From a cold cache, as a night after the last one. */
+function addPoint() {
+  for (const name of fs.existsSync(chain) ? fs.readdirSync(chain) : [])
+    run('dd', `if=${path.join(chain, name)}`, 'iflag=nocache', 'count=0');
+  run('sync', '--file-system', folder);
+  return secondsOf(udrbd, ...backupWords, chain, '--incremental');
+}
+const COMMIT_MEBIBYTES = 512;
 const verdict = (isMet) => (isMet ? 'met' : 'MISSED');
 
+/** Only beta has a disk, which saves a third of the space. */
 function incrementalSpeed() {
+  lab('exec', 'alpha', 'drbdadm', 'detach', 'r0');
+  fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
   const full = addPoint();
-  const hundredth = `--io_size=${Math.floor(Number(values.gibibytes) * 10.24)}m`;
+  const timed = (what, note) => {
+    const seconds = addPoint();
+    const share = `${(seconds / full).toFixed(3)}${note(seconds / full)}`;
+    row(what, `${seconds.toFixed(2)} s`, `full, ${values.gibibytes} GiB: ${full.toFixed(1)} s`, share);
+  };
+  timed('nothing changed', () => '');
+  const hundredth = `--io_size=${Math.ceil(Number(values.gibibytes) * 10.24)}m`;
   for (const size of ['1m', '64k', '8k']) {
     fio(
       '--rw=randwrite',
       '--randrepeat=0',
       `--bs=${size}`,
-      '--iodepth=8',
+      '--iodepth=32',
       '--refill_buffers',
       hundredth,
       '--end_fsync=1',
     );
-    const seconds = addPoint();
-    const share = `${(seconds / full).toFixed(3)}; at most 0.05: ${verdict(seconds / full <= 0.05)}`;
-    row(`1 % changed in pieces of ${size}`, `${seconds.toFixed(1)} s`, `full: ${full.toFixed(1)} s`, share);
+    timed(`1 % changed in pieces of ${size}`, (share) => `; at most 0.05: ${verdict(share <= 0.05)}`);
   }
 }
 
-/** Tracking ends when its files are gone and the disk is attached again. */
+/**
+ * On both hosts. After a checkpoint the first write to each region waits for the superblock, which is measured by itself.
+ * Tracking ends when its files are gone and the disk is attached again.
+ */
 async function trackingCost() {
   const timed = ['--randrepeat=0', '--time_based', `--runtime=${values.seconds}`];
   const commits = () => fio('--rw=randwrite', '--bs=4k', '--fsync=1', ...timed).iops;
+  const everywhere = () =>
+    fio('--rw=write:1020k', '--bs=4k', '--fsync=1', `--number_ios=${COMMIT_MEBIBYTES}`).runtime;
+  const hosts = ['alpha', 'beta'];
+  const [first, firstPlain] = [[], []];
+  fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
+  const measure = (times) => {
+    times.push(everywhere() / COMMIT_MEBIBYTES);
+    return commits();
+  };
   const [tracked, plain] = await inTurn(
     () => {
-      run(udrbd, 'backup', '--incremental', '--unchecked', 'r0', '--', 'true');
-      return commits();
+      for (const host of hosts)
+        lab('exec', host, '--', udrbd, ...backupWords, '--incremental', '--unchecked', '--', 'true');
+      return measure(first);
     },
     () => {
-      fs.rmSync(path.join(directory, 'beta/run/lib/changes'), { recursive: true });
-      lab('exec', 'beta', '--', 'sh', '-c', 'drbdadm down r0 && drbdadm up r0');
-      lab('wait', '--for', 'replication=Established', '--for', 'beta.disk=UpToDate');
-      return commits();
+      for (const host of hosts) fs.rmSync(path.join(directory, host, 'run/lib/changes'), { recursive: true });
+      for (const host of hosts) {
+        lab('exec', host, '--', 'sh', '-c', 'drbdadm detach r0 && drbdadm attach r0');
+        lab('wait', '--for', 'replication=Established', '--for', `${host}.disk=UpToDate`);
+      }
+      return measure(firstPlain);
     },
   );
-  const share = `${ratio(tracked, plain)}; at least 0.97: ${verdict(median(tracked) / median(plain) >= 0.97)}`;
+  const [iops, ms] = [
+    (runs) => `${Math.round(median(runs))} iops`,
+    (runs) => `${median(runs).toFixed(2)} ms`,
+  ];
+  const isMet = median(tracked.map((value, round) => value / plain[round])) >= 0.97;
   row(
-    'commits right after a checkpoint',
-    `${Math.round(median(tracked))} iops`,
-    `untracked: ${Math.round(median(plain))} iops`,
-    share,
+    'commits',
+    iops(tracked),
+    `untracked: ${iops(plain)}`,
+    `${ratio(tracked, plain)}; at least 0.97: ${verdict(isMet)}`,
+  );
+  row(
+    "a region's first commit after a checkpoint",
+    ms(first),
+    `untracked: ${ms(firstPlain)}`,
+    ratio(first, firstPlain),
   );
 }
 
@@ -234,11 +273,9 @@ function trackingMemory() {
 }
 
 async function incremental() {
-  await withLab(`${values.gibibytes}G`, async () => {
-    fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
-    incrementalSpeed();
-    await trackingCost();
-  });
+  await withLab(`${values.gibibytes}G`, incrementalSpeed);
+  fs.rmSync(chain, { recursive: true });
+  await withLab(`${COMMIT_MEBIBYTES}M`, trackingCost);
   await withLab('1024G', trackingMemory);
 }
 

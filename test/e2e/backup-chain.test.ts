@@ -4,7 +4,7 @@ import path from 'node:path';
 import { sample } from '../depth';
 import { withPrograms } from '../programs';
 import { until } from '../until';
-import { BLOCK, fails, fill, folder, lab, MiB, succeeds, workerOfBeta } from './backup-lab';
+import { BLOCK, fails, fill, folder, lab, MiB, Script, succeeds, workerOfBeta } from './backup-lab';
 import { well } from './quick-lab';
 
 const withQemu = withPrograms('qemu-img', 'qemu-nbd');
@@ -105,7 +105,7 @@ withQemu('growth is a change, and whatever may hide a write makes the next backu
   await succeeds('beta', `truncate -s -4096 ${filesOf('.qcow2').at(-2)}`);
   await fails('alpha', 'udrbd restore --yes r0/0 chain', /is cut off/);
   await point('cut', /full backup, because .* is cut off/, '--keep 1');
-  expect(fs.readdirSync(path.join(folder, 'chain'))).toHaveLength(3);
+  expect(filesOf('').filter((file) => !file.startsWith('chain/.'))).toHaveLength(2);
   await succeeds(
     'alpha',
     'udrbd backup r0/0 chain --incremental',
@@ -147,6 +147,72 @@ withPrograms(
   bytes[bytes.indexOf(Buffer.alloc(BLOCK, 6))] = 7;
   fs.writeFileSync(file, bytes);
   await fails('beta', 'udrbd backup --check chain', /1 of the 2 points in chain FAILED/);
-  await fails('alpha', 'udrbd restore --yes r0 chain', /its checksum is wrong/);
+  await fails(
+    'alpha',
+    'udrbd restore --yes r0 chain',
+    /its checksum is wrong.*latest good point is chain\/000001/,
+  );
   expect(lab.onDisk('alpha', 3)).toEqual([4, 4, 5]);
 });
+
+withQemu('a damaged chain is followed by a full backup, and its good points stay', async () => {
+  await fill(8, 1);
+  await point('1', everything);
+  await lab.write('alpha', 2, 9);
+  await point('2', /8 KiB changed/);
+  await succeeds('beta', `qemu-io -c 'write -P 1 8k 512' ${filesOf('.qcow2')[1]}`);
+  await point(
+    '3',
+    /full backup, because .* is damaged[^]*1 of the older points cannot be restored/,
+    '--keep 2',
+  );
+  await succeeds('alpha', 'udrbd restore --dry-run r0/0 chain/000001*json');
+  await succeeds(
+    'beta',
+    'flock -s chain/.merge-lock udrbd backup r0/0 chain --incremental --keep 1',
+    /No point is merged while/,
+  );
+  await point('5', /Merged the 4 oldest points/, '--keep 1');
+  await succeeds('beta', 'udrbd backup --check chain', /Checked the point/);
+});
+
+withQemu('what is left of a point is named, and an older one is not taken for the latest', async () => {
+  await succeeds('beta', 'for _ in 1 2; do udrbd backup r0/0 all/r0/beta --incremental; done');
+  await fails('beta', 'udrbd backup --check all', /Name one of those in it: all\/r0\/beta$/m);
+  await fails('beta', 'mv all/r0/beta chain; udrbd backup r0/0 chain', /give --incremental/);
+  await succeeds('beta', 'cd chain; for file in 000002*; do mv $file good-$file; done');
+  await fails('beta', 'udrbd backup --check chain', /latest backup in chain is not whole: good-000002/);
+  await fails('alpha', 'udrbd restore --yes r0/0 chain', /or name chain\/000001/);
+  await fails('alpha', 'udrbd restore --yes r0/0 chain/good*json', /only describes a backup/);
+  await succeeds('beta', 'udrbd backup r0/0 chain --incremental', /belongs to no point[^]*chain\/000003/);
+  await fails(
+    'alpha',
+    'rm chain/000001*; udrbd restore --yes r0/0 chain',
+    /000001.*qcow2 is missing. No point is good/,
+  );
+});
+
+withQemu(
+  'a restore that was interrupted says so, and no point is given up for a backup of what it has left',
+  async () => {
+    await fill(10, 2);
+    await point('good', everything);
+    const restore = new Script('alpha', 'mkfifo stream; exec udrbd restore --yes r0/0 stream');
+    const feeder = new Script(
+      'alpha',
+      'until [ -p stream ]; do sleep 0.01; done; { head -c 3M full-good; read _; } > stream',
+    );
+    await succeeds('beta', `until grep -q 'has not finished' "$UDRBD_RUN_DIR/../disk"; do sleep 0.05; done`);
+    restore.child.kill('SIGINT');
+    await restore.ends(null, /interrupted. r0\/0 is partly overwritten/);
+    feeder.child.stdin.end('\n');
+    await feeder.ends(0);
+    await point(
+      'half',
+      /No point is given up[^]*A restore of r0\/0 on beta has not finished[^]*DAMAGED/,
+      '--keep 1',
+    );
+    await succeeds('alpha', 'udrbd restore --yes r0/0 chain/000001*json', /an unfinished restore\) with/);
+    await point('again', /Merged the 2 oldest points.*\n.* is complete\.$/m, '--keep 1');
+  },
+);

@@ -34,7 +34,11 @@ test('a file describes itself, and is checked before a byte is written', async (
   await fails('alpha', 'truncate -s 8M file; udrbd restore --yes r0/0 file', /file is cut off/);
   expect(lab.onDisk('alpha', 1)).toEqual([2]);
   await succeeds('alpha', 'udrbd restore --yes --unchecked r0/0 file', /is restored. Note: file is cut off/);
-  await succeeds('alpha', 'udrbd restore --yes r0/0 - < file', /is restored. Note: could not check/);
+  await succeeds(
+    'alpha',
+    'udrbd restore --yes r0/0 - < file',
+    /is restored. Note: could not check.* it is CUT OFF/,
+  );
   await fails('alpha', 'udrbd backup --check - < file', /could not check/);
 });
 
@@ -44,7 +48,11 @@ test('an archive carries all volumes through a pipe, and is checked at its end',
   await succeeds('beta', 'udrbd backup r0 --archive --pipe -- dd if=/dev/stdin of=archive bs=1M');
   await succeeds('beta', 'mkdir unpacked && tar -C unpacked -xf archive && udrbd backup --check unpacked');
   await fill(5, 3);
-  await fails('alpha', 'head -c -2048 archive | udrbd restore --yes r0 -', /is cut off.*partly overwritten/);
+  await fails(
+    'alpha',
+    'head -c -2048 archive | udrbd restore --yes r0 -',
+    /is cut off[^(]*partly overwritten/,
+  );
   expect(lab.onDisk('alpha', 1)).toEqual([0]);
   await succeeds('alpha', 'cat archive | udrbd restore --yes r0/1 -', /checksums are right/);
   await succeeds('alpha', 'cat archive | udrbd restore --yes r0 -', /checksums are right/);
@@ -54,7 +62,35 @@ test('an archive carries all volumes through a pipe, and is checked at its end',
     `${flip('archive', 2 * MiB)}; cat archive | udrbd restore --yes r0 -`,
     /0.img in standard input is damaged/,
   );
+  await fails('alpha', 'cat archive | udrbd restore --dry-run r0 -', /0.img in standard input is damaged/);
   await fails('alpha', 'cp unpacked/{1,2}.img && udrbd restore --yes r0 unpacked', /2.img would be left out/);
+});
+
+test('a command that leaves the last bytes in the pipe has made no backup', async () => {
+  // It ends only when the backup has written all, and has opened the pipe to see what is left.
+  const reader = `head -c $((size - 512)) > /dev/null; pipe=$(stat -Lc %i /dev/stdin)
+    until ls -l /proc/$PPID/fd 2>&1 | grep -q "^lr.*pipe:.$pipe"; do sleep 0.01; done`;
+  const script = `export size=$(udrbd backup r0/0 - | wc -c); udrbd backup r0/0 --pipe -- sh -c '${reader}'`;
+  await fails('beta', script, /sh has ended before the image did/);
+});
+
+withPrograms('mkswap')('no description is replaced, and none is passed over by a check', async () => {
+  await fill(9, 1);
+  await succeeds('beta', 'udrbd backup r0/0 file && mv file monday && cp file.json kept');
+  await succeeds('beta', 'udrbd backup r0/0 file && cmp kept file.json.1', /is now file.json.1/);
+  await succeeds('alpha', 'udrbd restore --dry-run r0/1 file', /file is of volume 0, not of volume 1/);
+  await fails('beta', 'mkswap file && udrbd backup --check file', /describes another image/);
+  await succeeds(
+    'beta',
+    `echo '{"mine":1}' > a.qcow2.json; udrbd backup r0/0 a.qcow2`,
+    /will be a raw image[^]*of another program/,
+  );
+  await succeeds(
+    'alpha',
+    'udrbd restore --dry-run r0/0 a.qcow2 && grep mine a.qcow2.json',
+    /could not check/,
+  );
+  await succeeds('beta', 'udrbd backup r0/0 new/ && ls new', /^0.img\nbackup.json$/m);
 });
 
 withPrograms('nbdcopy', 'qemu-io')('a command that leaves data unread has made no backup', async () => {

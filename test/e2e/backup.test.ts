@@ -154,6 +154,11 @@ test('the losing side of a split brain is saved, and called what it is', async (
   await succeeds('beta', 'udrbd backup r0/0 old', /Outdated, not connected to alpha.* may have newer data/);
   expect(image('old')[0]).toBe(9);
   await lab.drbdadm('beta', 'invalidate', '--force', 'r0/0');
+  await succeeds(
+    'alpha',
+    'udrbd restore --dry-run r0/0 old',
+    /^(?![^]*no node keeps)[^]*data on beta are overwritten, too/,
+  );
   await fails('beta', 'udrbd backup r0/0 mixed', /is Inconsistent/);
   await succeeds('beta', 'udrbd backup --inconsistent r0/0 mixed && cmp old mixed', /may be a mixture/);
   await lab.drbdadm('beta', 'connect', 'r0');
@@ -217,7 +222,11 @@ testWith('backup --freeze', ['fsfreeze', 'mkfs.ext4', 'debugfs'])(
         /on a device of udrbd/,
       );
       expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(
-        /in use on alpha by mount/,
+        /in use on alpha by mount \S+\/mnt\. Stop/,
+      );
+      expect(await devices.refused('on alpha drbdadm secondary r0')).toContain('opened by mount (pid 0)');
+      expect(await devices.sh('on alpha udrbd backup r0 mnt/self; rm -f mnt/self*')).toContain(
+        'is on r0 itself',
       );
       await devices.sh('umount mnt && truncate -s 8M image');
       expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(/image is cut off/);

@@ -76,11 +76,55 @@ onMachine(
     const use = async (lab: DeviceLab): Promise<void> => {
       await lab.sh(`on alpha drbdadm primary r0 && on beta "$NEW/drbdd" --reload && ${IN_SYNC} && ${backup}`);
       expect(await lab.sh(`${write} && ${backup}`)).toContain('8 KiB changed');
-      await lab.sh(`lab power-off beta && ${write} && lab start beta && ${IN_SYNC}`);
+      // The earlier release's lab does not know the supervisor, which would start the daemon again.
+      await lab.sh(`"$NEW/udrbd" lab power-off beta && ${write} && lab start beta && ${IN_SYNC}`);
       await play(lab, '+beta', () => Promise.resolve());
       expect(await lab.sh(backup)).toMatch(/a full backup, because .* an earlier release/);
     };
     await DeviceLab.run('--size 16M', use, { PROGRAMS: `${folder}/bin`, NEW: bin });
+  },
+  600_000,
+);
+
+/** The first with backups: raw images, folders of them and raw streams. */
+const WITH_BACKUPS = 'b190ca9c';
+
+onMachine(
+  `the backups of ${WITH_BACKUPS} restore, and it restores the raw ones of this release`,
+  async () => {
+    await inFolder(
+      `mkdir raw; cd raw; git -C "$1/.." archive ${WITH_BACKUPS} | tar -x; npm run -s build`,
+      bin,
+    );
+    const use = async (lab: DeviceLab): Promise<void> => {
+      const sums = 'for minor in 0 1; do dd if=${A%0}$minor bs=1M iflag=direct status=none | md5sum; done';
+      const fill = (minor: number): string =>
+        `head -c 15M /dev/urandom | dd of=\${A%0}${minor} bs=1M conv=fsync`;
+      const takeAll = (program: string, name: string): Promise<string> =>
+        lab.sh(`set -e; mkdir ${name}; cd ${name}; take() { on beta ${program} backup "$@"; }
+          take r0 folder; for v in 0 1; do take r0/$v file$v; take r0/$v - > stream$v; take r0/$v --pipe -- dd of=piped$v; done`);
+      const restoresAll = async (program: string, name: string, expected: string): Promise<void> => {
+        const each = (script: string): string => `for v in 0 1; do ${script}; done`;
+        for (const restore of [
+          'put r0 folder',
+          each('put r0/$v file$v'),
+          each('cat stream$v | put r0/$v -'),
+          each('put r0/$v piped$v'),
+        ]) {
+          await lab.sh(`${fill(0)} && ${fill(1)}`);
+          await lab.sh(`set -e; cd ${name}; put() { on alpha ${program} restore --yes "$@"; }; ${restore}`);
+          expect(await lab.sh(sums)).toBe(expected);
+        }
+      };
+      await lab.sh(`on alpha drbdadm primary r0 && mkfs.ext4 -q $A && ${fill(1)}`);
+      const expected = await lab.sh(sums);
+      await takeAll('udrbd', 'former');
+      await play(lab, '+beta +alpha', () => Promise.resolve());
+      await restoresAll('"$NEW/udrbd"', 'former', expected);
+      await takeAll('"$NEW/udrbd"', 'present');
+      await restoresAll('udrbd', 'present', expected);
+    };
+    await DeviceLab.run('--volumes 2 --size 16M', use, { PROGRAMS: `${folder}/raw/bin`, NEW: bin });
   },
   600_000,
 );

@@ -12,8 +12,8 @@ export type LockOutcome =
   /** No memory, or an error of a file server: it may be held. */
   | 'failed';
 
-/** LOCK_EX | LOCK_NB */
-const EXCLUSIVE_NOW = 6;
+/** LOCK_SH and LOCK_EX, with LOCK_NB. */
+const [SHARED_NOW, EXCLUSIVE_NOW] = [5, 6];
 const [EBADF, EAGAIN, ENOLCK, ENOSYS, EOPNOTSUPP] = [9, 11, 37, 38, 95];
 
 const flock = cFunction<[number, number]>('int flock(int, int)');
@@ -26,6 +26,9 @@ function outcomeOf(result: number): LockOutcome {
 
 /** Locks what `fd` has open, without waiting for whoever holds it. */
 export const lockNow = (fd: number): LockOutcome => outcomeOf(flock(fd, EXCLUSIVE_NOW));
+
+/** As `lockNow`, together with others who call this. */
+export const shareLockNow = (fd: number): LockOutcome => outcomeOf(flock(fd, SHARED_NOW));
 
 /** As `lockNow`, on a thread: a file server may be slow to answer. */
 export const lockSoon = async (fd: number): Promise<LockOutcome> =>

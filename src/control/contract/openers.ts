@@ -4,11 +4,15 @@ export interface DeviceOpener {
   readonly volume: number;
   readonly minor: number;
   readonly command: string;
+  /** 0: no process, as for a mounted file system. */
   readonly pid: number;
   readonly writable: boolean;
   /** Milliseconds since 1970. */
   readonly since: number;
 }
+
+export const openerName = ({ command, pid }: DeviceOpener): string =>
+  pid === 0 ? command : `${command} (pid ${pid})`;
 
 export function byResource(openers: readonly DeviceOpener[]): ReadonlyMap<string, readonly DeviceOpener[]> {
   const groups = new Map<string, DeviceOpener[]>();

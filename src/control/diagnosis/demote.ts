@@ -1,4 +1,5 @@
 /** Programs that have the device open, and the step that ends the Primary role all the same. */
+import { openerName } from '../contract/openers';
 import { drbdadm } from './commands';
 import { type Case, listed, type Step } from './finding';
 
@@ -6,7 +7,7 @@ export const isOpen = ({ resource }: Case): boolean =>
   resource.devices.some(({ info }) => info.open === true);
 
 export const openerNames = ({ openers = [] }: Pick<Case, 'openers'>): string =>
-  listed([...new Set(openers.map(({ command, pid }) => `${command} (pid ${pid})`))]) || 'a program';
+  listed([...new Set(openers.map(openerName))]) || 'a program';
 
 /** A Secondary with a volume that is open for reading only lets no peer be Primary, unless two Primaries are allowed. */
 export function hasReaders({ resource, openers = [] }: Case): boolean {

@@ -224,7 +224,7 @@ export class DeviceRequests implements TransferServer {
     if (isUdev(identity.command)) return;
     if (this.recentRefusal() === undefined) this.refusal = { pid: identity.pid, at: this.queue.now(), error };
     // The loop driver itself flushes the file when it is attached.
-    if (write || identity.pid !== 0) this.owner.onRefused(identity, write);
+    if (write || identity.command !== 'kernel') this.owner.onRefused(identity, write);
   }
   private recentRefusal(): ErrnoCode | undefined {
     const { refusal } = this;
@@ -241,9 +241,9 @@ export class DeviceRequests implements TransferServer {
   forgetRefusals(): void {
     this.refusal = undefined;
   }
-  /** Whom "held open by" names from now on. */
-  nameOpener({ command, pid }: OpenerIdentity): void {
-    Object.assign(this.identity, { command, pid });
+  /** Whom "held open by" names from now on. The pid of a mount is only that of some process that sees it. */
+  nameOpener({ command, pid, mountPoint }: OpenerIdentity & Pick<Holder, 'mountPoint'>): void {
+    Object.assign(this.identity, { command, pid: mountPoint === undefined ? pid : 0 });
   }
   /** For whom an earlier daemon had it open. */
   reopen(use: Use): void {

@@ -1,16 +1,16 @@
 /** Who has a resource open, as text. */
-import { type DeviceOpener } from '../../control/contract/openers';
+import { type DeviceOpener, openerName } from '../../control/contract/openers';
 import { clock } from '../../control/diagnosis/quantities';
 
 /** For a column: a writer if there is one, and how many more there are. */
 export function openersInShort(openers: readonly DeviceOpener[]): string {
   const first = openers.find(({ writable }) => writable) ?? openers[0];
   if (first === undefined) return '';
-  return `${first.command}:${first.pid}${openers.length > 1 ? ` +${openers.length - 1}` : ''}`;
+  return `${first.command}${first.pid === 0 ? '' : `:${first.pid}`}${openers.length > 1 ? ` +${openers.length - 1}` : ''}`;
 }
 
 export const openerLines = (openers: readonly DeviceOpener[]): readonly string[] =>
   openers.map(
-    ({ minor, command, pid, writable, since }) =>
-      `/dev/drbd${minor} is open: ${command} (pid ${pid}) ${writable ? 'writes' : 'reads'}, since ${clock(since)}`,
+    (one) =>
+      `/dev/drbd${one.minor} is open: ${openerName(one)} ${one.writable ? 'writes' : 'reads'}, since ${clock(one.since)}`,
   );

@@ -70,26 +70,34 @@ function record({ directory, resource, devices }: Subject, time?: number): void 
   }
 }
 
+/** Resolves with sentences on known damage. */
+async function take(subject: Subject, destination: Destination, options: BackupOptions) {
+  const [moment] = await Promise.all([Moment.prepare(subject, options.scratch), destination.prepare?.()]);
+  const mounts = options.freeze === true ? await fileSystemsToFreeze(subject) : [];
+  await whileFrozen(mounts, () => moment.begin(options.inconsistent === true, destination.wishes));
+  for (const image of moment.images) say(2, stateLine(subject, image));
+  const damage: string[] = [];
+  const look = async (): Promise<void> => {
+    for (const image of moment.images) damage.push(...(await knownDamageOf(subject, image)));
+  };
+  const read = (): Promise<void> => destination.read(moment);
+  // Our own look at the images is not to count as the command's.
+  await moment.confirm(destination.wishes?.watchesReads === true ? read().then(look) : look().then(read));
+  await destination.commit(moment);
+  return { damage, time: moment.time.getTime() };
+}
+
 async function backup(given: string, words: readonly string[], options: BackupOptions): Promise<void> {
   const subject = await subjectOf(given);
-  const damage: string[] = [];
   record(subject);
   const destination = destinationOf(subject, words, options);
-  try {
-    const moment = await Moment.prepare(subject, options.scratch);
-    const mounts = options.freeze === true ? await fileSystemsToFreeze(subject) : [];
-    await whileFrozen(mounts, () => moment.begin(options.inconsistent === true, destination.wishes));
-    for (const image of moment.images) say(2, stateLine(subject, image));
-    for (const image of moment.images) damage.push(...(await knownDamageOf(subject, image)));
-    await moment.confirm(destination.read(moment));
-    await destination.commit(moment);
-    if (damage.length === 0) record(subject, moment.time.getTime());
-  } catch (error) {
+  const { damage, time } = await take(subject, destination, options).catch(async (error: unknown) => {
     const left = await destination.abort();
     if (!(error instanceof SetupError) && errorCode(error) === '') throw error;
     throw new SetupError(`the backup of ${given} FAILED: ${errorText(error)}. ${left}.`);
-  }
-  destination.afterwards?.();
+  });
+  await destination.afterwards?.(damage.length === 0);
+  if (damage.length === 0) record(subject, time);
   for (const sentence of damage) say(2, `Warning: ${sentence}`);
   const doubt =
     damage.length === 0

@@ -5,7 +5,7 @@
  */
 import zlib from 'node:zlib';
 
-const BLOCK = 4096;
+export const BLOCK = 4096;
 const PREFIX = 'crc32-sum:';
 export const CHECKSUM_FORM = /^crc32-sum:[0-9a-f]{16}$/;
 
@@ -16,9 +16,17 @@ function mixed(value: number): number {
   return value ^ (value >>> 16);
 }
 
+let crc: { readonly of: typeof zlib.crc32; readonly ofZeros: number } | undefined;
+const crcs = () => (crc ??= { of: zlib.crc32, ofZeros: zlib.crc32(new Uint8Array(BLOCK)) });
+
+/** Its CRC, but 0 for zeros. A short block counts as filled up with zeros. */
+export function sumOf(block: Uint8Array): number {
+  const { of, ofZeros } = crcs();
+  return (of(block.length === BLOCK ? block : Buffer.concat([block], BLOCK)) ^ ofZeros) >>> 0;
+}
+
 export class Checksum {
-  private readonly crc32 = zlib.crc32;
-  private readonly ofZeros = zlib.crc32(new Uint8Array(BLOCK));
+  private readonly ofZeros = crcs().ofZeros;
   private readonly sums = new Uint32Array(2);
 
   /** Without a text: that of an image of zeros. */
@@ -30,16 +38,16 @@ export class Checksum {
   /** `bytes`: whole blocks, but at the end of the image. */
   add(offset: number, bytes: Uint8Array, sign: 1 | -1 = 1): void {
     if (offset % BLOCK !== 0) throw new RangeError(`byte ${offset} begins no block`);
-    const { crc32, ofZeros, sums } = this;
-    for (let at = 0; at < bytes.length; at += BLOCK) {
-      const block = bytes.subarray(at, at + BLOCK);
-      const crc = crc32(block.length === BLOCK ? block : Buffer.concat([block], BLOCK));
-      if (crc === ofZeros) continue;
-      const number = (offset + at) / BLOCK;
-      for (let lane = 0; lane < 2; lane++) {
-        const place = mixed(number ^ mixed(2 * Math.floor(number / 2 ** 32) + lane + 1));
-        sums[lane] = (sums[lane] ?? 0) + sign * (mixed(crc ^ place) - mixed(ofZeros ^ place));
-      }
+    for (let at = 0; at < bytes.length; at += BLOCK)
+      this.count((offset + at) / BLOCK, sumOf(bytes.subarray(at, at + BLOCK)), sign);
+  }
+  /** The block with that number, by its `sumOf`. */
+  count(number: number, sum: number, sign: 1 | -1 = 1): void {
+    if (sum === 0) return;
+    const { ofZeros, sums } = this;
+    for (let lane = 0; lane < 2; lane++) {
+      const place = mixed(number ^ mixed(2 * Math.floor(number / 2 ** 32) + lane + 1)) ^ ofZeros;
+      sums[lane] = (sums[lane] ?? 0) + sign * (mixed(sum ^ place) - mixed(place));
     }
   }
   remove(offset: number, bytes: Uint8Array): void {

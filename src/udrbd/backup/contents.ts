@@ -5,6 +5,7 @@ import path from 'node:path';
 import { dataExtent, HEAD_BYTES, hasText } from '../../metadata/data-extent';
 import { ask } from '../join/programs';
 import { ZEROS } from './pieces';
+import { isUnfinishedRestore } from './unfinished-restore';
 
 export interface Contents {
   /** For people: `ext4 LABEL=data`. */
@@ -92,6 +93,7 @@ function probe(head: Uint8Array, size: number): (tag: string) => string | undefi
 /** `bytes`: a piece at most. */
 export function contentsOf(bytes: Uint8Array): Contents {
   if (ZEROS.compare(bytes, 0, bytes.length, 0, bytes.length) === 0) return { text: 'no signature' };
+  if (isUnfinishedRestore(bytes)) return { text: 'an unfinished restore' };
   const head = Buffer.concat([bytes], Math.max(HEAD_BYTES, bytes.length));
   const table = gpt(head);
   const tag = probe(head, table?.needs ?? 0);

@@ -7,11 +7,12 @@ import { readScrubRecords } from '../../control/scrub/records';
 import { secretsRemoved } from '../../language/masked-secrets';
 import { ask } from '../join/programs';
 import { roughSize } from '../sparse-files';
-import { type Contents, contentsOf } from './contents';
+import { contentsOf } from './contents';
 import { type Description } from './description';
 import { NbdPipeline } from './nbd-pipeline';
 import { PIECE } from './pieces';
 import { SECTOR, type Subject } from './subject';
+import { isUnfinishedRestore } from './unfinished-restore';
 
 const DOUBTS: Readonly<Partial<Record<DiskState, string>>> = {
   [DiskState.Inconsistent]:
@@ -37,11 +38,9 @@ export function stateLine(subject: Subject, image: ImageFacts): string {
   return `${subject.resource.name}/${volume} on ${subject.host}: ${facts}.${doubt === undefined ? '' : ` ${doubt}`}`;
 }
 
-/** Sentences on what scrubs, verifies and resyncs have found of this node's disk. */
-export async function knownDamageOf(
-  subject: Subject,
-  { volume, lost }: ImageFacts,
-): Promise<readonly string[]> {
+/** Sentences on what scrubs, verifies and resyncs have found of this node's disk, and on what a restore has left. */
+export async function knownDamageOf(subject: Subject, image: ImageFacts): Promise<readonly string[]> {
+  const { volume, lost } = image;
   const { directory, resource, host, control } = subject;
   const { scrub = [], scrubProblem } = await readScrubRecords(directory, resource.name);
   const here = (scrub.find((record) => record.volume === volume)?.damaged ?? []).filter(
@@ -52,6 +51,8 @@ export async function knownDamageOf(
   const others = resource.connections.filter(({ peerNodeId }) => differingNodes.includes(peerNodeId));
   const name = `${resource.name}/${volume} on ${host}`;
   return [
+    isUnfinishedRestore(await headOf(directory, image)) &&
+      `A restore of ${name} has not finished: the image is partly overwritten, and of no use.`,
     here.length > 0 &&
       `A scrub has found damage in ${name}: ${blocksIn(here)} of its blocks, the first at byte ${here[0]?.offset}.`,
     lost[0] !== undefined &&
@@ -61,12 +62,12 @@ export async function knownDamageOf(
   ].filter((sentence) => sentence !== false);
 }
 
-async function contentsOfImage(directory: string, { minor, size }: ImageFacts): Promise<Contents> {
+async function headOf(directory: string, { minor, size }: ImageFacts): Promise<Uint8Array> {
   const image = await NbdPipeline.open(imageSocketPath(directory, minor));
   const head = new Uint8Array(Math.min(PIECE, size));
   await image.read(0, head);
   await image.close();
-  return contentsOf(head);
+  return head;
 }
 
 /** Without a configuration file, as under LINSTOR in a container, the daemon tells what it runs. */
@@ -82,7 +83,7 @@ export async function describeMoment(
   for (const image of images) {
     const { volume, size, sectorSize, currentUuid } = image;
     const state = { role: roleName(image.role), disk: diskStateName(image.disk), currentUuid };
-    const contents = await contentsOfImage(subject.directory, image);
+    const contents = contentsOf(await headOf(subject.directory, image));
     const warnings = [doubtOf(subject, image) ?? [], await knownDamageOf(subject, image)].flat();
     volumes.push({ volume, size, sectorSize, ...state, contents, warnings });
   }

@@ -61,15 +61,19 @@ function isVolume(value: unknown, needsChecksum: boolean): boolean {
   );
 }
 
+/** Undefined unless it is JSON. */
+function parsed(bytes: Uint8Array): unknown {
+  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
+  try {
+    return JSON.parse(new TextDecoder(encoding).decode(bytes));
+  } catch {
+    return undefined;
+  }
+}
+
 /** `name`: for messages. */
 export function parseDescription(bytes: Uint8Array, name: string, needsChecksums = true): Description {
-  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
-  let fields: Fields = {};
-  try {
-    fields = fieldsOf(JSON.parse(new TextDecoder(encoding).decode(bytes)));
-  } catch {
-    // Reported below.
-  }
+  const fields = fieldsOf(parsed(bytes));
   const { format, version, resource, host, time, volumes } = fields;
   if (format === FORMAT.format && Number(version) > FORMAT.version)
     throw new SetupError(`${name} is of a later release of udrbd. Use that one`);
@@ -80,15 +84,25 @@ export function parseDescription(bytes: Uint8Array, name: string, needsChecksums
   return fields as unknown as Description;
 }
 
-/** Undefined if there is no such file. */
-export function readDescription(file: string): Description | undefined {
+function bytesOf(file: string): Uint8Array | undefined {
   try {
-    const isSmall = fs.statSync(file).size <= LONGEST_DESCRIPTION;
-    return parseDescription(isSmall ? fs.readFileSync(file) : Buffer.alloc(0), file);
+    return fs.statSync(file).size <= LONGEST_DESCRIPTION ? fs.readFileSync(file) : Buffer.alloc(0);
   } catch (error) {
     if (['ENOENT', 'ENAMETOOLONG'].includes(errorCode(error))) return undefined;
-    throw error instanceof SetupError ? error : new SetupError(`cannot read ${file}: ${errorText(error)}`);
+    throw new SetupError(`cannot read ${file}: ${errorText(error)}`);
   }
+}
+
+/** Undefined if there is no such file. */
+export function readDescription(file: string): Description | undefined {
+  const bytes = bytesOf(file);
+  return bytes && parseDescription(bytes, file);
+}
+
+/** Whole JSON with neither of the fields that only a description has: no damage does that. */
+export function isOfAnotherProgram(file: string): boolean {
+  const value = parsed(bytesOf(file) ?? Buffer.alloc(0));
+  return value !== undefined && !/"(udrbd-backup"|crc32-sum:)/.test(JSON.stringify(value));
 }
 
 export function writeDescription(file: string, description: Description): void {

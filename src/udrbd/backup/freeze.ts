@@ -1,11 +1,10 @@
 /** File systems are frozen by a shell of their own, which thaws them whatever becomes of this process. */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { listed } from '../../control/diagnosis/finding';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { exitOf } from './guardian';
-import { fileSystemsOn, type OpenedMount } from './mounts';
+import { fileSystemsOn, type OpenedMount, usersText } from './mounts';
 import { type Subject } from './subject';
 
 /** Seconds. */
@@ -37,7 +36,7 @@ export async function fileSystemsToFreeze(subject: Subject): Promise<readonly Op
     const name = `${resource.name}/${volume}`;
     if (users.length > 0)
       throw new SetupError(
-        `--freeze finds no file system of ${name}, which is in use by ${listed(users.map(({ command, pid }) => `${command} (pid ${pid})`))}. Leave --freeze out, or name a volume`,
+        `--freeze finds no file system of ${name}, which is in use by ${usersText(directory, users)}. Leave --freeze out, or name a volume`,
       );
     say(2, `${name} is not in use, so there is nothing to freeze.`);
   }

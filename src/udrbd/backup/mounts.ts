@@ -2,6 +2,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { runDirectoryPath } from '../../control/channel/run-directory';
+import { type DeviceOpener, openerName } from '../../control/contract/openers';
+import { listed } from '../../control/diagnosis/finding';
 import { blockDeviceAt } from '../../system/device-files';
 import { SetupError } from '../setup-error';
 
@@ -96,21 +98,48 @@ export interface OpenedMount {
   readonly minors: readonly number[];
 }
 
-/** Each file system on these minors of the host with that run directory, wherever it is mounted. */
-export function fileSystemsOn(runDirectory: string, wanted: readonly number[]): readonly OpenedMount[] {
+/** The mounts on these minors of the host with that run directory, in every view. */
+function mountsOn(runDirectory: string, wanted: readonly number[]) {
   const minorOf = (file: string): readonly number[] => {
     const [, directory, minor] = DEVICE_FILE.exec(file) ?? [];
     return directory === fs.realpathSync(runDirectory) && wanted.includes(Number(minor))
       ? [Number(minor)]
       : [];
   };
+  return viewers()
+    .flatMap((proc) =>
+      (attempt(() => mounts(proc)) ?? []).map((mount) => ({
+        proc,
+        mount,
+        minors: mount.files.flatMap(minorOf),
+      })),
+    )
+    .filter(({ minors }) => minors.length > 0);
+}
+
+/** For a message. A mount has no process, but one that is not seen from here has those that see it. */
+export function usersText(runDirectory: string, openers: readonly DeviceOpener[]): string {
+  const found = mountsOn(
+    runDirectory,
+    openers.map(({ minor }) => minor),
+  );
+  const places = new Map<string, string>();
+  for (const { proc, mount } of found) {
+    const where = proc === '/proc/self' ? '' : ` (as pid ${path.basename(proc)} sees it)`;
+    if (!places.has(mount.point)) places.set(mount.point, `mount ${mount.point}${where}`);
+  }
+  const others = openers.filter(
+    ({ command, minor }) => command !== 'mount' || !found.some(({ minors }) => minors.includes(minor)),
+  );
+  return listed([...places.values(), ...new Set(others.map(openerName))]);
+}
+
+/** Each file system on these minors of the host with that run directory, wherever it is mounted. */
+export function fileSystemsOn(runDirectory: string, wanted: readonly number[]): readonly OpenedMount[] {
   const found = new Map<string, Omit<OpenedMount, 'fd'> & { readonly fd: number | undefined }>();
-  for (const proc of viewers())
-    for (const mount of attempt(() => mounts(proc)) ?? []) {
-      const minors = mount.files.flatMap(minorOf);
-      if (minors.length > 0 && found.get(mount.number)?.fd === undefined)
-        found.set(mount.number, { point: mount.point, minors, fd: openMount(proc, mount) });
-    }
+  for (const { proc, mount, minors } of mountsOn(runDirectory, wanted))
+    if (found.get(mount.number)?.fd === undefined)
+      found.set(mount.number, { point: mount.point, minors, fd: openMount(proc, mount) });
   return [...found.values()].map(({ fd, ...mount }) => {
     if (fd === undefined)
       throw new SetupError(
@@ -120,8 +149,14 @@ export function fileSystemsOn(runDirectory: string, wanted: readonly number[]): 
   });
 }
 
-export function isOnOwnDevice(folder: string): boolean {
+function filesUnder(folder: string): readonly string[] {
   const real = path.join(fs.realpathSync(folder), '/');
   const above = mounts().filter(({ point }) => real.startsWith(path.join(point, '/')));
-  return (above.toSorted((a, b) => a.point.length - b.point.length).at(-1)?.files.length ?? 0) > 0;
+  return above.toSorted((a, b) => a.point.length - b.point.length).at(-1)?.files ?? [];
 }
+
+export const isOnOwnDevice = (folder: string): boolean => filesUnder(folder).length > 0;
+
+/** Of any host on this machine. */
+export const minorsUnder = (folder: string): readonly number[] =>
+  filesUnder(folder).map((file) => Number(DEVICE_FILE.exec(file)?.[2]));

@@ -122,6 +122,11 @@ export class NbdPipeline {
       this.pending.set(this.cookie, { offset, into: isRead ? data : undefined, resolve, reject });
       const header = nbd.requestHeader(command, offset, length, this.cookie);
       if (isRead) header.writeUInt16BE(DO_NOT_FRAGMENT, 4);
+      // Requests that are made together are sent together.
+      if (this.socket.writableCorked === 0) {
+        this.socket.cork();
+        setImmediate(() => this.socket.uncork());
+      }
       this.socket.write(header);
       if (!isRead && data !== undefined) this.socket.write(data);
     });

@@ -5,8 +5,10 @@ import { type NbdPipeline, type Range } from './nbd-pipeline';
 /** Bytes. */
 export const PIECE = 1 << 20;
 export const ZEROS = Buffer.alloc(PIECE);
-/** Pieces under way. */
-const DEPTH = 8;
+/** Bytes under way, and requests: scattered blocks need many to keep a disk busy. */
+const [WINDOW_BYTES, WINDOW_PIECES] = [8 * PIECE, 256];
+/** What direct I/O asks for at most. */
+export const ALIGNMENT = 4096;
 /** Fewer zeros are treated as data. */
 const LEAST_HOLE = 16 * 1024;
 
@@ -15,19 +17,30 @@ const spare: Uint8Array[] = [];
 
 /** Works on several pieces at a time, each with aligned memory of its own. */
 export class Window {
-  private readonly busy: Promise<Uint8Array>[] = [];
+  private readonly memory: Uint8Array[] = [];
+  /** Oldest first. `at` counts on when the memory is used again. */
+  private readonly busy: { readonly at: number; readonly done: Promise<unknown> }[] = [];
+  private next = 0;
 
-  /** Resolves when `work` has begun; rejects if earlier work has failed. */
-  async add(work: (memory: Uint8Array) => Promise<unknown>): Promise<void> {
-    const oldest = this.busy.length < DEPTH ? undefined : this.busy.shift();
-    const memory = (await oldest) ?? spare.pop() ?? contiguousMemory(PIECE).bytes;
-    const done = work(memory).then(() => memory);
+  /** Resolves when `work` has begun with `length` bytes, a piece at most; rejects if earlier work has failed. */
+  async add(length: number, work: (memory: Uint8Array) => Promise<unknown>): Promise<void> {
+    const { busy, next } = this;
+    const left = PIECE - (next % PIECE);
+    const at = length > left ? next + left : next;
+    this.next = at + Math.ceil(length / ALIGNMENT) * ALIGNMENT;
+    while (busy.length >= WINDOW_PIECES || (busy[0]?.at ?? at) + WINDOW_BYTES < this.next)
+      await busy.shift()?.done;
+    const memory = (this.memory[Math.floor((at % WINDOW_BYTES) / PIECE)] ??=
+      spare.pop() ?? contiguousMemory(PIECE).bytes);
+    const done = work(memory.subarray(at % PIECE, (at % PIECE) + length));
     // Reported when its turn comes.
     done.catch(() => undefined);
-    this.busy.push(done);
+    busy.push({ at, done });
   }
   async drain(): Promise<void> {
-    for (const done of this.busy.splice(0)) spare.push(await done);
+    for (const { done } of this.busy.splice(0)) await done;
+    spare.push(...this.memory.splice(0));
+    this.next = 0;
   }
 }
 

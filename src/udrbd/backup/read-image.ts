@@ -39,7 +39,7 @@ export async function readImage(
   let [told, read] = [0, 0];
   let before: Promise<unknown> = Promise.resolve();
   const copy = async (range: Range, memory: Uint8Array): Promise<void> => {
-    const bytes = range.isHole ? undefined : memory.subarray(0, range.length);
+    const bytes = range.isHole ? undefined : memory;
     const arrived = Promise.all([before, bytes && image.read(range.offset, bytes)]);
     before = arrived;
     await arrived;
@@ -52,7 +52,7 @@ export async function readImage(
   try {
     for await (const range of since === undefined ? image.ranges() : changedRanges(socket, image, since))
       for (const piece of range.isHole ? [range] : piecesOf(range))
-        await window.add((memory) => copy(piece, memory));
+        await window.add(piece.isHole ? 0 : piece.length, (memory) => copy(piece, memory));
     await window.drain();
   } finally {
     progress.end();

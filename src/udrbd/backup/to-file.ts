@@ -2,65 +2,56 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorText } from '../../control/program/system-error';
+import { say } from '../../lab/say';
 import { setOpenFlag } from '../../system/file-calls';
 import { SetupError } from '../setup-error';
-import { DESCRIPTION_NAME, readDescription, withChecksums, writeDescription } from './description';
+import { chainAt } from './chain/chain';
+import { DESCRIPTION_NAME, isOfAnotherProgram, withChecksums, writeDescription } from './description';
 import { type Destination } from './destination';
 import { Guardian } from './guardian';
 import { type Moment } from './moment';
 import { type Range } from './nbd-pipeline';
-import { runsIn } from './pieces';
+import { ALIGNMENT, runsIn } from './pieces';
 import { type ImageSink, readSummed } from './read-image';
-import { spaceWatch, syncFolder } from './stable-files';
+import { FlushedFile, spaceWatch, syncFolder } from './stable-files';
 import { imageName, type Subject } from './subject';
 
-/** What direct I/O asks for at most. */
-const ALIGNMENT = 4096;
-
-/** Bytes between two flushes. An application's flush of the same disk has to wait for what the image has in that disk's cache. */
-const FLUSH_EVERY = 8 << 20;
+const OTHER_FORMAT = /\.(qcow2?|vmdk|vdi|vhdx?|tar|tgz|gz|xz|zst|bz2|lz4|zip)$/i;
 
 class ImageFile implements ImageSink {
-  private unflushed = 0;
-  /** The last flush. Writing goes on beside it, until the next one is due. */
-  flushed = Promise.resolve();
-
-  /** `lookAtSpace` throws if there is too little. */
-  constructor(
-    private readonly handle: fs.promises.FileHandle,
-    private readonly lookAtSpace: () => void,
-  ) {
+  constructor(private readonly file: FlushedFile) {
     // Gigabytes of dirty pages would delay the flushes of an application on the same disk.
-    setOpenFlag(handle.fd, fs.constants.O_DIRECT, true);
+    setOpenFlag(file.handle.fd, fs.constants.O_DIRECT, true);
   }
 
   async take({ offset }: Range, bytes: Uint8Array | undefined): Promise<void> {
     if (bytes === undefined) return;
-    this.lookAtSpace();
+    const { handle } = this.file;
     // Only at the end of the image.
-    if (bytes.length % ALIGNMENT !== 0) setOpenFlag(this.handle.fd, fs.constants.O_DIRECT, false);
+    if (bytes.length % ALIGNMENT !== 0) setOpenFlag(handle.fd, fs.constants.O_DIRECT, false);
     for (const run of runsIn(bytes, offset).filter(({ isHole }) => !isHole))
       for (let at = run.offset, end = at + run.length; at < end;)
-        at += (await this.handle.write(bytes, at - offset, end - at, at)).bytesWritten;
-    if ((this.unflushed += bytes.length) < FLUSH_EVERY) return;
-    this.unflushed = 0;
-    const before = this.flushed;
-    this.flushed = before.then(() => this.handle.datasync());
-    // Reported when it is waited for.
-    this.flushed.catch(() => undefined);
-    await before;
+        at += (await handle.write(bytes, at - offset, end - at, at)).bytesWritten;
+    await this.file.onWritten(bytes.length);
   }
 }
 
 export class ToFile implements Destination {
   private readonly partial: string;
   private readonly guardian: Guardian;
+  private readonly isFolder: boolean;
 
   constructor(
     private readonly subject: Subject,
     readonly name: string,
   ) {
     this.refuseExisting();
+    this.isFolder = subject.devices.length > 1 || name.endsWith('/');
+    if (!this.isFolder && OTHER_FORMAT.test(name))
+      say(
+        2,
+        `Warning: ${name} will be a raw image, whatever its name says: see 'udrbd backup --help' for other formats.`,
+      );
     try {
       this.partial = fs.mkdtempSync(`${path.resolve(name)}.partial-`);
     } catch (error) {
@@ -69,10 +60,30 @@ export class ToFile implements Destination {
     this.guardian = new Guardian('rm -rf -- "$1"', [this.partial]);
   }
   private refuseExisting(): void {
-    if (fs.lstatSync(path.resolve(this.name), { throwIfNoEntry: false }) !== undefined)
-      throw new SetupError(`${this.name} exists, and a backup overwrites nothing. Choose a new name`);
-    // Throws unless it is the description of an image that has been deleted.
-    if (this.subject.devices.length === 1) readDescription(`${path.resolve(this.name)}.json`);
+    const { name } = this;
+    if (fs.lstatSync(path.resolve(name), { throwIfNoEntry: false }) === undefined) return;
+    const advice =
+      chainAt(name) === undefined ? 'Choose a new name' : 'To add to this chain, give --incremental';
+    throw new SetupError(`${name} exists, and a backup overwrites nothing. ${advice}`);
+  }
+  /** What has that name describes an image that was moved or deleted, or is of another program. */
+  private putDescription(): void {
+    const [file, name] = [`${path.resolve(this.name)}.json`, `${this.name}.json`];
+    if (isOfAnotherProgram(file))
+      return say(
+        2,
+        `Warning: ${name} is of another program and stays, so the image has no description and no checksum.`,
+      );
+    if (fs.existsSync(file)) {
+      let number = 1;
+      while (fs.existsSync(`${file}.${number}`)) number++;
+      fs.renameSync(file, `${file}.${number}`);
+      say(
+        2,
+        `${name} was of an earlier image, and is now ${name}.${number}. If you have moved that image to FILE, move this to FILE.json.`,
+      );
+    }
+    fs.renameSync(path.join(this.partial, DESCRIPTION_NAME), file);
   }
 
   async read(moment: Moment): Promise<void> {
@@ -83,26 +94,23 @@ export class ToFile implements Destination {
       const handle = await fs.promises.open(path.join(this.partial, imageName(image.volume)), 'wx', 0o600);
       // Not a multiple of SECTOR yet: a power cut leaves this file behind.
       await handle.truncate(image.size + 1);
-      const file = new ImageFile(handle, lookAtSpace);
-      checksums.push(await readSummed(this.subject, moment, image, file));
-      await file.flushed;
-      await handle.close();
+      const file = new FlushedFile(handle, lookAtSpace);
+      checksums.push(await readSummed(this.subject, moment, image, new ImageFile(file)));
+      await file.close();
     }
     writeDescription(path.join(this.partial, DESCRIPTION_NAME), withChecksums(description, checksums));
   }
   async commit({ images }: Moment): Promise<void> {
     for (const { volume, size } of images) {
       const fd = fs.openSync(path.join(this.partial, imageName(volume)), 'r+');
-      fs.fsyncSync(fd);
       fs.ftruncateSync(fd, size);
       fs.fsyncSync(fd);
       fs.closeSync(fd);
     }
     syncFolder(this.partial);
     this.refuseExisting();
-    const only = images.length === 1 ? images[0] : undefined;
-    if (only !== undefined)
-      fs.renameSync(path.join(this.partial, DESCRIPTION_NAME), `${path.resolve(this.name)}.json`);
+    const only = this.isFolder ? undefined : images[0];
+    if (only !== undefined) this.putDescription();
     fs.renameSync(
       only === undefined ? this.partial : path.join(this.partial, imageName(only.volume)),
       path.resolve(this.name),

@@ -140,8 +140,18 @@ const END_GROUP = `kill -s INT -- "-$1"; count=0
 while kill -s 0 -- "-$1" && [ $((count += 1)) -le 50 ]; do sleep 0.1; done
 kill -s KILL -- "-$1"`;
 
+function hasBytes(pipe: number): boolean {
+  try {
+    return fs.readSync(pipe, Buffer.alloc(1)) > 0;
+  } catch (error) {
+    if (errorCode(error) === 'EAGAIN') return false;
+    throw error;
+  }
+}
+
 interface Reader {
   readonly input: net.Socket;
+  readonly fd: number;
   readonly exit: Promise<string | undefined>;
   readonly stream: ImageStream;
   /** Holds the stream open, and ends the program first. */
@@ -176,17 +186,20 @@ export class ToPipe implements Destination {
     const guardian = new Guardian(END_GROUP, [String(child.pid)], writing);
     const input = new net.Socket({ fd: writing, readable: false, writable: true });
     const stream = new ImageStream(toInputOf(input));
-    this.reader = { input, exit, stream, guardian };
+    this.reader = { input, fd: writing, exit, stream, guardian };
     await Promise.race([early, stream.copy(this.subject, moment, this.isArchive)]);
   }
   async commit(): Promise<void> {
     const { reader } = this;
     if (reader === undefined) return;
     await reader.stream.complete();
+    // What the program leaves in the pipe can be read here afterwards.
+    const rest = fs.openSync(`/proc/self/fd/${reader.fd}`, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
     reader.input.destroy();
     reader.guardian.letGo();
     const problem = await reader.exit;
     if (problem !== undefined) throw new SetupError(`${this.name} ${problem}`);
+    if (hasBytes(rest)) throw new SetupError(`${this.name} has ended before the image did`);
     await reader.guardian.dismiss();
   }
   async abort(): Promise<string> {

@@ -1,38 +1,47 @@
 /**
  * A folder of incremental backups. Each point has POINT.VOLUME.qcow2 for each volume, which is full or based on the point
- * before, and exists when POINT.json does.
+ * before, and exists when POINT.json does. POINT.damaged says why it has failed a check.
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { lockNow, shareLockNow } from '../../../control/channel/file-lock';
+import { errorText } from '../../../control/program/system-error';
 import { SetupError } from '../../setup-error';
 import { type Description, readDescription, writeDescription } from '../description';
 import { syncFolder } from '../stable-files';
-import { commitInto, filesOfChain } from './qcow2';
+import { filesOfChain } from './qcow2';
 
 /** Its number and its time. */
-const FILE_NAME = /^((\d{6,})-\d{8}T\d{6}Z)\.(?:(json)|(\d+)\.qcow2)(\.partial)?$/;
+const POINT_NAME = /(\d{6,})-\d{8}T\d{6}Z/;
+const FILE_NAME = new RegExp(`^(${POINT_NAME.source})\\.(json|damaged|(\\d+)\\.qcow2)(\\.partial)?$`);
+/** Those who read share its lock, and a merge needs it alone. */
+const MERGE_LOCK = '.merge-lock';
 
 export interface ChainFile {
   readonly file: string;
   readonly point: string;
   readonly number: number;
-  /** Undefined for the description. */
+  /** Of an image. */
   readonly volume: number | undefined;
+  readonly isDescription: boolean;
   readonly isPartial: boolean;
 }
 
 export function chainFileOf(file: string): ChainFile | undefined {
-  const [, point, number, , volume, partial] = FILE_NAME.exec(path.basename(file)) ?? [];
+  const [, point, number, kind, volume, partial] = FILE_NAME.exec(path.basename(file)) ?? [];
   if (point === undefined) return undefined;
-  const isPartial = partial !== undefined;
   return {
     file,
     point,
     number: Number(number),
     volume: volume === undefined ? undefined : Number(volume),
-    isPartial,
+    isDescription: kind === 'json',
+    isPartial: partial !== undefined,
   };
 }
+
+/** Also of a file that was renamed; 0 if its name has none. */
+const numberIn = (name: string): number => Number(POINT_NAME.exec(name)?.[1] ?? 0);
 
 export class Chain {
   constructor(readonly folder: string) {}
@@ -45,12 +54,37 @@ export class Chain {
       .sort((one, two) => one.number - two.number);
   }
   points(): readonly string[] {
-    return this.files().flatMap(({ point, volume, isPartial }) =>
-      volume === undefined && !isPartial ? point : [],
+    return this.files().flatMap(({ point, isDescription, isPartial }) =>
+      isDescription && !isPartial ? point : [],
+    );
+  }
+  /** Names of files that look like a backup, and belong to no point. */
+  private leftovers(): readonly string[] {
+    const files = this.files();
+    const begun = new Set(files.filter(({ isDescription }) => isDescription).map(({ point }) => point));
+    return fs
+      .readdirSync(this.folder)
+      .filter((name) => !/\.(partial|damaged)$/.test(name) && (numberIn(name) > 0 || name.endsWith('.qcow2')))
+      .filter((name) => !begun.has(chainFileOf(name)?.point ?? ''));
+  }
+  warnings(): readonly string[] {
+    return this.leftovers().map(
+      (name) =>
+        `${path.join(this.folder, name)} belongs to no point: it was renamed, or its .json file is gone.`,
+    );
+  }
+  /** Throws if there is none, or if what is left of a later one shows that it is not the latest backup. */
+  latest(): string {
+    const point = this.points().at(-1);
+    if (point === undefined) throw new SetupError(`${this.folder} has no whole backup`);
+    const later = this.leftovers().find((name) => numberIn(name) > numberIn(point));
+    if (later === undefined) return point;
+    throw new SetupError(
+      `the latest backup in ${this.folder} is not whole: ${later} was renamed, or its .json file is gone. Put that right, or name ${path.join(this.folder, point)}.json`,
     );
   }
   nextPoint(time: string): string {
-    const number = (this.files().at(-1)?.number ?? 0) + 1;
+    const number = Math.max(this.files().at(-1)?.number ?? 0, ...this.leftovers().map(numberIn)) + 1;
     return `${String(number).padStart(6, '0')}-${time.replaceAll(/[-:]|\.\d+/g, '')}`;
   }
   imageOf(point: string, volume: number): string {
@@ -62,75 +96,86 @@ export class Chain {
     if (description === undefined) throw new SetupError(`${file} is missing, so that is no whole backup`);
     return description;
   }
-  /** Whole or not at all. */
-  put(point: string, description: Description): void {
+  /** Whole or not at all. `putImages` is called when POINT.json.partial tells that they are not leftovers. */
+  put(point: string, description: Description, putImages?: () => void): void {
     const file = path.join(this.folder, `${point}.json`);
     writeDescription(`${file}.partial`, description);
+    putImages?.();
     fs.renameSync(`${file}.partial`, file);
     syncFolder(this.folder);
   }
 
-  /** Throws if a file that the image is based on is missing or cut off. qemu would read zeros there. */
-  checkFiles(point: string, volume: number): void {
-    const points = this.points();
-    for (const file of filesOfChain(this.imageOf(point, volume))) {
+  /** What an interrupted backup has left. */
+  removePartialFiles(): void {
+    const [files, points] = [this.files(), this.points()];
+    const unfinished = files
+      .filter((one) => one.isPartial && !points.includes(one.point))
+      .map(({ point }) => point);
+    for (const { file, point, isPartial } of files)
+      if (isPartial || unfinished.includes(point)) fs.rmSync(file);
+  }
+
+  /** The image and those that it is based on. Throws if one is missing, or cut off: qemu would read zeros there. */
+  filesOf(point: string, volume: number): readonly string[] {
+    const [points, files] = [this.points(), filesOfChain(this.imageOf(point, volume))];
+    for (const file of files) {
       const own = chainFileOf(file)?.point ?? '';
       const volumes = points.includes(own) ? this.describe(own).volumes : [];
       const { fileBytes = 0 } = volumes.find((one) => one.volume === volume)?.link ?? {};
       if (fs.statSync(file).size < fileBytes) throw new SetupError(`${file} is cut off`);
     }
+    return files;
   }
 
-  /** Merges the oldest points into the first of the last `count`. What was interrupted is completed by the next call. */
-  keep(count: number): readonly string[] {
-    const points = this.points();
-    const [oldest] = points.slice(-count);
-    if (oldest === undefined) return [];
-    const expired = points.slice(0, -count);
-    const description = this.describe(oldest);
-    const chains = description.volumes.map(({ volume }) => filesOfChain(this.imageOf(oldest, volume)));
-    for (const { volume } of description.volumes) this.checkFiles(oldest, volume);
-    const foreign = chains
-      .flat()
-      .find((file) => chainFileOf(file) === undefined || path.dirname(file) !== path.resolve(this.folder));
-    if (foreign !== undefined)
-      throw new SetupError(`${oldest} is based on ${foreign}, which is not of this chain`);
-    // Their base is about to change.
-    for (const point of expired) fs.rmSync(path.join(this.folder, `${point}.json`));
-    syncFolder(this.folder);
-    if (chains.some(({ length }) => length > 1)) this.merge(oldest, description, chains);
-    const first = Number.parseInt(oldest, 10);
-    for (const { file, number } of this.files()) if (number < first) fs.rmSync(file);
-    return expired;
+  damageOf(point: string): string | undefined {
+    const file = path.join(this.folder, `${point}.damaged`);
+    return fs.existsSync(file) ? fs.readFileSync(file, 'utf8').trim() : undefined;
   }
-  private merge(point: string, description: Description, chains: readonly (readonly string[])[]): void {
-    const withLengths = (lengthOf: (file: string) => number, isFull: boolean): Description => ({
-      ...description,
-      volumes: description.volumes.map(({ link, ...one }) => ({
-        ...one,
-        ...(link && {
-          link: {
-            ...link,
-            isFull: isFull || link.isFull,
-            fileBytes: lengthOf(this.imageOf(point, one.volume)),
-          },
-        }),
-      })),
-    });
-    this.put(
-      point,
-      withLengths(() => 0, false),
-    );
-    for (const [file, ...below] of chains) {
-      const base = below.at(-1);
-      if (file === undefined || base === undefined) continue;
-      commitInto(base, file);
-      fs.renameSync(base, file);
+  /** Without a problem, the point has passed a check. */
+  noteDamage(point: string, problem: string | undefined): void {
+    const file = path.join(this.folder, `${point}.damaged`);
+    try {
+      if (problem === undefined) fs.rmSync(file, { force: true });
+      else fs.writeFileSync(file, `${problem}\n`, { mode: 0o600, flush: true });
+    } catch {
+      // A folder that is read-only can be checked, too.
     }
-    syncFolder(this.folder);
-    this.put(
-      point,
-      withLengths((file) => fs.statSync(file).size, true),
-    );
   }
+
+  /** Until this process ends. False if somebody reads the chain. */
+  lockForMerge(): boolean {
+    return lockNow(fs.openSync(path.join(this.folder, MERGE_LOCK), 'a', 0o600)) !== 'held';
+  }
+  /** Until this process ends, no point is merged away. */
+  lockForReading(): void {
+    let fd: number;
+    try {
+      fd = fs.openSync(
+        path.join(this.folder, MERGE_LOCK),
+        fs.constants.O_RDONLY | fs.constants.O_CREAT,
+        0o600,
+      );
+    } catch {
+      // It is read-only, and nothing was ever merged.
+      return;
+    }
+    if (shareLockNow(fd) === 'held')
+      throw new SetupError(
+        `a backup is merging the oldest points in ${this.folder}. Try again when it has ended`,
+      );
+  }
+}
+
+export function isFolder(given: string): boolean {
+  try {
+    return given !== '-' && fs.statSync(given).isDirectory() && fs.readdirSync(given) !== undefined;
+  } catch (error) {
+    throw new SetupError(`cannot read ${given}: ${errorText(error)}`);
+  }
+}
+
+/** Undefined unless `given` is a folder with points. */
+export function chainAt(given: string): Chain | undefined {
+  const chain = new Chain(given);
+  return isFolder(given) && chain.files().length > 0 ? chain : undefined;
 }

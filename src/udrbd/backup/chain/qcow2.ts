@@ -21,7 +21,10 @@ export function requireQemu(): void {
 }
 
 function qemuImg(...words: readonly string[]): string {
-  const { status, stdout, stderr, error } = spawnSync('qemu-img', words, { encoding: 'utf8' });
+  const { status, stdout, stderr, error } = spawnSync('qemu-img', words, {
+    encoding: 'utf8',
+    maxBuffer: Infinity,
+  });
   if (status !== 0)
     throw new SetupError(error?.message ?? (stderr.trim() || `qemu-img ${words[0]} has failed`));
   return stdout;
@@ -36,19 +39,27 @@ export function createImage(file: string, size: number, backing: string | undefi
 }
 
 /** The file and those that it is based on. Throws if one is missing. */
-export const filesOfChain = (file: string): readonly string[] =>
-  (
-    JSON.parse(qemuImg('info', '-f', 'qcow2', '--backing-chain', '--output=json', file)) as {
-      filename: string;
-    }[]
-  ).map(({ filename }) => filename);
+export function filesOfChain(file: string): readonly string[] {
+  try {
+    const infos: unknown = JSON.parse(
+      qemuImg('info', '-f', 'qcow2', '--backing-chain', '--output=json', file),
+    );
+    return (infos as { filename: string }[]).map(({ filename }) => filename);
+  } catch (error) {
+    const [, missing] = /.*Could not open '(.*)': No such file/s.exec(String(error)) ?? [];
+    throw missing === undefined ? error : new SetupError(`${missing} is missing`);
+  }
+}
 
 /** Afterwards `base` has the contents of `file`. All files above it keep theirs, also if this is interrupted. */
 export function commitInto(base: string, file: string): void {
   qemuImg('commit', '-q', '-f', 'qcow2', '-t', 'writeback', '-d', '-b', base, file);
 }
 
-/** qemu-nbd ends with its only connection, and so with this process. */
+/**
+ * qemu-nbd ends with its only connection, and so with this process. Whoever writes has to flush the file after `close`: qemu would
+ * flush it twice for each new table, to keep a file whole that is not in use yet.
+ */
 export class ServedImage {
   static async open(file: string, access: 'read' | 'write', context?: string): Promise<ServedImage> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-nbd-'));
@@ -57,7 +68,7 @@ export class ServedImage {
       '-f',
       'qcow2',
       '--allocation-depth',
-      access === 'read' ? '--read-only' : '--discard=unmap',
+      ...(access === 'read' ? ['--read-only'] : ['--discard=unmap', '--cache=unsafe']),
     ];
     const child = spawn('qemu-nbd', [...options, '-k', socket, path.resolve(file)], {
       stdio: ['ignore', 'ignore', 'pipe'],
@@ -72,7 +83,7 @@ export class ServedImage {
       return problem === undefined ? undefined : outcome;
     });
     try {
-      for (; ; await pause(5)) {
+      for (; ; await pause(2)) {
         const image = await NbdPipeline.open(socket, context, file).catch(() => undefined);
         if (image !== undefined) return new ServedImage(image, ended);
         if (outcome !== undefined) throw new SetupError(outcome);

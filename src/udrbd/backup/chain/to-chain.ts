@@ -3,31 +3,41 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { type ImageFacts } from '../../../control/channel/backup-line';
 import { lockNow } from '../../../control/channel/file-lock';
+import { listed } from '../../../control/diagnosis/finding';
 import { errorText } from '../../../control/program/system-error';
 import { say } from '../../../lab/say';
 import { SetupError } from '../../setup-error';
+import { shellWord } from '../../shell-word';
 import { roughSize } from '../../sparse-files';
 import { type Description, type VolumeDescription } from '../description';
 import { type Destination } from '../destination';
 import { type Moment, newCheckpoint, type Wishes } from '../moment';
 import { readImage } from '../read-image';
-import { spaceWatch, syncFolder } from '../stable-files';
+import { FlushedFile, spaceWatch, syncFolder } from '../stable-files';
 import { type Subject } from '../subject';
+import { checkBasis } from './basis';
+import { BlockSums } from './block-sums';
 import { Chain } from './chain';
+import { checkChain } from './check-chain';
+import { keepPoints } from './keep';
 import { createImage, requireQemu, ServedImage } from './qcow2';
 import { QcowSink } from './qcow-sink';
+import { problemOf } from './read-points';
 
 /** What a volume's next image can be based on, or why it is a full one. */
-type Basis = { readonly file: string; readonly checkpoint: string; readonly checksum: string } | string;
+type Basis = { readonly file: string; readonly checkpoint: string } | string;
+
+const UNUSABLE = 'the last backup is not sound: ';
 
 const amount = (bytes: number): string =>
   bytes < 1 << 20 ? `${Math.ceil(bytes / 1024)} KiB` : roughSize(bytes);
 
 export class ToChain implements Destination {
-  readonly wishes: Wishes;
+  wishes: Wishes = {};
   private readonly chain: Chain;
   private readonly checkpoint = newCheckpoint();
   private readonly bases = new Map<number, Basis>();
+  private readonly sums = new Map<number, BlockSums>();
   private last: Description | undefined;
   private point = '';
   private description: Description | undefined;
@@ -41,15 +51,27 @@ export class ToChain implements Destination {
     requireQemu();
     this.chain = new Chain(name);
     this.lock();
-    this.removePartialFiles();
+    this.chain.removePartialFiles();
+  }
+  async prepare(): Promise<void> {
+    const point = this.chain.points().at(-1);
+    const unreadable = await problemOf(
+      () => (this.last = point === undefined ? undefined : this.chain.describe(point)),
+    );
+    this.refuseOtherSubject();
+    for (const warning of this.chain.warnings()) say(2, `Warning: ${warning}`);
     const since: Record<number, string> = {};
-    for (const { volume } of subject.devices) {
-      const basis = this.basisOf(volume);
+    for (const { volume } of this.subject.devices) {
+      const basis = unreadable === undefined ? await this.basisOf(point, volume) : `${UNUSABLE}${unreadable}`;
       this.bases.set(volume, basis);
       if (typeof basis !== 'string') since[volume] = basis.checkpoint;
     }
-    this.refuseOtherSubject();
     this.wishes = { since, checkpoint: this.checkpoint };
+    const isDamaged = [...this.bases.values()].some(
+      (one) => typeof one === 'string' && one.startsWith(UNUSABLE),
+    );
+    // --keep has to know which points count.
+    if (isDamaged && this.chain.damageOf(point ?? '') === undefined) await checkChain(this.chain);
   }
 
   /** Until this process ends. */
@@ -65,35 +87,31 @@ export class ToChain implements Destination {
     if (['held', 'failed'].includes(lockNow(fd)))
       throw new SetupError(`another backup is writing to ${this.name}`);
   }
-  private removePartialFiles(): void {
-    for (const { file, isPartial } of this.chain.files()) if (isPartial) fs.rmSync(file);
+  private sumsOf(volume: number): BlockSums {
+    const sums = this.sums.get(volume) ?? new BlockSums(path.join(this.name, `.sums.${volume}`));
+    this.sums.set(volume, sums);
+    return sums;
   }
   /** --keep would merge away what the new points do not have. */
   private refuseOtherSubject(): void {
     const { last, subject, name } = this;
     if (last !== undefined && last.resource !== subject.resource.name)
       throw new SetupError(`${name} has the backups of ${last.resource}. Choose another folder`);
-    const isLeftOut = ({ volume }: { readonly volume: number }): boolean =>
-      !this.bases.has(volume) && subject.resource.devices.some((device) => device.volume === volume);
-    const other = last?.volumes.find(isLeftOut);
-    if (other !== undefined)
+    const has = (devices: Subject['devices'], volume: number): boolean =>
+      devices.some((one) => one.volume === volume);
+    const volumes = last?.volumes.map(({ volume }) => volume) ?? [];
+    if (volumes.some((volume) => has(subject.resource.devices, volume) && !has(subject.devices, volume)))
       throw new SetupError(
-        `${name} has the backups of ${subject.resource.name}/${other.volume}. Choose another folder`,
+        `${name} has the backups of ${listed(volumes.map((volume) => `${subject.resource.name}/${volume}`))}. Name the same volumes, or choose another folder`,
       );
   }
-  private basisOf(volume: number): Basis {
-    const point = this.chain.points().at(-1);
+  private async basisOf(point: string | undefined, volume: number): Promise<Basis> {
     if (point === undefined) return 'it is the first in this folder';
-    try {
-      this.last ??= this.chain.describe(point);
-      const { link, checksum } = this.last.volumes.find((one) => one.volume === volume) ?? {};
-      if (link === undefined || checksum === undefined) return 'the last backup does not have this volume';
-      this.chain.checkFiles(point, volume);
-      return { file: this.chain.imageOf(point, volume), checkpoint: link.checkpoint, checksum };
-    } catch (error) {
-      if (!(error instanceof SetupError)) throw error;
-      return `the last backup cannot be read: ${error.message}`;
-    }
+    const described = this.last?.volumes.find((one) => one.volume === volume);
+    if (described?.link === undefined) return 'the last backup does not have this volume';
+    const problem = await problemOf(() => checkBasis(this.chain, point, described, this.sumsOf(volume)));
+    if (problem !== undefined) return `${UNUSABLE}${problem}`;
+    return { file: this.chain.imageOf(point, volume), checkpoint: described.link.checkpoint };
   }
   private basisFor({ volume, since, changesUnknown }: ImageFacts): Basis {
     const basis = this.bases.get(volume) ?? '';
@@ -123,11 +141,18 @@ export class ToChain implements Destination {
       say(2, `${name}: the next backup will be a full one: ${image.untracked}.`);
     const file = `${this.chain.imageOf(this.point, image.volume)}.partial`;
     createImage(file, image.size, basis?.file);
+    const [sums, flushed] = [
+      this.sumsOf(image.volume),
+      new FlushedFile(await fs.promises.open(file, 'r+'), lookAtSpace),
+    ];
+    if (basis === undefined) sums.clear();
     const served = (this.served = await ServedImage.open(file, 'write'));
-    const sink = new QcowSink(served.image, basis?.checksum, lookAtSpace);
+    const sink = new QcowSink(served.image, flushed, sums, basis === undefined);
     const read = await readImage(this.subject, moment, image, sink, basis?.checkpoint);
     await served.image.flush();
     await served.close();
+    await flushed.close();
+    sums.save();
     if (basis !== undefined)
       say(2, `${name}: ${amount(sink.changed)} changed since the last backup, of ${amount(read)} read.`);
     const link = {
@@ -135,21 +160,39 @@ export class ToChain implements Destination {
       checkpoint: this.checkpoint,
       fileBytes: fs.statSync(file).size,
     };
-    return { checksum: sink.checksum.text, link };
+    return { checksum: sums.checksum.text, link };
   }
   commit(): Promise<void> {
     const { chain, point, description } = this;
     if (description === undefined) throw new TypeError('nothing was read');
-    for (const { volume } of description.volumes)
-      fs.renameSync(`${chain.imageOf(point, volume)}.partial`, chain.imageOf(point, volume));
-    syncFolder(this.name);
-    chain.put(point, description);
+    chain.put(point, description, () => {
+      for (const { volume } of description.volumes)
+        fs.renameSync(`${chain.imageOf(point, volume)}.partial`, chain.imageOf(point, volume));
+      syncFolder(this.name);
+    });
     say(2, `The new point is ${path.join(this.name, point)}.json.`);
     return Promise.resolve();
   }
-  afterwards(): void {
+  async afterwards(isSound: boolean): Promise<void> {
+    const { chain, keep, name } = this;
+    if (keep !== undefined && !isSound) say(2, 'No point is given up for a backup that may be damaged.');
+    else if (keep !== undefined) await this.merge(keep);
+    const damaged = chain.points().filter((point) => chain.damageOf(point) !== undefined);
+    if (damaged.includes(this.point))
+      throw new SetupError(
+        `the new point in ${name} is based on a damaged one, and CANNOT be restored. Run this again: the next backup is a full one`,
+      );
+    if (damaged.length > 0)
+      say(
+        2,
+        `Warning: ${damaged.length} of the older points cannot be restored: see 'udrbd backup --check ${shellWord(name)}'.`,
+      );
+  }
+  private async merge(keep: number): Promise<void> {
     try {
-      const { length } = this.keep === undefined ? [] : this.chain.keep(this.keep);
+      if (!this.chain.lockForMerge())
+        return say(2, 'No point is merged while a restore or a check reads the chain.');
+      const { length } = await keepPoints(this.chain, keep, (problem) => say(2, `Warning: ${problem}.`));
       if (length > 0)
         say(2, `Merged ${length === 1 ? 'the oldest point' : `the ${length} oldest points`} into the next.`);
     } catch (error) {
@@ -158,7 +201,7 @@ export class ToChain implements Destination {
   }
   async abort(): Promise<string> {
     await this.served?.close().catch(() => undefined);
-    this.removePartialFiles();
+    this.chain.removePartialFiles();
     return `No point was added to ${this.name}`;
   }
 }

@@ -1,5 +1,6 @@
 /** Whether a stored image is whole, as far as anything tells. */
 import { SetupError } from '../../setup-error';
+import { wrongChecksum } from '../chain/read-points';
 import { Checksum } from '../checksum';
 import { type Description } from '../description';
 import { Progress } from '../progress';
@@ -42,17 +43,16 @@ export function checkReading(image: StoredImage, reading: Reading, ending: Descr
     throw new SetupError(`${image.name} has changed meanwhile`);
   if (image.described === undefined) return;
   const { checksum } = ending?.volumes.find(({ volume }) => volume === image.volume) ?? image.described;
-  if (reading.checksum !== checksum)
-    throw new Damaged(`${image.name} is damaged, or was changed after the backup: its checksum is wrong`);
+  if (reading.checksum !== checksum) throw new Damaged(wrongChecksum(image.name));
 }
 
-export async function readWhole(image: StoredImage, take?: (part: Part) => Promise<void>): Promise<Reading> {
+export async function readWhole(image: StoredImage, take: (part: Part) => unknown): Promise<Reading> {
   const [checksum, progress] = [new Checksum(), new Progress(image.name, image.size)];
   let size = 0;
   try {
     for await (const part of image.parts()) {
       if (part.bytes !== undefined) checksum.add(part.offset, part.bytes);
-      await take?.(part);
+      await take(part);
       progress.reach((size = part.offset + part.length));
     }
   } finally {
@@ -61,12 +61,16 @@ export async function readWhole(image: StoredImage, take?: (part: Part) => Promi
   return { size, checksum: checksum.text };
 }
 
-/** Reads the images to their ends. */
-export async function checkImages({ ending }: StoredBackup, images: readonly StoredImage[]): Promise<void> {
+/** Reads the images to their ends. `take` sees each part. */
+export async function checkImages(
+  { ending }: StoredBackup,
+  images: readonly StoredImage[],
+  take?: (image: StoredImage, part: Part) => void,
+): Promise<void> {
   const readings = new Map<StoredImage, Reading>();
   for (const image of images) checkForm(image, image.size);
   for (const image of images) {
-    const reading = await readWhole(image);
+    const reading = await readWhole(image, (part) => take?.(image, part));
     checkForm(image, reading.size);
     readings.set(image, reading);
   }

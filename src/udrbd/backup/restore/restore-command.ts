@@ -1,16 +1,21 @@
 /** `udrbd restore`: writes images through the Primary's devices, so that every node gets them. */
+import path from 'node:path';
 import { Command } from 'commander';
 import { type PeerDeviceSnapshot } from '../../../control/contract/snapshot';
 import { DiskState, Role } from '../../../control/contract/states';
 import { drbdadm } from '../../../control/diagnosis/commands';
-import { listed, peerName } from '../../../control/diagnosis/finding';
+import { isConnected, listed, peerName } from '../../../control/diagnosis/finding';
 import { say } from '../../../lab/say';
 import { confirmPlan, type PlanOptions } from '../../apply/ask-all';
 import { pause } from '../../join/resource-state';
 import { SetupError } from '../../setup-error';
+import { checkChain } from '../chain/check-chain';
 import { originOf } from '../description';
-import { type Subject, subjectOf } from '../subject';
+import { sayingIfInterrupted } from '../interruption';
+import { usersText } from '../mounts';
+import { SECTOR, type Subject, subjectOf } from '../subject';
 import { checkForm, checkImages, checkReading, Damaged, limitOfCheck, type Reading } from './check-image';
+import { type Part } from './image-source';
 import { VolumeRestore } from './restore-volume';
 import { openBackup, type StoredBackup, type StoredImage } from './stored-backup';
 import { WaitNotice } from './wait-notice';
@@ -22,7 +27,7 @@ interface RestoreOptions extends PlanOptions {
 /** Milliseconds: the daemon notices an unmount a little later. */
 const OPENERS_LEAVE = 1500;
 
-async function mustBeFree({ control, resource: { name }, devices, host }: Subject): Promise<void> {
+async function mustBeFree({ control, resource: { name }, devices, host, directory }: Subject): Promise<void> {
   const [resource] = await control.dump(name);
   if (resource?.info.role !== Role.Primary)
     throw new SetupError(
@@ -38,9 +43,10 @@ async function mustBeFree({ control, resource: { name }, devices, host }: Subjec
       devices.some(({ minor }) => minor === opener.minor),
     );
     if (openers.length === 0) return;
-    const names = listed(openers.map(({ command, pid }) => `${command} (pid ${pid})`));
     if (Date.now() > deadline)
-      throw new SetupError(`${name} is in use on ${host} by ${names}. Stop that, or unmount`);
+      throw new SetupError(
+        `${name} is in use on ${host} by ${usersText(directory, openers)}. Stop that, or unmount`,
+      );
   }
 }
 
@@ -73,6 +79,8 @@ function pair(subject: Subject, name: string, given: string, { images }: StoredB
 /** Runs checks. With --unchecked, what they find is a warning. */
 class Checks {
   readonly overruled = new Set<string>();
+  /** Not once the volume is overwritten: then it is a whole backup that is needed. */
+  offersUnchecked = true;
   constructor(private readonly isUnchecked: boolean) {}
 
   async run(check: () => unknown): Promise<void> {
@@ -80,7 +88,10 @@ class Checks {
       await check();
     } catch (error) {
       if (!(error instanceof Damaged)) throw error;
-      if (!this.isUnchecked) throw new SetupError(`${error.message} (--unchecked restores it as it is)`);
+      if (!this.isUnchecked)
+        throw this.offersUnchecked
+          ? new SetupError(`${error.message} (--unchecked restores it as it is)`)
+          : error;
       this.overruled.add(`${error.message}.`);
     }
   }
@@ -91,26 +102,61 @@ function warningsOf(
   backup: StoredBackup,
   volumes: readonly VolumeRestore[],
 ): string[] {
-  const { description, warnings = [] } = backup;
-  const peers = resource.connections.map(peerName);
+  const { description, warnings = [], setAside } = backup;
+  const peers = resource.connections.filter(isConnected).map(peerName);
+  const away = resource.connections.filter((peer) => !isConnected(peer)).map(peerName);
   const isOther = description !== undefined && description.resource !== resource.name;
   return [
     ...(peers.length === 0
       ? []
-      : [`this is replicated to ${listed(peers)}: no node keeps the present data.`]),
+      : [
+          `this is replicated to ${listed(peers)}${away.length === 0 ? ': no node keeps the present data' : ''}.`,
+        ]),
+    ...(away.length === 0
+      ? []
+      : [`the present data on ${listed(away)} are overwritten, too, by the next resync.`]),
+    ...(setAside === undefined ? [] : [`${setAside}, and is not used.`]),
     ...(isOther ? [`this is a backup of ${description.resource}, not of ${resource.name}.`] : []),
     ...warnings,
     ...volumes.flatMap((volume) => [volume.warnings(), limitOfCheck(volume.image) ?? []].flat()),
   ];
 }
 
+/** Reads the images, and writes nothing. Of a chain that fails, it tells which point does not. */
+async function checkFirst(
+  backup: StoredBackup,
+  volumes: readonly VolumeRestore[],
+  checks: Checks,
+): Promise<void> {
+  const images = volumes.map(({ image }) => image);
+  const check = (image: StoredImage, { offset, length }: Part): void => {
+    if (length % SECTOR === 0) volumes[images.indexOf(image)]?.checkFits(offset + length);
+  };
+  try {
+    await checks.run(() => checkImages(backup, images, check));
+  } catch (error) {
+    if (!(error instanceof SetupError) || backup.place === undefined) throw error;
+    const { chain } = backup.place;
+    say(2, `${backup.place.point} cannot be restored. Checking the other points.`);
+    const failed = await checkChain(chain);
+    const good = chain.points().findLast((point) => !failed.includes(point));
+    const advice =
+      good === undefined
+        ? 'No point is good'
+        : `The latest good point is ${path.join(chain.folder, good)}.json`;
+    throw new SetupError(`${error.message}. ${advice}`);
+  }
+}
+
+/** Resolves with doubts about the lengths of the images. */
 async function write(
   subject: Subject,
   backup: StoredBackup,
   volumes: readonly VolumeRestore[],
   checks: Checks,
-): Promise<void> {
+): Promise<readonly string[]> {
   const readings = new Map<StoredImage, Reading>();
+  checks.offersUnchecked = false;
   for (const volume of volumes) await volume.clearHead();
   for (const volume of volumes) {
     const reading = await volume.writeBody((size) =>
@@ -125,6 +171,7 @@ async function write(
   });
   await mustBeFree(subject);
   for (const volume of volumes) await volume.writeHead();
+  return volumes.flatMap((volume) => volume.doubtOfLength(readings.get(volume.image)?.size ?? 0) ?? []);
 }
 
 async function peersBehind({ control, resource, devices }: Subject): Promise<readonly string[]> {
@@ -152,13 +199,7 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
     await notice.during(() => volume.prepare());
     await checks.run(() => volume.checkUsable());
   }
-  if (backup.stream === undefined)
-    await checks.run(() =>
-      checkImages(
-        backup,
-        volumes.map(({ image }) => image),
-      ),
-    );
+  if (backup.stream === undefined || options.dryRun === true) await checkFirst(backup, volumes, checks);
   if (backup.description !== undefined) say(1, `This is the backup of ${originOf(backup.description)}.`);
   const lines = volumes.map(
     (volume) => [subject.host, { text: volume.describe(), destroysData: true }] as const,
@@ -166,17 +207,21 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
   if (!(await confirmPlan(lines, [...warningsOf(subject, backup, volumes), ...checks.overruled], options)))
     return;
   await mustBeFree(subject);
-  try {
-    await notice.during(() => write(subject, backup, volumes, checks));
-  } catch (error) {
-    if (!(error instanceof SetupError)) throw error;
-    throw new SetupError(
-      `the restore FAILED: ${error.message}. ${name} is partly overwritten, and of no use until a restore succeeds.`,
-    );
-  }
+  const left = `${name} is partly overwritten, and of no use until a restore succeeds.`;
+  const doubts = await sayingIfInterrupted(`the restore was interrupted. ${left}`, () =>
+    notice.during(() => write(subject, backup, volumes, checks)),
+  ).catch((error: unknown) => {
+    throw error instanceof SetupError
+      ? new SetupError(`the restore FAILED: ${error.message}. ${left}`)
+      : error;
+  });
   const behind = await peersBehind(subject);
   if (behind.length > 0) say(1, `Warning: ${listed(behind)} will have it only after a resync.`);
-  const limits = [...checks.overruled, ...volumes.flatMap(({ image }) => limitOfCheck(image) ?? [])];
+  const limits = [
+    ...checks.overruled,
+    ...volumes.flatMap(({ image }) => limitOfCheck(image) ?? []),
+    ...doubts,
+  ];
   say(
     1,
     `${name} is restored.${limits.length === 0 ? ' The checksums are right.' : ` Note: ${limits.join(' ')}`}`,

@@ -1,4 +1,4 @@
-/** One image on its way to one volume. Its first piece is zeroed first and written last: half a restore does not mount. */
+/** One image on its way to one volume. Its first piece is erased first and written last: half a restore does not mount. */
 import { socketPath } from '../../../control/channel/run-directory';
 import { type DeviceSnapshot } from '../../../control/contract/snapshot';
 import { SetupError } from '../../setup-error';
@@ -7,6 +7,7 @@ import { contentsOf } from '../contents';
 import { NbdPipeline } from '../nbd-pipeline';
 import { PIECE, piecesOf, Window, writeSparsely } from '../pieces';
 import { SECTOR, type Subject } from '../subject';
+import { unfinishedHead } from '../unfinished-restore';
 import { Damaged, type Reading, readWhole } from './check-image';
 import { type Part } from './image-source';
 import { type StoredImage } from './stored-backup';
@@ -58,6 +59,17 @@ export class VolumeRestore {
         `${this.image.name} is not made of the ${this.sectorSize}-byte blocks of ${this.name}`,
       );
   }
+  /** The image has so many bytes, or more. */
+  checkFits(end: number): void {
+    this.checkSectors(end);
+    this.checkRoom(end, false);
+  }
+  /** What the length of an image suggests where nothing can be checked. */
+  doubtOfLength(size: number): string | undefined {
+    const { described, contents } = this.image;
+    if (described !== undefined || contents.needs !== undefined || size >= this.capacity) return undefined;
+    return `It has ${size} bytes, and ${this.name} has ${this.capacity}: if it is a backup of a volume of this size, it is CUT OFF.`;
+  }
   checkUsable(): void {
     const { name, contents, described } = this.image;
     const { largestSector = Infinity } = contents;
@@ -72,9 +84,13 @@ export class VolumeRestore {
     const made =
       contents.tableSector ?? described?.sectorSize ?? (contents.kind === 'dos' ? SECTOR : undefined);
     const isAffected = contents.largestSector === undefined && made !== undefined && made !== this.sectorSize;
+    const isOfOther = described !== undefined && described.volume !== this.device.volume;
     const sectors = `${name} was made for ${made}-byte sectors, and ${this.name} has ${this.sectorSize}: partitions or file systems in it may not be found.`;
     return [
       ...(described?.warnings ?? []).map((text) => `when ${name} was taken: ${text}`),
+      ...(isOfOther
+        ? [`${name} is of volume ${described.volume}, not of volume ${this.device.volume}.`]
+        : []),
       ...(isAffected ? [sectors] : []),
     ];
   }
@@ -96,7 +112,8 @@ export class VolumeRestore {
 
   clearHead(): Promise<void> {
     return this.opened(async (device) => {
-      await device.zero(0, Math.min(PIECE, this.image.size ?? PIECE, this.capacity));
+      const length = Math.min(PIECE, this.image.size ?? PIECE, this.capacity);
+      await device.write(0, unfinishedHead().subarray(0, length));
       await device.flush();
     });
   }
@@ -106,16 +123,15 @@ export class VolumeRestore {
       const window = new Window();
       const take = async ({ offset, length, bytes }: Part): Promise<void> => {
         if (length % this.sectorSize !== 0) checkLength(offset + length);
-        this.checkSectors(length);
-        this.checkRoom(offset + length, false);
+        this.checkFits(offset + length);
         if (bytes === undefined)
           for (const hole of piecesOf({ offset, length, isHole: true }, LONGEST_ZEROING))
-            await window.add(() => device.zero(hole.offset, hole.length).then(this.onProgress));
+            await window.add(0, () => device.zero(hole.offset, hole.length).then(this.onProgress));
         else if (offset === 0) this.head = Uint8Array.from(bytes);
         else
-          await window.add((memory) => {
+          await window.add(length, (memory) => {
             memory.set(bytes);
-            return writeSparsely(device, offset, memory.subarray(0, length)).then(this.onProgress);
+            return writeSparsely(device, offset, memory).then(this.onProgress);
           });
       };
       const reading = await readWhole(this.image, take);

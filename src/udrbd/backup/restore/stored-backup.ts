@@ -1,15 +1,15 @@
 /** Whatever form a backup has, as its images and what it says of itself. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorText } from '../../../control/program/system-error';
 import { SetupError } from '../../setup-error';
 import { memberOf, OPENING_NAME } from '../archive';
-import { Chain, chainFileOf } from '../chain/chain';
+import { Chain, chainAt, chainFileOf, isFolder } from '../chain/chain';
 import { requireQemu } from '../chain/qcow2';
 import { type Contents, contentsOf } from '../contents';
 import {
   type Description,
   DESCRIPTION_NAME,
+  isOfAnotherProgram,
   LONGEST_DESCRIPTION,
   parseDescription,
   readDescription,
@@ -39,6 +39,10 @@ export interface StoredBackup {
   /** Its images can be read only once, and in their order. */
   readonly stream?: Input | undefined;
   readonly warnings?: readonly string[];
+  /** Why the description beside it is not used. */
+  readonly setAside?: string;
+  /** Of a point: where it is. */
+  readonly place?: { readonly chain: Chain; readonly point: string };
   /** Of an archive: the description that follows the images. */
   readonly ending?: () => Promise<Description>;
 }
@@ -57,6 +61,26 @@ async function rawImage(input: Input, volume?: number, described?: VolumeDescrip
   return { ...image, contents: contentsOf(head), formatAdvice: adviceOnFormat(head, tail) };
 }
 
+/** The timer's chains are in FOLDER/RESOURCE/NODE. */
+function noBackupIn(folder: string): SetupError {
+  const below = (above: string): string[] => {
+    try {
+      return fs.readdirSync(above).map((name) => path.join(above, name));
+    } catch {
+      return [];
+    }
+  };
+  const isOfBackup = (file: string): boolean =>
+    path.basename(file) === DESCRIPTION_NAME || chainFileOf(file) !== undefined;
+  const near = below(folder)
+    .flatMap((one) => [one, ...below(one)])
+    .filter((one) => below(one).some(isOfBackup));
+  const advice = near.length === 0 ? '' : `. Name one of those in it: ${near.slice(0, 8).join(', ')}`;
+  return new SetupError(
+    `${folder} is not the folder of a backup: it has no ${imageName(0)} or the like${advice}`,
+  );
+}
+
 async function openFolder(folder: string, isUnchecked: boolean): Promise<StoredBackup> {
   const description = tolerating(isUnchecked, () => readDescription(path.join(folder, DESCRIPTION_NAME)));
   const found = fs.readdirSync(folder).flatMap((name) => /^(\d+)\.img$/.exec(name)?.[1] ?? []);
@@ -64,8 +88,7 @@ async function openFolder(folder: string, isUnchecked: boolean): Promise<StoredB
     ...(description?.volumes.map(({ volume }) => volume) ?? []),
     ...found.map(Number),
   ]);
-  if (volumes.size === 0)
-    throw new SetupError(`${folder} is not the folder of a backup: it has no ${imageName(0)} or the like`);
+  if (volumes.size === 0) throw noBackupIn(folder);
   if (description === undefined && !isUnchecked && fs.existsSync(path.join(folder, OPENING_NAME)))
     throw new SetupError(`${folder} is from an archive that was cut off: it has no ${DESCRIPTION_NAME}`);
   const images: StoredImage[] = [];
@@ -100,13 +123,13 @@ export function openPoint(chain: Chain, point: string, only?: number): StoredBac
     .map((described) => {
       const file = chain.imageOf(point, described.volume);
       const parts = (): Parts => {
-        chain.checkFiles(point, described.volume);
+        chain.filesOf(point, described.volume);
         return partsOfQcow2(file);
       };
       return { ...describedImage(file, described), parts };
     });
   if (images.length === 0) throw new SetupError(`${point} has no volume ${only}`);
-  return { images, description };
+  return { images, description, place: { chain, point } };
 }
 
 async function openArchive(input: Input): Promise<StoredBackup> {
@@ -152,12 +175,18 @@ function isReplaced(was: Contents, now: Contents): boolean {
 
 async function openFile(file: string, isUnchecked: boolean): Promise<StoredBackup> {
   const input = await Input.open(file);
-  if (memberOf(input.head.subarray(0, SECTOR))?.name === OPENING_NAME) {
-    const isDescribed = file !== '-' && fs.existsSync(`${file}.json`);
-    if (!isDescribed) return openArchive(input);
-  }
+  const isDescribed = file !== '-' && fs.existsSync(`${file}.json`) && !isOfAnotherProgram(`${file}.json`);
+  if (!isDescribed && memberOf(input.head.subarray(0, SECTOR))?.name === OPENING_NAME)
+    return openArchive(input);
+  if (
+    /^\s*\{\s*"format": "udrbd-backup"/.test(input.head.toString('latin1', 0, 64)) &&
+    input.head.length < PIECE
+  )
+    throw new SetupError(
+      `${input.name} only describes a backup, and no image has a name that goes with it. If files were renamed, give them their names back`,
+    );
   const volume = /^(\d+)\.img$/.exec(path.basename(file))?.[1];
-  const own = file === '-' ? undefined : tolerating(isUnchecked, () => readDescription(`${file}.json`));
+  const own = isDescribed ? tolerating(isUnchecked, () => readDescription(`${file}.json`)) : undefined;
   const ofFolder = (): Description | undefined =>
     readDescription(path.join(path.dirname(file), DESCRIPTION_NAME));
   const description = own ?? (volume === undefined ? undefined : tolerating(isUnchecked, ofFolder));
@@ -167,8 +196,8 @@ async function openFile(file: string, isUnchecked: boolean): Promise<StoredBacku
     described !== undefined &&
     isReplaced(described.contents, contentsOf(input.head))
   ) {
-    const warning = `${file}.json describes another image (${described.contents.text}), and is not used.`;
-    return { images: [await rawImage(input)], warnings: [warning] };
+    const setAside = `${file}.json describes another image (${described.contents.text})`;
+    return { images: [await rawImage(input)], setAside };
   }
   return { images: [await rawImage(input, undefined, described)], description, stream: streamOf(input) };
 }
@@ -182,29 +211,15 @@ function tolerating<Result>(isTolerant: boolean, work: () => Result): Result | u
   }
 }
 
-/** Undefined unless `given` is a folder with points. */
-export function chainAt(given: string): Chain | undefined {
-  const chain = new Chain(given);
-  return isFolder(given) && chain.files().length > 0 ? chain : undefined;
-}
-
-function isFolder(given: string): boolean {
-  try {
-    return given !== '-' && fs.statSync(given).isDirectory() && fs.readdirSync(given) !== undefined;
-  } catch (error) {
-    throw new SetupError(`cannot read ${given}: ${errorText(error)}`);
-  }
-}
-
 /** `isUnchecked`: a description that cannot be read is left aside. */
 export async function openBackup(given: string, isUnchecked = false): Promise<StoredBackup> {
   const named = chainFileOf(given) ?? chainFileOf(`${given}.json`);
   if (named?.isPartial === true) throw new SetupError(`${given} is an unfinished backup`);
-  if (named !== undefined) return openPoint(new Chain(path.dirname(given)), named.point, named.volume);
-  const chain = chainAt(given);
-  const latest = chain?.points().at(-1);
-  if (chain !== undefined && latest === undefined) throw new SetupError(`${given} has no whole backup`);
-  if (chain !== undefined && latest !== undefined) return openPoint(chain, latest);
+  const chain = named === undefined ? chainAt(given) : new Chain(path.dirname(given));
+  if (chain !== undefined) {
+    chain.lockForReading();
+    return { ...openPoint(chain, named?.point ?? chain.latest(), named?.volume), warnings: chain.warnings() };
+  }
   if (isFolder(given)) return openFolder(given, isUnchecked);
   if (path.basename(given) === DESCRIPTION_NAME) return openFolder(path.dirname(given), isUnchecked);
   const described = given.replace(/\.json$/, '');

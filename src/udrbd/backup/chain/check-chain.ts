@@ -1,0 +1,34 @@
+/** Reads every point of a chain, and leaves a note at those that cannot be restored. */
+import { SetupError } from '../../setup-error';
+import { type Chain } from './chain';
+import { problemOf, readChecksum, readLayers, wrongChecksum } from './read-points';
+
+/** `found`: what the files of the points before add up to. */
+async function checkPoint(chain: Chain, point: string, found: Map<string, string>): Promise<void> {
+  const wrong: string[] = [];
+  for (const described of chain.describe(point).volumes) {
+    const [file = '', below = ''] = chain.filesOf(point, described.volume);
+    const before = found.get(below);
+    const { size, checksum } = await (before === undefined
+      ? readChecksum(file)
+      : readLayers([file, below], before));
+    found.set(file, checksum);
+    if (size !== described.size || checksum !== described.checksum) wrong.push(file);
+  }
+  if (wrong[0] !== undefined) throw new SetupError(wrongChecksum(wrong[0]));
+}
+
+/** Resolves with the points that have failed. */
+export async function checkChain(
+  chain: Chain,
+  onChecked?: (point: string, problem: string | undefined) => void,
+): Promise<readonly string[]> {
+  const [found, failed] = [new Map<string, string>(), new Array<string>()];
+  for (const point of chain.points()) {
+    const problem = await problemOf(() => checkPoint(chain, point, found));
+    chain.noteDamage(point, problem);
+    if (problem !== undefined) failed.push(point);
+    onChecked?.(point, problem);
+  }
+  return failed;
+}

@@ -1,0 +1,85 @@
+/** Reads stored images of a chain, for their checksums. */
+import { SetupError } from '../../setup-error';
+import { Checksum } from '../checksum';
+import { type NbdPipeline } from '../nbd-pipeline';
+import { piecesOf, Window } from '../pieces';
+import { Progress } from '../progress';
+import { DEPTH_CONTEXT, ServedImage } from './qcow2';
+
+async function reading<Result>(
+  file: string,
+  context: string | undefined,
+  work: (image: NbdPipeline) => Promise<Result>,
+): Promise<Result> {
+  const served = await ServedImage.open(file, 'read', context);
+  return work(served.image).finally(() => served.close());
+}
+
+/** Gives `take` the data from `start` to `end`, without the holes. Resolves with the size of the image. */
+export const readData = (
+  file: string,
+  take: (offset: number, bytes: Uint8Array) => unknown,
+  start = 0,
+  end = Infinity,
+): Promise<number> =>
+  reading(file, undefined, async (image) => {
+    const last = Math.min(end, image.size);
+    const [window, progress] = [new Window(), new Progress(file, last - start)];
+    try {
+      for await (const range of image.ranges(start, last))
+        for (const { offset, length } of range.isHole ? [] : piecesOf(range))
+          await window.add(length, async (bytes) => {
+            await image.read(offset, bytes);
+            take(offset, bytes);
+            progress.reach(offset - start);
+          });
+      await window.drain();
+    } finally {
+      progress.end();
+    }
+    return image.size;
+  });
+
+export async function readChecksum(file: string, start?: number, end?: number) {
+  const checksum = new Checksum();
+  const size = await readData(file, (offset, bytes) => checksum.add(offset, bytes), start, end);
+  return { size, checksum: checksum.text };
+}
+
+/**
+ * What `files[0]` adds up to, if the last of `files`, which it is based on through the others, adds up to `before`.
+ * Reads only what the upper ones have themselves, and what that replaces.
+ */
+export const readLayers = (files: readonly string[], before: string | undefined) =>
+  reading(files[0] ?? '', DEPTH_CONTEXT, (upper) =>
+    reading(files.at(-1) ?? '', undefined, async (lower) => {
+      const [checksum, window] = [new Checksum(before), new Window()];
+      const exchange = async (offset: number, bytes: Uint8Array): Promise<void> => {
+        await upper.read(offset, bytes);
+        checksum.add(offset, bytes);
+        const old = bytes.subarray(0, Math.max(0, lower.size - offset));
+        if (old.length > 0) await lower.read(offset, old);
+        checksum.remove(offset, old);
+      };
+      for await (const { flags: depth, ...range } of upper.status())
+        if (depth > 0 && depth < files.length)
+          for (const { offset, length } of piecesOf({ ...range, isHole: false }))
+            await window.add(length, (memory) => exchange(offset, memory));
+      await window.drain();
+      return { size: upper.size, checksum: checksum.text };
+    }),
+  );
+
+export const wrongChecksum = (name: string): string =>
+  `${name} is damaged, or was changed after the backup: its checksum is wrong`;
+
+/** Why `check` has failed, if it has. */
+export async function problemOf(check: () => unknown): Promise<string | undefined> {
+  try {
+    await check();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof SetupError)) throw error;
+    return error.message;
+  }
+}
