@@ -52,7 +52,7 @@ export async function readImage(
   try {
     for await (const range of since === undefined ? image.ranges() : changedRanges(socket, image, since))
       for (const piece of range.isHole ? [range] : piecesOf(range))
-        await window.add(piece.isHole ? 0 : piece.length, (memory) => copy(piece, memory));
+        await window.add(Math.min(PIECE, piece.length), (memory) => copy(piece, memory));
     await window.drain();
   } finally {
     progress.end();

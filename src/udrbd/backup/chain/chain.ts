@@ -100,6 +100,7 @@ export class Chain {
   put(point: string, description: Description, putImages?: () => void): void {
     const file = path.join(this.folder, `${point}.json`);
     writeDescription(`${file}.partial`, description);
+    fs.appendFileSync(path.join(this.folder, MERGE_LOCK), '', { mode: 0o600 });
     putImages?.();
     fs.renameSync(`${file}.partial`, file);
     syncFolder(this.folder);
@@ -150,13 +151,9 @@ export class Chain {
   lockForReading(): void {
     let fd: number;
     try {
-      fd = fs.openSync(
-        path.join(this.folder, MERGE_LOCK),
-        fs.constants.O_RDONLY | fs.constants.O_CREAT,
-        0o600,
-      );
+      fd = fs.openSync(path.join(this.folder, MERGE_LOCK), 'r');
     } catch {
-      // It is read-only, and nothing was ever merged.
+      // A copy of a chain, in which no backup is taken.
       return;
     }
     if (shareLockNow(fd) === 'held')

@@ -135,9 +135,9 @@ async function checkFirst(
   try {
     await checks.run(() => checkImages(backup, images, check));
   } catch (error) {
-    if (!(error instanceof SetupError) || backup.place === undefined) throw error;
-    const { chain } = backup.place;
-    say(2, `${backup.place.point} cannot be restored. Checking the other points.`);
+    const { chain } = backup;
+    if (!(error instanceof SetupError) || chain === undefined) throw error;
+    say(2, `${error.message}. Checking the other points.`);
     const failed = await checkChain(chain);
     const good = chain.points().findLast((point) => !failed.includes(point));
     const advice =

@@ -126,7 +126,7 @@ export class VolumeRestore {
         this.checkFits(offset + length);
         if (bytes === undefined)
           for (const hole of piecesOf({ offset, length, isHole: true }, LONGEST_ZEROING))
-            await window.add(0, () => device.zero(hole.offset, hole.length).then(this.onProgress));
+            await window.add(PIECE, () => device.zero(hole.offset, hole.length).then(this.onProgress));
         else if (offset === 0) this.head = Uint8Array.from(bytes);
         else
           await window.add(length, (memory) => {

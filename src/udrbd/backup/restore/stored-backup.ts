@@ -41,8 +41,8 @@ export interface StoredBackup {
   readonly warnings?: readonly string[];
   /** Why the description beside it is not used. */
   readonly setAside?: string;
-  /** Of a point: where it is. */
-  readonly place?: { readonly chain: Chain; readonly point: string };
+  /** Of a point. */
+  readonly chain?: Chain;
   /** Of an archive: the description that follows the images. */
   readonly ending?: () => Promise<Description>;
 }
@@ -129,7 +129,7 @@ export function openPoint(chain: Chain, point: string, only?: number): StoredBac
       return { ...describedImage(file, described), parts };
     });
   if (images.length === 0) throw new SetupError(`${point} has no volume ${only}`);
-  return { images, description, place: { chain, point } };
+  return { images, description, chain };
 }
 
 async function openArchive(input: Input): Promise<StoredBackup> {
