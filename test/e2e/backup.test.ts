@@ -228,7 +228,7 @@ testWith('backup --freeze', ['fsfreeze', 'mkfs.ext4', 'debugfs'])(
       expect(await devices.sh('on alpha udrbd backup r0 mnt/self; rm -f mnt/self*')).toContain(
         'is on r0 itself',
       );
-      await devices.sh('umount mnt && truncate -s 8M image');
+      await devices.sh('on alpha drbdadm primary r0 && umount mnt && truncate -s 8M image');
       expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(/image is cut off/);
       await devices.sh(`mkdir inner && on alpha drbdadm primary r0 && mkfs.ext4 -q $A
         unshare -m --propagation private sh -c "${DROP_MOUNTS}; mount $A inner && echo new > inner/file && : > ready && exec sleep 99" &> /dev/null &

@@ -112,6 +112,7 @@ onMachine(
           each('put r0/$v piped$v'),
         ]) {
           await lab.sh(`${fill(0)} && ${fill(1)}`);
+          await lab.untilSays('on alpha drbdsetup status --verbose', /^(?![^]*open:yes)[^]*open:no/);
           await lab.sh(`set -e; cd ${name}; put() { on alpha ${program} restore --yes "$@"; }; ${restore}`);
           expect(await lab.sh(sums)).toBe(expected);
         }
