@@ -215,10 +215,9 @@ onBtrfs('a block without a good copy is named everywhere, and the printed comman
       cases.map((one) => ({ ...one, resource: 'r0' })),
     ),
   ).toBe('');
-  const [, where = '', command = ''] = /^ +on (\w+):\n(?:.*\n)*? *\$ (udrbd scrub .*--zero-lost.*)/m.exec(
-    advice,
-  ) ?? [advice];
-  expect(run(where, command)).toMatchObject({ status: 0 });
+  const steps = /on (\w+):\n(?:(?! +on \w+:).*\n)*? *\$ (udrbd scrub .*--zero-lost.*)/;
+  const [, where = '', command = ''] = steps.exec(advice) ?? [advice];
+  expect([advice, run(where, command).status]).toEqual([advice, 0]);
   for (const host of HOSTS) {
     await until(`all is well on ${host}`, () =>
       run(host, 'drbdadm why r0').stdout.includes('all is as it should be'),
