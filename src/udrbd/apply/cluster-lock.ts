@@ -15,17 +15,20 @@ const [PROBE, RENEWAL, LAPSE] = [100, 20_000, 90_000];
 
 /** On a node: until nobody reads, or nobody has renewed the lock for too long. */
 export async function keepLock(lock: number): Promise<void> {
-  let [renewed, seenAt] = [0, 0];
+  let [renewed, seenAt, isWriting, isRead] = [0, 0, false, true];
+  const written = (error: unknown): void => {
+    [isWriting, isRead] = [false, error === null || errorCode(error) === 'EAGAIN'];
+  };
   do {
     const { mtimeMs } = fs.fstatSync(lock);
     if (mtimeMs !== renewed) [renewed, seenAt] = [mtimeMs, performance.now()];
-    try {
-      fs.writeSync(1, '\n');
-    } catch (error) {
-      if (errorCode(error) !== 'EAGAIN') return;
-    }
+    // A write waits while its reader is stopped, as by Ctrl-Z. The lock has to lapse all the same.
+    if (!isWriting) fs.write(1, '\n', written);
+    isWriting = true;
     await pause(PROBE);
+    if (!isRead) break;
   } while (performance.now() - seenAt < LAPSE);
+  fs.closeSync(lock);
 }
 
 /** All runs take the nodes in the same order, so one of two rivals gets them all. Steps show `holder` to their node. */
