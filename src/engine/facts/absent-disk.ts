@@ -4,13 +4,20 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { outOfSyncBits } from '../model/meta-data';
-import { type PeerDevice } from '../model/objects';
+import { type Connection, type PeerDevice } from '../model/objects';
 import { type PeerDeviceChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
 import { QUORUM_OFF } from '../options';
 
 export const mayHaveBecomeUpToDate = (peer: PeerDeviceChange): boolean =>
-  mayHaveEndedResync(peer) || (peer.new.repl === ReplicationState.Off && mayBeRaisedByPrimary(peer));
+  mayHaveEndedResync(peer) ||
+  (peer.new.repl === ReplicationState.Off && (mayNotHaveBegunResync(peer) || mayBeRaisedByPrimary(peer)));
+
+/** Its disk is Inconsistent only by our own decision, which may not have reached it. */
+const mayNotHaveBegunResync = ({ peerDevice, old }: PeerDeviceChange): boolean =>
+  old.repl >= ReplicationState.Established &&
+  old.pdsk === DiskState.Inconsistent &&
+  peerDevice.reportedDisk > DiskState.Outdated;
 
 /**
  * A Primary without a disk raises every disk that has its UUID, and needs no other disk for that. It may be our neighbour, or it may
@@ -39,6 +46,11 @@ export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceCha
   const isSource = (other: PeerDevice): boolean =>
     other !== peerDevice && other.now.pdsk === DiskState.UpToDate;
   if (old.repl !== ReplicationState.SyncSource && peerDevice.device.peerDevices.some(isSource)) return true;
+  // Writes of another Primary may have set bits here that it does not have.
+  const { options, connections } = peerDevice.resource;
+  const isOrWasPrimary = ({ now, lostPrimary }: Connection): boolean =>
+    now.peerRole === Role.Primary || lostPrimary !== undefined;
+  if (options.quorum !== QUORUM_OFF && connections.some(isOrWasPrimary)) return true;
   const bits = outOfSyncBits(peerDevice);
   return bits * 8 <= peerDevice.connection.resyncInFlight;
 }

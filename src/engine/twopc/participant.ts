@@ -29,7 +29,7 @@ import { editRemoteChange } from './remote-edit';
 import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
-import { restoreUpToDate, storesOutdated } from './store-outdated';
+import { assumeOutdated, restoreUpToDate, storesOutdated } from './store-outdated';
 import { sendSizes } from '../send/announce';
 
 const REPLY_OF: Record<Vote, ReplyType | undefined> = {
@@ -390,6 +390,8 @@ function dropRemote(remote: RemoteTransaction): void {
     remote.resize && remote.answered === 'P_TWOPC_YES' ? remote.resource.volume(packet.volume) : undefined;
   for (const peer of grown?.peerDevices ?? [])
     if (peer.now.repl >= ReplicationState.Established) sendSizes(peer, 0);
+  if (remote.answered === 'P_TWOPC_YES' && remote.affected !== undefined)
+    assumeOutdated(remote.resource, packet);
   endRemote(remote);
   if (remote.isConnect) endSession(remote.affected);
 }

@@ -23,18 +23,19 @@ const goodDisks = ({ devices, options }: Resource): Device[] =>
 const hasStoredUpToDate = ({ backing }: Device): boolean =>
   ((backing?.superblockWriter.durable.flags ?? 0) & WAS_UP_TO_DATE) !== 0;
 
-/** `own`: the field of the word that speaks of our disk. True: `stored` is called when that is over. */
+/** `own`: the field of the word that speaks of our disk. */
+const leavesAsOutdated = (word: ChangeWord, own: 'disk' | 'peerDisk'): boolean =>
+  changedField(word, 'conn') === ConnectionState.Disconnecting &&
+  changedField(word, own) === DiskState.Outdated;
+
+/** True: `stored` is called when that is over. */
 export function storesOutdated(
   resource: Resource,
   word: ChangeWord,
   own: 'disk' | 'peerDisk',
   stored: () => void,
 ): boolean {
-  if (
-    changedField(word, 'conn') !== ConnectionState.Disconnecting ||
-    changedField(word, own) !== DiskState.Outdated
-  )
-    return false;
+  if (!leavesAsOutdated(word, own)) return false;
   const due = goodDisks(resource).filter(hasStoredUpToDate);
   if (due.length > 0) whenAll(due, (device, done) => storeFlag(device, 0, done), stored);
   return due.length > 0;
@@ -53,6 +54,14 @@ export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): bool
   return resource.devices.some(
     (device) => device.now.disk === DiskState.Outdated && hasStoredUpToDate(device),
   );
+}
+
+/** We have agreed to that word, and its verdict is lost. The initiator may have committed it. */
+export function assumeOutdated(resource: Resource, word: ChangeWord): void {
+  if (!leavesAsOutdated(word, 'peerDisk')) return;
+  changeState(resource, { tag: 'lost-peer', hard: true }, () => {
+    for (const { next } of goodDisks(resource)) next.disk = DiskState.Outdated;
+  });
 }
 
 /** A two-phase commit is over, and may have left the disks as they were. */

@@ -153,6 +153,9 @@ test.each([
   ['two-disks-client-linstor', 'load; reset b c, until packet 2; write,; pull a; crash c'],
   ['two-disks-client', 'load; cut b c; write,; pull a; crash c,; mend a'],
   ['three-disks-linstor', 'isolate b; unplug c a; heal a c'],
+  ['tiebreaker-io-error', 'resize a, until change 1; isolate a'],
+  ['tiebreaker-io-error', 'reload a, until change 1; isolate a'],
+  ['two-disks-client-io-error', 'resize a, until change 4; isolate a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
