@@ -114,7 +114,8 @@ test('damage that a scrub has found is named, and travels with the backup', asyn
     /scrub has found damage in r0\/0 on beta[^]*may be DAMAGED/,
   );
   await succeeds('alpha', 'udrbd restore --dry-run r0/0 file', /Warning: when file was taken: A scrub/);
-  await fill(7, 1);
+  // Other bytes: with those of one copy on both disks, the write would look like a resync, which ends no finding.
+  await fill(9, 1);
   await succeeds('beta', 'udrbd scrub r0/0');
 });
 
