@@ -18,12 +18,12 @@ import { sendToPeer } from './submit-write';
 export function resendRequests(connection: Connection): void {
   const { io } = connection;
   const bit = bitOf(connection.peerNodeId);
-  const detached = connection.peerDevices.filter(mayAttachWithoutThem);
+  const afresh = connection.peerDevices.filter(startsAfresh);
   for (const request of io.sentWrites.takeAll()) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
     if (peerDevice === undefined || (request.completed && !request.keeps)) {
       stableOnPeer(connection, request);
-    } else if (detached.includes(peerDevice)) {
+    } else if (afresh.includes(peerDevice)) {
       if (request.completed) retainForResend(request);
       else request.enter('restarts');
       losePart(connection, request);
@@ -43,11 +43,11 @@ export function resendRequests(connection: Connection): void {
 }
 
 /**
- * Its disk is gone, and may return with our current UUID before I/O resumes: the writes are made again then. Once a write has completed
- * without that disk a new UUID tells that it is behind, and a repeated write could undo a later one.
+ * A diskless Primary writes them again to all peers, when I/O resumes: this peer may have lost them and resynced another disk since, or
+ * may get its disk back only later. Not if a write has completed without this peer, since a repeated write could undo a later one.
  */
-const mayAttachWithoutThem = (peer: PeerDevice): boolean =>
-  peer.device.backing === undefined && isDetached(peer.now.pdsk) && !hasUnsent(peer);
+const startsAfresh = (peer: PeerDevice): boolean =>
+  peer.device.backing === undefined && !holdsOtherData(peer) && !hasUnsent(peer);
 
 /** The disk that a peer attaches need not be the one that has acknowledged these writes. */
 export function noteAttachedDisk({ peerDevice, old, new: now }: PeerDeviceChange): void {
