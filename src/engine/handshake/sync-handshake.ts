@@ -134,7 +134,7 @@ function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision
 
 /**
  * A sync target names its source's current UUID, and gets the source's history only at the end: until then a former UUID looks foreign.
- * And a Secondary may not know where a UUID has branched off, while its Primary does, and resolves that by quorum.
+ * And a Secondary may not know a UUID that its Primary knows: the Primary resyncs an Inconsistent disk, or resolves that by quorum.
  */
 function divergesByMissedUuids(
   { self, peer, peerDevice, attach }: View,
@@ -146,7 +146,8 @@ function divergesByMissedUuids(
   const usesQuorum = peerDevice.resource.options.quorum !== QUORUM_OFF;
   if (isSaid(UUID_FLAG.SYNC_TARGET)) return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
   const isStable = (self.flags & peer.flags & UUID_FLAG.STABLE) !== 0n;
-  return !attach && usesQuorum && rule === 'history-both' && isSplitBrain(strategy) && !isStable;
+  if (attach || isStable || rule !== 'history-both') return false;
+  return isSaid(UUID_FLAG.INCONSISTENT) || (usesQuorum && isSplitBrain(strategy));
 }
 
 /** The peer has compared first, and its request to retry has overtaken its state: without this we would offer the same UUID for ever. */

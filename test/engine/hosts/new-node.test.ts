@@ -1,6 +1,7 @@
 /** A node with a fresh disk joins two that are in sync. It needs one full sync, and no connection is dropped for it. */
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
+import { superblockOf } from '../../../src/engine/model/meta-data';
 import { type World } from '../../../src/simulation/world/world';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { peerOf } from './inside';
@@ -105,4 +106,22 @@ test('after a skipped initial sync, a peer that becomes Inconsistent is believed
     world.run(1);
   }
   expect(peerOf(a, b).now.pdsk).toBe(DiskState.Inconsistent);
+});
+
+test('a new node with UUIDs that only the Primary knows meets a Secondary first', () => {
+  const pair = pairInSync(({ a }) => a.primary(true));
+  const { world, a, b } = pair;
+  a.primary();
+  const c = freshNode(pair);
+  addPeer(a, c);
+  expect(world.runUntil(() => c.replication(a) === ReplicationState.SyncTarget, 60_000, 1)).toBe(true);
+  c.must({ command: 'disconnect', resource: 'r0', peerNodeId: a.nodeId, force: true });
+  superblockOf(peerOf(c, a).device).historyUuids[0] = 0x3f4c816a03844c62n;
+  for (const slot of superblockOf(peerOf(b, a).device).peers) slot.bitmapUuid &&= 0xe875c5c30d3b7f34n;
+  addPeer(b, c);
+  world.run(30_000);
+  expect(b.kernelLog()).toContain('uuid_compare()=unrelated-data');
+  expect(b.kernelLog()).not.toContain('Unrelated data, aborting');
+  c.connect(a);
+  expect(world.runUntil(() => a.inSyncWith(c) && b.inSyncWith(c), 120_000)).toBe(true);
 });
