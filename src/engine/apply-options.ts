@@ -19,29 +19,12 @@ import {
   effectiveDiskOptions,
   effectiveNetOptions,
   effectivePeerDeviceOptions,
-  QUORUM_ALL,
-  QUORUM_MAJORITY,
-  QUORUM_OFF,
   type DeviceOptions,
   type DiskOptions,
   type NetOptions,
   type PeerDeviceOptions,
-  type QuorumSetting,
   type ResourceOptions,
 } from './options';
-
-type GivenQuorum = number | 'off' | 'majority' | 'all';
-
-function quorumSetting(given: GivenQuorum): QuorumSetting {
-  if (given === 'off') return QUORUM_OFF;
-  if (given === 'majority') return QUORUM_MAJORITY;
-  return given === 'all' ? QUORUM_ALL : given;
-}
-function givenQuorum(setting: QuorumSetting): GivenQuorum {
-  if (setting === QUORUM_OFF) return 'off';
-  if (setting === QUORUM_MAJORITY) return 'majority';
-  return setting === QUORUM_ALL ? 'all' : setting;
-}
 
 export function resourceOptions(given: GivenResourceOptions, base?: ResourceOptions): ResourceOptions {
   const all = { ...resourceDefaults, ...(base && givenResourceOptions(base)), ...given };
@@ -55,9 +38,9 @@ export function resourceOptions(given: GivenResourceOptions, base?: ResourceOpti
     twopcRetryTimeout: all['twopc-retry-timeout'],
     autoPromoteTimeout: all['auto-promote-timeout'],
     maxIoDepth: all['max-io-depth'],
-    quorum: quorumSetting(all.quorum),
+    quorum: all.quorum,
     onNoQuorum: all['on-no-quorum'],
-    quorumMinimumRedundancy: quorumSetting(all['quorum-minimum-redundancy']),
+    quorumMinimumRedundancy: all['quorum-minimum-redundancy'],
     onSuspendedPrimaryOutdated: all['on-suspended-primary-outdated'],
     drbd8ApiCompatibility: all['drbd8-api-compatibility'],
   };
@@ -74,9 +57,9 @@ export function givenResourceOptions(options: ResourceOptions): GivenResourceOpt
     'twopc-retry-timeout': options.twopcRetryTimeout,
     'auto-promote-timeout': options.autoPromoteTimeout,
     'max-io-depth': options.maxIoDepth,
-    quorum: givenQuorum(options.quorum),
+    quorum: options.quorum,
     'on-no-quorum': options.onNoQuorum,
-    'quorum-minimum-redundancy': givenQuorum(options.quorumMinimumRedundancy),
+    'quorum-minimum-redundancy': options.quorumMinimumRedundancy,
     'on-suspended-primary-outdated': options.onSuspendedPrimaryOutdated,
     'drbd8-api-compatibility': options.drbd8ApiCompatibility,
   };

@@ -9,12 +9,7 @@ import {
   type NetOptions as GivenNetOptions,
   type PeerDeviceOptions as GivenPeerDeviceOptions,
 } from '../options/option-values';
-
-/** `off` 0, `majority` 1024, `all` 1025, else a count (engine.md 3). */
-export type QuorumSetting = number;
-export const QUORUM_OFF = 0;
-export const QUORUM_MAJORITY = 1024;
-export const QUORUM_ALL = 1025;
+import { type QuorumSetting } from '../options/quorum-setting';
 
 export interface ResourceOptions {
   readonly cpuMask: string;

@@ -1,5 +1,5 @@
 /** Why a host has no quorum: hosts are missing, or those that are there cannot give it. */
-import { type ResourceSnapshot } from '../contract/snapshot';
+import { votesNeeded } from '../../options/quorum-setting';
 import { DiskState, diskStateName } from '../contract/states';
 import { type Case, isConnected, listed, peerName } from './finding';
 
@@ -24,11 +24,6 @@ function votersOf({ host, resource }: Case, volume: number): readonly Voter[] {
     .map(({ name, isHere, info }) => ({ name, isHere, disk: info.disk }));
 }
 
-function needed(setting: ResourceSnapshot['options']['quorum'], voters: number): number {
-  if (setting === 'majority') return Math.floor(voters / 2) + 1;
-  return setting === 'all' ? voters : typeof setting === 'number' ? setting : 0;
-}
-
 export const missingPeers = ({ resource }: Case): readonly string[] =>
   resource.connections.filter((one) => !isConnected(one)).map(peerName);
 
@@ -37,8 +32,8 @@ export function quorumCause(subject: Case): string {
   const voters = votersOf(subject, devices.find(({ info }) => !info.hasQuorum)?.volume ?? 0);
   const here = voters.filter(({ isHere }) => isHere);
   // The options of a kernel module's report are not read.
-  const votes = needed(options.quorum ?? 'majority', voters.length);
-  const copies = needed(options['quorum-minimum-redundancy'], voters.length);
+  const votes = votesNeeded(options.quorum ?? 'majority', voters.length);
+  const copies = votesNeeded(options['quorum-minimum-redundancy'] ?? 'off', voters.length);
   const wanted = Math.max(votes, copies);
   const missing = missingPeers(subject);
   if (wanted > voters.length)

@@ -6,7 +6,6 @@ import { StateCode } from '../../control/contract/codes';
 import { type ControlReply, type ControlRequest, type Down } from '../../control/contract/requests';
 import { Role } from '../../control/contract/states';
 import { type Host } from '../../engine/host';
-import { QUORUM_OFF } from '../../engine/options';
 import { type Parts } from '../restart/parts';
 
 type Ask = (request: ControlRequest, respond: (reply: ControlReply) => void) => void;
@@ -38,7 +37,7 @@ export async function down(
     return downWithoutPeers(host, wanted.resource, request);
   }
   const primary = resource.connections.find(({ now }) => now.peerRole === Role.Primary);
-  if (primary === undefined || resource.options.quorum === QUORUM_OFF) return reply;
+  if (primary === undefined || !resource.usesQuorum) return reply;
   const reason =
     `The Primary ${primary.name} needs this node for its quorum or its data. Bring back the missing nodes, or demote it. ` +
     "After 'disconnect --force', or at a shutdown, this node leaves all the same, and the Primary's I/O stops.\n";

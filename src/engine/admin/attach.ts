@@ -23,7 +23,6 @@ import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { forgetFormerConnections } from '../reactions/finish-link';
 import { adoptDagtag } from '../send/transfer-log';
 import { setSize } from '../size/persist-size';
@@ -144,7 +143,8 @@ function takeBackCurrentDisk(device: Device, { superblock }: BackingDevice): voi
   if (exposedUuid !== 0n && !sameUuid(exposedUuid, former)) {
     setCurrentUuid(device, exposedUuid);
     // A peer that was lost meanwhile has the one between.
-    for (const uuid of new Set([former, device.exposedUuidPredecessor || former])) pushHistory(device, uuid);
+    for (const uuid of new Set([former, device.known.exposedUuidPredecessor || former]))
+      pushHistory(device, uuid);
     noteRelabelled(device, former);
   }
   superblock.flags = (superblock.flags | DeviceFlag.WAS_UP_TO_DATE) >>> 0;
@@ -201,9 +201,9 @@ function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefi
     superblock.peers.forEach((slot, node) => {
       if (hasNode(resource.members, node)) slot.flags &= ~PeerFlag.OUTDATED;
     });
-    if (resource.options.quorum !== QUORUM_OFF) backing.markDirty();
+    if (resource.usesQuorum) backing.markDirty();
   }
-  if (resource.options.quorum !== QUORUM_OFF) doubtAbsentPeers(device, superblock);
+  if (resource.usesQuorum) doubtAbsentPeers(device, superblock);
   loadQuorum(device, superblock);
   loadLastWrites(device, backing);
   forgetFormerConnections(resource);

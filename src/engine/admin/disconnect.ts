@@ -6,7 +6,6 @@ import { changeWord } from '../model/change-words';
 import { type Connection } from '../model/objects';
 import { arePrimariesIncapable, type ChangeDone } from '../model/twopc-state';
 import { whenStateOrAfter } from '../model/waiters';
-import { QUORUM_OFF } from '../options';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
@@ -48,8 +47,7 @@ function outdated(
   { forReload = false }: DisconnectOptions,
 ): 'own' | 'peer' | 'nobody' {
   const { resource } = connection;
-  const matters =
-    forReload || connection.options.fencing !== 'dont-care' || resource.options.quorum !== QUORUM_OFF;
+  const matters = forReload || connection.options.fencing !== 'dont-care' || resource.usesQuorum;
   const self = resource.now.role === Role.Primary;
   const peer = connection.now.peerRole === Role.Primary;
   if (!matters || self === peer) return 'nobody';
@@ -81,7 +79,7 @@ function tryDisconnect(
         connection.next.cstate = ConnectionState.Disconnecting;
         if (connection.now.cstate !== ConnectionState.Connected) return;
         // A node that leaves a Primary will have old data. Quorum keeps one that has no data from going on without this disk.
-        const hasQuorum = resource.options.quorum !== QUORUM_OFF;
+        const hasQuorum = resource.usesQuorum;
         if (outcome !== undefined && who !== 'peer')
           noteLeftOut(resource, [connection], outcome.targetReachable);
         if (outcome !== undefined)

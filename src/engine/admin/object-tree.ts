@@ -10,7 +10,7 @@ import { Connection, Device, type HostState, PeerDevice, Resource } from '../mod
 import { PeerLink } from '../model/peer-link';
 import { TransactionState } from '../model/transaction-state';
 import { ResourceTwopc } from '../model/twopc-state';
-import { type DeviceOptions, type NetOptions, QUORUM_OFF, type ResourceOptions } from '../options';
+import { type DeviceOptions, type NetOptions, type ResourceOptions } from '../options';
 import { type Path } from '../ports';
 
 export function createResource(
@@ -38,7 +38,7 @@ export function destroyResource(resource: Resource): void {
 }
 
 export function createDevice(resource: Resource, minor: number, vnr: number, options: DeviceOptions): Device {
-  const quorumOff = resource.options.quorum === QUORUM_OFF;
+  const quorumOff = !resource.usesQuorum;
   const device = new Device(resource, minor, vnr, options, quorumOff, new DeviceIo());
   const place = resource.devices.findIndex((other) => other.vnr > vnr);
   resource.devices.splice(place < 0 ? resource.devices.length : place, 0, device);

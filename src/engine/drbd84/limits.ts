@@ -1,6 +1,6 @@
 /** What DRBD 8.4 cannot do. */
 import { type Connection, type Resource } from '../model/objects';
-import { QUORUM_OFF, type ResourceOptions } from '../options';
+import { type ResourceOptions } from '../options';
 
 export interface Limit {
   readonly text: string;
@@ -20,7 +20,7 @@ const QUORUM: Limit = {
 };
 
 export const quorumLimit = ({ quorum }: ResourceOptions): Limit | undefined =>
-  quorum === QUORUM_OFF ? undefined : QUORUM;
+  quorum === 'off' ? undefined : QUORUM;
 
 /** The protocol version has just been agreed. */
 export function limitOnConnect({

@@ -7,7 +7,6 @@ import { outOfSyncBits } from '../model/meta-data';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type PeerDeviceChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 
 export const mayHaveBecomeUpToDate = (peer: PeerDeviceChange): boolean =>
   mayHaveEndedResync(peer) ||
@@ -24,7 +23,7 @@ const mayNotHaveBegunResync = ({ peerDevice, old }: PeerDeviceChange): boolean =
  * have left both disks Outdated.
  */
 function mayBeRaisedByPrimary({ peerDevice: { device, resource, peerNodeId } }: PeerDeviceChange): boolean {
-  if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return false;
+  if (!resource.usesQuorum || resource.now.role === Role.Primary) return false;
   if (!hasNode(resource.members, peerNodeId)) return false;
   return (
     device.now.disk === DiskState.Outdated ||
@@ -47,10 +46,10 @@ export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceCha
     other !== peerDevice && other.now.pdsk === DiskState.UpToDate;
   if (old.repl !== ReplicationState.SyncSource && peerDevice.device.peerDevices.some(isSource)) return true;
   // Writes of another Primary may have set bits here that it does not have.
-  const { options, connections } = peerDevice.resource;
+  const { usesQuorum, connections } = peerDevice.resource;
   const isOrWasPrimary = ({ now, lostPrimary }: Connection): boolean =>
     now.peerRole === Role.Primary || lostPrimary !== undefined;
-  if (options.quorum !== QUORUM_OFF && connections.some(isOrWasPrimary)) return true;
+  if (usesQuorum && connections.some(isOrWasPrimary)) return true;
   const bits = outOfSyncBits(peerDevice);
   return bits * 8 <= peerDevice.connection.resyncInFlight;
 }

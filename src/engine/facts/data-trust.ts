@@ -42,7 +42,7 @@ const isOther = (device: Device, uuid: bigint): boolean =>
 
 /** Without its disk this node has followed a UUID that the disk does not know, and a disk that may have that UUID is missing. */
 export const hasSeenNewerData = ({ device, peers }: DeviceChange, side: Side): boolean =>
-  isUnknownTo(device, device.followedUuid) &&
+  isUnknownTo(device, device.known.followedUuid) &&
   peers.some(
     ({ peerDevice, [side]: { repl, pdsk } }) =>
       wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
@@ -86,7 +86,7 @@ export function mayBeUpToDate(node: DeviceChange, side: Side): boolean {
 }
 
 /** The exposed data, under a UUID that no peer has received. */
-export function isUnwritten({ unannouncedUuid, exposedUuid }: Device, uuid: bigint): boolean {
+export function isUnwritten({ exposedUuid, known: { unannouncedUuid } }: Device, uuid: bigint): boolean {
   if (unannouncedUuid === undefined) return false;
   return sameUuid(unannouncedUuid.uuid, uuid) && sameUuid(unannouncedUuid.predecessor, exposedUuid);
 }

@@ -6,7 +6,6 @@ import { ConnectionState, DiskState, Role } from '../../control/contract/states'
 import { directlyConnected, ownNode, type Resource } from '../model/objects';
 import { type OpenChange } from '../model/state-change';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 
 /** This node, and those that it is connected with after the change. */
 export function neighbours(resource: Resource): NodeMask {
@@ -25,7 +24,7 @@ export function settleFarPrimaries(change: OpenChange): void {
   const state = change.new;
   const far = complement(neighbours(change.resource));
   state.farPrimaries &= far;
-  state.yieldsTo &= change.resource.options.quorum === QUORUM_OFF ? NO_NODES : far;
+  state.yieldsTo &= !change.resource.usesQuorum ? NO_NODES : far;
   if (state.yieldsTo === NO_NODES || state.role === Role.Primary) return;
   state.yieldsTo = NO_NODES;
   for (const node of change.devices)
@@ -33,9 +32,9 @@ export function settleFarPrimaries(change: OpenChange): void {
 }
 
 /** We are Primary and have lost another Primary: the cluster is being asked which of both keeps quorum. */
-export const awaitsPrecedence = ({ now, options, twopc, connections }: Resource): boolean =>
+export const awaitsPrecedence = ({ now, usesQuorum, twopc, connections }: Resource): boolean =>
   now.role === Role.Primary &&
-  options.quorum !== QUORUM_OFF &&
+  usesQuorum &&
   twopc.asksAboutLostPeer &&
   connections.some(
     ({ now: { cstate }, lastPeerRole }) =>

@@ -6,8 +6,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { slotOf, superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode } from '../node-mask';
-import { QUORUM_MAJORITY, QUORUM_OFF } from '../options';
-import { votesNeeded } from './quorum';
+import { votesNeeded } from '../../options/quorum-setting';
 import { predecessorOfUnused } from './unused-uuid';
 
 const hasBitmapUuid = ({ device, peerNodeId }: PeerDevice): boolean =>
@@ -17,7 +16,7 @@ const hasOurUuid = (peer: PeerDevice): boolean =>
   peer.now.pdsk === DiskState.UpToDate && !hasBitmapUuid(peer);
 
 const leadsWithOwnDisk = ({ resource, now }: Device): boolean =>
-  resource.options.quorum !== QUORUM_OFF &&
+  resource.usesQuorum &&
   resource.now.role === Role.Primary &&
   now.disk === DiskState.UpToDate &&
   now.haveQuorum;
@@ -35,7 +34,7 @@ export const isAboutToLeaveBehind = (device: Device): boolean =>
 
 function isLeftBehind(peer: PeerDevice): boolean {
   const { device, resource, peerNodeId } = peer;
-  const mayHaveCaughtUp = resource.members | device.mayBeOnCurrent | device.mayHaveMetOthers;
+  const mayHaveCaughtUp = resource.members | device.known.mayBeOnCurrent | device.known.mayHaveMetOthers;
   return hasLeftInOrder(peer) && hasBitmapUuid(peer) && !hasNode(mayHaveCaughtUp, peerNodeId);
 }
 
@@ -47,6 +46,6 @@ export function disksOutdatedBy(leaving: PeerDevice): readonly PeerDevice[] {
   // Every majority has a disk with our current UUID.
   const disks = device.peerDevices.filter(wantsBitmap);
   const current = disks.filter((peer) => peer.now.repl > ReplicationState.Off && hasOurUuid(peer));
-  if (current.length + 1 < votesNeeded(QUORUM_MAJORITY, disks.length + 1)) return [];
+  if (current.length + 1 < votesNeeded('majority', disks.length + 1)) return [];
   return disks.filter(isLeftBehind);
 }

@@ -88,7 +88,7 @@ export function isOnlyCurrentDisk(device: Device): boolean {
     if ((flags & PeerFlag.HAVE_BITMAP) === 0 && (peer === undefined || !wantsBitmap(peer))) return true;
     if (peer === undefined || !isOlder(bitmapUuid, superblock.currentUuid)) return false;
     if (peer.next.repl === ReplicationState.WFBitMapS) return true;
-    return !hasNode(device.mayBeOnCurrent, node) && outOfSyncBits(peer) > 0;
+    return !hasNode(device.known.mayBeOnCurrent, node) && outOfSyncBits(peer) > 0;
   });
 }
 
@@ -98,7 +98,7 @@ export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
 
 /** Its bitmap UUID is an older one, and yet it may have reached ours: unnoticed, by its own or a peer's report, or since no bit is set for it. */
 function mayHaveCaughtUp(device: Device, node: number): boolean {
-  if (hasNode(device.mayBeOnCurrent, node)) return true;
+  if (hasNode(device.known.mayBeOnCurrent, node)) return true;
   const { currentUuid, peers } = superblockOf(device);
   const peer = device.peerDeviceOf(node);
   const { bitmapUuid = 0n } = peers[node] ?? {};
@@ -131,7 +131,7 @@ export const servesData = ({ now }: PeerDevice): boolean =>
 function isNeededWithoutDisk(device: Device): boolean {
   const { peerDevices, resource, options } = device;
   if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
-  if (peerDevices.some(({ peerNodeId }) => hasNode(device.mayBeOnCurrent, peerNodeId))) return true;
+  if (peerDevices.some(({ peerNodeId }) => hasNode(device.known.mayBeOnCurrent, peerNodeId))) return true;
   const servers = peerDevices.filter(servesData);
   // Until a server has confirmed the exposed UUID, its report is of the one before, and no absent node can have got it from there.
   const isUnconfirmed = device.io.unconfirmedUuid !== undefined && servers.every(hasYetToConfirmUuid);
@@ -168,7 +168,11 @@ function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
 
 /** The disk that we have detached, or that is being resynced. */
 function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolean {
-  const { exposedUuid, lastDiskUuid, resource } = device;
+  const {
+    exposedUuid,
+    resource,
+    known: { lastDiskUuid },
+  } = device;
   const reported = bitmapUuids[resource.nodeId] ?? 0n;
   if (readBitmapUuid(reported) !== 'behind') return true;
   // The peer missed the end of a resync: its bitmap UUID is older than what our disk holds.
@@ -180,12 +184,12 @@ function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolea
 // --- the disk that a Primary has lost
 
 /** It would be taken for having what is written from now on. */
-export const isLostDiskCurrent = ({ lostDiskUuid, exposedUuid }: Device): boolean =>
+export const isLostDiskCurrent = ({ exposedUuid, known: { lostDiskUuid } }: Device): boolean =>
   lostDiskUuid !== 0n && sameUuid(lostDiskUuid, exposedUuid);
 
 /** The disk that is being attached is that one, and no write has completed without it: as when all disks run full at the same block. */
 export const holdsAllCompleted = (device: Device): boolean =>
-  device.lostDiskUuid !== 0n && sameUuid(device.lostDiskUuid, currentUuidOf(device));
+  device.known.lostDiskUuid !== 0n && sameUuid(device.known.lostDiskUuid, currentUuidOf(device));
 
 /** The first real UUID that this disk has had: no history, no bitmap UUID. */
 export function isDay0(superblock: Superblock09): boolean {

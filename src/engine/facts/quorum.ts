@@ -1,6 +1,6 @@
 /** Quorum (engine.md 3) as a decision over plain values. */
 import { DiskState } from '../../control/contract/states';
-import { QUORUM_ALL, QUORUM_MAJORITY, QUORUM_OFF, type QuorumSetting } from '../options';
+import { type QuorumSetting, votesNeeded } from '../../options/quorum-setting';
 
 export interface QuorumPeer {
   /** repl > Off: the peer is reachable now. */
@@ -18,7 +18,7 @@ export interface QuorumPeer {
   readonly leftLast: boolean;
   /** It announced quorum in its last state word. */
   readonly quorate: boolean;
-  /** It has named no current UUID (blind-voter.ts). */
+  /** It has named no current UUID. */
   readonly knowsNoUuid: boolean;
 }
 export interface QuorumInput {
@@ -80,7 +80,7 @@ function countConnected(counts: QuorumCounts, peer: QuorumPeer, hasDisk: boolean
   }
 }
 
-/** Stricter than engine.md 3.1. */
+/** A peer without a stored vote that has started without its disk does not know whether that disk alone has the last writes. */
 function votesBlindly({ quorumNow, peers }: QuorumInput, peer: QuorumPeer): boolean {
   if (quorumNow || peer.pdsk !== DiskState.Diskless || peer.intentionalDiskless || !peer.knowsNoUuid)
     return false;
@@ -109,19 +109,6 @@ function countVoters(input: QuorumInput): QuorumCounts {
   return counts;
 }
 
-export function votesNeeded(setting: QuorumSetting, voters: number): number {
-  switch (setting) {
-    case QUORUM_OFF:
-      return 0;
-    case QUORUM_MAJORITY:
-      return Math.floor(voters / 2) + 1;
-    case QUORUM_ALL:
-      return voters;
-    default:
-      return setting;
-  }
-}
-
 /**
  * The cluster split into halves, and a diskless node went with the other one: that half keeps its quorum (stricter than
  * engine.md 3.2, where both do).
@@ -144,7 +131,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   // `all` says the same of them as of us: only one side can be the larger one (stricter than engine.md 3.2).
   const needed = Math.min(
     votesNeeded(input.quorum, absent + visible),
-    votesNeeded(QUORUM_MAJORITY, absent + visible),
+    votesNeeded('majority', absent + visible),
   );
   if (absent >= needed || mayHaveTiebreaker(input, absent, visible)) {
     // The others may have quorum among themselves.
@@ -167,7 +154,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     voters !== 0 &&
     voters % 2 === 0 &&
     visible === quorumAt - 1 &&
-    counts.diskless >= votesNeeded(QUORUM_MAJORITY, counts.diskless + counts.missingDiskless) &&
+    counts.diskless >= votesNeeded('majority', counts.diskless + counts.missingDiskless) &&
     (input.quorumNow || input.hadTiebreaker);
   // It replaces a vote, not a copy (stricter than engine.md 3.2).
   const disksBeside = Math.min(countedDisks, visible);

@@ -4,11 +4,9 @@
  */
 import { ConnectionState, Role } from '../../control/contract/states';
 import { type Resource } from '../model/objects';
-import { QUORUM_OFF } from '../options';
 
-export const resyncsInTurns = ({ now, options, connections }: Resource): boolean =>
-  options.quorum !== QUORUM_OFF &&
-  options.quorumMinimumRedundancy !== QUORUM_OFF &&
+export const resyncsInTurns = ({ now, requiresCopies, connections }: Resource): boolean =>
+  requiresCopies &&
   (now.role === Role.Primary || connections.some((peer) => peer.now.peerRole === Role.Primary)) &&
   connections.every(
     ({ now: { cstate }, capabilities }) =>

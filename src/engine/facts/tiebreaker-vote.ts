@@ -5,7 +5,6 @@
 import { ReplicationState } from '../../control/contract/states';
 import { type Connection, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { isUnknownTo } from './data-trust';
 
 /** Cleared among the weak nodes of P_CURRENT_UUID. No node has this id, and a kernel module always sets it. */
@@ -13,7 +12,7 @@ const VOTE_IS_GONE = nodeBit(63);
 
 export function withKeptVote(peer: PeerDevice, weak: NodeMask): NodeMask {
   const { device, resource, peerNodeId } = peer;
-  const isTiebreaker = device.options.intentionalDiskless && resource.options.quorum !== QUORUM_OFF;
+  const isTiebreaker = device.options.intentionalDiskless && resource.usesQuorum;
   // Disks that are here take part in the connect, and count that node again.
   const isHere = (other: PeerDevice): boolean =>
     other === peer || !wantsBitmap(other) || other.now.repl !== ReplicationState.Off;
@@ -30,4 +29,4 @@ export const hasKeptOurVote = ({ device, uuids }: PeerDevice): boolean =>
   !isUnknownTo(device, uuids.currentUuid);
 
 export const hasQuorumWithUs = ({ peerDevices, resource }: Connection): boolean =>
-  resource.options.quorum !== QUORUM_OFF && peerDevices.every(({ session }) => session.peerQuorate);
+  resource.usesQuorum && peerDevices.every(({ session }) => session.peerQuorate);

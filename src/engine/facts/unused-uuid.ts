@@ -5,8 +5,8 @@ import { superblockOf } from '../model/meta-data';
 import { type Device } from '../model/objects';
 import { currentUuidOf } from './data-trust';
 
-/** `Device.unusedUuids`, if the exposed UUID is still one of them. */
-export function chainOf({ unusedUuids, exposedUuid }: Device): readonly bigint[] {
+/** `KnownUuids.unusedUuids`, if the exposed UUID is still one of them. */
+export function chainOf({ exposedUuid, known: { unusedUuids } }: Device): readonly bigint[] {
   return unusedUuids.some((uuid) => sameUuid(uuid, exposedUuid)) ? unusedUuids : [];
 }
 

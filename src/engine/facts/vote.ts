@@ -8,7 +8,6 @@ import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';
 import { hasNode } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
-import { QUORUM_OFF } from '../options';
 import { currentUuidOf, hasNewerUuidThan } from './data-trust';
 import { hasOwnData, servesData } from './node-data';
 import { isOrBecomesSyncTarget } from './derived';
@@ -59,7 +58,7 @@ export function uuidToVoteFor(device: Device): bigint {
 export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, session } = peer;
   const { now, vote, options, peerDevices } = device;
-  if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return false;
+  if (!resource.usesQuorum || resource.now.role === Role.Primary) return false;
   if (peerDisk < DiskState.Consistent || session.peerQuorate || knowsVote(peer)) return false;
   if (
     vote.uuid === 0n

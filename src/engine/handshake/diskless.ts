@@ -145,7 +145,7 @@ export function staysOlder(peerDevice: PeerDevice, peerDisk: DiskState): boolean
   if (!isDetached(device.now.disk) || now.pdsk === DiskState.UpToDate) return false;
   if (peerDisk <= DiskState.Outdated || uuids === undefined || exposedUuid === 0n) return false;
   if (sameUuid(uuids.currentUuid, exposedUuid)) return false;
-  const hadIt = resource.now.role === Role.Primary || sameUuid(device.lastDiskUuid, exposedUuid);
+  const hadIt = resource.now.role === Role.Primary || sameUuid(device.known.lastDiskUuid, exposedUuid);
   const isUnknown = hadIt && !remembers(uuids, exposedUuid);
   return isUnknown || isAncestor(peerDevice, uuids.currentUuid);
 }

@@ -9,7 +9,6 @@ import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
-import { QUORUM_OFF } from '../options';
 import { wantPeersBits } from '../out-of-sync/peer-data';
 import { afterDeferred, changeState } from '../state/transaction';
 import { noteHandshakeUuid } from '../uuid/resync-uuids';
@@ -143,7 +142,7 @@ function divergesByMissedUuids(
   const isSaid = (flag: bigint): boolean => ((self.flags | peer.flags) & flag) !== 0n;
   // A kernel module would not try again.
   if ((peer.flags & OWN_UUID_FLAGS) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
-  const usesQuorum = peerDevice.resource.options.quorum !== QUORUM_OFF;
+  const usesQuorum = peerDevice.resource.usesQuorum;
   if (isSaid(UUID_FLAG.SYNC_TARGET)) return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
   const isStable = (self.flags & peer.flags & UUID_FLAG.STABLE) !== 0n;
   if (attach || isStable || rule !== 'history-both') return false;

@@ -5,7 +5,6 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteDivergence, noteRefusal, noteVolumeRefusal } from '../model/refusals';
-import { QUORUM_OFF } from '../options';
 import { runHelper } from '../send/run-helper';
 import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
@@ -130,7 +129,7 @@ function automatically(view: View, ambiguous: boolean): Strategy | undefined {
   const primaries = Number(selfPrimary) + Number(peerPrimary);
   const quorate = { self: device.now.haveQuorum, peer: peerDevice.session.peerQuorate };
   let side: Side;
-  if (resource.options.quorum !== QUORUM_OFF && quorate.self !== quorate.peer && !view.attach) {
+  if (resource.usesQuorum && quorate.self !== quorate.peer && !view.attach) {
     side = quorate.self ? 'source' : 'target';
   } else {
     const decision = resolveSplitBrain({

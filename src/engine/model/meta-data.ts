@@ -1,7 +1,6 @@
 /** The meta-data of a device: superblock and bitmap. Without a disk nothing happens, and every `done` comes as a task. */
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { WhenDone } from '../disk/disk-batch';
-import { QUORUM_OFF } from '../options';
 import { type ErrnoCode } from '../ports';
 import { type Device, type PeerDevice } from './objects';
 import { DiskState } from '../../control/contract/states';
@@ -79,7 +78,7 @@ export function unusedBitmapIndex({ peers, bmMaxPeers }: Superblock09): number {
  */
 export function persistForQuorum(device: Device): void {
   const { resource } = device;
-  if (resource.options.quorum !== QUORUM_OFF) syncMetadata(device);
+  if (resource.usesQuorum) syncMetadata(device);
 }
 
 /** Our disk's current UUID is on its way to stable storage. The disk may fail or hang, so no peer hears of it yet. */

@@ -8,7 +8,7 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { type ExportListener } from '../application-io';
 import { type Capabilities, capabilitiesOf } from '../capabilities';
 import { type BackingDevice } from '../disk/backing-device';
-import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import {
   type DeviceOptions,
   type DiskOptions,
@@ -20,6 +20,7 @@ import { type Disk, type EnginePorts, type Path, type TimerHandle } from '../por
 import { type Actions, type Notices } from './actions';
 import { type Endpoints } from './endpoints';
 import { type ConnectionIo, type DeviceIo, type PeerDeviceIo, type ResourceIo } from './io-state';
+import { KnownUuids } from './known-uuids';
 import { NewUuid } from './new-uuid';
 import { type PeerFault } from './peer-fault';
 import { type PeerLink } from './peer-link';
@@ -167,6 +168,13 @@ export class Resource {
   get unregistered(): boolean {
     return this.host.resources.get(this.name) !== this;
   }
+  get usesQuorum(): boolean {
+    return this.options.quorum !== 'off';
+  }
+  /** Quorum also asks for a number of UpToDate disks. */
+  get requiresCopies(): boolean {
+    return this.usesQuorum && this.options.quorumMinimumRedundancy !== 'off';
+  }
   /** For any reason. */
   get isSuspended(): boolean {
     const { suspUser, suspNoData, suspQuorum, suspUuid } = this.now;
@@ -264,20 +272,7 @@ export class Device {
   /** Exported size in sectors; 0 = unknown. */
   size = 0;
   exposedUuid = 0n;
-  exposedUuidPredecessor = 0n;
-  /** Without a disk: the last UUID under which a write completed, and those created since. See uuid/unused-uuids.ts. */
-  unusedUuids: readonly bigint[] = [];
-  /** Of the disk that this device had last; 0 = none. */
-  lastDiskUuid = 0n;
-  /** Under quorum: the UUID that this Secondary exposed before it attached a disk that does not know it. 0 once that disk is UpToDate. */
-  followedUuid = 0n;
-  /** Of the UpToDate disk that a Primary has lost, until a write completes without it; 0 = none. */
-  lostDiskUuid = 0n;
-  /**
-   * A UUID that only our disk may have, and under which no write has completed: its superblock could not be written, or
-   * the disk was detached before a peer had it.
-   */
-  unannouncedUuid: { readonly uuid: bigint; readonly predecessor: bigint } | undefined;
+  readonly known = new KnownUuids();
 
   // hidden flags, engine.md 1.4
   crashedPrimary = false;
@@ -286,19 +281,6 @@ export class Device {
   primaryLostQuorum = false;
   /** As Primary, since it was promoted. */
   hasWritten = false;
-  /**
-   * Nodes that may have our current UUID although their bitmap UUID is older. They were connected when this host
-   * stopped, so the end of a resync may be missing from the meta-data; or they left before they confirmed the UUID; or
-   * they are Primary without data of their own.
-   */
-  mayBeOnCurrent: NodeMask = NO_NODES;
-  /** Nodes that get blocks of a later UUID than their bitmap's basis, and may not have taken that UUID (out-of-sync/bitmap-basis.ts). */
-  servedAsTarget: NodeMask = NO_NODES;
-  /**
-   * Nodes that may have met third nodes since their bitmap UUID was set. If such a node is in sync with a third node
-   * that got all our writes, it need not have them all.
-   */
-  mayHaveMetOthers: NodeMask = complement(NO_NODES);
   /**
    * Our disk may lack the last writes under its current UUID: its host lost its cache while a Primary was writing, or
    * it was synced from such a disk. A disk with the same UUID and without this flag has at least as much.

@@ -31,7 +31,7 @@ function setBasis(device: Device, node: number, basis: Basis | undefined): void 
   const slot = slotOf(superblock, node);
   const isNews = basisTag(superblock, slot, basis) !== basisTag(superblock, slot, bases[node]);
   bases[node] = basis;
-  device.servedAsTarget &= ~nodeBit(node);
+  device.known.servedAsTarget &= ~nodeBit(node);
   if (!isNews) return;
   markDirty(device);
   syncMetadata(device);
@@ -68,7 +68,7 @@ export function noteReportedBasis(peer: PeerDevice, received: PeerUuids): void {
 export function noteHeldBlocks(device: Device, node: number, uuid = presentBasis(device)): void {
   const basis = device.backing?.bases[node];
   if (basis === undefined || isSameBasis(basis, uuid)) return;
-  if (mayKeepItsUuid(device, node)) device.servedAsTarget |= nodeBit(node);
+  if (mayKeepItsUuid(device, node)) device.known.servedAsTarget |= nodeBit(node);
   else noteCaughtUp(device, node);
 }
 
@@ -80,14 +80,14 @@ function mayKeepItsUuid(device: Device, node: number): boolean {
   const peer = device.peerDeviceOf(node);
   if (peer !== undefined && peer.reportedDisk !== DiskState.UpToDate) return true;
   if (peer !== undefined && areCompared(device.now.disk, peer.now)) return false;
-  return isBehind(superblockOf(device), node) || hasNode(device.servedAsTarget, node);
+  return isBehind(superblockOf(device), node) || hasNode(device.known.servedAsTarget, node);
 }
 const isBehind = (superblock: Superblock09, node: number): boolean =>
   isOlder(slotOf(superblock, node).bitmapUuid, superblock.currentUuid);
 
 /** The bitmap UUID of `node` is about to move on, since the Primary has sent it a new current UUID. If it is behind it will not take that. */
 export function noteSentNewUuid(device: Device, node: number): void {
-  if (isBehind(superblockOf(device), node)) device.servedAsTarget |= nodeBit(node);
+  if (isBehind(superblockOf(device), node)) device.known.servedAsTarget |= nodeBit(node);
 }
 
 /** The bits for `node` are cleared or replaced, since a third node says that it has a later UUID. */
@@ -98,14 +98,14 @@ export function noteCaughtUp(device: Device, node: number): void {
 
 /** A third node takes `node` for in sync. If we knew it as a target, its resync has ended without our hearing of it. */
 export function noteCalledInSync(device: Device, node: number): void {
-  if (hasNode(device.servedAsTarget, node)) noteCaughtUp(device, node);
+  if (hasNode(device.known.servedAsTarget, node)) noteCaughtUp(device, node);
 }
 
 // --- our own disk
 
 /** Which of the nodes that are behind were served before is not stored. */
 export function noteBasesLoaded(device: Device, { peers }: Superblock09): void {
-  device.servedAsTarget = peers.reduce(
+  device.known.servedAsTarget = peers.reduce(
     (nodes, { bitmapUuid }, node) => (bitmapUuid === 0n ? nodes : nodes | nodeBit(node)),
     NO_NODES,
   );

@@ -53,7 +53,7 @@ function createUuidIfNeeded(change: StateChange, { device, old, new: now, peers 
   const cameBack = old.disk < DiskState.Inconsistent && now.disk === DiskState.UpToDate;
   // The failed disk may have that UUID all the same: a peer that follows from now on must hear of it.
   const hasFollower =
-    device.unannouncedUuid !== undefined &&
+    device.known.unannouncedUuid !== undefined &&
     peers.some((peer) => peer.old.pdsk !== DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate);
   if (regained || cameBack || hasFollower) createNeededUuid(device);
 }

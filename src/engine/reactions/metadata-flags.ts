@@ -6,7 +6,6 @@ import { markDirty, persistForQuorum } from '../model/meta-data';
 import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
-import { QUORUM_ALL, QUORUM_OFF } from '../options';
 
 const withFlag = (flags: number, flag: number, on: boolean): number =>
   (on ? flags | flag : flags & ~flag) >>> 0;
@@ -18,7 +17,7 @@ const withFlag = (flags: number, flag: number, on: boolean): number =>
 const leavesCluster = ({ device: { resource }, new: { disk } }: DeviceChange): boolean =>
   (disk === DiskState.Detaching || disk === DiskState.Failed) &&
   !resource.downInProgress &&
-  resource.options.quorum !== QUORUM_OFF;
+  resource.usesQuorum;
 
 export function updateMetadataFlags(change: StateChange): void {
   for (const node of change.devices) {
@@ -51,7 +50,7 @@ const isForgotten = ({ device, new: { disk, haveQuorum } }: DeviceChange, peer: 
   !haveQuorum &&
   disk > DiskState.Negotiating &&
   peer.new.repl === ReplicationState.Off &&
-  device.resource.options.quorum !== QUORUM_ALL;
+  device.resource.options.quorum !== 'all';
 
 function deviceFlags(change: StateChange, node: DeviceChange, old: number): number {
   const { device } = node;
@@ -84,7 +83,7 @@ function slotFlags(peer: PeerDeviceChange, old: number): number {
   const { pdsk, repl } = peer.new;
   const { device, peerNodeId } = peer.peerDevice;
   // A node that may have taken our UUID as the last connection broke may still have it after another restart.
-  const stillMay = hasNode(device.mayBeOnCurrent, peerNodeId);
+  const stillMay = hasNode(device.known.mayBeOnCurrent, peerNodeId);
   let flags = withFlag(old, PeerFlag.CONNECTED, repl > ReplicationState.Off || stillMay);
   const outdated = pdsk === DiskState.Inconsistent || pdsk === DiskState.Outdated;
   if (outdated) flags = withFlag(flags, PeerFlag.OUTDATED, true);

@@ -13,7 +13,6 @@ import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../model/state-change';
-import { QUORUM_OFF } from '../options';
 
 export interface DueResync {
   readonly peer: PeerDevice;
@@ -83,7 +82,7 @@ function sideInResync(peer: PeerDevice): 'source' | 'target' | undefined {
 
 /** A target does not count as a copy. */
 const needsOneTargetAtATime = ({ resource, peerDevices }: Device): boolean =>
-  resource.options.quorumMinimumRedundancy !== QUORUM_OFF &&
+  resource.requiresCopies &&
   peerDevices.some(
     ({ now }) => now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.SyncSource,
   );

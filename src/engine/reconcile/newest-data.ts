@@ -7,7 +7,6 @@ import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
-import { QUORUM_OFF } from '../options';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 
@@ -18,9 +17,14 @@ export function raiseNewestData(device: Device): void {
 
 /** All nodes are here, and all disks are equal. */
 function hasNewestData(device: Device): boolean {
-  const { now, resource, peerDevices, lastDiskUuid } = device;
+  const {
+    now,
+    resource,
+    peerDevices,
+    known: { lastDiskUuid },
+  } = device;
   if (now.disk !== DiskState.Outdated || resource.now.role !== Role.Secondary) return false;
-  if (resource.options.quorum === QUORUM_OFF || !peerDevices.every(agrees)) return false;
+  if (!resource.usesQuorum || !peerDevices.every(agrees)) return false;
   // A blank disk may have replaced the only one with newer data. Then only a diskless Primary's memory tells.
   const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
   if (!hasFilledDisk && sameUuid(lastDiskUuid, currentUuidOf(device))) return true;

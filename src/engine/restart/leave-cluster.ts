@@ -6,10 +6,9 @@ import { flushDisks } from '../admin/suspend-io';
 import { resourceOptions } from '../apply-options';
 import { DiskBatch } from '../disk/disk-batch';
 import { isDetached } from '../facts/data-trust';
-import { votesNeeded } from '../facts/quorum';
+import { votesNeeded } from '../../options/quorum-setting';
 import { type Host } from '../host';
 import { type Connection, type Resource, wantsBitmap } from '../model/objects';
-import { QUORUM_OFF } from '../options';
 import { noteWhyPrimary } from '../roles/set-role';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { awaitLeftPeers } from './await-peer';
@@ -40,7 +39,7 @@ function isOnlyDataOfPrimary({ devices, connections }: ResourceSnapshot): boolea
  */
 function isCopyForDisklessPrimary({ options, devices, connections }: ResourceSnapshot): boolean {
   const { quorum, quorumMinimumRedundancy, onNoQuorum } = resourceOptions(options);
-  if (quorum === QUORUM_OFF || onNoQuorum !== 'io-error') return false;
+  if (quorum === 'off' || onNoQuorum !== 'io-error') return false;
   return devices.some(({ volume, info: own }) => {
     const peers = connections.flatMap(({ info: { role }, peerDevices }) =>
       peerDevices.filter((peer) => peer.volume === volume).map(({ info }) => ({ ...info, role })),

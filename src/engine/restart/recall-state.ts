@@ -1,12 +1,10 @@
 /** What a resource knew before a restart of its daemon, and its meta-data do not say. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { isBlindVoter } from '../facts/blind-voter';
 import { servesData } from '../facts/node-data';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
-import { QUORUM_OFF } from '../options';
 import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion } from '../roles/after-role-change';
 import { noteWhyPrimary } from '../roles/set-role';
@@ -16,8 +14,7 @@ import { countAsVoter } from '../state/members';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
 import { keepVote } from '../twopc/keep-votes';
-import { noteDetached } from '../uuid/note-node-data';
-import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
+import { type ResourceRecord, volumeOf } from './resource-record';
 
 /** The previous daemon has outdated the peers that it left. Fencing would suspend I/O for them. */
 function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): void {
@@ -37,8 +34,7 @@ function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): 
  * their disks, or this node would write alone if they did not return.
  */
 function recallCopies(resource: Resource, record: ResourceRecord): void {
-  const { quorum, quorumMinimumRedundancy } = resource.options;
-  if (quorum === QUORUM_OFF || quorumMinimumRedundancy === QUORUM_OFF) return;
+  if (!resource.requiresCopies) return;
   for (const { peerNodeId, peerDevices } of record.snapshot.connections)
     for (const { volume, info } of peerDevices) {
       const peer = resource.volume(volume)?.peerDeviceOf(peerNodeId);
@@ -51,16 +47,6 @@ function recallExposedUuids(devices: readonly Device[], record: ResourceRecord):
   for (const device of devices) {
     const uuid = volumeOf(record, device.minor)?.exposedUuid;
     if (uuid !== undefined) recallExposedUuid(device, fromHex64(uuid));
-  }
-}
-
-/** Unlike a node that has booted without its disk, this one knows that the disk has nothing newer than the peer, so its vote counts. */
-export function recallLostDisks({ devices }: Resource, record: ResourceRecord): void {
-  const hadQuorum = record.snapshot.devices.every(({ info }) => info.hasQuorum);
-  for (const device of devices.filter(isBlindVoter)) {
-    const uuid = volumeOf(record, device.minor)?.exposedUuid;
-    if (uuid !== undefined && hadQuorum && hadUpToDatePeer(record, device.vnr))
-      noteDetached(device, fromHex64(uuid));
   }
 }
 

@@ -4,11 +4,9 @@ import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { isConnected } from '../facts/derived';
 import { type Host } from '../host';
 import { type Connection, type Device, type Resource } from '../model/objects';
-import { QUORUM_OFF } from '../options';
 import { type TimerHandle } from '../ports';
 import { noteWhyPrimary } from '../roles/set-role';
 import {
-  recallLostDisks,
   recallPrimaryPeers,
   recallRole,
   recallSharedUuids,
@@ -100,7 +98,6 @@ export class Resumption {
     this.look();
     if (resource === undefined) return done();
     for (const device of resource.devices) if (device.backing === undefined) data.doWithout(device);
-    recallLostDisks(resource, this.record);
     recallVotes(resource, this.record);
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
     if (!this.wasPrimary || data.doubt !== undefined) return done();
@@ -201,9 +198,8 @@ export class Resumption {
   }
   private waitsForQuorum(resource: Resource | undefined): boolean {
     if (resource === undefined || !this.data.areDisksAttached) return false;
-    const { quorum, onNoQuorum } = resource.options;
     const lacksIt = resource.devices.some(({ now }) => !now.haveQuorum);
-    return quorum !== QUORUM_OFF && onNoQuorum === 'suspend-io' && lacksIt;
+    return resource.usesQuorum && resource.options.onNoQuorum === 'suspend-io' && lacksIt;
   }
   /** A peer that was UpToDate is about to be so again. */
   private awaitsResync(resource: Resource): boolean {
@@ -244,8 +240,8 @@ export class Resumption {
 }
 
 /** No peer can have been promoted unknown to all of a majority. */
-function hasMajority({ options, connections, devices }: Resource): boolean {
-  if (options.quorum === QUORUM_OFF) return false;
+function hasMajority({ usesQuorum, connections, devices }: Resource): boolean {
+  if (!usesQuorum) return false;
   const reached = connections.filter(({ peerDevices }) =>
     peerDevices.every(({ now }) => now.pdsk !== DiskState.DUnknown),
   );

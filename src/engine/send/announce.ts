@@ -7,7 +7,6 @@ import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
 import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { peerDeviceOptions } from '../apply-options';
-import { isBlindVoter } from '../facts/blind-voter';
 import { isInDoubt } from '../facts/data-trust';
 import {
   authoritativeNodes,
@@ -31,7 +30,6 @@ import { type Announced, type Connection, type Device, type PeerDevice } from '.
 import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
-import { QUORUM_OFF } from '../options';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -128,9 +126,7 @@ const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
 
 /** Under quorum a udrbd Primary compares what it reads from disks with bits between them, until it hears that these are gone. */
 const comparesReads = (peer: PeerDevice): boolean =>
-  peer.connection.now.peerRole === Role.Primary &&
-  peer.resource.options.quorum !== QUORUM_OFF &&
-  peerSays(peer, OWN_UUID_FLAGS);
+  peer.connection.now.peerRole === Role.Primary && peer.resource.usesQuorum && peerSays(peer, OWN_UUID_FLAGS);
 
 /**
  * A connected third node that has our current UUID, and blocks that are yet to be resynced to it or from it. Others
@@ -188,10 +184,9 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   if (connection.capabilities.speaks84)
     return device.resource.host.actions.drbd84.sendUuids(peerDevice, extra);
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
-    const exposed = isBlindVoter(device) ? 0n : device.exposedUuid;
     sendCurrentUuid(
       peerDevice,
-      exposed,
+      device.exposedUuid,
       withKeptVote(peerDevice, weak ?? weakNodes(committedDevice(device), 'old')),
     );
     return;

@@ -4,7 +4,6 @@ import { NO_VOLUME } from '../../wire/features';
 import { logLine } from '../model/object-log';
 import { type Connection, type Resource } from '../model/objects';
 import { wakeStateWaiters } from '../model/waiters';
-import { QUORUM_OFF } from '../options';
 
 /** Milliseconds. */
 const pingInterval = (connection: Connection): number => connection.options.pingInt * 1000;
@@ -112,5 +111,4 @@ export function checkPeers({ connections, host }: Resource, done: () => void): v
 
 /** Its answer would come over a congested link, and only quorum depends on it. */
 const isCongested = ({ resource, peerDevices }: Connection): boolean =>
-  resource.options.quorum === QUORUM_OFF &&
-  peerDevices.some(({ now }) => now.repl === ReplicationState.Ahead);
+  !resource.usesQuorum && peerDevices.some(({ now }) => now.repl === ReplicationState.Ahead);

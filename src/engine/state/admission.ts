@@ -3,7 +3,6 @@ import { failsRequests, isSuspended, isUnstableForIo } from '../facts/derived';
 import { computeQuorum } from '../facts/quorum-view';
 import { type Device, type Resource } from '../model/objects';
 import { committedState, type DeviceChange, type StateChange } from '../model/state-change';
-import { QUORUM_OFF } from '../options';
 
 function admissionOf(change: StateChange, node: DeviceChange): Device['admission'] {
   if (failsRequests(change, node, 'new')) return 'fails';
@@ -19,8 +18,7 @@ export function staleDerivedValue(resource: Resource): string | undefined {
   const state = committedState(resource);
   for (const node of state.devices) {
     const { device } = node;
-    if (resource.options.quorum !== QUORUM_OFF && device.now.quorum !== computeQuorum(node, 'new').have)
-      return 'quorum';
+    if (resource.usesQuorum && device.now.quorum !== computeQuorum(node, 'new').have) return 'quorum';
     if (device.admission !== admissionOf(state, node)) return 'admission of I/O';
   }
   return undefined;

@@ -23,7 +23,7 @@ export function setMembers(resource: Resource, members: NodeMask): void {
   resource.leftTogether = gone === NO_NODES ? resource.leftTogether & complement(members) : gone;
   const reached = members & complement(connectedNodes(resource));
   for (const device of resource.devices) {
-    device.mayHaveMetOthers |= reached;
+    device.known.mayHaveMetOthers |= reached;
     if (device.backing === undefined) continue;
     device.backing.superblock.members = members;
     markDirty(device);
@@ -88,5 +88,5 @@ export function reviewRestoredQuorum(node: DeviceChange): void {
 
 /** The node gets a bitmap UUID. Unless it is a member, it meets none of us from now on. */
 export function noteLeftBehind(device: Device, node: number): void {
-  if (!hasNode(device.resource.members, node)) device.mayHaveMetOthers &= ~nodeBit(node);
+  if (!hasNode(device.resource.members, node)) device.known.mayHaveMetOthers &= ~nodeBit(node);
 }

@@ -4,7 +4,6 @@ import { lostSincePrepare, neighbours } from '../facts/far-primaries';
 import { isOnlyCurrentDisk } from '../facts/node-data';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 
 /** Part of the edit that commits a two-phase commit. `areIncapable`: no Primary has data to write to. */
 export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areIncapable: boolean): void {
@@ -38,8 +37,7 @@ const asksAgain = (resource: Resource, far: NodeMask): boolean =>
 /** Two diskless Primaries need no link between them. With resource-and-stonith the fence-peer handler picks the survivor. */
 function hasPrecedence(resource: Resource, node: number): boolean {
   const connection = resource.connectionTo(node);
-  if (resource.options.quorum === QUORUM_OFF || node > resource.nodeId || connection === undefined)
-    return false;
+  if (!resource.usesQuorum || node > resource.nodeId || connection === undefined) return false;
   if (connection.options.fencing === 'resource-and-stonith') return false;
   return connection.peerDevices.some((peer) => wantsBitmap(peer) || !peer.device.options.intentionalDiskless);
 }
@@ -57,5 +55,4 @@ function mayBeItsOnlyDisk({ resource, now, peerDevices }: Device, far: NodeMask)
  * Under quorum no Primary can have written without the only disk that has the current UUID: that Primary is suspended, with older
  * data. Outdating the disk would leave the cluster without an UpToDate one.
  */
-const keepsOnlyCopy = (device: Device): boolean =>
-  device.resource.options.quorum !== QUORUM_OFF && isOnlyCurrentDisk(device);
+const keepsOnlyCopy = (device: Device): boolean => device.resource.usesQuorum && isOnlyCurrentDisk(device);

@@ -14,7 +14,6 @@ import {
   type OpenPeerDeviceChange,
 } from '../model/state-change';
 import { complement, NO_NODES } from '../node-mask';
-import { QUORUM_ALL, QUORUM_OFF } from '../options';
 import { clampByReplication } from './repl-clamp';
 import { settleAttachNegotiation } from './sanitize-attach';
 import {
@@ -172,7 +171,7 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: 
   if (decision.byTiebreaker && decision.have && !(node.old.byTiebreaker && node.old.quorum))
     notes.log(device, 'info', 'Would lose quorum, but using tiebreaker logic to keep');
   node.new.byTiebreaker = decision.byTiebreaker;
-  if (device.resource.options.quorum === QUORUM_OFF) {
+  if (!device.resource.usesQuorum) {
     if (node.old.quorum && !decision.have) {
       notes.log(device, 'info', 'Would have lost quorum (not enforced, quorum disabled)');
     }
@@ -194,7 +193,7 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: 
  */
 function forgetOutdated(node: OpenDeviceChange): void {
   const { disk } = node.new;
-  if (disk === DiskState.Attaching || node.device.resource.options.quorum === QUORUM_ALL) return;
+  if (disk === DiskState.Attaching || node.device.resource.options.quorum === 'all') return;
   for (const { new: state } of node.peers)
     if (state.repl === ReplicationState.Off && state.pdsk === DiskState.Outdated)
       state.pdsk = DiskState.DUnknown;

@@ -6,7 +6,6 @@ import { type Connection, type Resource } from '../model/objects';
 import { arePrimariesIncapable } from '../model/twopc-state';
 import { wakeStateWaiters } from '../model/waiters';
 import { hasNode } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { changeState, refreshDerivedState } from '../state/transaction';
 import { changeClusterWide } from './coordinator';
@@ -17,7 +16,7 @@ export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resu
     resource,
     {
       kind: kind === 'lost-peer' ? 'empty' : 'primary-resume',
-      options: { tag: kind, forceRecalc: resource.options.quorum !== QUORUM_OFF },
+      options: { tag: kind, forceRecalc: resource.usesQuorum },
       volume: NO_VOLUME,
       target: undefined,
       edit: (phase, outcome) => {

@@ -5,18 +5,17 @@
  */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isDetached } from '../facts/data-trust';
-import { votesNeeded } from '../facts/quorum';
+import { votesNeeded } from '../../options/quorum-setting';
 import { changedField } from '../model/change-words';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type ClusterOutcome, type RemoteEdit } from '../model/twopc-state';
 import { hasNode } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { foreseenTarget, waitsForResyncOfPeers } from './remote-edit';
 
 export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
   const { resource, affected, word, packet } = edit;
-  const { quorum, quorumMinimumRedundancy } = resource.options;
-  if (resource.now.role !== Role.Primary || quorum === QUORUM_OFF || waitsForResyncOfPeers(edit))
+  const { quorumMinimumRedundancy } = resource.options;
+  if (resource.now.role !== Role.Primary || !resource.requiresCopies || waitsForResyncOfPeers(edit))
     return false;
   const leaves = affected !== undefined && changedField(word, 'conn') === ConnectionState.TearDown;
   const isNeeded = (copy: PeerDevice | undefined): boolean =>
@@ -33,10 +32,10 @@ export function takesCopiesFromPrimary(edit: RemoteEdit): boolean {
 
 /** A node without a disk has quorum by a peer, which may count a disk that this node does not reach. A promotion outdates that disk. */
 export function tooFewCopiesInReach(
-  { options, devices }: Resource,
+  { options, usesQuorum, devices }: Resource,
   { reachable }: ClusterOutcome,
 ): string | undefined {
-  if (options.quorum === QUORUM_OFF) return undefined;
+  if (!usesQuorum) return undefined;
   for (const device of devices.filter(({ now }) => isDetached(now.disk))) {
     const disks = device.peerDevices.filter(
       (peer) => wantsBitmap(peer) && hasNode(reachable, peer.peerNodeId),

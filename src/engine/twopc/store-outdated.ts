@@ -10,15 +10,14 @@ import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
 import { type Device, type Resource } from '../model/objects';
 import { arePrimariesIncapable, type ClusterOutcome } from '../model/twopc-state';
 import { complement, NO_NODES } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { changeState } from '../state/transaction';
 import { whenAll } from '../when-all';
 
 const { WAS_UP_TO_DATE } = DeviceFlag;
 
-const goodDisks = ({ devices, options }: Resource): Device[] =>
-  devices.filter(({ now }) => options.quorum !== QUORUM_OFF && now.disk > DiskState.Outdated);
+const goodDisks = ({ devices, usesQuorum }: Resource): Device[] =>
+  devices.filter(({ now }) => usesQuorum && now.disk > DiskState.Outdated);
 
 const hasStoredUpToDate = ({ backing }: Device): boolean =>
   ((backing?.superblockWriter.durable.flags ?? 0) & WAS_UP_TO_DATE) !== 0;
@@ -47,7 +46,7 @@ export function storesOutdated(
  */
 export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): boolean {
   const isFar = (outcome.primaryNodes & complement(neighbours(resource))) !== NO_NODES;
-  if (resource.options.quorum === QUORUM_OFF || !isFar || arePrimariesIncapable(outcome)) return false;
+  if (!resource.usesQuorum || !isFar || arePrimariesIncapable(outcome)) return false;
   changeState(resource, { tag: 'lost-peer', verbose: true }, () =>
     noteFarPrimaries(resource, outcome.primaryNodes, false),
   );

@@ -10,11 +10,10 @@ import { type Device, type PeerDevice } from '../model/objects';
 import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
 import { hasNode } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { askCluster } from '../twopc/ask-cluster';
 
 const lacksMajority = (device: Device): boolean =>
-  device.resource.options.quorum !== QUORUM_OFF &&
+  device.resource.usesQuorum &&
   device.now.haveQuorum &&
   (!computeQuorum(committedDevice(device), 'new').byUpToDateDisks ||
     device.peerDevices.some(isOutdatedFromAfar));

@@ -199,7 +199,7 @@ function followNode(device: Device, from: number, to: number): void {
     return;
   }
   // Else what was out of sync stays: the node may have been synced while that other one still got our writes, of which it has none since then.
-  if (!hasNode(device.mayHaveMetOthers, to)) copySlot(device, source.bitmapIndex, target.bitmapIndex);
+  if (!hasNode(device.known.mayHaveMetOthers, to)) copySlot(device, source.bitmapIndex, target.bitmapIndex);
   for (const slot of slots) mergeSlot(device, slot, target.bitmapIndex);
 }
 

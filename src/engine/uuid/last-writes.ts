@@ -99,7 +99,7 @@ function continuesItsRun(device: Device, backing: BackingDevice): boolean {
   if (now.role === Role.Primary && now.suspNoData) return true;
   if (device.newUuid.isNeeded && !sameUuid(device.exposedUuid, backing.superblock.currentUuid)) return true;
   // A Secondary that has been diskless since it was started has the UUID from its peers.
-  const isFirstDisk = now.role === Role.Secondary && device.lastDiskUuid === 0n;
+  const isFirstDisk = now.role === Role.Secondary && device.known.lastDiskUuid === 0n;
   if (device.exposedUuid === 0n || isFirstDisk) return false;
   if (device.peerDevices.some((peer) => peer.now.pdsk === DiskState.UpToDate)) return true;
   // Once demoted it works on no UUID: one that it created while diskless may have reached nobody.

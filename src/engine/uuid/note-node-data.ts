@@ -1,5 +1,5 @@
 /**
- * The only writer of what the UUIDs do not tell about a node's data: `Device.mayBeOnCurrent`, `lastDiskUuid`, `lostDiskUuid` and
+ * The only writer of what the UUIDs do not tell about a node's data: `KnownUuids.mayBeOnCurrent`, `lastDiskUuid`, `lostDiskUuid` and
  * `followedUuid`. Lint keeps it so; node-data.ts draws the conclusions.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
@@ -11,7 +11,6 @@ import { mayHaveEndedResync } from '../facts/absent-disk';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { hasNode, type NodeMask, NO_NODES, nodeBit } from '../node-mask';
-import { QUORUM_OFF } from '../options';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
@@ -26,8 +25,8 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
   for (const peer of node.peers) {
     const bit = nodeBit(peer.peerDevice.peerNodeId);
     if (isCompared(peer))
-      device.mayBeOnCurrent =
-        (device.mayBeOnCurrent & ~bit) |
+      device.known.mayBeOnCurrent =
+        (device.known.mayBeOnCurrent & ~bit) |
         (peer.new.pdsk >= DiskState.Outdated ? caughtUpWith(peer.peerDevice) : NO_NODES);
     if (
       mayHaveEndedResync(peer) ||
@@ -35,15 +34,15 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       mayWorkOnOurData(change, peer) ||
       mayBeSyncedByOthers(change, peer)
     )
-      device.mayBeOnCurrent |= bit;
+      device.known.mayBeOnCurrent |= bit;
     if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
       peer.peerDevice.refusedWrite = undefined;
     noteUnstoredUuid(peer);
     noteCompared(node, peer);
   }
-  if (now.disk === DiskState.UpToDate) device.followedUuid = 0n;
+  if (now.disk === DiskState.UpToDate) device.known.followedUuid = 0n;
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
-    device.lostDiskUuid =
+    device.known.lostDiskUuid =
       old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
 }
 
@@ -93,7 +92,7 @@ function mayWorkOnOurData(
   // We need not have seen who was Primary before us.
   if (change.old.role !== Role.Secondary || change.new.role !== Role.Primary) return false;
   const { leftInOrder, lastPeerRole } = peerDevice.connection;
-  if (change.resource.options.quorum === QUORUM_OFF)
+  if (!change.resource.usesQuorum)
     return !wantsBitmap(peerDevice) && !(leftInOrder && lastPeerRole === Role.Secondary);
   return !wantsBitmap(peerDevice) || (now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0);
 }
@@ -113,31 +112,31 @@ function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: Peer
 /** For a peer that was connected when the disk was last in use, the end of a resync may not have reached the meta-data. */
 export function noteAttached(device: Device, superblock: Superblock09): void {
   noteBasesLoaded(device, superblock);
-  device.mayBeOnCurrent = superblock.peers.reduce(
+  device.known.mayBeOnCurrent = superblock.peers.reduce(
     (nodes, slot, node) =>
       (slot.flags & PeerFlag.CONNECTED) !== 0 && slot.bitmapUuid !== 0n ? nodes | nodeBit(node) : nodes,
     NO_NODES,
   );
   const { resource, exposedUuid } = device;
-  if (resource.options.quorum === QUORUM_OFF || resource.now.role === Role.Primary) return;
+  if (!resource.usesQuorum || resource.now.role === Role.Primary) return;
   for (const uuid of [device.vote.uuid, exposedUuid])
-    if (isUnknownTo(device, uuid)) device.followedUuid = uuid;
+    if (isUnknownTo(device, uuid)) device.known.followedUuid = uuid;
 }
 
 export function noteDetached(device: Device, currentUuid: bigint): void {
-  device.lastDiskUuid = currentUuid;
+  device.known.lastDiskUuid = currentUuid;
 }
 
 /** A peer that disconnected before confirming may hold the former or the new UUID, so another one has to follow. */
 export function noteUnconfirmed({ device, peerNodeId }: PeerDevice, former: bigint): void {
-  device.mayBeOnCurrent |= nodeBit(peerNodeId);
+  device.known.mayBeOnCurrent |= nodeBit(peerNodeId);
   if (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n)
     setBitmapUuid(device, peerNodeId, former);
 }
 
 /** No absent node can have it. */
 export function noteNewCurrentUuid(device: Device): void {
-  device.mayBeOnCurrent = NO_NODES;
+  device.known.mayBeOnCurrent = NO_NODES;
   for (const { now, peerNodeId } of device.peerDevices) {
     const slot = device.backing?.superblock.peers[peerNodeId];
     if (slot !== undefined && now.repl === ReplicationState.Off)
@@ -147,7 +146,7 @@ export function noteNewCurrentUuid(device: Device): void {
 
 export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
   noteUsed(device);
-  if (!isOnOwnDisk) device.lostDiskUuid = 0n;
+  if (!isOnOwnDisk) device.known.lostDiskUuid = 0n;
   for (const peer of device.peerDevices) if (peer.refusedWrite !== undefined) peer.refusedWrite = 'completed';
 }
 
@@ -155,7 +154,7 @@ export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
 export function noteRefusedWrite(peer: PeerDevice, { stage, keeps }: WriteRequest): void {
   const { device, now, peerNodeId } = peer;
   if (now.pdsk === DiskState.Inconsistent && (peer.refusedWrite === undefined || isSyncSource(now.repl))) {
-    device.mayBeOnCurrent |= nodeBit(peerNodeId);
+    device.known.mayBeOnCurrent |= nodeBit(peerNodeId);
     device.newUuid.need();
   }
   peer.refusedWrite = stage === 'completed' && !keeps ? 'completed' : (peer.refusedWrite ?? 'in-flight');

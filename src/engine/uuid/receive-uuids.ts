@@ -89,7 +89,10 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
  * would expose the UUID before again, and our old disk would be treated as current.
  */
 function crossedOurNewUuid({ device, now, uuids }: PeerDevice, received: PeerUuids): boolean {
-  const { exposedUuid, exposedUuidPredecessor } = device;
+  const {
+    exposedUuid,
+    known: { exposedUuidPredecessor },
+  } = device;
   if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
   if (now.repl < ReplicationState.Established || exposedUuidPredecessor === 0n) return false;
   // It speaks of the disk that it attaches.

@@ -139,5 +139,5 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
   if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;
   if (uuid === UUID_JUST_CREATED || sameUuid(uuid, source.uuids?.currentUuid ?? uuid)) return false;
-  return hasNewerUuidThan(source, uuid) || sameUuid(uuid, device.exposedUuidPredecessor);
+  return hasNewerUuidThan(source, uuid) || sameUuid(uuid, device.known.exposedUuidPredecessor);
 }

@@ -2,13 +2,12 @@
 import { DiskState } from '../../control/contract/states';
 import { doubtsAbsence, knowsVote, uuidToVoteFor } from '../facts/vote';
 import { type Device, type PeerDevice } from '../model/objects';
-import { QUORUM_OFF } from '../options';
 import { answerIfReady } from '../twopc/participant';
 
 /** Writes, confirmations of a new current UUID and answers in two-phase commits wait until it is stored. */
 export function storeVote(device: Device): void {
   const { resource, vote } = device;
-  if (resource.options.quorum === QUORUM_OFF) return;
+  if (!resource.usesQuorum) return;
   vote.set(uuidToVoteFor(device), doubtsAbsence(device), () => {
     if (device.unregistered) return;
     resource.host.actions.newCurrentUuidSettled(device);

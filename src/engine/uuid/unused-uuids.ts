@@ -21,15 +21,15 @@ import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 // --- without a disk
 
 export function exposeNewUuid(device: Device, created: bigint): void {
-  const predecessor = (device.exposedUuidPredecessor = device.exposedUuid);
+  const predecessor = (device.known.exposedUuidPredecessor = device.exposedUuid);
   setExposedUuid(device, created);
-  const goesOn = device.unusedUuids.some((uuid) => sameUuid(uuid, predecessor));
-  device.unusedUuids = [...(goesOn ? device.unusedUuids : [predecessor]), device.exposedUuid];
+  const goesOn = device.known.unusedUuids.some((uuid) => sameUuid(uuid, predecessor));
+  device.known.unusedUuids = [...(goesOn ? device.known.unusedUuids : [predecessor]), device.exposedUuid];
 }
 
 /** A write has completed, or a peer has stored the exposed UUID: there is no way back. */
 export function noteUsed(device: Device): void {
-  if (device.unusedUuids.length > 0) device.unusedUuids = [];
+  if (device.known.unusedUuids.length > 0) device.known.unusedUuids = [];
 }
 
 /** We expose the UUID that a returning peer has, one of `equivalentUuids`. */
@@ -40,7 +40,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
     `No write has completed under ${hex16(device.exposedUuid)}, going on from ${hex16(uuid)}`,
   );
   setExposedUuid(device, uuid);
-  device.exposedUuidPredecessor = 0n;
+  device.known.exposedUuidPredecessor = 0n;
   // A peer that remembers the unused UUID would never call its disk UpToDate again.
   for (const peer of device.peerDevices)
     if (peer.now.repl >= ReplicationState.Established && peer.reportedDisk !== DiskState.UpToDate)
@@ -139,22 +139,25 @@ export function rememberUnconfirmed({ device, old }: DeviceChange, uuid: bigint)
   const { currentUuid, peers } = backing.superblock;
   if (!sameUuid(exposedUuid, currentUuid) || sameUuid(exposedUuid, uuid)) return;
   if (peers.some(({ bitmapUuid }) => sameUuid(bitmapUuid, uuid))) {
-    device.unannouncedUuid = { uuid: currentUuid, predecessor: uuid };
+    device.known.unannouncedUuid = { uuid: currentUuid, predecessor: uuid };
     // A peer may have stored it after all.
-    device.unusedUuids = [uuid, currentUuid];
+    device.known.unusedUuids = [uuid, currentUuid];
   }
 }
 
 /** The disk has failed or is being detached, and may or may not have stored this UUID. */
 export function noteUnannounced(device: Device, uuid: bigint, predecessor: bigint): void {
-  device.unannouncedUuid = { uuid, predecessor };
+  device.known.unannouncedUuid = { uuid, predecessor };
 }
 
 /** The UUIDs that peers have to go through before the next one, so that a disk which has one of them returns as an ancestor, not as a split brain. */
 export function takeUuidsToAnnounce(device: Device): readonly bigint[] {
-  const { unannouncedUuid, exposedUuid } = device;
+  const {
+    exposedUuid,
+    known: { unannouncedUuid },
+  } = device;
   const skipped = skippedUuids(device);
   if (unannouncedUuid === undefined || !sameUuid(unannouncedUuid.predecessor, exposedUuid)) return skipped;
-  device.unannouncedUuid = undefined;
+  device.known.unannouncedUuid = undefined;
   return skipped.includes(unannouncedUuid.uuid) ? skipped : [unannouncedUuid.uuid, ...skipped];
 }

@@ -87,7 +87,7 @@ class DrbdEngine implements EngineView {
     return this.resource?.devices[0]?.backing?.superblock.currentUuid;
   }
   get unannouncedUuid(): EngineView['unannouncedUuid'] {
-    return this.resource?.devices[0]?.unannouncedUuid;
+    return this.resource?.devices[0]?.known.unannouncedUuid;
   }
   peer(nodeId: number): PeerView | undefined {
     const known = this.views[nodeId];

@@ -156,7 +156,12 @@ test.each([
   ['tiebreaker-io-error', 'resize a, until change 1; isolate a'],
   ['tiebreaker-io-error', 'reload a, until change 1; isolate a'],
   ['two-disks-client-io-error', 'resize a, until change 4; isolate a'],
-  ['two-disks-client-io-error', 'load seed=183 writers=8 later=2 think=10 eager=1 reads=0.4 scatter=0.3; slow-disk a 0.92,; lag a b 19 control,; lag a c 66 data,; slow-disk b 1.2,; lag b a 44 data,; jitter b a 37,; lag b c 8.5 data,; lag c a 23 control,; lag c b 26 data,; jitter c b 56,; write; resize a, until packet 4; refuse-writes a; mend a,; slow-disk a 0.22,; wait, until change 3; write,; pull b, until packet 3; mend b,'],
+  [
+    'two-disks-client-io-error',
+    'load seed=183 writers=8 later=2 think=10 eager=1 reads=0.4 scatter=0.3; slow-disk a 0.92,; lag a b 19 control,; lag a c 66 data,; slow-disk b 1.2,; lag b a 44 data,; jitter b a 37,; lag b c 8.5 data,; lag c a 23 control,; lag c b 26 data,; jitter c b 56,; write; resize a, until packet 4; refuse-writes a; mend a,; slow-disk a 0.22,; wait, until change 3; write,; pull b, until packet 3; mend b,',
+  ],
+  ['tiebreaker-both', 'crash a, until change 4; resize-clean b'],
+  ['tiebreaker-both', 'hang a; wait; mend a,; crash a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -2,7 +2,6 @@
 // - One of two disks is lost, with a tiebreaker and `quorum-minimum-redundancy 2`. udrbd: no quorum: a tiebreaker
 //   replaces a vote, not a copy. Kernel module: the tiebreaker keeps quorum, and writes complete with one copy.
 import { DiskState } from '../../../src/control/contract/states';
-import { QUORUM_ALL, QUORUM_MAJORITY, QUORUM_OFF } from '../../../src/engine/options';
 import { decideQuorum, type QuorumInput, type QuorumPeer } from '../../../src/engine/facts/quorum';
 
 const peer = (given: Partial<QuorumPeer>): QuorumPeer => ({
@@ -30,8 +29,8 @@ const detached = peer({ connected: true, pdsk: DiskState.Diskless });
 const blind = peer({ ...detached, knowsNoUuid: true });
 
 const input = (peers: readonly QuorumPeer[], given: Partial<QuorumInput> = {}): QuorumInput => ({
-  quorum: QUORUM_MAJORITY,
-  minimumRedundancy: QUORUM_OFF,
+  quorum: 'majority',
+  minimumRedundancy: 'off',
   disk: DiskState.UpToDate,
   intentionalDiskless: false,
   quorumNow: true,
@@ -74,23 +73,18 @@ describe('quorum', () => {
       {},
       true,
     ],
-    ['all: two of three are away, nobody unknown', [quorumless, outdated], { quorum: QUORUM_ALL }, false],
-    ['quorum off', [absent, absent], { quorum: QUORUM_OFF }, true],
-    ['all: one gone', [upToDate, absent], { quorum: QUORUM_ALL }, false],
-    ['all: all there', [upToDate, upToDate], { quorum: QUORUM_ALL }, true],
+    ['all: two of three are away, nobody unknown', [quorumless, outdated], { quorum: 'all' }, false],
+    ['quorum off', [absent, absent], { quorum: 'off' }, true],
+    ['all: one gone', [upToDate, absent], { quorum: 'all' }, false],
+    ['all: all there', [upToDate, upToDate], { quorum: 'all' }, true],
     ['a number: reached', [upToDate, absent], { quorum: 2 }, true],
     ['a number: missed', [upToDate, absent], { quorum: 3 }, false],
-    ['too few UpToDate copies', [syncing, syncing], { minimumRedundancy: QUORUM_MAJORITY }, false],
-    ['enough UpToDate copies', [upToDate, syncing], { minimumRedundancy: QUORUM_MAJORITY }, true],
+    ['too few UpToDate copies', [syncing, syncing], { minimumRedundancy: 'majority' }, false],
+    ['enough UpToDate copies', [upToDate, syncing], { minimumRedundancy: 'majority' }, true],
     ['a peer nobody reads from does not vote', [peer({ allowRemoteRead: false })], {}, true],
     ['tiebreaker client keeps quorum', [absent, client], {}, true],
     ['a tiebreaker is no second copy', [absent, client], { minimumRedundancy: 2 }, false],
-    [
-      'a majority of the copies that are left',
-      [absent, client],
-      { minimumRedundancy: QUORUM_MAJORITY },
-      true,
-    ],
+    ['a majority of the copies that are left', [absent, client], { minimumRedundancy: 'majority' }, true],
     ['tiebreaker client grants none', [absent, client], { quorumNow: false }, false],
     ['a node without disk and UUID, beside the tiebreaker', [blind, client], { quorumNow: false }, true],
     ['such a node without the tiebreaker', [blind, absentClient], { quorumNow: false }, false],
@@ -118,7 +112,7 @@ describe('quorum', () => {
     ['1 of 3 nodes visible, need 2 for quorum', input([absent, absent])],
     [
       '1 of 3 nodes up_to_date, need 2 for quorum-minimum-redundancy',
-      input([syncing, syncing], { minimumRedundancy: QUORUM_MAJORITY }),
+      input([syncing, syncing], { minimumRedundancy: 'majority' }),
     ],
     ['no UpToDate peer with quorum', input([absent], { disk: DiskState.Diskless })],
   ])('is refused with: %s', (text, given) => {

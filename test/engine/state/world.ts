@@ -115,7 +115,7 @@ export function buildResource(world: World, shape: Shape = {}): Resource {
   );
   world.host.resources.set('r0', resource);
   for (let vnr = 0; vnr < (shape.volumes ?? 1); vnr++) {
-    const device = new Device(resource, vnr, vnr, deviceOptions({}), options.quorum === 0, new DeviceIo());
+    const device = new Device(resource, vnr, vnr, deviceOptions({}), !resource.usesQuorum, new DeviceIo());
     resource.devices.push(device);
     world.host.minors.set(vnr, device);
   }

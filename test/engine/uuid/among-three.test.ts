@@ -128,7 +128,7 @@ describe('a Primary with a disk', () => {
 
   test('stores in its history what no slot will name, and only then the next generation', () => {
     const { world, device, superblock, c } = host(UpToDate, SECOND, Role.Primary);
-    device.mayBeOnCurrent = nodeBit(c.peerNodeId);
+    device.known.mayBeOnCurrent = nodeBit(c.peerNodeId);
     newCurrentUuid(device, false);
     expect(world.calls.at(-1)).toBe('syncMetadata(r0/0 drbd0)');
     expect([superblock.currentUuid, superblock.historyUuids[0]]).toEqual([SECOND, SECOND]);

@@ -134,7 +134,7 @@ describe('a new current UUID', () => {
     device.now.disk = DiskState.Detaching;
     world.settle();
     expect(settled).toBe(false);
-    expect(device.unannouncedUuid).toEqual({
+    expect(device.known.unannouncedUuid).toEqual({
       uuid: superblockOf(device).currentUuid,
       predecessor: 0x540n,
     });

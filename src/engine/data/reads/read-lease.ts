@@ -8,11 +8,10 @@
  */
 import { ConnectionState, ReplicationState, Role } from '../../../control/contract/states';
 import { isDisconnectReason } from '../../facts/derived';
-import { votesNeeded } from '../../facts/quorum';
+import { votesNeeded } from '../../../options/quorum-setting';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../../model/objects';
 import { whenStateChanges } from '../../model/waiters';
 import { hasNode, nodesIn } from '../../node-mask';
-import { QUORUM_MAJORITY, QUORUM_OFF } from '../../options';
 import { probePeer } from '../../send/keep-alive';
 
 /** Milliseconds after which the need for a lease is decided again: options change without a change of state. */
@@ -53,7 +52,7 @@ function reviewLease(device: Device, began: number): boolean {
 }
 
 const needsLease = (device: Device): boolean =>
-  device.resource.options.quorum !== QUORUM_OFF &&
+  device.resource.usesQuorum &&
   (device.peerDevices.length > 1 || hasRemovedMember(device)) &&
   othersMayHaveQuorum(device, []);
 
@@ -81,7 +80,7 @@ const isAsked = (peer: PeerDevice): boolean =>
 function othersMayHaveQuorum(device: Device, bound: readonly PeerDevice[]): boolean {
   const voters = countVotes(device);
   const { quorum } = device.resource.options;
-  const needed = Math.max(votesNeeded(quorum, voters), votesNeeded(QUORUM_MAJORITY, voters));
+  const needed = Math.max(votesNeeded(quorum, voters), votesNeeded('majority', voters));
   const others = device.peerDevices.filter((peer) => !bound.includes(peer));
   const votes = others.filter(hasVote).length;
   if (votes >= needed || (votes > 0 && hasRemovedMember(device))) return true;

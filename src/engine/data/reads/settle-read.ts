@@ -14,15 +14,14 @@ import { type Device, type PeerDevice, wantsBitmap } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
 import { type SectorRange, without } from '../../model/sector-range';
 import { WriteRequest } from '../../model/write-request';
-import { QUORUM_OFF } from '../../options';
 import { whenAll } from '../../when-all';
 import { startWrite, writeFlow } from '../writes/admit-write';
 import { answer } from './ask-peer';
 import { readOwnCopy, readPeerCopies, upToDateBacking } from './copies';
 
-const isSolePrimary = ({ resource: { now, options, connections } }: Device): boolean =>
+const isSolePrimary = ({ resource: { now, usesQuorum, connections } }: Device): boolean =>
   now.role === Role.Primary &&
-  options.quorum !== QUORUM_OFF &&
+  usesQuorum &&
   connections.every((peer) => peer.now.peerRole !== Role.Primary && peer.options.protocol === 'C');
 
 /** An absent disk may have other last writes than we have, and our current UUID. */

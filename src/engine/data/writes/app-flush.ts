@@ -19,7 +19,6 @@ import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
 import { mayHaveLostCache, noteFlushFailed } from './own-cache';
-import { QUORUM_OFF } from '../../options';
 
 export class AppFlush implements WaitingFlush, Task {
   /** Position in the write stream: completed writes lie before it, except those that have been resent since. */
@@ -105,7 +104,7 @@ export class AppFlush implements WaitingFlush, Task {
 
 /** They may have the last writes of an earlier Primary, or of this one before its daemon was restarted, only in their caches. */
 function absentSincePromotion({ resource, hasWritten, backing, options, peerDevices }: Device): number {
-  if (hasWritten || resource.options.quorum === QUORUM_OFF) return 0;
+  if (hasWritten || !resource.usesQuorum) return 0;
   let absent = backing === undefined && !options.intentionalDiskless ? bitOf(resource.nodeId) : 0;
   for (const peer of peerDevices)
     if (wantsBitmap(peer) && peer.now.pdsk !== DiskState.UpToDate) absent |= bitOf(peer.peerNodeId);

@@ -5,7 +5,6 @@ import { DiskBatch } from '../../disk/disk-batch';
 import { type ReceiveEpoch } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device, type Resource } from '../../model/objects';
-import { QUORUM_OFF } from '../../options';
 import { sendBarrierAck } from '../../send/packet-sender';
 import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 
@@ -98,7 +97,7 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
  */
 const tellsByDisconnecting = ({ peerDevices, options, resource }: Connection): boolean =>
   peerDevices.some(({ now }) => now.pdsk !== DiskState.UpToDate) &&
-  (options.fencing === 'dont-care' || resource.options.quorumMinimumRedundancy !== QUORUM_OFF);
+  (options.fencing === 'dont-care' || resource.options.quorumMinimumRedundancy !== 'off');
 
 function retire(connection: Connection, epoch: ReceiveEpoch, barrier: number): void {
   const { io } = connection;

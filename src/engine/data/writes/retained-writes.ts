@@ -6,7 +6,6 @@ import { DiskState, ReplicationState, Role } from '../../../control/contract/sta
 import { isConnected, isSync } from '../../facts/derived';
 import { type Connection, type Resource } from '../../model/objects';
 import { bitOf } from '../../node-mask';
-import { QUORUM_OFF } from '../../options';
 import { completionWithheld } from './complete-write';
 import { loseRequests } from './lost-peer-writes';
 import { retainForResend } from './retained-data';
@@ -21,9 +20,9 @@ export function reviewRetainedWrites(resource: Resource): void {
 }
 
 /** Quorum returns when a resync ends, and that waits for every write in the transfer log. */
-const holdUpResync = ({ now, options, devices }: Resource): boolean =>
+const holdUpResync = ({ now, requiresCopies, devices }: Resource): boolean =>
   now.suspQuorum &&
-  options.quorumMinimumRedundancy !== QUORUM_OFF &&
+  requiresCopies &&
   devices.some(
     ({ hasData, peerDevices }) =>
       hasData &&
