@@ -48,11 +48,13 @@ export const hasSeenNewerData = ({ device, peers }: DeviceChange, side: Side): b
       wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
   );
 
-/** A UUID that this disk has never had. */
-export function isUnknownTo({ backing }: Device, uuid: bigint): boolean {
+/** A UUID that this disk has never had. One that we have created and taken back unused stands for the same data. */
+export function isUnknownTo({ backing, known }: Device, uuid: bigint): boolean {
   if (backing === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
   const { currentUuid } = backing.superblock;
   if (currentUuid === 0n || currentUuid === UUID_JUST_CREATED) return false;
+  if ([uuid, currentUuid].every((one) => known.unusedUuids.some((unused) => sameUuid(unused, one))))
+    return false;
   return relationTo(lineageOf(backing.superblock), uuid) === 'unknown';
 }
 

@@ -118,6 +118,7 @@ function compareDifferent(comparison: Comparison): Decision {
 /** Its initial sync has not ended, and it has a UUID that only the source of that knows. To a kernel module that is unrelated data. */
 const isStillBlank = (node: ComparedNode, other: ComparedNode): boolean =>
   has(node, UUID_FLAG.INCONSISTENT) &&
+  !has(node, UUID_FLAG.SYNC_TARGET) &&
   node.history.every((uuid) => uuid === 0n) &&
   !has(other, UUID_FLAG.INCONSISTENT) &&
   [node, other].every((one) => has(one, OWN_UUID_FLAGS));

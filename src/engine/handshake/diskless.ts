@@ -75,9 +75,13 @@ export function disklessHandshake(
 const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
   !sameUuid(peer, device.exposedUuid) && equivalentUuids(device).some((uuid) => sameUuid(uuid, peer));
 
-/** It has every completed write, unless it refused one or was lost with some in its cache. Beside a disk that is here we only go forward. */
+/**
+ * It has every completed write, unless it refused one, or was lost with some in its cache that only our disk had besides: a Primary that
+ * never had a disk still retains those. Beside a disk that is here we only go forward.
+ */
 function servesForExposed({ device, io, refusedWrite }: PeerDevice, peer: bigint): boolean {
-  if (refusedWrite === 'completed' || io.unflushedUuid !== 0n) return false;
+  if (refusedWrite === 'completed' || (io.unflushedUuid !== 0n && !device.options.intentionalDiskless))
+    return false;
   return !device.hasData || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
 }
 

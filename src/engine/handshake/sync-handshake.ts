@@ -3,6 +3,7 @@
  * the bitmap accordingly.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
@@ -82,7 +83,7 @@ export function compareWhileConnected(
     logLine(peerDevice, 'info', `Unexpected result of handshake() ${strategyName(strategy)}!`);
     return undefined;
   }
-  prepareBitmap(peerDevice, strategy, { self: view.self.current, peer: view.peer.current });
+  prepareBitmap(peerDevice, strategy, currentUuids(view));
   return strategyToRepl(view, strategy);
 }
 
@@ -223,9 +224,15 @@ export function conclude(view: View, strategy: Strategy): HandshakeResult {
     noteRefusal(peerDevice.connection, { kind: 'dry-run' });
     return { kind: 'dry-run' };
   }
-  prepareBitmap(peerDevice, strategy, { self: view.self.current, peer: view.peer.current });
+  prepareBitmap(peerDevice, strategy, currentUuids(view));
   return { kind: 'go-on', repl: strategyToRepl(view, strategy) };
 }
+
+/** A blank disk may have taken a UUID that is newer than ours, and as our bitmap UUID that would look older. */
+const currentUuids = (view: View): { self: bigint; peer: bigint } => ({
+  self: view.self.current,
+  peer: compare(view).rule === 'just-created-peer' ? UUID_JUST_CREATED : view.peer.current,
+});
 
 function strategyToRepl(view: View, strategy: Strategy): ReplicationState {
   if (strategy.kind !== 'source' && strategy.kind !== 'target') return ReplicationState.Established;

@@ -162,6 +162,12 @@ test.each([
   ],
   ['tiebreaker-both', 'crash a, until change 4; resize-clean b'],
   ['tiebreaker-both', 'hang a; wait; mend a,; crash a'],
+  ['tiebreaker', 'refuse-writes a,; refuse-writes b; mend b,; wait, until c: role(; mend a'],
+  ['two-disks-client', 'write,; power-off b, 5.8 ms; hang a,; wait; crash a; up b'],
+  [
+    'three-disks-linstor',
+    'luck 48351; lag a b 66 data,; lag a c 62 data,; wait, 79 ms; write,; fail b flushes 0.3, 35 ms; invalidate c, until packet 4; fail a writes 0.3; mend a,; mend b',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
