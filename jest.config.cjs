@@ -19,9 +19,9 @@ const common = {
   modulePathIgnorePatterns: ['<rootDir>/dist/package'],
 };
 const { UDRBD_SUITE: suite, UDRBD_RELEASE: release } = process.env;
-/** They take minutes, and have a script of their own: npm run test:NAME. */
+/** They take minutes, and are suites of their own (scripts/suites.cjs). */
 const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/', 'install/', 'clients/']
-  .concat('kubernetes/cluster/', 'simulation/(two-nodes|checker)')
+  .concat('upgrade/', 'power-cuts/', 'kubernetes/cluster/', 'simulation/(two-nodes|checker)')
   .map((name) => `test/${name}`);
 const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
 const RELEASE_ONLY = [
@@ -29,6 +29,7 @@ const RELEASE_ONLY = [
   'test/clients/backups',
   'test/clients/changes',
   'test/clients/debian',
+  'test/kernel-peer/drbd84-rest',
   'test/simulation/two-nodes',
   'test/slow/backups-of-postgres',
   'test/slow/drbdmeta',
@@ -37,8 +38,8 @@ const RELEASE_ONLY = [
   'test/slow/online-grow-cuts',
   'test/slow/proxy-surroundings',
   'test/slow/rehearsed-layouts',
-  'test/slow/upgrade',
   'test/stock-kernels/linux-',
+  'test/stock-kernels/volume-life',
 ];
 
 function leftOut() {

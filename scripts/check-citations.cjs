@@ -56,7 +56,7 @@ const anchor = (heading) =>
 const anchorsOf = (file) => new Set([...read(file).matchAll(/^#+ (.+)$/gm)].map(([, text]) => anchor(text)));
 
 for (const file of files.filter((name) => name.endsWith('.md'))) {
-  for (const match of read(file).matchAll(/\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)/g)) {
+  for (const match of read(file).matchAll(/\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?(?: "[^"]*")?\)/g)) {
     const [, target, heading] = match;
     const line = match.input.slice(0, match.index).split('\n').length;
     const linked = target === '' ? file : path.join(path.dirname(file), target);

@@ -1,5 +1,5 @@
 'use strict';
-// The explorer's runs (npm run test:explore [-- operations]). Further arguments, such as --all, go to each run.
+// The explorer's runs (npm run suite explorer [-- operations]). Further arguments, such as --all, go to each run.
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 

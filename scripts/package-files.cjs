@@ -86,6 +86,7 @@ function addDocumentation() {
   for (const name of [
     'README.md',
     'CONTRIBUTING.md',
+    'EVIDENCE.md',
     'packaging/README.md',
     ...pages.map((page) => `docs/${page}`),
   ])

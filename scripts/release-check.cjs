@@ -1,72 +1,75 @@
 'use strict';
-// Everything that a release has to pass. Every step runs, also after one has failed.
-//   node scripts/release-check.cjs [STEP...] [--scenarios FOLDER [--harness PROGRAM]] [--dry-run]
+// Runs every suite whole, and writes EVIDENCE.md. Fails while a step has not passed on these programs.
+//   npm run release-check               the steps that have not passed yet
+//   npm run release-check -- STEP...    these steps
+//   --page      runs nothing, and writes the page from what is recorded, also by CI
+//   --dry-run   says what would run
+//   --scenarios FOLDER [--harness PROGRAM]
 const { spawnSync } = require('node:child_process');
-const fs = require('node:fs');
 const path = require('node:path');
 const { parseArgs } = require('node:util');
+const { pageOf, resultOf, writePages } = require('./evidence/page.cjs');
+const { hashOfPrograms, runsOn, stepsOf } = require('./evidence/records.cjs');
+const suites = require('./suites.cjs');
 
 const root = path.dirname(__dirname);
-const npmRun = (name) => ['npm', 'run', '-s', name];
+const FORMER_NAMES = new Map([
+  ['suites', Object.keys(suites).filter((name) => suites[name].ci !== undefined)],
+  ['kernel-matrix', ['kernel']],
+]);
+const recordedSteps = () => stepsOf(suites, runsOn(root, hashOfPrograms(root)));
 
-/** Those that the page explains are left out. */
-function scenarioCommand({ scenarios, harness }) {
-  if (scenarios === undefined) return undefined;
-  const page = fs.readFileSync(path.join(root, 'docs/internals/scenarios.md'), 'utf8');
-  const [, table] = /^\| scenario \| why it fails \|\n.*\n((?:\|.*\n)+)/m.exec(page);
-  const excluded = [...table.matchAll(/^\| (\S+) /gm)].flatMap(([, name]) => ['--exclude', name]);
-  // npm has changed the working directory.
-  const given = (file) => path.resolve(process.env.INIT_CWD ?? '.', file);
-  const folders = ['--suite', given(scenarios), '--tools', path.join(root, 'bin'), '--expose', root];
-  return [harness.includes('/') ? given(harness) : harness, 'run', ...folders, ...excluded, 'all'];
+function nameOfCode() {
+  const git = (...words) => spawnSync('git', words, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? '';
+  const commit = git('log', '-1', '--format=%h of %cs');
+  const isChanged = git('status', '--porcelain', '--', '.', ':!*.md') !== '';
+  const source = commit === '' ? '' : ` (commit ${commit}${isChanged ? ', with changes' : ''})`;
+  return `the programs with the hash \`${hashOfPrograms(root)}\`${source}`;
 }
 
-const stepsFor = (options) => ({
-  suites: [path.join(root, '.ci/run')],
-  'kernel-matrix': npmRun('kernel-matrix'),
-  image: npmRun('image'),
-  explore: npmRun('explore'),
-  operations: [...npmRun('test:explore'), '--', 'operations', '--all'],
-  search: [...npmRun('search'), '--', '--seconds', '3600'],
-  'many-faults': [
-    ...npmRun('search'),
-    '--',
-    ...'--seconds 3600 --faults 8 --operations 2 --data-only'.split(' '),
-  ],
-  restarts: npmRun('restarts'),
-  soak: npmRun('soak'),
-  scenarios: scenarioCommand(options),
-});
+function chosenSteps(given) {
+  const names = given.flatMap((name) => FORMER_NAMES.get(name) ?? name);
+  const unknown = names.find((name) => !Object.hasOwn(suites, name));
+  if (unknown !== undefined) throw new Error(`no step '${unknown}'. Use: ${Object.keys(suites).join(', ')}`);
+  if (names.length > 0) return names;
+  const canRun = ({ needs }) => needs === undefined || process.env[needs];
+  return recordedSteps().flatMap(({ name, suite, state }) =>
+    state !== 'passed' && canRun(suite) ? name : [],
+  );
+}
 
-function outcomeOf(name, command, isDryRun) {
-  if (command === undefined) return 'NOT RUN: give --scenarios FOLDER';
-  console.log(`== release check, ${name}: ${command.join(' ')}`);
-  if (isDryRun) return 'NOT RUN: --dry-run';
-  const env = { UDRBD_SOAK_SECONDS: '3600', ...process.env, CI: 'true', UDRBD_RELEASE: '1' };
-  const began = Date.now();
-  const { status, error } = spawnSync(command[0], command.slice(1), { cwd: root, env, stdio: 'inherit' });
-  if (error !== undefined) return `FAILED: ${error.message}`;
-  return `${status === 0 ? 'passed' : 'FAILED'} in ${Math.round((Date.now() - began) / 60_000)} min`;
+/** .ci/run installs and fetches what the tests need. */
+function passes(name) {
+  const env = { ...process.env, ...suites[name].release, CI: 'true', UDRBD_RELEASE: '1' };
+  const words = ['--only', 'node', 'scripts/run-suite.cjs', name, '--as-step'];
+  return spawnSync(path.join(root, '.ci/run'), words, { env, stdio: 'inherit' }).status === 0;
 }
 
 function main() {
-  const { values, positionals } = parseArgs({
-    allowPositionals: true,
-    options: {
-      scenarios: { type: 'string' },
-      harness: { type: 'string', default: 'scenario-hosts' },
-      'dry-run': { type: 'boolean' },
-    },
+  const [text, flag] = [{ type: 'string' }, { type: 'boolean' }];
+  const options = { scenarios: text, harness: text, page: flag, 'dry-run': flag };
+  const { values, positionals } = parseArgs({ allowPositionals: true, options });
+  // npm has changed the working directory.
+  const given = (file) => path.resolve(process.env.INIT_CWD ?? '.', file);
+  if (values.scenarios) process.env.UDRBD_SCENARIOS = given(values.scenarios);
+  if (values.harness)
+    process.env.UDRBD_HARNESS = values.harness.includes('/') ? given(values.harness) : values.harness;
+  const failed = (values.page ? [] : chosenSteps(positionals)).filter((name) => {
+    console.log(`== release check, ${name}: ${suites[name].what}`);
+    return !values['dry-run'] && !passes(name);
   });
-  const steps = stepsFor(values);
-  const unknown = positionals.find((name) => !Object.hasOwn(steps, name));
-  if (unknown !== undefined) throw new Error(`no step '${unknown}'. Use: ${Object.keys(steps).join(', ')}`);
-  const names = positionals.length > 0 ? positionals : Object.keys(steps);
-  const outcomes = names.map((name) => outcomeOf(name, steps[name], values['dry-run']));
-  names.forEach((name, index) => console.log(`${name}: ${outcomes[index]}`));
-  if (process.env.UDRBD_KERNEL_MODULES === undefined && names.includes('kernel-matrix'))
-    console.log('DRBD 9 as the peer: NOT RUN: set UDRBD_KERNEL_MODULES');
-  return outcomes.some((outcome) => outcome.startsWith('FAILED')) ? 1 : 0;
+  if (values['dry-run']) return 0;
+  const steps = recordedSteps();
+  writePages(root, pageOf(nameOfCode(), steps));
+  for (const step of steps)
+    console.log(
+      [`${step.name}: ${resultOf(step).replaceAll('*', '')}`, ...new Set(step.run?.lacks)].join('\n  '),
+    );
+  const open = new Set([...failed, ...steps.filter(({ isOpen }) => isOpen).map(({ name }) => name)]);
+  console.log(
+    `EVIDENCE.md is written. The release check has ${open.size > 0 ? `not passed: ${open.size} steps are open` : 'passed'}.`,
+  );
+  return open.size > 0 ? 1 : 0;
 }
 
 try {

@@ -1,5 +1,5 @@
 'use strict';
-// The search's run in CI (npm run test:search). Each change of the engine draws new histories, and one engine always gets the same.
+// The search's run in CI (npm run suite engine-search). Each change of the engine draws new histories, and one engine always gets the same.
 const { spawnSync } = require('node:child_process');
 const { createHash } = require('node:crypto');
 const fs = require('node:fs');

@@ -1,5 +1,5 @@
 'use strict';
-// The simulation's runs (npm run test:simulation). Every row runs, also after one has failed.
+// The simulation's runs (npm run suite simulation). Every row runs, also after one has failed.
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 

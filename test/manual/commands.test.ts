@@ -1,4 +1,4 @@
-/** The commands that the manual shows exist, with their options. `npm run citations` checks its links. */
+/** The commands that the manual shows exist, with their options. `npm run check citations` checks its links. */
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -12,6 +12,7 @@ const pagesIn = (folder: string): readonly string[] =>
   fs.readdirSync(path.join(root, folder)).filter((name) => name.endsWith('.md'));
 const PAGES = [...pagesIn('.'), 'packaging/README.md', ...pagesIn('docs').map((name) => `docs/${name}`)];
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
+const suites: object = require('../../scripts/suites.cjs');
 
 /** The arguments of each call of a program in code blocks and code spans, up to `--` or the shell's next operator. */
 function callsOf(program: string, page: string): readonly (readonly string[])[] {
@@ -60,7 +61,8 @@ const TAKES: Readonly<Record<string, (words: readonly string[]) => boolean>> = {
   udrbd: udrbdTakes,
   drbdadm: drbdadmTakes,
   drbdsetup: ([name = '']) => findSetupCommand(name) !== undefined,
-  'npm run': ([name = '']) => name in scripts,
+  'npm run': ([name = '', suite]) =>
+    name in scripts && (name !== 'suite' || suite === undefined || suite in suites),
   'npx jest': (paths) => paths.every((name) => fs.existsSync(path.join(root, name))),
   node: ([file = '']) => fs.existsSync(path.join(root, file)),
 };
@@ -85,6 +87,7 @@ test.each([
   'drbdadm promote r0',
   'drbdadm check --all',
   'npm run nothing',
+  'npm run suite nothing',
 ])('%s would be found', (call) =>
   expect(refusedIn(`\`${call}\`\n\`\`\`sh\ntrue; ${call}\n\`\`\``)).toEqual([call, call]),
 );

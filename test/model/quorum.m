@@ -1,5 +1,5 @@
 -- Quorum with stored votes, for one volume. The claim: whatever fails, however often and in whatever order, no Primary
--- serves data that lack a flushed write. `npm run test:model` checks it with Rumur, for every state that can be reached.
+-- serves data that lack a flushed write. `npm run suite model` checks it with Rumur, for every state that can be reached.
 --
 -- Why it holds: before a write completes, every node that is connected to the Primary has stored the Primary's current UUID
 -- as its vote. A later quorum includes one of these nodes, and that one admits no disk which does not know its vote.

@@ -1,4 +1,4 @@
-/** Backups of a PostgreSQL under pgbench, restored into another resource, started and checked: `npm run backups`. */
+/** Backups of a PostgreSQL under pgbench, restored into another resource, started and checked. Only in the release check. */
 import fs from 'node:fs';
 import { DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
 

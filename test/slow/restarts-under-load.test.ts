@@ -1,4 +1,4 @@
-/** fio verifies a mounted ext4 while the daemon is reloaded and killed. UDRBD_RESTARTS: how often each (`npm run restarts`). */
+/** fio verifies a mounted ext4 while the daemon is reloaded and killed. UDRBD_RESTARTS: how often each (`npm run suite restarts`). */
 import fs from 'node:fs';
 import { DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
 import { until } from '../until';

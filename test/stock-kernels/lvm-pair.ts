@@ -38,12 +38,25 @@ const hostSection = (host: HostName, id: number, volumes: readonly Volume[], por
 const resource = (name: string, volumes: readonly Volume[], port: number): string =>
   `resource ${name} { ${HOSTS.map((host, id) => hostSection(host, id, volumes, port)).join('\n')} }`;
 
-const CONFIGURATION = `global { usage-count no; cmd-timeout-short 600; cmd-timeout-medium 600; }
+const PATIENT = `global { usage-count no; cmd-timeout-short 600; cmd-timeout-medium 600; }
 common {
   options { twopc-timeout 600; }
   net { verify-alg md5; ping-timeout 300; timeout 600; ping-int 120; connect-int 61; socket-check-timeout 1; ko-count 0; }
   disk { c-plan-ahead 0; resync-rate 100M; c-min-rate 0; }
+}`;
+
+/** A drbd.conf with the resource r0, which has a volume on each of a host's disks. */
+export function twoHosts(disksOf: (host: HostName) => readonly string[]): string {
+  const volume = (disk: string, minor: number): string =>
+    `volume ${minor} { device minor ${minor}; disk ${disk}; meta-disk internal; }`;
+  const hosts = HOSTS.map(
+    (host, id) =>
+      `on ${host} { node-id ${id}; address 127.0.0.${id + 1}:7789; ${disksOf(host).map(volume).join(' ')} }`,
+  );
+  return `${PATIENT}\nresource r0 { ${hosts.join('\n')} }`;
 }
+
+const CONFIGURATION = `${PATIENT}
 ${resource('thick', ['thick'], 7789)}
 ${resource('thin', THIN, 7790)}`;
 
@@ -74,6 +87,8 @@ export class LvmPair {
   private constructor(
     private readonly machine: Machine,
     private readonly folder: string,
+    /** The files behind /dev/vda and /dev/vdb. */
+    readonly disks: readonly string[],
   ) {}
 
   /** The disks are full of the letter X, as if deleted volumes had been there. */
@@ -82,16 +97,21 @@ export class LvmPair {
     const disks = HOSTS.map((host) => path.join(folder, host));
     for (const disk of disks) fs.writeFileSync(disk, Buffer.alloc(160 * 2 ** 20, 'X'));
     const hardware = { name: 'guest', disks, forwards: [], hostFiles: true };
-    return new LvmPair(await Machine.boot(image, hardware), folder);
+    return new LvmPair(await Machine.boot(image, hardware), folder, disks);
+  }
+
+  /** Writes the files of LVM and DRBD. */
+  async configure(drbdConf: string): Promise<void> {
+    await this.run(`mkdir /run/lvm-conf /run/dev-alpha /run/dev-beta /run/mnt
+      echo ${asOneWord(LVM_CONF)} >/run/lvm-conf/lvm.conf
+      echo ${asOneWord(drbdConf)} >/run/drbd.conf`);
   }
 
   /** Afterwards all disks are UpToDate without a sync, which would fill the thin volumes, and alpha is Primary. */
   async setUp(): Promise<void> {
     const commands = [...lvmCommands('alpha', '/dev/vda'), ...lvmCommands('beta', '/dev/vdb')];
-    await this.run(`mkdir /run/lvm-conf /run/dev-alpha /run/dev-beta /run/mnt
-      echo ${asOneWord(LVM_CONF)} >/run/lvm-conf/lvm.conf
-      echo ${asOneWord(CONFIGURATION)} >/run/drbd.conf
-      ${commands.join('\n')}`);
+    await this.configure(CONFIGURATION);
+    await this.run(commands.join('\n'));
     await this.run(`for host in alpha beta; do
         dmsetup create "$host"_front --table "$(front $host linear)"
         on $host drbdadm create-md --force all

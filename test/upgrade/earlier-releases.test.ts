@@ -1,27 +1,68 @@
-/**
- * A cluster that an earlier release has set up is reloaded into this one, host by host, under a mounted ext4. While both releases
- * run, a host is lost and returns. The earlier release is built from this clone's history.
- */
+/** Upgrades from every earlier release, which is built from this clone's history. */
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { destroyLab } from '../../src/lab/lab';
+import { labConfiguration } from '../../src/lab/lab-configuration';
+import { deviceSocket } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
+import { Cluster } from '../e2e/cluster';
 import { bin, DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
 import { RecordWriter } from '../soak/mounted/record-writer';
 import { until } from '../until';
 
-/** The first that can be reloaded. */
-const RELEASE = '80f28fd7';
+/** The first with backups: raw images, folders of them and raw streams. */
+const WITH_BACKUPS = 'b190ca9c';
+const RELOADABLE = ['80f28fd7', WITH_BACKUPS] as const;
+const RELEASES = ['a339d68', 'eb1cb5c', ...RELOADABLE];
 const IN_SYNC = 'lab wait --for replication=Established --for alpha.disk=UpToDate --for beta.disk=UpToDate';
-const onMachine = testWith('upgrades', ['git', 'mkfs.ext4', 'e2fsck'], oldKernel());
+const onMachine = testWith('upgrades', ['git', 'qemu-io', 'mkfs.ext4', 'e2fsck'], oldKernel());
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-former-'));
 const inFolder = (script: string, ...words: string[]): Promise<unknown> =>
   promisify(execFile)('bash', ['-ec', script, 'bash', ...words], { cwd: folder });
 
-beforeAll(() => inFolder(`git -C "$1/.." archive ${RELEASE} | tar -x; npm run -s build`, bin), 600_000);
 afterAll(() => fs.rmSync(folder, { recursive: true }));
+jest.setTimeout(900_000);
+
+async function programsOf(release: string): Promise<string> {
+  const build = 'mkdir $2; cd $2; git -C "$1/.." archive $2 | tar -x; npm run -s build';
+  if (!fs.existsSync(path.join(folder, release))) await inFolder(build, bin, release);
+  return path.join(folder, release, 'bin');
+}
+
+onMachine.each(RELEASES)('the disks of %s come up, and the resync that it owed is made', async (release) => {
+  const former = ['env', `PATH=${await programsOf(release)}:${process.env.PATH}`, 'drbdadm'];
+  const cluster = await Cluster.create(2, (hosts) =>
+    labConfiguration(hosts).replace('global {', '$& cmd-timeout-short 120;'),
+  );
+  const io = (host: number, ...commands: string[]): Promise<string> => {
+    const address = `nbd+unix:///?socket=${deviceSocket(cluster.host(host), 0)}`;
+    return cluster.run(host, 'qemu-io', '-f', 'raw', ...commands.flatMap((text) => ['-c', text]), address);
+  };
+  try {
+    for (const host of [0, 1])
+      for (const command of ['create-md --force r0', 'up r0'])
+        await cluster.run(host, ...former, ...command.split(' '));
+    for (const command of ['wait-connect r0', 'new-current-uuid --clear-bitmap r0/0', 'primary r0'])
+      await cluster.run(0, ...former, ...command.split(' '));
+    for (const host of [0, 1])
+      expect(fs.readFileSync(`/proc/${cluster.daemon(host)}/cmdline`, 'utf8')).toContain(release);
+    await io(0, 'write -P 1 0 8M', 'flush');
+    await cluster.run(1, ...former, 'down', 'r0');
+    await io(0, 'write -P 2 4M 64k', 'flush');
+    // The Primary leaves out-of-sync bits and an activity log that is in use.
+    await cluster.kill(0, 1);
+    for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'up', 'r0');
+    await cluster.untilDisks(1, 'UpToDate/UpToDate');
+    await cluster.run(0, 'drbdadm', 'down', 'r0');
+    await cluster.run(1, 'drbdadm', 'primary', 'r0');
+    await io(1, 'read -P 1 0 4M', 'read -P 2 4M 64k', 'read -P 1 4160k 4032k');
+  } finally {
+    await destroyLab(cluster.lab);
+  }
+});
 
 /** `+HOST` is reloaded into this release. `-HOST` is lost, and returns with the earlier one. */
 async function play(lab: DeviceLab, steps: string, goesOn: () => Promise<void>): Promise<void> {
@@ -36,16 +77,22 @@ async function play(lab: DeviceLab, steps: string, goesOn: () => Promise<void>):
   }
 }
 
-// The earlier release refuses the reload of a diskless node that is in use.
-onMachine.each([
+// 80f28fd7 refuses the reload of a diskless node that is in use.
+const LAYOUTS = [
   ['three disks', '--node', 'alpha', '+beta -gamma +alpha -gamma +gamma'],
   ['a tiebreaker', '--tiebreaker', 'alpha', '+alpha -beta -gamma +gamma -beta +beta'],
   ['a diskless Primary', '--tiebreaker', 'gamma', '+alpha -beta +beta'],
-])(
-  `from ${RELEASE} with %s, no request fails and no record is lost`,
-  async (_, third, primary, steps) => {
+] as const;
+
+onMachine.each(RELOADABLE.flatMap((release) => LAYOUTS.map((layout) => [release, ...layout] as const)))(
+  '%s with %s is reloaded host by host under ext4: no request fails and no record is lost',
+  async (release, _, third, primary, steps) => {
+    const PROGRAMS = await programsOf(release);
     const nodes = `--node alpha=127.0.0.1 --node beta=127.0.0.2 ${third} gamma=127.0.0.3`;
-    await inFolder(`rm -f r0.res; bin/udrbd init r0 ${nodes} --disk /r0.img --size 1G --output r0.res`);
+    await inFolder(
+      `rm -f r0.res; "$1/udrbd" init r0 ${nodes} --disk /r0.img --size 1G --output r0.res`,
+      PROGRAMS,
+    );
     await inFolder(`sed -i '1i global { }' r0.res`);
     const use = async (lab: DeviceLab): Promise<void> => {
       await lab.sh(`mkfs.ext4 -q lab/${primary}/dev/drbd0 && mount lab/${primary}/dev/drbd0 mnt`);
@@ -63,39 +110,27 @@ onMachine.each([
       expect(await writer.lostRecords()).toEqual([]);
       await lab.sh('umount mnt');
     };
-    await DeviceLab.run(`--config ${folder}/r0.res --size 64M`, use, { PROGRAMS: `${folder}/bin`, NEW: bin });
+    await DeviceLab.run(`--config ${folder}/r0.res --size 64M`, use, { PROGRAMS, NEW: bin });
   },
-  600_000,
 );
 
-onMachine(
-  `after ${RELEASE} has had the disk, the next incremental backup is a full one`,
-  async () => {
-    const backup = 'on beta "$NEW/udrbd" backup r0 chain --incremental';
-    const write = 'dd if=/dev/urandom of=$A bs=4k count=1 oflag=direct';
-    const use = async (lab: DeviceLab): Promise<void> => {
-      await lab.sh(`on alpha drbdadm primary r0 && on beta "$NEW/drbdd" --reload && ${IN_SYNC} && ${backup}`);
-      expect(await lab.sh(`${write} && ${backup}`)).toContain('8 KiB changed');
-      // The earlier release's lab does not know the supervisor, which would start the daemon again.
-      await lab.sh(`"$NEW/udrbd" lab power-off beta && ${write} && lab start beta && ${IN_SYNC}`);
-      await play(lab, '+beta', () => Promise.resolve());
-      expect(await lab.sh(backup)).toMatch(/a full backup, because .* an earlier release/);
-    };
-    await DeviceLab.run('--size 16M', use, { PROGRAMS: `${folder}/bin`, NEW: bin });
-  },
-  600_000,
-);
-
-/** The first with backups: raw images, folders of them and raw streams. */
-const WITH_BACKUPS = 'b190ca9c';
+onMachine(`after ${RELOADABLE[0]} has had the disk, the next incremental backup is a full one`, async () => {
+  const backup = 'on beta "$NEW/udrbd" backup r0 chain --incremental';
+  const write = 'dd if=/dev/urandom of=$A bs=4k count=1 oflag=direct';
+  const use = async (lab: DeviceLab): Promise<void> => {
+    await lab.sh(`on alpha drbdadm primary r0 && on beta "$NEW/drbdd" --reload && ${IN_SYNC} && ${backup}`);
+    expect(await lab.sh(`${write} && ${backup}`)).toContain('8 KiB changed');
+    // The earlier release's lab does not know the supervisor, which would start the daemon again.
+    await lab.sh(`"$NEW/udrbd" lab power-off beta && ${write} && lab start beta && ${IN_SYNC}`);
+    await play(lab, '+beta', () => Promise.resolve());
+    expect(await lab.sh(backup)).toMatch(/a full backup, because .* an earlier release/);
+  };
+  await DeviceLab.run('--size 16M', use, { PROGRAMS: await programsOf(RELOADABLE[0]), NEW: bin });
+});
 
 onMachine(
   `the backups of ${WITH_BACKUPS} restore, and it restores the raw ones of this release`,
   async () => {
-    await inFolder(
-      `mkdir raw; cd raw; git -C "$1/.." archive ${WITH_BACKUPS} | tar -x; npm run -s build`,
-      bin,
-    );
     const use = async (lab: DeviceLab): Promise<void> => {
       const sums = 'for minor in 0 1; do dd if=${A%0}$minor bs=1M iflag=direct status=none | md5sum; done';
       const fill = (minor: number): string =>
@@ -125,7 +160,9 @@ onMachine(
       await takeAll('"$NEW/udrbd"', 'present');
       await restoresAll('udrbd', 'present', expected);
     };
-    await DeviceLab.run('--volumes 2 --size 16M', use, { PROGRAMS: `${folder}/raw/bin`, NEW: bin });
+    await DeviceLab.run('--volumes 2 --size 16M', use, {
+      PROGRAMS: await programsOf(WITH_BACKUPS),
+      NEW: bin,
+    });
   },
-  600_000,
 );

@@ -1,0 +1,70 @@
+'use strict';
+// The results of suites, one line a run in .evidence/HASH, where HASH is that of the programs that they ran on.
+const { createHash } = require('node:crypto');
+const fs = require('node:fs');
+const path = require('node:path');
+
+/** Of what users install, without the manual and the build's version: every commit changes that, also one of the evidence. */
+function hashOfPrograms(root) {
+  const below = (folder) =>
+    fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`);
+  const bundles = fs.readdirSync(path.join(root, 'dist')).filter((name) => /^(?!player-).*\.cjs$/.test(name));
+  const files = [
+    ...bundles.map((name) => `dist/${name}`),
+    ...['bin', 'dist/native', 'packaging'].flatMap(below),
+  ];
+  const version = fs.readFileSync(path.join(root, 'dist/.built'), 'latin1');
+  const hash = createHash('sha256');
+  for (const name of files.toSorted()) {
+    const file = path.join(root, name);
+    if (name.endsWith('.md') || !fs.statSync(file, { throwIfNoEntry: false })?.isFile()) continue;
+    hash.update(`${name}\0${fs.readFileSync(file, 'latin1').replaceAll(version, '')}\0`, 'latin1');
+  }
+  return hash.digest('hex').slice(0, 12);
+}
+
+function addRun(root, hash, run) {
+  if (hashOfPrograms(root) !== hash) throw new Error('the programs have changed during the run');
+  fs.mkdirSync(path.join(root, '.evidence'), { recursive: true });
+  fs.appendFileSync(path.join(root, '.evidence', hash), `${JSON.stringify(run)}\n`);
+}
+
+function runsOn(root, hash) {
+  const file = path.join(root, '.evidence', hash);
+  const lines = fs.existsSync(file) ? fs.readFileSync(file, 'utf8').split('\n') : [];
+  return lines.filter((line) => line !== '').map((line) => JSON.parse(line));
+}
+
+/**
+ * What the runs of one suite, oldest first, come to. `state` is 'passed', 'part' (only CI's part has passed), 'incomplete' (the
+ * machine lacked something), 'failed' or 'missing'. `run` is the one that decides.
+ */
+function outcomeOf(suite, runs) {
+  const failures = runs.filter(({ status }) => status !== 0);
+  const lastOfEachDepth = [true, false].flatMap(
+    (depth) => runs.findLast(({ isWhole }) => isWhole === depth) ?? [],
+  );
+  // A whole run has the part in it, so it cancels an earlier failure of the part.
+  const standing = runs.at(-1)?.isWhole ? [runs.at(-1)] : lastOfEachDepth;
+  const failed = suite.isRandom ? failures[0] : standing.find(({ status }) => status !== 0);
+  const run = failed ?? standing[0];
+  const outcome = (state) => ({ state, run, failures: failures.length });
+  if (run === undefined) return outcome('missing');
+  if (failed !== undefined) return outcome('failed');
+  if ((run.isWhole && run.lacks.length > 0) || (suite.cases !== undefined && run.cases === 0))
+    return outcome('incomplete');
+  return outcome(run.isWhole ? 'passed' : 'part');
+}
+
+/** The suites with their names and outcomes. One that needs outside files may be missing, but not fail. */
+const stepsOf = (suites, runs) =>
+  Object.entries(suites).map(([name, suite]) => {
+    const outcome = outcomeOf(
+      suite,
+      runs.filter((run) => run.name === name),
+    );
+    const isExcused = outcome.state === 'missing' && suite.needs !== undefined;
+    return { name, suite, ...outcome, isOpen: outcome.state !== 'passed' && !isExcused };
+  });
+
+module.exports = { addRun, hashOfPrograms, runsOn, stepsOf };

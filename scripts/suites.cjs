@@ -1,0 +1,83 @@
+'use strict';
+// The suites of `npm run suite`. Each is a step of the release check, which sets UDRBD_RELEASE to make it whole.
+//   what      for the page of evidence
+//   command   its program and arguments; `files` follow, unless the caller names files
+//   cases     the lines of output that count passed cases, and what a case is
+//   ci        the lane of .ci/run that has it; `nice` is its niceness there
+//   part      what CI runs of it, if that is not all
+//   release   variables that only the release check sets or removes
+//   isRandom  each run has new seeds, so a later pass does not cancel a failure
+//   needs     the variable that names files from outside the repository
+const fs = require('node:fs');
+const path = require('node:path');
+
+const read = (name) => fs.readFileSync(path.join(__dirname, '..', name), 'utf8');
+const TESTS = [/^Tests:.* (\d+) passed/, 'tests'];
+const passed = (unit) => [/^(\d+) passed, \d+ failed$/, unit];
+const EXPLORED = [/: (\d+) histories.* states, 0 failed/, 'histories'];
+
+const node = (words, cases) => ({ command: ['node', ...words.split(' ')], cases });
+const tests = (...files) => ({ command: ['node', 'node_modules/jest/bin/jest.js'], files, cases: TESTS });
+const inBand = (...files) => ({ ...tests(...files), command: [...tests().command, '--runInBand'] });
+const hourOfSearch = (options) => ({
+  ...node(`dist/search.cjs --seconds 3600 ${options}`.trim(), passed('histories')),
+  isRandom: true,
+});
+
+/** Those that the page explains are left out. */
+function scenarioCommand() {
+  const [, table] = /^\| scenario \| why it fails \|\n.*\n((?:\|.*\n)+)/m.exec(
+    read('docs/internals/scenarios.md'),
+  );
+  const excluded = [...table.matchAll(/^\| (\S+) /gm)].flatMap(([, name]) => ['--exclude', name]);
+  const root = path.dirname(__dirname);
+  const folders = [
+    '--suite',
+    process.env.UDRBD_SCENARIOS,
+    '--tools',
+    path.join(root, 'bin'),
+    '--expose',
+    root,
+  ];
+  return [process.env.UDRBD_HARNESS ?? 'scenario-hosts', 'run', ...folders, ...excluded, 'all'];
+}
+
+const SEEDS = 'a quarter of the seeds';
+
+// Within a lane, CI keeps this order.
+// prettier-ignore
+module.exports = {
+  check: { what: 'lint, types, module boundaries, unused code, links', ...node('scripts/check.cjs', passed('checks')), ci: 'first' },
+  short: { what: 'the quick tests of all modules', ...tests(), ci: 'first', part: SEEDS },
+  slow: { what: 'real daemons, disks, reloads, backups, scrubs', ...tests('test/slow', ...read('test/long-files.txt').match(/^test.*/gm)), ci: 'slow', part: 'a sample' },
+  model: { what: 'the model of quorum, and bugs planted in it', ...node('scripts/model-check.cjs', passed('runs')), ci: 'clockless', nice: 19, part: 'fewer layouts and bugs' },
+  'engine-search': { what: "the search, with a seed from the engine's sources", ...node('scripts/search-runs.cjs', passed('histories')), ci: 'clockless', nice: 19 },
+  simulation: { what: 'the simulator, with fixed seeds', ...node('scripts/simulation-runs.cjs', passed('seeds')), ci: 'clockless', nice: 19, part: 'a sixteenth of the seeds' },
+  explorer: { what: 'any two faults, and each single step', ...node('scripts/explorer-runs.cjs', EXPLORED), ci: 'clockless', nice: 19, part: 'no faults at single packets' },
+  seeds: { what: 'the simulator itself', ...tests('test/simulation/two-nodes', 'test/simulation/checker'), ci: 'clockless', nice: 19, part: 'only its checker' },
+  mutation: { what: 'bugs planted in the engine are found', ...node('scripts/mutation-check.cjs', [/^(\d+) of \d+ mutations found/, 'bugs']), ci: 'clockless', nice: 5, part: 'about a third' },
+  rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'clockless', nice: 5 },
+  generated: { what: "generated configurations, against Debian's drbdadm", ...tests('test/conformance/drbdadm-generated'), ci: 'clockless', nice: 5, part: 'a sample' },
+  kernel: { what: "the kernel's DRBD 8.4 as the peer", ...inBand('test/kernel-peer'), ci: 'apart', part: 'the main matrix' },
+  'stock-kernels': { what: "ublk, LVM, LUKS and dm-integrity under Debian's kernels", ...tests('test/stock-kernels'), ci: 'apart', part: 'only ublk' },
+  nodes: { what: 'Node 22, 24 and 26', ...node('scripts/other-nodes.cjs', TESTS), ci: 'rest', part: 'only 26' },
+  shutdown: { what: 'systemd units, shutdowns, the RPM', ...inBand('test/shutdown'), ci: 'rest' },
+  clients: { what: '`udrbd apply`, Pacemaker and monitoring on Debian 13', ...inBand('test/clients'), ci: 'rest', part: 'getting started, up to its fail-over' },
+  kubernetes: { what: 'the Helm chart on three nodes', ...inBand('test/kubernetes/cluster/chart'), ci: 'rest', part: 'one of five rollouts' },
+  install: { what: 'installing with npm', ...inBand('test/install'), ci: 'rest' },
+  upgrade: { what: 'an upgrade from each earlier release', ...inBand('test/upgrade') },
+  'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand('test/power-cuts'), cases: [/^(\d+) power cuts were checked/, 'cuts'] },
+  image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']) },
+  restarts: { what: '50 reloads and 50 crashes under load', ...tests('test/slow/restarts-under-load'), env: { UDRBD_RESTARTS: '50' } },
+  explore: { what: 'any two faults on all layouts', ...node('dist/explore.cjs', EXPLORED) },
+  operations: { what: 'any two steps, and two faults with an operation', ...node('scripts/explorer-runs.cjs operations --all', EXPLORED) },
+  search: { what: 'an hour of the search with two faults', ...hourOfSearch('') },
+  'many-faults': { what: 'an hour of it with eight', ...hourOfSearch('--faults 8 --operations 2 --data-only') },
+  soak: {
+    what: 'two hours of faults, reloads and crashes on real daemons', ...inBand('test/soak'), isRandom: true,
+    release: { UDRBD_SOAK_SECONDS: '3600', UDRBD_SOAK_LAYOUT: undefined, UDRBD_SOAK_FAULT: undefined },
+  },
+  drbd9: { what: "the kernel's DRBD 9 as the peer", ...inBand('test/kernel-peer/[^/]+$'), needs: 'UDRBD_KERNEL_MODULES' },
+  piraeus: { what: 'the chart under the real Piraeus', ...inBand('test/kubernetes/cluster/piraeus'), needs: 'UDRBD_PIRAEUS' },
+  scenarios: { what: "LINBIT's scenarios, except the known failures", get command() { return scenarioCommand(); }, needs: 'UDRBD_SCENARIOS' },
+};
