@@ -2,10 +2,9 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { forgetConnections } from '../../src/drbdsetup/connections';
 import { hostEnvironment } from '../../src/lab/lab-host';
 import { Storage } from '../storage';
-import { QuickLab, well } from './quick-lab';
+import { QuickLab } from './quick-lab';
 
 export const [BLOCK, MiB] = [4096, 1 << 20];
 export const lab = new QuickLab({ hosts: 2, volumes: 2, size: 32 * MiB });
@@ -50,14 +49,6 @@ export async function fill(value: number, mebibytes: number): Promise<void> {
 export const workerOfBeta = (): number =>
   Number(fs.readFileSync(path.join(lab.host('beta').runDirectory, 'drbdd.pid')));
 
-beforeEach(async () => {
-  folder = storage.folder();
-  await lab.beginScene();
-  await lab.until(...well);
-  await lab.on('alpha', 'primary', 'r0');
-});
+beforeEach(() => void (folder = storage.folder()));
 afterEach(() => storage.clear());
-afterAll(async () => {
-  await lab.down();
-  forgetConnections();
-});
+lab.serveEachTest();

@@ -5,6 +5,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { forgetConnections } from '../../src/drbdsetup/connections';
 import { labCommand } from '../../src/lab/commands/lab-command';
 import { askDaemon, drbdadm } from '../../src/lab/in-this-process';
 import { destroyLab, type Lab, loadLab } from '../../src/lab/lab';
@@ -44,6 +45,15 @@ export class QuickLab {
   async beginScene(): Promise<void> {
     if (this.directory === undefined) await this.up();
     this.logged = new Map(this.lab.hosts.map(({ name }) => [name, this.wholeLog(name).length]));
+  }
+  /** Makes this the lab of a whole test file: each test begins when all is well, with alpha as Primary. */
+  serveEachTest(): void {
+    beforeEach(async () => {
+      await this.beginScene();
+      await this.until(...well);
+      await this.on('alpha', 'primary', 'r0');
+    });
+    afterAll(() => this.down().finally(forgetConnections));
   }
   private async up(): Promise<void> {
     const directory = path.join(fs.mkdtempSync(path.join(this.parent ?? os.tmpdir(), 'udrbd-quick-')), 'lab');
@@ -122,6 +132,13 @@ export class QuickLab {
     fs.readSync(fd, bytes, 0, bytes.length, 0);
     fs.closeSync(fd);
     return Array.from({ length: count }, (_, at) => bytes[at * BLOCK]);
+  }
+  /** Fills these blocks of a host's own disk, behind the daemon's back. */
+  damage(host: string, blocks: readonly number[], fill: number): void {
+    const fd = fs.openSync(disksOf(this.host(host))[0] ?? '', 'r+');
+    for (const at of blocks) fs.writeSync(fd, block(fill), 0, BLOCK, at * BLOCK);
+    fs.fsyncSync(fd);
+    fs.closeSync(fd);
   }
   /** From now on the configuration gives that host no disk. */
   giveUpDisk(host: string): void {

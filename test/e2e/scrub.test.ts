@@ -7,8 +7,7 @@ import {
   scrubFileOf,
   scrubFolderOf,
 } from '../../src/control/scrub/records';
-import { forgetConnections } from '../../src/drbdsetup/connections';
-import { disksOf, hostEnvironment } from '../../src/lab/lab-host';
+import { hostEnvironment } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { type Report } from '../../src/udrbd/scrub/report';
 import { isRelease } from '../depth';
@@ -33,13 +32,7 @@ function start(host: string, script: string) {
 }
 const run = (host: string, script: string) => start(host, script).ended;
 
-const diskOf = (host: string): string => disksOf(lab.host(host))[0] ?? '';
-function rot(host: string, at: number, fill = ROT): void {
-  const fd = fs.openSync(diskOf(host), 'r+');
-  fs.writeSync(fd, block(fill), 0, BLOCK, at * BLOCK);
-  fs.fsyncSync(fd);
-  fs.closeSync(fd);
-}
+const rot = (host: string, at: number, fill = ROT): void => lab.damage(host, [at], fill);
 const rotten = (): string[] => HOSTS.filter((host) => lab.onDisk(host, BLOCKS).includes(ROT));
 const untilWhy = (host: string, holds: (text: string) => boolean): Promise<void> =>
   until(`why on ${host}`, async () => holds((await run(host, 'drbdadm why r0')).stdout));
@@ -49,15 +42,7 @@ const untilBegun = (): Promise<void> =>
     return (record?.unfinished?.position ?? 0) > 0;
   });
 
-beforeEach(async () => {
-  await lab.beginScene();
-  await lab.until(...well);
-  await lab.on('alpha', 'primary', 'r0');
-});
-afterAll(async () => {
-  await lab.down();
-  forgetConnections();
-});
+lab.serveEachTest();
 
 test('a Secondary finds the damage, why reports it, and its commands repair it and save the old block', async () => {
   rot('alpha', 3);

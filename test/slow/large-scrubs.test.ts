@@ -1,12 +1,10 @@
 /** Scrubs on real daemons whose time must follow the damage, not the size. */
 import { spawnSync } from 'node:child_process';
-import fs from 'node:fs';
-import { forgetConnections } from '../../src/drbdsetup/connections';
-import { disksOf, hostEnvironment } from '../../src/lab/lab-host';
+import { hostEnvironment } from '../../src/lab/lab-host';
 import { blocksIn } from '../../src/control/scrub/findings';
 import { type Report } from '../../src/udrbd/scrub/report';
 import { isRelease } from '../depth';
-import { block, QuickLab, well } from '../e2e/quick-lab';
+import { QuickLab } from '../e2e/quick-lab';
 
 const [BLOCK, TiB] = [4096, 2 ** 40];
 const lab = new QuickLab({ hosts: 2, size: TiB, option: ['verify-alg=crc32c'] });
@@ -27,32 +25,19 @@ function scrub(...words: readonly string[]) {
     repaired: blocksIn(repaired),
   };
 }
-function rot(offsets: readonly number[]): void {
-  const fd = fs.openSync(disksOf(lab.host('beta'))[0] ?? '', 'r+');
-  for (const offset of offsets) fs.writeSync(fd, block(0xee), 0, BLOCK, offset);
-  fs.fsyncSync(fd);
-  fs.closeSync(fd);
-}
 
-beforeAll(async () => {
-  await lab.beginScene();
-  await lab.until(...well);
-  await lab.on('alpha', 'primary', 'r0');
-});
-afterAll(async () => {
-  await lab.down();
-  forgetConnections();
-});
+lab.serveEachTest();
 
 // Reading all of it would take longer than a scrub gets here, on any machine.
 test('an empty TiB is scrubbed, and the one block in it is found', () => {
-  rot([TiB / 2]);
+  lab.damage('beta', [TiB / 2 / BLOCK], 0xee);
   expect(scrub('--repair', '--keep', 'alpha')).toEqual({ status: 0, isWhole: true, damaged: 0, repaired: 1 });
 });
 
 const SCATTERED = isRelease ? 10_000 : 500;
 test(`${SCATTERED} scattered blocks are counted exactly, and repaired`, () => {
-  rot(Array.from({ length: SCATTERED }, (_, index) => 5 * index * BLOCK));
+  const blocks = Array.from({ length: SCATTERED }, (_, index) => 5 * index);
+  lab.damage('beta', blocks, 0xee);
   expect(scrub()).toMatchObject({ status: 2, damaged: SCATTERED });
   expect(scrub('--only', '20480+4096')).toMatchObject({ status: 2, damaged: SCATTERED });
   expect(scrub('--repair', '--keep', 'alpha')).toMatchObject({ status: 0, damaged: 0, repaired: SCATTERED });
