@@ -12,14 +12,14 @@ const GROUP = 0o020;
 const MOST_LINKS = 40;
 
 /** Root, and who owns the root folder: in a user namespace it is shown as somebody else's. */
-function isRoot(uid) {
+function isRoot(/** @type {number} */ uid) {
   return uid === 0 || uid === fs.lstatSync('/').uid;
 }
 
 /** By group; most files are written to by their owner alone, so hardly anybody asks. */
-const privateGroups = new Map();
+const privateGroups = /** @type {Map<number, boolean>} */ (new Map());
 /** Whether a group is that of one user alone, as most systems make one with each user: of his name, and without others. */
-function isPrivate(gid, uid) {
+function isPrivate(/** @type {number} */ gid, /** @type {number} */ uid) {
   if (!privateGroups.has(gid)) {
     const entry = fs
       .readFileSync('/etc/group', 'latin1')
@@ -33,17 +33,19 @@ function isPrivate(gid, uid) {
   }
   return privateGroups.get(gid);
 }
-function nameOf(uid) {
+function nameOf(/** @type {number} */ uid) {
   const lines = fs.readFileSync('/etc/passwd', 'latin1').split('\n');
   return lines.map((line) => line.split(':')).find(([, , number]) => Number(number) === uid)?.[0];
 }
 
+/** @param {fs.Stats} stat */
 function othersWrite({ uid, gid, mode }) {
   return (mode & OTHERS) !== 0 || ((mode & GROUP) !== 0 && (uid === 0 || !isPrivate(gid, uid)));
 }
 
+/** @type {(name: string, stat: fs.Stats, isAbove: boolean, trusted?: number) => string | undefined} */
 function faultOf(name, stat, isAbove, trusted) {
-  if (![process.geteuid(), trusted].includes(stat.uid) && !isRoot(stat.uid))
+  if (![process.geteuid?.(), trusted].includes(stat.uid) && !isRoot(stat.uid))
     return `${name} belongs to user ${stat.uid}`;
   if (stat.isSymbolicLink() || !othersWrite(stat)) return undefined;
   // Others may add something there, but not replace what is ours.
@@ -55,6 +57,7 @@ function faultOf(name, stat, isAbove, trusted) {
  * Why `file` may not be used, and undefined if it may. What does not exist is nobody's: it can be made if there is nothing
  * to say against the folders above. Throws what the system says of a folder that cannot be looked at. `trusted`: one more
  * user whose files count.
+ * @type {(file: string, trusted?: number) => string | undefined}
  */
 exports.whyNotOurs = function (file, trusted) {
   let parts = path.resolve(file).split('/').slice(1);
@@ -82,7 +85,7 @@ exports.whyNotOurs = function (file, trusted) {
 };
 
 /** Whether `file` is there and may be used. */
-exports.isOurs = function (file) {
+exports.isOurs = function (/** @type {string} */ file) {
   try {
     return fs.existsSync(file) && exports.whyNotOurs(file) === undefined;
   } catch {

@@ -20,12 +20,12 @@ function flagsName() {
 }
 const flags = flagsName();
 /** Source of the program: what is a command, and what only looks like one. */
-let vocabulary;
+let vocabulary = '';
 /** Rewriting ends somewhere, whatever words come. */
 const MOST_WORDS = 48;
 
 /** The file is V8's data, the commands as JSON, and the length of the JSON in four bytes. V8 runs what it says. */
-function read(file) {
+function read(/** @type {string} */ file) {
   try {
     if (!isOurs(file)) throw new Error('absent');
     const bytes = fs.readFileSync(file);
@@ -38,27 +38,30 @@ function read(file) {
 }
 
 /** Command words of this call that the cache has not seen. */
-function unseen(words) {
+function unseen(/** @type {string[]} */ words) {
   // Options and most file names are none at first sight; the expression takes time to be compiled.
-  const isNew = (word) =>
-    word[0] >= 'a' &&
-    word[0] <= 'z' &&
+  const isNew = (/** @type {string} */ word) =>
+    word >= 'a' &&
+    word < '{' &&
     /^[a-z][a-z-]{1,30}$/.test(word) &&
     (vocabulary.includes(`"${word}"`) || vocabulary.includes(`${word}:`));
   return process.argv.slice(2, 12).filter((word) => !words.includes(word) && isNew(word));
 }
 
 /** Makes the folder of caches, which others may read, whatever the umask is. One that others could write to is emptied. */
-function prepare(folder, above) {
+function prepare(/** @type {string} */ folder, /** @type {string} */ above) {
   if (isOurs(folder)) return;
   if (!isOurs(above)) throw new Error('not ours');
   if (!fs.existsSync(folder)) fs.mkdirSync(folder, { mode: 0o700 });
-  if (fs.lstatSync(folder).uid !== process.geteuid()) throw new Error('not ours');
+  if (fs.lstatSync(folder).uid !== process.geteuid?.()) throw new Error('not ours');
   fs.chmodSync(folder, 0o755);
   for (const name of fs.readdirSync(folder)) fs.rmSync(`${folder}/${name}`, { recursive: true, force: true });
 }
 
-/** Keeps what V8 has compiled. V8 trusts its data blindly, so no reader may ever see half a file. */
+/**
+ * Keeps what V8 has compiled. V8 trusts its data blindly, so no reader may ever see half a file.
+ * @type {(script: vm.Script, file: string, prefix: string, words: string[]) => void}
+ */
 function keep(script, file, prefix, words) {
   const path = require('node:path');
   const folder = path.dirname(file);
@@ -88,19 +91,22 @@ const HEAD = '(function (exports, require, module, __filename, __dirname) {';
 const TAIL = '\n})';
 
 /** The bundle as a function. It is put together as bytes, so that V8 need not copy half a megabyte again. */
-function sourceOf(filename, size) {
+function sourceOf(/** @type {string} */ filename, /** @type {number} */ size) {
   const bytes = Buffer.allocUnsafeSlow(HEAD.length + size + TAIL.length);
   let at = bytes.write(HEAD, 'latin1');
   const fd = fs.openSync(filename, 'r');
   for (let end = at + size, count = -1; at < end && count !== 0; at += count)
-    count = fs.readSync(fd, bytes, at, end - at);
+    count = fs.readSync(fd, bytes, at, end - at, null);
   fs.closeSync(fd);
   at += bytes.write(TAIL, at, 'latin1');
   // The bundles are ASCII.
   return bytes.toString('latin1', 0, at);
 }
 
-/** A clone has no bundles until they are built. */
+/**
+ * A clone has no bundles until they are built.
+ * @type {(program: string) => never}
+ */
 function sayHowToBuild(program) {
   const root = dist.slice(0, -'/dist'.length);
   const way = fs.existsSync(`${root}/scripts/setup.cjs`)
@@ -111,7 +117,7 @@ function sayHowToBuild(program) {
 }
 
 /** Runs a bundle; `require` finds the other bundles, too. The value is what it exports. */
-function load(program) {
+function load(/** @type {string} */ program) {
   const filename = `${dist}/${program}.cjs`;
   const { mtimeMs, size } = fs.statSync(filename, { throwIfNoEntry: false }) ?? sayHowToBuild(program);
   const prefix = `${program}-${process.version}-${process.arch}-${flags}-`;
@@ -119,23 +125,23 @@ function load(program) {
   const { data, words } = read(cache);
   const source = sourceOf(filename, size);
   const script = new vm.Script(source, { filename, cachedData: data });
-  vocabulary ??= source;
+  vocabulary ||= source;
   const added = words.length < MOST_WORDS ? unseen(words) : [];
   if (data === undefined || script.cachedDataRejected || added.length > 0)
     process.on('exit', () => keep(script, cache, prefix, [...words, ...added]));
   const module = { exports: {} };
-  const find = (name) =>
+  const find = (/** @type {string} */ name) =>
     name.startsWith('./') ? exports.load(name.slice(2, -'.cjs'.length)) : require(name);
   script.runInThisContext().call(module.exports, module.exports, find, module, filename, dist);
   return module.exports;
 }
 
 const loaded = new Map();
-exports.load = function (program) {
+exports.load = function (/** @type {string} */ program) {
   if (!loaded.has(program)) loaded.set(program, load(program));
   return loaded.get(program);
 };
 exports.start = exports.load;
 
 // Launchers that are shell scripts call this file itself, which Node finds sooner: start.cjs PROGRAM LAUNCHER ARGUMENT...
-if (require.main === module) exports.load(process.argv.splice(1, 2)[1]);
+if (require.main === module) exports.load(process.argv.splice(1, 2)[1] ?? '');
