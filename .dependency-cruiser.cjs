@@ -45,6 +45,7 @@ const may = {
     'drbdsetup',
     'system',
     'control/channel',
+    'control/program',
     'daemon/block-device',
     'daemon/lab-failures/failure-files',
   ],

@@ -1,5 +1,5 @@
 /** Running programs on a host of the lab. */
-import { spawn } from 'node:child_process';
+import { runToEnd } from '../control/program/run-to-end';
 import { hostEnvironment, type LabHost } from './lab-host';
 
 export interface Answer {
@@ -33,21 +33,8 @@ export async function unlessEnding<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** Runs a program to its end and collects what it says. */
-export function ask(host: LabHost, configFile: string, words: readonly string[]): Promise<Answer> {
-  const [program = '', ...args] = words;
+export async function ask(host: LabHost, configFile: string, words: readonly string[]): Promise<Answer> {
   if (ending) return new Promise(() => undefined);
-  return new Promise((resolve, reject) => {
-    const child = spawn(program, args, {
-      env: hostEnvironment(host, configFile),
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    let stdout = '';
-    let stderr = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
-    child.on('error', reject);
-    child.on('close', (code) =>
-      resolve({ exitCode: code ?? 128, stdout, stderr: stderr.replace(nameNote, '') }),
-    );
-  });
+  const { exitCode, stdout, stderr } = await runToEnd(words, { env: hostEnvironment(host, configFile) });
+  return { exitCode, stdout, stderr: stderr.replace(nameNote, '') };
 }

@@ -8,6 +8,7 @@ import { inContainerFile } from '../../src/control/channel/run-directory';
 import { serveHandlers, whereConfigured } from '../../src/daemon/handlers/container-handlers';
 import { HandlerPrograms } from '../../src/daemon/handlers/handler-programs';
 import { cgroupFolders } from '../../src/kubernetes/node/plain-process';
+import { parseMounts } from '../../src/system/mount-table';
 import { unitText } from '../../src/kubernetes/node/systemd-service';
 import { until } from '../until';
 
@@ -69,9 +70,11 @@ test("a setting stays text in the node's unit", () => {
 });
 
 test('the cgroups of process 1 are found under v2, and under v1 with joint controllers', () => {
-  expect(cgroupFolders('0::/init\n', 'none /sys/fs/cgroup cgroup2 rw 0 0\n')).toEqual([
-    '/sys/fs/cgroup/init',
-  ]);
-  const mounts = 'cgroup /c/cpuset cgroup rw,cpuset 0 0\ncgroup /c/cpu cgroup rw,cpu,cpuacct 0 0\n';
+  expect(cgroupFolders('0::/init\n', parseMounts('9 1 0:5 / /sys/fs/cgroup rw - cgroup2 none rw\n'))).toEqual(
+    ['/sys/fs/cgroup/init'],
+  );
+  const mounts = parseMounts(
+    '9 1 0:5 / /c/cpuset rw - cgroup cgroup rw,cpuset\n10 1 0:6 / /c/cpu rw - cgroup cgroup rw,cpu,cpuacct\n',
+  );
   expect(cgroupFolders('3:cpu,cpuacct:/a\n2:pids:/b\n0::/\n', mounts)).toEqual(['/c/cpu/a']);
 });

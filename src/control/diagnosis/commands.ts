@@ -1,8 +1,5 @@
 /** The commands that advice names. They are pasted into a shell, so a name stays one argument whatever it contains. */
-const PLAIN = /^[\w%+,./:=@-]+$/;
-
-export const shellWord = (word: string): string =>
-  PLAIN.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+import { shellWord } from '../program/shell';
 
 const commandOf =
   (tool: string) =>

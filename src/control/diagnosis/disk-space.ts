@@ -1,5 +1,5 @@
 /** Disks that are sparse files, and the room that their file system has left for them. All sizes are in bytes. */
-import { shellWord } from './commands';
+import { shellWord } from '../program/shell';
 import { type Case, type Finding, ofVolume, type Step, Weight } from './finding';
 import { sizeText } from './quantities';
 

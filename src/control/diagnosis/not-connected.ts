@@ -2,7 +2,8 @@
 import { type ConnectionRefusal } from '../contract/refusals';
 import { type ConnectionSnapshot } from '../contract/snapshot';
 import { ConnectionState, connectionStateName, DiskState, Role } from '../contract/states';
-import { drbdadm, inTurn, onConnection, shellWord } from './commands';
+import { shellWord } from '../program/shell';
+import { drbdadm, inTurn, onConnection } from './commands';
 import { demoteStep, isOpen, openerNames, stopReaders } from './demote';
 import {
   askCluster,

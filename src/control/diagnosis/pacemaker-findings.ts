@@ -1,6 +1,6 @@
 /** What Pacemaker does with the resource on this host, where that explains the state or is a fault itself. */
 import { type Hold, retryCommand } from '../pacemaker/cib';
-import { shellWord } from './commands';
+import { shellWord } from '../program/shell';
 import { type Finding, type Step, Weight } from './finding';
 import { type HostState } from './host-state';
 

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import { errorMessage } from '../../control/program/system-error';
+import { readMounts } from '../../system/mount-table';
 import { UBLK_CONTROL, UblkFeature, ublkFeatures } from '../../system/ublk';
 import { type BlockDriver } from './block-device-settings';
 import { NEEDED_FEATURES } from './ublk-block-device';
@@ -15,8 +16,8 @@ export async function ublkSupport(): Promise<UblkSupport> {
   if (major * 1000 + minor < 6012) return { lack: 'Linux is older than 6.12' };
   if (!fs.existsSync(UBLK_CONTROL)) return { lack: `${UBLK_CONTROL} does not exist (modprobe ublk_drv)` };
   // In a container's own /dev the nodes of new devices do not appear.
-  const types = [...fs.readFileSync('/proc/self/mounts', 'utf8').matchAll(/^\S+ \/dev (\S+)/gm)];
-  if (types.at(-1)?.[1] !== 'devtmpfs') return { lack: "/dev is not the kernel's devtmpfs" };
+  if (readMounts().findLast(({ point }) => point === '/dev')?.type !== 'devtmpfs')
+    return { lack: "/dev is not the kernel's devtmpfs" };
   try {
     const features = await ublkFeatures();
     if ((features & NEEDED_FEATURES) !== NEEDED_FEATURES) return { lack: 'ublk lacks user recovery' };

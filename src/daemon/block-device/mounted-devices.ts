@@ -1,7 +1,7 @@
 /** Loop and ublk devices with a file system mounted, read from the mount table of a process. */
 import fs from 'node:fs';
-import path from 'node:path';
 import { blockDeviceAt } from '../../system/device-files';
+import { type Mount, readMounts } from '../../system/mount-table';
 import { deviceNumbered, type KernelDevice } from './kernel-device';
 
 export interface MountedDevice {
@@ -10,10 +10,6 @@ export interface MountedDevice {
   readonly write: boolean;
   readonly point: string;
 }
-
-/** Text as mount tables have it, blanks and their like in octal. */
-export const unescapeMount = (text: string): string =>
-  text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 
 /**
  * `proc`: the process's directory in /proc. Btrfs shows a number of its own (major 0) instead of the device's: there the
@@ -24,10 +20,8 @@ export function mountedDevices(proc: string): readonly MountedDevice[] {
 }
 /** `id`: the first field of its line in that process's table. */
 export function deviceOfMount(proc: string, id: number): KernelDevice | undefined {
-  const line = mountTable(proc)
-    .split('\n')
-    .find((one) => one.startsWith(`${id} `));
-  return devicesIn(line ?? '', proc)[0]?.device;
+  const mounts = mountTable(proc).filter((mount) => mount.id === id);
+  return devicesIn(mounts, proc)[0]?.device;
 }
 
 /**
@@ -41,7 +35,7 @@ export function mountedDevicesOfAll(procs: readonly string[]): ReadonlyMap<strin
     const view = viewOf(proc);
     if (view === undefined || seen.has(view)) continue;
     const table = mountTable(proc);
-    if (table === '') continue;
+    if (table.length === 0) continue;
     seen.add(view);
     found.set(proc, devicesIn(table, proc));
   }
@@ -54,24 +48,19 @@ function viewOf(proc: string): string | undefined {
     return undefined;
   }
 }
-function mountTable(proc: string): string {
+function mountTable(proc: string): readonly Mount[] {
   try {
-    return fs.readFileSync(path.join(proc, 'mountinfo'), 'utf8');
+    return readMounts(proc);
   } catch {
-    return '';
+    return [];
   }
 }
-function devicesIn(table: string, proc: string): readonly MountedDevice[] {
-  const lines = table.matchAll(/^\d+ \d+ (7|259|0):(\d+) \S+ (\S+) .* - \S+ (\S+) (\S+)$/gm);
-  return [...lines].flatMap(([, major, minor, point = '', source = '', options = '']) => {
-    const device =
-      major === '0' ? deviceOfSource(proc, source) : deviceNumbered(Number(major), Number(minor));
-    if (device === undefined) return [];
-    return [{ device, write: options.split(',')[0] !== 'ro', point: unescapeMount(point) }];
+function devicesIn(table: readonly Mount[], proc: string): readonly MountedDevice[] {
+  return table.flatMap(({ device: number, point, source, options }) => {
+    const named =
+      number.startsWith('0:') && source.startsWith('/') ? blockDeviceAt(`${proc}/root${source}`) : undefined;
+    const [major = 0, minor = 0] = (named ?? number).split(':').map(Number);
+    const device = deviceNumbered(major, minor);
+    return device === undefined ? [] : [{ device, write: options[0] !== 'ro', point }];
   });
-}
-function deviceOfSource(proc: string, source: string): KernelDevice | undefined {
-  const device = source.startsWith('/') ? blockDeviceAt(`${proc}/root${unescapeMount(source)}`) : undefined;
-  const [major = 0, minor = 0] = (device ?? '').split(':').map(Number);
-  return deviceNumbered(major, minor);
 }

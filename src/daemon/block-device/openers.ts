@@ -5,10 +5,11 @@
  */
 import fs from 'node:fs';
 import { blockDeviceAt } from '../../system/device-files';
+import { unescapeMount } from '../../system/mount-table';
 import { commandOf, type Holder } from './holders';
 import { type KernelDevice, partitionsOf, sysfsFolder } from './kernel-device';
 import { allLoops, loopFile } from './loop-device';
-import { deviceOfMount, mountedDevices, mountedDevicesOfAll, unescapeMount } from './mounted-devices';
+import { deviceOfMount, mountedDevices, mountedDevicesOfAll } from './mounted-devices';
 
 const [O_ACCMODE, O_NONBLOCK, O_PATH] = [3, 0o4000, 0o10000000];
 

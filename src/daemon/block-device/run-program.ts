@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { spawn } from 'node:child_process';
+import { runToEnd } from '../../control/program/run-to-end';
 
 const DIRECTORIES = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 export const PROGRAM_ENVIRONMENT = { PATH: DIRECTORIES.join(':'), LC_ALL: 'C' };
@@ -23,30 +23,15 @@ export function findProgram(name: string): string | undefined {
 }
 
 /** What the program printed. `fds` become its descriptors from 3 on. Rejects with what it complained about. */
-export function runProgram(
+export async function runProgram(
   name: string,
   args: readonly string[],
   ...fds: readonly number[]
 ): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const program = findProgram(name);
-    if (program === undefined) {
-      reject(new Error(`${name} is not installed`));
-      return;
-    }
-    const child = spawn(program, args, {
-      stdio: ['ignore', 'pipe', 'pipe', ...fds],
-      env: PROGRAM_ENVIRONMENT,
-      timeout: PATIENCE,
-    });
-    let output = '';
-    let complaint = '';
-    child.stdout?.setEncoding('utf8').on('data', (text: string) => (output += text));
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => (complaint += text));
-    child.on('error', reject);
-    child.on('close', (code, signal) => {
-      if (code === 0) resolve(output);
-      else reject(new Error(`${name}: ${complaint.trim() || `ended with ${signal ?? `exit code ${code}`}`}`));
-    });
-  });
+  const program = findProgram(name);
+  if (program === undefined) throw new Error(`${name} is not installed`);
+  const options = { env: PROGRAM_ENVIRONMENT, timeout: PATIENCE };
+  const { exitCode, signal, stdout, stderr } = await runToEnd([program, ...args], options, fds);
+  if (exitCode === 0) return stdout;
+  throw new Error(`${name}: ${stderr.trim() || `ended with ${signal ?? `exit code ${exitCode}`}`}`);
 }

@@ -2,11 +2,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorMessage } from '../../control/program/system-error';
+import { mountsBelow, readMounts } from '../../system/mount-table';
 import { detachMount } from '../../system/mounts';
 import { DeviceNode } from './device-node';
 import { type KeptFrontEnd } from './front-end';
 import { detachLoop, deviceBehind, loopFile, loopsBelow } from './loop-device';
-import { unescapeMount } from './mounted-devices';
 import { sessionName } from './session-name';
 import { removeUblk, ublksIn } from './ublk-device';
 
@@ -19,32 +19,15 @@ const fileDirectory = (runDirectory: string): string =>
 export const deviceFile = (runDirectory: string, minor: number): string =>
   path.join(fileDirectory(runDirectory), `minor-${minor}`);
 
-/** Mount points in `directory`, from the text of /proc/PID/mountinfo. */
-export function mountsBelow(directory: string, mountinfo: string): readonly string[] {
-  return mountinfo
-    .split('\n')
-    .map((line) => unescapeMount(line.split(' ')[4] ?? ''))
-    .filter((point) => point.startsWith(`${directory}/`));
-}
-
-/** Device numbers (`MAJOR:MINOR`) of the file systems that are mounted in `directory` itself. */
-export function devicesMountedIn(directory: string, mountinfo: string): readonly string[] {
-  return mountinfo.split('\n').flatMap((line) => {
-    const [, , device = '', , point = ''] = line.split(' ');
-    return path.dirname(unescapeMount(point)) === directory ? [device] : [];
-  });
-}
-
 const loopsIn = (directory: string): readonly number[] =>
   loopsBelow(directory).filter((loop) => path.dirname(loopFile(loop) ?? '') === directory);
-const ownMounts = (): string => fs.readFileSync('/proc/self/mountinfo', 'utf8');
 
 /**
  * Release 0.1.0 had its files in `directory` itself, as it is called in every container: only a loop device over what is
  * mounted here is ours.
  */
 async function formerLoops(directory: string): Promise<readonly number[]> {
-  const ours = devicesMountedIn(directory, ownMounts());
+  const ours = readMounts().flatMap(({ point, device }) => (path.dirname(point) === directory ? device : []));
   const found: number[] = [];
   for (const loop of loopsIn(directory)) if (ours.includes(await deviceBehind(loop))) found.push(loop);
   return found;
@@ -96,7 +79,7 @@ export async function removeStaleDevices(
     await removal.devices(directory, minors, loops);
     await removal.ublks(ublksIn(directory).filter(({ file }) => !kept.includes(file)));
   }
-  for (const point of mountsBelow(top, ownMounts())) if (!kept.includes(point)) await removal.file(point);
+  for (const point of mountsBelow(top)) if (!kept.includes(point)) await removal.file(point);
   const unused =
     kept.length === 0 ? [top] : sessions.filter((one) => !kept.some((file) => path.dirname(file) === one));
   for (const directory of unused) fs.rmSync(directory, { recursive: true, force: true });

@@ -1,4 +1,5 @@
 /** `completion bash|zsh`: scripts made from the tables of commands and options. */
+import { singleQuoted } from '../../control/program/shell';
 import { type OptionSpec } from '../../options/option-spec';
 import { generalOptions } from '../command-line/command-line';
 import { commandSummaries } from './command-summaries';
@@ -206,13 +207,11 @@ complete -F _drbdadm drbdadm
 `;
 }
 
-function zshQuoted(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}
-
 function zshScript(): string {
   const list = offered();
-  const described = list.map(({ name, summary }) => `        ${zshQuoted(`${name}:${summary}`)}\n`).join('');
+  const described = list
+    .map(({ name, summary }) => `        ${singleQuoted(`${name}:${summary}`)}\n`)
+    .join('');
   const options = branches(
     list.map((command) => [command.name, command.options]),
     (items) => `options+=(${items.join(' ')})`,

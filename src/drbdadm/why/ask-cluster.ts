@@ -1,7 +1,5 @@
 /** Asks the other hosts of some resources: those of a lab directly, all others over ssh. */
-import { spawn } from 'node:child_process';
 import { ControlError } from '../../control/channel/control-error';
-import { shellWord } from '../../control/diagnosis/commands';
 import { peerName } from '../../control/diagnosis/finding';
 import {
   type HostState,
@@ -10,6 +8,9 @@ import {
   nodeIdOf,
   type SilentHost,
 } from '../../control/diagnosis/host-state';
+import { runToEnd } from '../../control/program/run-to-end';
+import { shellWord, sshCommand } from '../../control/program/shell';
+import { errorMessage } from '../../control/program/system-error';
 import { askHost, type LocalHost } from './ask-host';
 import { readStateDocument } from './state-document';
 
@@ -23,35 +24,18 @@ export interface ClusterAnswers {
 type Answer = readonly HostState[] | string;
 
 const PATIENCE = 60_000;
-const SSH = 'ssh -o BatchMode=yes -o ConnectTimeout=10';
 
-function overSsh(host: string, names: readonly string[], env: NodeJS.ProcessEnv): Promise<Answer> {
+async function overSsh(host: string, names: readonly string[], env: NodeJS.ProcessEnv): Promise<Answer> {
   const remote = [env.UDRBD_REMOTE_DRBDADM || 'drbdadm', 'why', '--state', ...names.map(shellWord)].join(' ');
-  const script = `exec ${env.UDRBD_SSH || SSH} -- "$@"`;
-  const child = spawn('/bin/sh', ['-c', script, 'ssh', host, remote], {
-    env,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let [output, complaint] = ['', ''];
-  child.stdout.setEncoding('utf8').on('data', (more: string) => (output += more));
-  child.stderr.setEncoding('utf8').on('data', (more: string) => (complaint += more));
-  return new Promise<Answer>((resolve) => {
-    const timer = setTimeout(() => {
-      child.kill();
-      resolve(`no answer within ${PATIENCE / 1000} s`);
-    }, PATIENCE);
-    child.on('error', (error) => resolve(error.message));
-    child.on('close', (code) => {
-      clearTimeout(timer);
-      const said = complaint.trim().split('\n').at(-1)?.slice(0, 200) || `ssh ended with exit code ${code}`;
-      resolve(
-        code === 0
-          ? (readStateDocument(output) ??
-              'its answer cannot be read; all hosts need the same release of udrbd')
-          : said,
-      );
-    });
-  });
+  const signal = AbortSignal.timeout(PATIENCE);
+  try {
+    const { exitCode, stdout, stderr } = await runToEnd(sshCommand(host, remote, env), { env, signal });
+    if (exitCode !== 0)
+      return stderr.trim().split('\n').at(-1)?.slice(0, 200) || `ssh ended with exit code ${exitCode}`;
+    return readStateDocument(stdout) ?? 'its answer cannot be read; all hosts need the same release of udrbd';
+  } catch (error) {
+    return signal.aborted ? `no answer within ${PATIENCE / 1000} s` : errorMessage(error);
+  }
 }
 
 async function inLab(host: LocalHost, names: readonly string[]): Promise<Answer> {

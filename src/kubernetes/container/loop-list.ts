@@ -5,6 +5,7 @@
  */
 import fs from 'node:fs';
 import { ioctl } from '../../system/device-files';
+import { readMounts } from '../../system/mount-table';
 
 const LOOP_GET_STATUS64 = 0x4c05;
 /** struct loop_info64 begins with the device and the inode of the file. */
@@ -35,10 +36,10 @@ function identityOf(file: string): string | undefined {
 }
 
 /** Of file systems on a device: others may keep who asks waiting. */
-function mountPoints(): string[] {
-  const lines = fs.readFileSync('/proc/self/mounts', 'utf8').matchAll(/^\/dev\/(?!drbd|fuse)\S+ (\S+)/gm);
-  return [...lines].map(([, point = '']) => point);
-}
+const mountPoints = (): string[] =>
+  readMounts().flatMap(({ source, point }) =>
+    /^\/dev\/(?!drbd|fuse)./.test(source) && !/\s/.test(point) ? point : [],
+  );
 
 export async function loopList(): Promise<string> {
   const lines = ['NAME BACK-FILE'];

@@ -3,27 +3,26 @@ import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isServed } from '../../control/channel/host-lock';
 import { runningPid } from '../../control/channel/run-directory';
+import { type Mount, readMounts } from '../../system/mount-table';
 import { RUN_DIRECTORY } from '../node-facts';
 import { run, type Service } from './service';
 
 /** Milliseconds. */
 const [LOOK, STOP_PATIENCE] = [100, 60_000];
 
-/** The folder of each mounted hierarchy's cgroup. `cgroups` is /proc/PID/cgroup, `mounts` /proc/self/mounts. */
-export function cgroupFolders(cgroups: string, mounts: string): string[] {
-  const hierarchies = [...mounts.matchAll(/^\S+ (\S+) (cgroup2?) (\S+) /gm)];
+/** The folder of each mounted hierarchy's cgroup. `cgroups` is /proc/PID/cgroup. */
+export function cgroupFolders(cgroups: string, mounts: readonly Mount[]): string[] {
   return [...cgroups.matchAll(/^\d+:([^:]*):(.*)$/gm)].flatMap(([, names = '', cgroup = '']) => {
-    const found = hierarchies.find(([, , type, options = '']) =>
-      names === '' ? type === 'cgroup2' : options.split(',').includes(names.split(',')[0] ?? ''),
+    const found = mounts.find(({ type, options }) =>
+      names === '' ? type === 'cgroup2' : type === 'cgroup' && options.includes(names.split(',')[0] ?? ''),
     );
-    return found === undefined ? [] : [`${found[1]}${cgroup}`];
+    return found === undefined ? [] : [`${found.point}${cgroup}`];
   });
 }
 
 /** What stays in the pod's cgroups shares its limits, and is killed with it. */
 function leavePod(): void {
-  const read = (file: string): string => fs.readFileSync(file, 'utf8');
-  const folders = cgroupFolders(read('/proc/1/cgroup'), read('/proc/self/mounts'));
+  const folders = cgroupFolders(fs.readFileSync('/proc/1/cgroup', 'utf8'), readMounts());
   if (folders.length === 0)
     throw new Error('The node has no cgroups mounted: the daemon could not leave the pod.');
   for (const folder of folders) fs.writeFileSync(`${folder}/cgroup.procs`, String(process.pid));

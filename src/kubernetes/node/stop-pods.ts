@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { blockDeviceAt } from '../../system/device-files';
+import { readMounts } from '../../system/mount-table';
 import { say } from '../node-facts';
 
 /** Milliseconds: Kubernetes's usual grace period, and between two looks. */
@@ -22,9 +23,8 @@ function orElse<Value>(read: () => Value, otherwise: Value): Value {
 
 /** `numbers`: MAJOR:MINOR of the devices. Btrfs shows a number of its own, so the name of the source counts too. */
 function usesDevice(proc: string, numbers: ReadonlySet<string | undefined>): boolean {
-  const mounts = fs.readFileSync(`${proc}/mountinfo`, 'utf8').split('\n');
   return (
-    mounts.some((line) => numbers.has(line.split(' ')[2]) || / - \S+ \/dev\/drbd\d+ /.test(line)) ||
+    readMounts(proc).some(({ device, source }) => numbers.has(device) || /^\/dev\/drbd\d+$/.test(source)) ||
     fs.readdirSync(`${proc}/fd`).some((fd) => numbers.has(blockDeviceAt(`${proc}/fd/${fd}`)))
   );
 }

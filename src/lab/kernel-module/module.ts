@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { ask, type Answer } from './run-program';
+import { type Ended, runToEnd } from '../../control/program/run-to-end';
 import { programDirectory } from '../lab-host';
 
 /** Text of /proc/drbd, for harnesses that show it from here: there is no way to make a file in /proc. */
@@ -29,8 +29,8 @@ const environment = (): NodeJS.ProcessEnv => ({
   UDRBD_DEBUG_DIRECTORY: DEBUG_DIRECTORY,
 });
 
-function program(name: string, ...args: readonly string[]): Promise<Answer> {
-  return ask(process.execPath, [path.join(programDirectory(), name), ...args], environment());
+function program(name: string, ...args: readonly string[]): Promise<Ended> {
+  return runToEnd([process.execPath, path.join(programDirectory(), name), ...args], { env: environment() });
 }
 
 /** Starts the daemon. Parameters are `NAME=VALUE`, written to /sys/module/drbd/parameters. */

@@ -2,6 +2,7 @@
  * A case as a shell script for `udrbd lab run`. It makes the faults, does what the cluster manager and the operator did in
  * the rehearsal, and ends with status 1 unless the daemons reach the rehearsed state after each step.
  */
+import { shellWord } from '../../control/program/shell';
 import { nodeIdOf, type Step } from '../../simulation/history/parse-history';
 import { isAsynchronous } from '../../simulation/cluster/layout';
 import { isConnected, type NodeStatus } from '../../simulation/managed/node-status';
@@ -13,10 +14,8 @@ import { type ReportedCase } from './report';
 import { scriptFunctions } from './script-functions';
 import { caseRows, caseTitle, printable, table } from './sentences';
 
-const quoted = (word: string): string =>
-  /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 const comment = (text: string): string => `# ${printable(text)}`.trimEnd();
-const command = (...words: readonly string[]): string => words.map(quoted).join(' ');
+const command = (...words: readonly string[]): string => words.map(shellWord).join(' ');
 
 class ScriptWriter {
   readonly lines: string[] = [];

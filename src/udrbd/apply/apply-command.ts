@@ -1,13 +1,13 @@
 /** `udrbd apply`: does on all nodes what `join` does on one. */
 import fs from 'node:fs';
 import { Command } from 'commander';
+import { shellWord } from '../../control/program/shell';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { listed } from '../cluster';
 import { replaceFile, whyUnsafe } from '../join/put-file';
 import { type ClusterFile, fileOrInstalled, installedFile, readCluster } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { shellWord } from '../shell-word';
 import {
   aboutLeftOut,
   askAll,

@@ -4,13 +4,13 @@ import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import readline from 'node:readline';
 import { sameHost } from '../../config/host-names';
+import { sshCommand } from '../../control/program/shell';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { FORMAT, type NodeAnswer, type NodeStep, type Request, UPGRADE } from './node-messages';
 
-const SSH = 'ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10';
 const SSH_FAILED = 255;
 
 export interface Outcome extends Omit<NodeAnswer, 'format'> {
@@ -19,17 +19,9 @@ export interface Outcome extends Omit<NodeAnswer, 'format'> {
 }
 
 function commandFor(node: string): readonly [program: string, ...words: string[]] {
-  const { UDRBD_SSH, UDRBD_REMOTE_UDRBD } = process.env;
   if (sameHost(node, thisNodeName()))
     return [process.execPath, path.join(programDirectory(), 'udrbd'), 'node'];
-  return [
-    '/bin/sh',
-    '-c',
-    `exec ${UDRBD_SSH || SSH} -- "$@"`,
-    'ssh',
-    node,
-    `${UDRBD_REMOTE_UDRBD || 'udrbd'} node`,
-  ];
+  return sshCommand(node, `${process.env.UDRBD_REMOTE_UDRBD || 'udrbd'} node`, process.env);
 }
 
 /** Minutes after which a node counts as hanging. The other steps take time in proportion to the data, and watch that themselves. */

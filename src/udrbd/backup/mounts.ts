@@ -5,10 +5,11 @@ import { runDirectoryPath } from '../../control/channel/run-directory';
 import { type DeviceOpener, openerName } from '../../control/contract/openers';
 import { listed } from '../../control/diagnosis/finding';
 import { blockDeviceAt } from '../../system/device-files';
+import { readMounts } from '../../system/mount-table';
 import { SetupError } from '../setup-error';
 
 interface Mount {
-  readonly id: string;
+  readonly id: number;
   readonly point: string;
   /** `MAJOR:MINOR` in the mount table. */
   readonly number: string;
@@ -47,27 +48,14 @@ function filesBelow(block: string): readonly string[] {
   return slaves.flatMap((slave) => filesBelow(`${folder}/slaves/${slave}`));
 }
 
-const unescaped = (text: string): string =>
-  text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
-
 /** As the process with that folder in /proc sees them. */
 function mounts(proc = '/proc/self'): readonly Mount[] {
-  const table = fs.readFileSync(`${proc}/mountinfo`, 'utf8');
-  return [...table.matchAll(/^(\d+) \d+ (\S+) \S+ (\S+) .* - \S+ (\S+) /gm)].map(
-    ([, id = '', number = '', point = '', source = '']) => {
-      // Btrfs shows a number of its own.
-      const node = unescaped(source);
-      const device = number.startsWith('0:')
-        ? node.startsWith('/') && (blockDeviceAt(`${proc}/root${node}`) ?? blockDeviceAt(node))
-        : number;
-      return {
-        id,
-        point: unescaped(point),
-        number,
-        files: device ? filesBelow(`/sys/dev/block/${device}`) : [],
-      };
-    },
-  );
+  return readMounts(proc).map(({ id, device: number, point, source }) => {
+    const device = number.startsWith('0:')
+      ? source.startsWith('/') && (blockDeviceAt(`${proc}/root${source}`) ?? blockDeviceAt(source))
+      : number;
+    return { id, point, number, files: device ? filesBelow(`/sys/dev/block/${device}`) : [] };
+  });
 }
 
 /** A process for each view of the mounts, this one first: containers have their own. */
@@ -87,7 +75,8 @@ function openMount(proc: string, { id, point }: Mount): number | undefined {
   const { O_RDONLY, O_DIRECTORY } = fs.constants;
   const fd = attempt(() => fs.openSync(`${proc}/root${point}`, O_RDONLY | O_DIRECTORY));
   if (fd === undefined) return undefined;
-  if (/^mnt_id:\s*(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1] === id) return fd;
+  if (/^mnt_id:\s*(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1] === String(id))
+    return fd;
   fs.closeSync(fd);
   return undefined;
 }

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { Command, Option } from 'commander';
 import { sameHost } from '../../config/host-names';
+import { shellWord } from '../../control/program/shell';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder } from '../cluster';
@@ -20,7 +21,6 @@ import {
   thisNodeName,
 } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { shellWord } from '../shell-word';
 import { sparseWarning } from '../sparse-files';
 import { type InitArguments } from './arguments';
 import { askMissing } from './ask-missing';

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { sameHost } from '../../config/host-names';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { isServiceOfSystemd } from '../../control/channel/start-service';
+import { readMounts } from '../../system/mount-table';
 import { besides, type Cluster, type ClusterNode, diskfulNodes, listed } from '../cluster';
 import { type ClusterFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
@@ -63,17 +64,11 @@ export const deviceOf = ({ minor }: ClusterNode): string =>
 export function mountsOf(me: ClusterNode): readonly { readonly folder: string; readonly kind: string }[] {
   const status = (file: string): fs.Stats | undefined => fs.statSync(file, { throwIfNoEntry: false });
   const device = status(deviceOf(me))?.rdev;
-  const plain = (field: string): string =>
-    field.replace(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
-  return fs
-    .readFileSync('/proc/self/mounts', 'utf8')
-    .split('\n')
-    .flatMap((line) => {
-      const [source = '', folder = '', kind = ''] = line.split(' ').map(plain);
-      const isMine =
-        device !== undefined && /^\/.*(drbd|loop)/.test(source) && status(source)?.rdev === device;
-      return isMine ? { folder, kind } : [];
-    });
+  const isMine = (source: string): boolean =>
+    device !== undefined && /^\/.*(drbd|loop)/.test(source) && status(source)?.rdev === device;
+  return readMounts().flatMap(({ source, point, type }) =>
+    isMine(source) ? { folder: point, kind: type } : [],
+  );
 }
 
 /** False for a host with a run directory or configuration of its own: units know nothing of it. */

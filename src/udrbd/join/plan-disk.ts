@@ -1,12 +1,12 @@
 /** Decides what may be done to this node's disk. Data are overwritten only on the word of `--data-on`. */
 import { DiskState } from '../../control/contract/states';
+import { shellWord } from '../../control/program/shell';
 import { toBytes } from '../../language/characters';
 import { machineFiles } from '../../language/read-files';
 import { computeLayout, INDEX_INTERNAL, MIN_DEVICE_BYTES } from '../../metadata/layout';
 import { DEFAULT_BYTES_PER_BIT, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskfulNodes, MAX_PEERS } from '../cluster';
 import { SetupError } from '../setup-error';
-import { shellWord } from '../shell-word';
 import { contentsOf, type DiskContents, isEmpty, isInUse, looksUnused } from './disk-contents';
 import { type Joining } from './joining';
 import { ask } from './programs';

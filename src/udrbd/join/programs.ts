@@ -2,11 +2,11 @@
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { shellWord } from '../../control/program/shell';
 import { errorCode, errorText } from '../../control/program/system-error';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
-import { shellWord } from '../shell-word';
 import { pause } from './resource-state';
 
 type CommandLine = readonly [program: string, ...words: string[]];

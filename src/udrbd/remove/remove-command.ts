@@ -1,6 +1,7 @@
 /** `udrbd remove`: undoes on all nodes what `join` has made. */
 import { Command } from 'commander';
 import { sameHost } from '../../config/host-names';
+import { shellWord } from '../../control/program/shell';
 import { say } from '../../lab/say';
 import {
   aboutLeftOut,
@@ -17,7 +18,6 @@ import { tellNode } from '../apply/reach-node';
 import { listed } from '../cluster';
 import { fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { shellWord } from '../shell-word';
 import { findHere, findNodes } from './find-nodes';
 
 interface RemoveOptions extends PlanOptions {

@@ -9,20 +9,10 @@ import { majorOf, minorOf } from '../../../src/daemon/block-device/kernel-device
 import { attachLoop, detachLoop, loopFile, loopsBelow } from '../../../src/daemon/block-device/loop-device';
 import { type Holder } from '../../../src/daemon/block-device/holders';
 import { searches } from '../../../src/daemon/block-device/openers';
-import { mountsBelow } from '../../../src/daemon/block-device/stale-devices';
 
 const missing = whatIsMissing();
 if (missing !== undefined) process.stderr.write(`SKIPPED: no test of device nodes: ${missing}\n`);
 const onMachine = missing === undefined ? test : test.skip;
-
-test('mount points are found by their directory, also with blanks', () => {
-  const text =
-    '30 20 0:50 / /run/udrbd/block/minor-1 rw,relatime - fuse udrbd rw\n' +
-    '31 20 0:51 / /my\\040run/block/minor-2 rw - fuse udrbd rw\n' +
-    '32 20 0:52 / /run/udrbd/blocks rw - tmpfs tmpfs rw\n';
-  expect(mountsBelow('/run/udrbd/block', text)).toEqual(['/run/udrbd/block/minor-1']);
-  expect(mountsBelow('/my run/block', text)).toEqual(['/my run/block/minor-2']);
-});
 
 test('device numbers are taken apart as stat(2) packs them', () => {
   expect([majorOf(0x707), minorOf(0x707)]).toEqual([7, 7]);

@@ -1,0 +1,35 @@
+/** The one reader of the kernel's mount tables. */
+import fs from 'node:fs';
+
+export interface Mount {
+  readonly id: number;
+  /** `MAJOR:MINOR`. Btrfs shows a number of its own, with major 0: there only `source` names the device. */
+  readonly device: string;
+  readonly point: string;
+  readonly type: string;
+  readonly source: string;
+  /** Those of the file system, not of this mount of it. */
+  readonly options: readonly string[];
+}
+
+/** The kernel writes blanks and their like in octal. */
+export const unescapeMount = (text: string): string =>
+  text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
+
+/** The text of /proc/PID/mountinfo. */
+export function parseMounts(table: string): readonly Mount[] {
+  return table.split('\n').flatMap((line) => {
+    const [id, , device = '', , point, ...rest] = line.split(' ').map(unescapeMount);
+    const [type = '', source = '', options = ''] = rest.slice(rest.indexOf('-') + 1);
+    return point === undefined
+      ? []
+      : { id: Number(id), device, point, type, source, options: options.split(',') };
+  });
+}
+
+/** As the process with that folder in /proc sees them. Throws if it has ended. */
+export const readMounts = (proc = '/proc/self'): readonly Mount[] =>
+  parseMounts(fs.readFileSync(`${proc}/mountinfo`, 'utf8'));
+
+export const mountsBelow = (directory: string, mounts = readMounts()): readonly string[] =>
+  mounts.map(({ point }) => point).filter((point) => point.startsWith(`${directory}/`));
