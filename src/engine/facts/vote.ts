@@ -66,7 +66,10 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
       : outdatesOlderDisks(device)
   )
     return false;
-  return !isVoteVoid(device) || peerDevices.some((other) => hasNewerUuidThan(other, peer.uuids?.currentUuid));
+  const isOlder = (uuid: bigint | undefined): boolean =>
+    peerDevices.some((other) => hasNewerUuidThan(other, uuid));
+  const hasNewest = now.disk >= DiskState.Outdated && !isOlder(currentUuidOf(device));
+  return !isVoteVoid(device) || (!hasNewest && isOlder(peer.uuids?.currentUuid));
 }
 
 /** In the handshake, by its own disk or by its exposed UUID. */

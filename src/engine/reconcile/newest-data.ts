@@ -17,17 +17,15 @@ export function raiseNewestData(device: Device): void {
 
 /** All nodes are here, and all disks are equal. */
 function hasNewestData(device: Device): boolean {
-  const {
-    now,
-    resource,
-    peerDevices,
-    known: { lastDiskUuid },
-  } = device;
+  const { now, resource, peerDevices, known } = device;
   if (now.disk !== DiskState.Outdated || resource.now.role !== Role.Secondary) return false;
   if (!resource.usesQuorum || !peerDevices.every(agrees)) return false;
   // A blank disk may have replaced the only one with newer data. Then only a diskless Primary's memory tells.
   const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
-  if (!hasFilledDisk && sameUuid(lastDiskUuid, currentUuidOf(device))) return true;
+  const hasSeenIt = [known.lastDiskUuid, known.followedUuid].some((uuid) =>
+    sameUuid(uuid, currentUuidOf(device)),
+  );
+  if (!hasFilledDisk && hasSeenIt) return true;
   return peerDevices.some(
     (peer) => hasLeftAsPrimary(peer) && (!hasFilledDisk || (!wantsBitmap(peer) && hasOurUuid(peer))),
   );

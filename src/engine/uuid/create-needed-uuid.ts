@@ -42,14 +42,16 @@ export function createNeededUuids({ devices }: Resource, done: Done): void {
 export const isPeerAttaching = ({ peerDevices }: Device): boolean =>
   peerDevices.some(({ session, now }) => session.peerAttaching || now.pdsk === DiskState.Negotiating);
 
+const mayWrite = ({ now, hasData }: Device): boolean => now.haveQuorum && hasData;
+
 function create(device: Device): void {
   whenClusterHasAnswered(device, () => {
     device.newUuid.takeReasons();
-    if (isPeerAttaching(device) || !device.now.haveQuorum || !device.hasData) return end(device, false);
+    if (isPeerAttaching(device) || !mayWrite(device)) return end(device, false);
     const former = currentUuidOf(device);
     newCurrentUuid(device, false, (isSettled) => {
       if (!isSettled) return end(device, false);
-      whenFollowed(device, former, () => whenClusterKnows(device, () => end(device, device.now.haveQuorum)));
+      whenFollowed(device, former, () => whenClusterKnows(device, () => end(device, mayWrite(device))));
     });
   });
 }
@@ -57,7 +59,7 @@ function create(device: Device): void {
 function end(device: Device, isSettled: boolean): void {
   // Another peer was lost meanwhile, and may have this UUID.
   if (isSettled && device.newUuid.takeReasons()) return create(device);
-  if (device.now.haveQuorum && beginToUse(device, () => end(device, isSettled))) return;
+  if (mayWrite(device) && beginToUse(device, () => end(device, isSettled))) return;
   const waiters = device.newUuid.end(isSettled);
   if (isSettled) needUuidForAbsentDisks(device.resource);
   device.resource.host.actions.newCurrentUuidSettled(device);
@@ -75,9 +77,7 @@ export const hasRefusedWrites = ({ device, peerNodeId, refusedWrite }: PeerDevic
 export function createUuidForLostPeer(connection: Connection, done: Done): void {
   const { resource } = connection;
 
-  const owing = resource.devices.filter(
-    ({ newUuid, hasData, now }) => newUuid.isNeeded && hasData && now.haveQuorum,
-  );
+  const owing = resource.devices.filter((device) => device.newUuid.isNeeded && mayWrite(device));
   // Under protocol A nothing is retained for resending: writes in the log may have completed, suspended or not.
   const isKept = resource.isSuspended && connection.options.protocol !== 'A';
   const lacks = hasWritesInLog(resource) || connection.peerDevices.some(hasRefusedWrites);

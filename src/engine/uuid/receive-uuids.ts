@@ -2,13 +2,13 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isStable, isSyncTarget } from '../facts/derived';
+import { isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { skippedUuids } from '../facts/unused-uuid';
 import { isAnnounced, sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
-import { type PeerUuids } from '../model/peer-uuids';
+import { assumeNewCurrent, type PeerUuids } from '../model/peer-uuids';
 import { committedDevice, committedState } from '../model/state-change';
 import { wakeStateWaiters } from '../model/waiters';
 import { hasNode, type NodeMask, nodesIn } from '../node-mask';
@@ -41,7 +41,8 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   }
   noteReportedUuid(peerDevice, received);
   noteReportedBasis(peerDevice, received);
-  if (crossedOurNewUuid(peerDevice, received)) received.currentUuid = device.exposedUuid;
+  if (crossedOurNewUuid(peerDevice, received))
+    assumeNewCurrent(received, device.exposedUuid, weakNodes(committedDevice(device), 'new'));
 
   const hasMovedOn = !sameUuid(peerDevice.uuids?.currentUuid ?? 0n, received.currentUuid);
   notePeerUuids(peerDevice, received);

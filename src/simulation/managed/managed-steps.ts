@@ -60,6 +60,8 @@ function add(node: ManagedNode): void {
 function replace(node: ManagedNode): void {
   const attachNew = (): void => {
     if (node.machine.holdsOpen(node.disk.path)) return;
+    // The other copy may have gone while the detach waited.
+    if (!canReplaceDisk(node)) return node.attach();
     node.disk.replace();
     node.needsFullSync = true;
     node.attach();

@@ -168,6 +168,27 @@ test.each([
     'three-disks-linstor',
     'luck 48351; lag a b 66 data,; lag a c 62 data,; wait, 79 ms; write,; fail b flushes 0.3, 35 ms; invalidate c, until packet 4; fail a writes 0.3; mend a,; mend b',
   ],
+  [
+    'three-disks-io-error',
+    'power-off c, 8600 ms; hang a, until packet 1; wait, 57000 ms; reload a; power-off b',
+  ],
+  [
+    'three-disks-linstor',
+    'lag c a 6.9,; freeze a, until c: Committing; crash a, 5000 ms; refuse-writes c, until change 4; crash b, 29 ms; thaw a, until b: quorum(; wait, 10 ms; mend c',
+  ],
+  [
+    'tiebreaker-linstor',
+    'slow-disk a 16,; half-reset a b, until a: -> Inconsistent; unplug c b, 12 ms; down a, until a: pdsk(; wait',
+  ],
+  ['two-disks-client-linstor', 'replace b, 0.15 ms; power-off a, 130 ms; reload c'],
+  [
+    'three-disks-io-error',
+    'slow-disk a 0.52,; lag a b 69,; lag a c 24,; slow-disk b 1.4,; lag b a 62 data,; lag b c 46,; slow-disk c 0.62,; lag c a 48 data,; lag c b 4.7 data,; wait, 340 ms; isolate a, until change 4; wait, 51 ms; heal a c,; slow-disk a 0.17,; lag a c 9.1 data,; slow-disk c 0.12,; lag c a 7.2 control,; jitter c a 8.1,; write,; wait, until completion 4; power-off b; fail a writes,; fail c writes',
+  ],
+  [
+    'three-disks-linstor',
+    'load seed=477 writers=8 burst=40 later=2 think=1 eager=1 flushes=0.15 fua=0.6 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=40 scatter=0 scattered=1; slow-disk a 0.54,; lag a b 2.3 data,; lag a c 0.66 data,; slow-disk b 0.39,; lag b a 6.7 control,; lag b c 3,; slow-disk c 0.19,; lag c a 8.6 data,; lag c b 2.2,; jitter c b 7.6,; crash a, until change 2; freeze a,; write,; freeze c, until change 2; crash b, until packet 1; thaw a, until a: quorum(; thaw c, until completion 3; fail c flushes 0.1, until change 4; freeze c, until change 22; down b, until change 4; slow-disk c 0.54,',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

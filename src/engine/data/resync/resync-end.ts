@@ -1,17 +1,17 @@
 /** The end of a resync (engine.md 12.6). */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { WhenDone } from '../../disk/disk-batch';
 import { flushBefore } from '../../disk/meta-data-target';
 import { hasNewerUuidThan } from '../../facts/data-trust';
-import { isSync, isSyncTarget, peerSays } from '../../facts/derived';
+import { isConnected, isSync, isSyncTarget, peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { missesOnePrimary } from '../../facts/far-primaries';
 import { syncAgain } from '../../handshake/resync-after-unstable';
 import { lineageOf, remembers, sameUuid } from '../../model/lineage';
 import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
-import { type PeerDevice } from '../../model/objects';
+import { type Connection, type PeerDevice } from '../../model/objects';
 import { readBitmapUuid } from '../../model/peer-uuids';
 import { type ResyncRun, type TargetRun } from '../../model/resync-run';
 import { hasNode, NO_NODES } from '../../node-mask';
@@ -24,6 +24,7 @@ import { adoptDiskState } from '../../state/raise-disk';
 import { changeState } from '../../state/transaction';
 import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
+import { whenAll } from '../../when-all';
 import { handleFlushError } from '../disk/disk-errors';
 import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './source-stability';
 
@@ -42,7 +43,7 @@ export function passEnded(run: TargetRun, again: () => void): void {
   const isOver = (): boolean => run.stage !== stage || life !== connection.io.life;
   const goOn = (): void => {
     if (isOver()) return;
-    requestPing(connection, () => {
+    whenAll(mustBeThere(peerDevice), requestPing, () => {
       if (!isOver()) finishAsTarget(run, again);
     });
   };
@@ -58,6 +59,16 @@ export function passEnded(run: TargetRun, again: () => void): void {
     ),
   );
 }
+
+/** A source that follows a Primary gives us all data only if that Primary writes to us too: it may have dropped us unnoticed. */
+const mustBeThere = (source: PeerDevice): readonly Connection[] =>
+  source.resource.connections.filter(
+    (one) =>
+      one === source.connection ||
+      (isConnected(one) &&
+        !peerSays(source, UUID_FLAG.STABLE) &&
+        (one.now.peerRole === Role.Primary || hasNode(source.uuids?.nodeMask ?? NO_NODES, one.peerNodeId))),
+  );
 
 function finishAsTarget(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
