@@ -13,13 +13,13 @@ export type Verdict =
   | 'completes'
   /** All requests fail, by `on-no-quorum` or `on-no-data-accessible`. */
   | 'fails'
-  /** A new current UUID is on its way to the disks, or to our stored vote. */
+  /** A new current UUID is still being stored, on the disks or in our stored vote. */
   | 'awaits-uuid'
   /** No UpToDate disk has the data. */
   | 'no-copy'
-  /** A disk lacks them and counts as UpToDate: it has returned meanwhile, or its node has yet to say that it has failed. */
+  /** A disk lacks the data but counts as UpToDate: it has returned meanwhile, or its node has not yet reported its failure. */
   | 'misses-a-copy'
-  /** A disk lacks them, and may have our current UUID. */
+  /** A disk lacks the data, and may have our current UUID. */
   | 'needs-uuid'
   | 'no-quorum';
 
@@ -31,14 +31,14 @@ const isStoringUuid = ({ newUuid, now, peerDevices, vote }: Device): boolean =>
 const isStoringOurUuid = (peer: PeerDevice): boolean =>
   hasYetToConfirmUuid(peer) && peer.now.pdsk === DiskState.UpToDate && isConnected(peer.connection);
 
-/** Of the peers, and our own unless an I/O error has made it Inconsistent. */
+/** Node ids (bits) of the UpToDate peers, plus our own if our disk is better than Inconsistent. */
 function goodDisks({ now, resource, peerDevices }: Device): number {
   let good = now.disk > DiskState.Inconsistent ? bitOf(resource.nodeId) : 0;
   for (const peer of peerDevices) if (peer.now.pdsk === DiskState.UpToDate) good |= bitOf(peer.peerNodeId);
   return good;
 }
 
-/** For a request that waits for no disk and no peer any more. `holding` and `lacking` are node ids, as bits, of disks. */
+/** Decides on a request whose disk I/O and acks are done. `holding` and `lacking`: node ids (bits) of disks with and without its data. */
 export function completionGate(device: Device, holding: number, lacking: number): Verdict {
   if (device.admission === 'fails') return 'fails';
   if (isStoringUuid(device)) return 'awaits-uuid';

@@ -1,7 +1,4 @@
-/**
- * May a disk be called UpToDate, or must it stay below (engine.md 2.3, the last three paragraphs)? Who raises it is listed in
- * sanitize-disk.ts.
- */
+/** Decides whether a disk may be UpToDate (engine.md 2.3, the last three paragraphs). sanitize-disk.ts lists what makes it UpToDate. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
@@ -10,7 +7,7 @@ import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/st
 import { MAX_NODES } from '../node-mask';
 import { missesOnePrimary } from './far-primaries';
 
-/** Its own data are out of reach, or will be as soon as the last request has left the disk. */
+/** The disk is detached, or will be as soon as its last request has finished. */
 export const isDetached = (disk: DiskState): boolean =>
   disk === DiskState.Diskless || disk === DiskState.Detaching || disk === DiskState.Failed;
 
@@ -18,10 +15,9 @@ export const isDetached = (disk: DiskState): boolean =>
 export const currentUuidOf = (device: Device): bigint => device.backing?.superblock.currentUuid ?? 0n;
 
 /**
- * False if a Primary peer without UpToDate data of its own works on other data than ours, or if we are a Primary that
- * has written to peers what this disk lacks. Stricter than engine.md 2.3: a diskless Primary's exposed UUID still
- * counts when it attaches a disk, which has to be synced first; and so does that of a diskless Secondary, if this disk
- * does not know it.
+ * False if a Primary peer without UpToDate data of its own uses other data than ours, or if we are a Primary that has written to peers what
+ * this disk lacks. Stricter than engine.md 2.3: a diskless Primary's exposed UUID still counts while it attaches a disk, which has to be
+ * resynced first. A diskless Secondary's exposed UUID counts too, if this disk does not know it.
  */
 export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
   if (holdsOlderData(node, side) || missesOnePrimary(node.device.resource)) return false;
@@ -40,7 +36,7 @@ export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
 const isOther = (device: Device, uuid: bigint): boolean =>
   uuid !== 0n && !sameUuid(uuid, currentUuidOf(device));
 
-/** Without its disk this node has followed a UUID that the disk does not know, and a disk that may have that UUID is missing. */
+/** While diskless, this node followed a UUID that its disk does not know, and a disk that may have that UUID is missing. */
 export const hasSeenNewerData = ({ device, peers }: DeviceChange, side: Side): boolean =>
   isUnknownTo(device, device.known.followedUuid) &&
   peers.some(
@@ -48,7 +44,7 @@ export const hasSeenNewerData = ({ device, peers }: DeviceChange, side: Side): b
       wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
   );
 
-/** A UUID that this disk has never had. One that we have created and taken back unused stands for the same data. */
+/** This disk has never had `uuid`. A UUID that we created and withdrew unused stands for the same data, so it counts as known. */
 export function isUnknownTo({ backing, known }: Device, uuid: bigint): boolean {
   if (backing === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
   const { currentUuid } = backing.superblock;
@@ -87,7 +83,7 @@ export function mayBeUpToDate(node: DeviceChange, side: Side): boolean {
   return true;
 }
 
-/** The exposed data, under a UUID that no peer has received. */
+/** `uuid` was created from the exposed UUID and no peer has received it, so both stand for the same data. */
 export function isUnwritten({ exposedUuid, known: { unannouncedUuid } }: Device, uuid: bigint): boolean {
   if (unannouncedUuid === undefined) return false;
   return sameUuid(unannouncedUuid.uuid, uuid) && sameUuid(unannouncedUuid.predecessor, exposedUuid);
@@ -106,28 +102,28 @@ export function holdsOlderData({ device, peers }: DeviceChange, side: Side): boo
 }
 
 /**
- * Without UpToDate data of its own a Primary works on what it has exposed. A peer that has something else, older mostly,
- * must not become the source of our disk, nor be treated as the data that the application has seen.
+ * A Primary without UpToDate data of its own depends on its exposed UUID. A peer with another UUID, usually an older one, must not become
+ * the sync source of our disk, nor be treated as having the data that the application has seen.
  */
 export function isOtherThanExposed(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, uuids } = peerDevice;
   const { disk } = device.now;
   if (resource.now.role !== Role.Primary || isDetached(disk) || disk >= DiskState.Consistent) return false;
   if (device.exposedUuid === 0n || uuids === undefined) return false;
-  // An Outdated disk with newer data would be our source, too.
+  // An Outdated disk with newer data would also become our sync source.
   const isAhead = peerDisk === DiskState.Outdated && hasNewerUuidThan(peerDevice, device.exposedUuid);
   if (peerDisk < DiskState.Consistent && !isAhead) return false;
   return !sameUuid(uuids.currentUuid, device.exposedUuid) && !isUnwritten(device, uuids.currentUuid);
 }
 
 /**
- * Blocks of a disk that is being attached count as missing while a peer is there to bring them. Not in its superblock: that peer may go
- * before anything is decided, and nobody else may have them.
+ * The doubtful blocks of an attaching disk count as missing only while an UpToDate peer can resync them. This is not stored in the
+ * superblock: that peer may disconnect before the handshake, and no other node may have the blocks.
  */
 export const isInDoubt = ({ device, peers }: DeviceChange, side: Side): boolean =>
   device.backing?.blocksInDoubt === true && hasUpToDatePeer(peers, side);
 
-/** A peer that is being lost still has the state of its disk when ours is decided. */
+/** A peer that is disconnecting still shows its old disk state when ours is decided, hence the check of `repl`. */
 const hasUpToDatePeer = (peers: readonly PeerDeviceChange[], side: Side): boolean =>
   peers.some((peer) => peer[side].pdsk === DiskState.UpToDate && peer[side].repl !== ReplicationState.Off);
 

@@ -33,8 +33,8 @@ export function hasAccessibleData(node: DeviceChange, side: Side): boolean {
 }
 
 /**
- * A peer has returned with the data that this diskless device exposes, and is about to report UpToDate. The quorum that
- * it brings comes a moment earlier. One that is still Outdated in its first state after the connect stays so.
+ * A peer has returned with the UUID that this diskless device exposes, and is about to report UpToDate; quorum returns a moment before
+ * that. A peer that is still Outdated in its first state after the connect stays Outdated, and is not waited for.
  */
 const awaitsData = (node: DeviceChange, side: Side): boolean =>
   !hasAccessibleData(node, side) &&
@@ -47,8 +47,8 @@ const awaitsData = (node: DeviceChange, side: Side): boolean =>
   );
 
 /**
- * Every new application request fails at once with EIO. Without quorum its own policy decides, also if all data went with it: what is to
- * be suspended the kernel module lets fail then.
+ * Every new application request fails at once with EIO. Without quorum, `on-no-quorum` decides even if the data are inaccessible too. The
+ * kernel module fails requests in that case although `on-no-quorum` says to suspend them.
  */
 export function failsRequests(change: StateChange, node: DeviceChange, side: Side): boolean {
   const { options } = change.resource;
@@ -60,8 +60,8 @@ export function failsRequests(change: StateChange, node: DeviceChange, side: Sid
 }
 
 /**
- * The state is about to change: new application requests wait. So they do, other than in the kernel, while a peer
- * attaches: what is written after it has compared, and before it is UpToDate, nobody would ever bring to it.
+ * New application requests wait, because the state is about to change. Unlike in the kernel module, they also wait while a peer attaches: a
+ * write after its UUID comparison and before it is UpToDate would never be resynced to it.
  */
 export function isUnstableForIo(node: DeviceChange, side: Side): boolean {
   const { disk } = node[side];
@@ -97,7 +97,7 @@ export function resyncSuspended(state: Readonly<PeerDeviceState>, device: Readon
 const isPrimaryNeighbour = (peer: PeerDeviceChange, side: Side): boolean =>
   peer[side].repl >= ReplicationState.Established && peer.link[side].peerRole === Role.Primary;
 
-/** We are Primary, or no established neighbour is: what we have is not being overtaken elsewhere. */
+/** We are stable if we are Primary or no established neighbour is: no other node is changing our data. */
 export function isStable(change: StateChange, node: DeviceChange, side: Side): boolean {
   if (change[side].role === Role.Primary) return true;
   return !node.peers.some((peer) => isPrimaryNeighbour(peer, side));
@@ -120,7 +120,7 @@ export function weakNodes(node: DeviceChange, side: Side): NodeMask {
   for (const peer of node.peers) {
     const { pdsk, repl } = peer[side];
     if (getsBitsOnly(repl)) continue;
-    // A Consistent peer takes no new UUID until it is known to be UpToDate. An Inconsistent one keeps that state while it is absent.
+    // A Consistent peer takes no new UUID until it is known to be UpToDate. An absent peer keeps the state Inconsistent, but gets no writes.
     const getsWrites =
       pdsk === DiskState.UpToDate || (pdsk === DiskState.Inconsistent && repl !== ReplicationState.Off);
     if (!getsWrites && pdsk !== DiskState.Negotiating) continue;
@@ -135,12 +135,12 @@ export const isSyncTarget = (repl: number): boolean =>
 /** A resync with us as source: running or paused. */
 export const isSyncSource = (repl: ReplicationState): boolean =>
   repl === ReplicationState.SyncSource || repl === ReplicationState.PausedSyncS;
-/** A full sync that was asked for is being prepared. */
+/** A requested full sync is being prepared. */
 export const isStartingSync = (repl: number): boolean =>
   repl === ReplicationState.StartingSyncS || repl === ReplicationState.StartingSyncT;
 export const isBitmapExchange = (repl: number): boolean =>
   repl === ReplicationState.WFBitMapS || repl === ReplicationState.WFBitMapT;
-/** The peer has our bitmap, or is getting it: it has to be told of bits that are set from now on. */
+/** We are sync target, Behind, or about to become sync target. */
 export const isOrBecomesSyncTarget = (repl: ReplicationState): boolean =>
   isSyncTarget(repl) ||
   repl === ReplicationState.StartingSyncT ||
@@ -167,7 +167,7 @@ export const isPausedSync = (repl: ReplicationState): boolean =>
 /** Timeout..TearDown: the transient reasons of a disconnect. */
 export const isDisconnectReason = (cstate: ConnectionState): boolean =>
   cstate >= ConnectionState.Timeout && cstate <= ConnectionState.TearDown;
-/** One direction of the link was up: a write goes to this peer (engine.md 10.3). */
+/** Writes are replicated to a peer in this state (engine.md 10.3). */
 export function shouldReplicate(state: Readonly<PeerDeviceState>): boolean {
   if (state.pdsk === DiskState.UpToDate) return true;
   if (state.pdsk !== DiskState.Inconsistent || !state.replication) return false;
@@ -182,6 +182,6 @@ export const isConnected = (connection: Connection): boolean =>
 
 export const isOpenReadOnly = ({ openCount, writable }: Device): boolean => openCount > 0 && !writable;
 
-/** A flag of the UUIDs that the peer sent last. */
+/** Tests a flag of the UUID packet that the peer sent last. */
 export const peerSays = ({ uuids }: PeerDevice, flag: bigint): boolean =>
   ((uuids?.flags ?? 0n) & flag) !== 0n;

@@ -1,4 +1,4 @@
-/** In which pieces a device wants to be written and discarded. Bytes. */
+/** Block size and request size limits of a device, in bytes. */
 import { ReplicationState } from '../../control/contract/states';
 import { agreedSectorSize } from '../../metadata/sector-size';
 import { FEATURE, LIMIT, maxBioSize as packetLimit, maxDiscardSize } from '../../wire/features';
@@ -18,7 +18,7 @@ export const largestOfPeers = ({ peerDevices }: Device): number =>
     ...peerDevices.map(({ now, sizes }) => (now.repl > ReplicationState.Off ? sizes.blockSize : 0)),
   );
 
-/** The largest of what was configured, the disk's sectors and what was agreed; without a disk, those of the disks that it writes to. */
+/** The largest of the configured, the disk's and the agreed block size. A diskless device uses its peers' in place of the last two. */
 export function logicalBlockSize(device: Device): number {
   const { options, backing } = device;
   if (backing === undefined) return Math.max(options.blockSize, largestOfPeers(device));

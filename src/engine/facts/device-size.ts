@@ -5,38 +5,38 @@ import { type BackingDevice } from '../disk/backing-device';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
 
-/** Smallest of the sizes that are known; 0 = none is. */
+/** The smallest of the known sizes; 0 if none is known. */
 export const smallest = (sizes: readonly number[]): number => {
   const known = sizes.filter((size) => size > 0);
   return known.length === 0 ? 0 : Math.min(...known);
 };
 
-/** Its sizes count while it is there, also when it has lost its disk meanwhile; what it once had does not bind it. */
+/** The sizes that a peer reported count while it is connected or in the handshake, even if it has lost its disk since. */
 export const tellsItsSize = (peer: PeerDevice): boolean =>
   peer.session.haveSizes && (peer.inHandshake || peer.connection.now.cstate >= ConnectionState.Connected);
 
-/** What the disks can hold that peers have detached and may attach again, as they told of it last; Infinity = there are none. */
+/** The smallest last reported size of the disks that connected peers have detached and may attach again; Infinity if there are none. */
 export const roomOnDetachedDisks = ({ peerDevices }: Device): number =>
   peerDevices
     .filter((peer) => peer.now.pdsk <= DiskState.Diskless && wantsBitmap(peer) && tellsItsSize(peer))
     .reduce((room, { sizes }) => (sizes.maxSize > 0 ? Math.min(room, sizes.maxSize) : room), Infinity);
 
-/** Has somebody a disk for this device whose size is not known now? `reached`: nodes that agreed to a size. */
+/** Does some node have a disk for this device whose size is unknown now? `reached`: the nodes that agreed to a size. */
 export function misses(device: Device, { superblock }: BackingDevice, reached: NodeMask): boolean {
   return superblock.peers.some(({ flags }, nodeId) => {
     if (nodeId === superblock.nodeId || hasNode(reached, nodeId)) return false;
     const peer = device.peerDevices.find((candidate) => candidate.peerNodeId === nodeId);
     if (peer !== undefined && !wantsBitmap(peer)) return false;
-    // A node that is diskless at the moment may attach again; unless it has ever told its size, that is not known.
+    // A diskless node may attach again, so it counts as unknown unless it has reported its disk's size.
     if (peer !== undefined && tellsItsSize(peer) && peer.sizes.maxSize > 0) return false;
     return (flags & PeerFlag.DEVICE_SEEN) !== 0;
   });
 }
 
 /**
- * What the device can be now: own disk, disks of peers that are there, the last agreed size, the configured size.
- * `agreedElsewhere`: the size of a peer with a disk, who may have agreed on it with nodes that are not here. Nodes that are here have
- * room for it as well: what they told us may be from before their disks grew.
+ * The possible size of the device, from our disk, the disks of connected peers, the last agreed size and the configured size.
+ * `agreedElsewhere` is the size in use on a peer with a disk, which may have agreed on it with absent nodes. Connected nodes are assumed to
+ * have space for it too, since their last report may predate the growth of their disks.
  */
 export function determineSize(device: Device, assumePeerHasSpace = false, agreedElsewhere = 0): number {
   const { backing } = device;
@@ -58,13 +58,13 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
 }
 
 /**
- * The largest size that a connected Primary or peer with a disk works with, 0 = there is none: such peers may have grown with nodes that
- * are away now, while we had no disk.
+ * The largest size in use on a connected Primary or peer with a disk; 0 if there is none. Such peers may have been resized, together with
+ * nodes that are absent now, while we were diskless.
  */
 export const sizeOfPeers = ({ peerDevices }: Device): number =>
   Math.max(0, ...peerDevices.filter(tellsItsSize).map(sizeInUse));
 
-/** A diskless Primary tells no new size after a resize, but we have taken part in that. */
+/** A diskless Primary reports no new size after a resize. We took part in that resize, so our own size is used. */
 function sizeInUse({ sizes, connection, device }: PeerDevice): number {
   if (sizes.dSize > 0) return sizes.cSize;
   return connection.now.peerRole === Role.Primary ? device.size : 0;

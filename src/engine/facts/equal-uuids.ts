@@ -1,4 +1,4 @@
-/** Blocks that are set out of sync although no handshake asks for a resync of them. */
+/** Out-of-sync bits between disks whose UUIDs alone would start no resync. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -35,7 +35,7 @@ export function hasBitsWithoutBitmapUuid({ device, peerNodeId, bitmapSlot }: Pee
   return slotBits(device, bitmapSlot) > 0;
 }
 
-/** One of two hosts has what the other one lacks. If it has crashed, that decides. */
+/** In a two-node cluster, our disk has writes that the peer lacks despite equal UUIDs. After a crash, the crash decides instead. */
 export const hasMoreThanUuidsSay = (peerDevice: PeerDevice): boolean =>
   !hasThirdNode(peerDevice) &&
   !peerDevice.device.crashedPrimary &&
@@ -43,8 +43,8 @@ export const hasMoreThanUuidsSay = (peerDevice: PeerDevice): boolean =>
   hasBitsWithoutBitmapUuid(peerDevice);
 
 /**
- * An Outdated disk may lack the out-of-sync blocks although the UUIDs are equal: it ended a resync unnoticed while its
- * source disconnected and kept writing. These bits are resynced first.
+ * An Outdated disk may lack the out-of-sync blocks although the UUIDs are equal: it finished a resync unnoticed while its source
+ * disconnected and kept writing. It becomes UpToDate only after these blocks are resynced.
  */
 export function waitsForBitmapResync({ peerDevice, old, new: now }: OpenPeerDeviceChange): boolean {
   if (now.pdsk !== DiskState.UpToDate || !peerDevice.connection.capabilities.resyncsEqualUuids) return false;

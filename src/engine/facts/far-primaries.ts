@@ -1,6 +1,6 @@
 /**
- * A far Primary is one that only other nodes reach. It writes without us, so a Secondary outdates its disk (engine.md 6.4). Two Primaries
- * that are far from each other may both have quorum: the one with the higher node id gives it up.
+ * A far Primary is one that only other nodes reach. Its writes miss us, so a Secondary outdates its disk (engine.md 6.4). Two Primaries
+ * that cannot reach each other may both have quorum: the one with the higher node id gives it up.
  */
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { directlyConnected, ownNode, type Resource } from '../model/objects';
@@ -15,11 +15,11 @@ export function neighbours(resource: Resource): NodeMask {
   return mask;
 }
 
-/** Those of a two-phase commit's Primaries that we have lost since it was prepared: they may be far, or dead. */
+/** The Primaries of a two-phase commit that we have lost since its prepare: they may be far Primaries, or dead. */
 export const lostSincePrepare = (resource: Resource, primaries: NodeMask): NodeMask =>
   primaries & resource.twopc.preparedAmong & complement(directlyConnected(resource));
 
-/** Sanitize: a Primary yields until it has shaken hands with the other one, or is demoted with data that may be old. */
+/** Part of sanitize: a Primary yields quorum until it connects to the other Primary. If it is demoted first, its disks become Outdated. */
 export function settleFarPrimaries(change: OpenChange): void {
   const state = change.new;
   const far = complement(neighbours(change.resource));
@@ -41,7 +41,7 @@ export const awaitsPrecedence = ({ now, usesQuorum, twopc, connections }: Resour
       cstate < ConnectionState.Connected && lastPeerRole === Role.Primary,
   );
 
-/** We get the writes of one Primary and miss those of another, although the first calls itself stable. */
+/** We get the writes of one Primary and miss those of another, although the first reports itself stable. */
 export const missesOnePrimary = ({ next, connections }: Resource): boolean =>
   next.role !== Role.Primary &&
   next.farPrimaries !== NO_NODES &&

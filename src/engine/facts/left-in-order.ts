@@ -1,6 +1,6 @@
 /**
- * A disk that was taken down while no node was Primary calls itself UpToDate. With the next disk that leaves, it would be a majority.
- * But if that one has a newer current UUID, the two have only Outdated data when they meet, so the Primary can go on without both.
+ * A disk that was taken down while no node was Primary still regards itself as UpToDate, and would form a majority with the next disk that
+ * leaves. But if that disk has a newer current UUID, both are Outdated when they meet, so the Primary can continue without both.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { slotOf, superblockOf } from '../model/meta-data';
@@ -24,7 +24,7 @@ const leadsWithOwnDisk = ({ resource, now }: Device): boolean =>
 const hasLeftInOrder = (peer: PeerDevice): boolean =>
   peer.now.pdsk === DiskState.DUnknown && peer.connection.leftInOrder && wantsBitmap(peer);
 
-/** A new current UUID is due, which such a disk will not get. */
+/** A new current UUID is needed, and a disk that was taken down in this way will not get it. */
 export const isAboutToLeaveBehind = (device: Device): boolean =>
   leadsWithOwnDisk(device) &&
   device.newUuid.isNeeded &&
@@ -43,7 +43,7 @@ export function disksOutdatedBy(leaving: PeerDevice): readonly PeerDevice[] {
   const { device } = leaving;
   if (!leadsWithOwnDisk(device) || !hasOurUuid(leaving)) return [];
   if (device.newUuid.isBeingCreated || predecessorOfUnused(device) !== undefined) return [];
-  // Every majority has a disk with our current UUID.
+  // Required: every majority includes a disk with our current UUID.
   const disks = device.peerDevices.filter(wantsBitmap);
   const current = disks.filter((peer) => peer.now.repl > ReplicationState.Off && hasOurUuid(peer));
   if (current.length + 1 < votesNeeded('majority', disks.length + 1)) return [];

@@ -1,4 +1,4 @@
-/** May requests of a device go on, and does its disk take writes? */
+/** Whether a device accepts new requests, and whether its disk accepts writes. */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
 
@@ -8,7 +8,7 @@ export const isBlocked = (device: Device): boolean =>
 export const takesRequests = ({ resource, io, admission }: Device): boolean =>
   admission === 'open' && resource.violation === undefined && io.suspendCount === 0;
 
-/** A disk that takes writes: what get_ldev is to the kernel. */
+/** The backing disk if it accepts writes; the counterpart of the kernel module's get_ldev. */
 export const writableBacking = (device: Device) =>
   device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;
 
@@ -23,14 +23,14 @@ const sendBuffer = ({ options }: Connection): number => Math.max(SEND_BUFFER, op
 export const isQueueFull = (connection: Connection): boolean =>
   connection.link.queuedDataBytes > sendBuffer(connection);
 
-/** Under protocol A no ack holds a writer back: a full send buffer does. A peer whose disk is slow stops reading (receive-buffers.ts). */
+/** Under protocol A only a full send buffer slows the writer. It fills when a peer with a slow disk stops reading (receive-buffers.ts). */
 export const isSendBufferFull = ({ peerDevices }: Device): boolean => peerDevices.some(holdsWriterBack);
 
 function holdsWriterBack({ connection, now, resource }: PeerDevice): boolean {
   const { options, link } = connection;
   if (options.protocol !== 'A' || connection.now.cstate !== ConnectionState.Connected) return false;
   if (resource.io.logLength > MOST_IN_LOG) return true;
-  // Only P_OUT_OF_SYNC is added to what was queued before, and to the data of a resync.
+  // Writes add only P_OUT_OF_SYNC here, on top of what was queued before and of resync data, so the limit is higher.
   if (now.repl === ReplicationState.Ahead || !now.replication)
     return link.queuedDataBytes > 4 * (sendBuffer(connection) + options.maxBuffers * 4096);
   return isQueueFull(connection);

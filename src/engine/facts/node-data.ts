@@ -16,13 +16,13 @@ import { skippedUuids } from './unused-uuid';
 import { getsBitsOnly } from './derived';
 
 export type NodeData =
-  /** It has our current UUID, and follows into the next one. */
+  /** The node has our current UUID, and will take the next one. */
   | 'current'
-  /** It does not follow, and nothing proves that it lacks our current UUID: it would be taken for having the next write. */
+  /** The node takes no new UUID, and may have our current one: it would be wrongly treated as having the next write. */
   | 'maybe-current'
-  /** A bitmap UUID proves that it is behind. */
+  /** A bitmap UUID proves that the node has older data. */
   | 'older'
-  /** It has no disk, and no bitmap slot. */
+  /** The node has no disk and no bitmap slot. */
   | 'none';
 
 export const hasOwnData = ({ now, backing }: Device): boolean =>
@@ -31,7 +31,7 @@ export const hasOwnData = ({ now, backing }: Device): boolean =>
 export const needsNewCurrentUuid = (device: Device): boolean =>
   hasOwnData(device) ? isNeededOnDisk(device) : isNeededWithoutDisk(device);
 
-// --- by our own disk
+// --- with an UpToDate disk of our own
 
 export function isNeededOnDisk(device: Device): boolean {
   const peer = peerKeepingItsUuid(device);
@@ -42,20 +42,20 @@ export function isNeededOnDisk(device: Device): boolean {
   );
 }
 
-/** A connected DRBD 8.4. It is the only peer. */
+/** A connected DRBD 8.4 peer, which takes no new current UUIDs. It is always the only peer. */
 export const peerKeepingItsUuid = ({ peerDevices }: Device): PeerDevice | undefined =>
   peerDevices.find(
     ({ now, connection }) => now.repl > ReplicationState.Off && !connection.capabilities.followsNewUuids,
   );
 
-/** As long as it gets our writes, or is being resynced to our UUID, a new one would part the two disks for nothing. */
+/** While the 8.4 peer gets our writes or is being resynced to our UUID, a new UUID would make the disks differ needlessly. */
 function isNeededBeside(peer: PeerDevice): boolean {
   const { repl } = peer.now;
   if (repl !== ReplicationState.Ahead && (repl > ReplicationState.Established || follows(peer))) return false;
   return dataByOwnDisk(peer.device, peer.peerNodeId) === 'maybe-current';
 }
 
-/** A node may have the current UUID, and no bitmap UUID is going to name it: only the history will. */
+/** A node may have the current UUID without a bitmap UUID recording that, so the UUID must enter the history. */
 export const isCurrentUnnamed = (device: Device): boolean =>
   isDay0(superblockOf(device)) || otherNodes(device).some((node) => mayHaveCaughtUp(device, node));
 
@@ -92,11 +92,11 @@ export function isOnlyCurrentDisk(device: Device): boolean {
   });
 }
 
-/** It takes a new current UUID when it is sent one. */
+/** The peer adopts a new current UUID that we send it. */
 export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
   !getsBitsOnly(repl) && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
 
-/** Its bitmap UUID is an older one, and yet it may have reached ours: unnoticed, by its own or a peer's report, or since no bit is set for it. */
+/** The node may have our current UUID despite its older bitmap UUID: unnoticed, by its own or a peer's report, or as no bit is set for it. */
 function mayHaveCaughtUp(device: Device, node: number): boolean {
   if (hasNode(device.known.mayBeOnCurrent, node)) return true;
   const { currentUuid, peers } = superblockOf(device);
@@ -115,16 +115,16 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
   );
 }
 
-/** An absent disk that our own meta-data call in sync: no write may complete without it. */
+/** An absent disk that is in sync according to our meta-data: no write may complete without it. */
 export const isAbsentAndInSync = ({ device, now, peerNodeId, bitmapSlot }: PeerDevice): boolean =>
   now.repl === ReplicationState.Off &&
   bitmapSlot >= 0 &&
   hasOwnData(device) &&
   device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n;
 
-// --- by the peers' disks
+// --- without one, from the peers' reports
 
-/** It stores the UUIDs of a Primary that has no data of its own. */
+/** An UpToDate, connected peer. It stores the data and the UUIDs of a Primary that has no data of its own. */
 export const servesData = ({ now }: PeerDevice): boolean =>
   now.repl >= ReplicationState.Established && now.pdsk === DiskState.UpToDate;
 
@@ -133,7 +133,7 @@ function isNeededWithoutDisk(device: Device): boolean {
   if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
   if (peerDevices.some(({ peerNodeId }) => hasNode(device.known.mayBeOnCurrent, peerNodeId))) return true;
   const servers = peerDevices.filter(servesData);
-  // Until a server has confirmed the exposed UUID, its report is of the one before, and no absent node can have got it from there.
+  // Until a peer has confirmed the exposed UUID, its report describes the previous one, and it cannot have passed the new one on.
   const isUnconfirmed = device.io.unconfirmedUuid !== undefined && servers.every(hasYetToConfirmUuid);
   if (isUnconfirmed && resource.options.onNoQuorum === 'suspend-io') return false;
   const reports = servers.flatMap(({ uuids }) => uuids ?? []);
@@ -141,7 +141,7 @@ function isNeededWithoutDisk(device: Device): boolean {
   if (data.includes('maybe-current')) return true;
   if (!options.intentionalDiskless && reports.some((report) => mayOwnDiskBeCurrent(device, report)))
     return true;
-  // As the kernel module: nothing shows that the present UUID has been in use without some node.
+  // As in the kernel module: nothing shows that the exposed UUID has already been in use without some node.
   return servers.length > 1 || (options.intentionalDiskless && !data.includes('older'));
 }
 
@@ -150,13 +150,13 @@ function dataByReports(peer: PeerDevice, reports: readonly PeerUuids[]): NodeDat
   const reported = reports.map(({ bitmapUuids }) => bitmapUuids[peer.peerNodeId] ?? 0n);
   const isBehind = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind';
   if (!wantsBitmap(peer)) return reported.every(isBehind) ? 'older' : 'none';
-  // A server that has never met this node keeps a bitmap for it, although it has the exposed UUID from us.
+  // A peer that has never met this node has a bitmap UUID for it, although the node got the exposed UUID from us.
   return reported.every((uuid) => isBehind(uuid) && !sameUuid(uuid, peer.device.exposedUuid))
     ? 'older'
     : 'maybe-current';
 }
 
-/** We have lost the node, or it has lost its disk. The target of a resync names the UUID that it is to reach: it may have since. */
+/** The peer was lost, or lost its disk, and may have the exposed UUID. A sync target reports its source's UUID, and may have it by now. */
 function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
   const { now, uuids, device } = peer;
   const hadIt = uuids !== undefined && sameUuid(uuids.currentUuid, device.exposedUuid);
@@ -166,7 +166,7 @@ function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
   return hadIt || (uuids?.currentUuid ?? 0n) === 0n;
 }
 
-/** The disk that we have detached, or that is being resynced. */
+/** Our own disk, detached or being resynced, may have the exposed UUID. */
 function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolean {
   const {
     exposedUuid,
@@ -183,11 +183,11 @@ function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolea
 
 // --- the disk that a Primary has lost
 
-/** It would be taken for having what is written from now on. */
+/** The lost disk has the exposed UUID, so it would be wrongly treated as having the writes from now on. */
 export const isLostDiskCurrent = ({ exposedUuid, known: { lostDiskUuid } }: Device): boolean =>
   lostDiskUuid !== 0n && sameUuid(lostDiskUuid, exposedUuid);
 
-/** The disk that is being attached is that one, and no write has completed without it: as when all disks run full at the same block. */
+/** The attaching disk is the lost one, and no write has completed without it, as when all disks run out of space at the same block. */
 export const holdsAllCompleted = (device: Device): boolean =>
   device.known.lostDiskUuid !== 0n && sameUuid(device.known.lostDiskUuid, currentUuidOf(device));
 

@@ -6,7 +6,7 @@ import { type Device, type Resource } from '../model/objects';
 /** Of more than ten openers those between the newest nine and the oldest are not named. */
 const NAMED = 9;
 
-/** What a refusal with `code` adds about all devices: openers are in the way of demotion, and of losing the data. */
+/** The openers of all devices, added to a refusal with `code`: openers prevent a demotion, and the loss of the last UpToDate data. */
 export const openerTexts = ({ devices }: Resource, code: number): readonly string[] =>
   code === StateCode.DeviceInUse || code === StateCode.NoUpToDateDisk ? devices.flatMap(openersOf) : [];
 
@@ -24,7 +24,7 @@ export function openersOf(device: Device): string[] {
   }
   return [head, ...texts];
 }
-/** In a log line: one, two, or the first and the last. */
+/** The openers for a log line: one, two, or the newest and the oldest. */
 export function openersInShort(device: Device): string {
   const newestFirst = [...device.io.openFiles].reverse();
   const [newest] = newestFirst;
@@ -36,7 +36,7 @@ export function openersInShort(device: Device): string {
   return ` [${one(newest)}${newestFirst.length > 2 ? ', ..., ' : ', '}${one(oldest)}]`;
 }
 
-/** For lists: the newest, as above. */
+/** The newest openers, as structured data. */
 export const deviceOpeners = ({ minor, vnr, resource, io }: Device): readonly DeviceOpener[] =>
   io.openFiles
     .slice(-NAMED)

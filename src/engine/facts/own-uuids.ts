@@ -1,12 +1,12 @@
-/** What we say of ourselves when UUIDs are compared (engine.md 5.4). */
+/** The UUIDs that this node presents in a comparison (engine.md 5.4). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 
 /**
- * Our current UUID, or that of the third node that we are being synced from: the one that we will have. A source that
- * waits for its turn may never resync us, but a Primary already reads and writes there, so a peer with our disk's old
- * data must not take itself for in sync.
+ * Our current UUID or, during a resync from a third node, that node's: the one that we will have. A paused resync may never run, so its
+ * source does not count, except on a Primary that already reads and writes there: a peer with our disk's old data must not regard itself as
+ * in sync with that Primary.
  */
 export function resolvedCurrent(
   device: Device,
@@ -27,7 +27,7 @@ const worksOn = ({ resource, exposedUuid }: Device, { now, uuids }: PeerDevice):
 export const resolvedCurrentUuid = (device: Device, towards: PeerDevice): bigint =>
   resolvedCurrent(device, towards).uuid;
 
-/** Something was changed since the peer was last told (engine.md 2.7 step 4a). */
+/** Our UUIDs have changed since they were last sent to the peer (engine.md 2.7 step 4a). */
 export function announcedUuidsChanged(peerDevice: PeerDevice): boolean {
   const { device } = peerDevice;
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {

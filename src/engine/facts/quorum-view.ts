@@ -52,7 +52,7 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
     const flags = slots[id]?.flags ?? 0;
     if (id === device.resource.nodeId) continue;
     const peer = node.peers.find((candidate) => candidate.peerDevice.peerNodeId === id);
-    // A diskless node has no slot, and is a tiebreaker all the same. A peer that is only being configured has none yet, and no vote.
+    // A diskless node has no slot but is still a tiebreaker. A peer that is still being configured has neither a slot nor a vote.
     if ((flags & KNOWN_NODE) === 0 && (peer === undefined || isBeingConfigured(peer, side))) continue;
     peers.push(peer ? configuredPeer(peer, side, flags, lost) : unconfiguredPeer(flags, id, lost));
   }
@@ -60,8 +60,8 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
 }
 
 /**
- * A diskless node may link two peers that do not see each other: one of them may be behind, and call itself UpToDate
- * because it does not know.
+ * A diskless node may be connected to two peers that do not see each other. One of them may have older data and, not knowing that, report
+ * UpToDate: it is counted as Outdated.
  */
 function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: PeerDeviceChange): QuorumPeer {
   const { uuids } = peerDevice;

@@ -12,13 +12,13 @@ export interface QuorumPeer {
   readonly allowRemoteRead: boolean;
   /** Its slot in our meta-data says PEER_OUTDATED. */
   readonly slotOutdated: boolean;
-  /** It belongs to a partition that is known not to include us. */
+  /** The peer belongs to a partition that is known not to include us. */
   readonly lost: boolean;
-  /** It left together with others, or is the only one that left last. */
+  /** The peer is among the nodes that left most recently, alone or together. */
   readonly leftLast: boolean;
-  /** It announced quorum in its last state word. */
+  /** The peer announced quorum in its last state word. */
   readonly quorate: boolean;
-  /** It has named no current UUID. */
+  /** The peer has reported no current UUID. */
   readonly knowsNoUuid: boolean;
 }
 export interface QuorumInput {
@@ -28,7 +28,7 @@ export interface QuorumInput {
   readonly intentionalDiskless: boolean;
   /** The computed quorum of the committed state; the tiebreaker keeps it, never grants it. */
   readonly quorumNow: boolean;
-  /** The tiebreaker's vote was ours in the committed state, with enough UpToDate disks for quorum or not. */
+  /** We had the tiebreaker's vote in the committed state, whether or not there were enough UpToDate disks for quorum. */
   readonly hadTiebreaker: boolean;
   /** `DeviceState.countedDisks` of the committed state. */
   readonly countedDisks: number;
@@ -41,9 +41,9 @@ export interface QuorumDecision {
   readonly byTiebreaker: boolean;
   /** We see enough UpToDate disks ourselves, and rely on no other vote, nor on a peer's report. */
   readonly byUpToDateDisks: boolean;
-  /** Of how many disks `quorum-minimum-redundancy` asks for a majority, or all. */
+  /** The number of disks to which `majority` or `all` in `quorum-minimum-redundancy` refers. */
   readonly countedDisks: number;
-  /** Why not: the info text of a refused promotion (V15). */
+  /** Why there is no quorum: the info text of a refused promotion (V15). */
   readonly text: string;
 }
 
@@ -70,7 +70,7 @@ function countConnected(counts: QuorumCounts, peer: QuorumPeer, hasDisk: boolean
   if (peer.pdsk === DiskState.Diskless && peer.intentionalDiskless) {
     counts.diskless++;
   } else if (peer.pdsk === DiskState.Diskless && !hasDisk) {
-    // Its disk has a vote. Whether it is needed those tell who have one (stricter than engine.md 3.1).
+    // The peer's detached disk has a vote. Only nodes with a disk can tell whether it is needed (stricter than engine.md 3.1).
     counts.unknown++;
   } else if (peer.pdsk === DiskState.UpToDate) {
     counts.upToDate++;
@@ -110,8 +110,8 @@ function countVoters(input: QuorumInput): QuorumCounts {
 }
 
 /**
- * The cluster split into halves, and a diskless node went with the other one: that half keeps its quorum (stricter than
- * engine.md 3.2, where both do).
+ * The cluster split into halves, and a tiebreaker left with the other half: only that half keeps quorum (stricter than engine.md 3.2, where
+ * both do).
  */
 function mayHaveTiebreaker({ peers }: QuorumInput, absent: number, visible: number): boolean {
   if (absent !== visible) return false;
@@ -128,7 +128,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   const visible = counts.upToDate + counts.present;
   const absent = counts.outdated + counts.quorumless + counts.unknown;
   let { unknown, quorumless } = counts;
-  // `all` says the same of them as of us: only one side can be the larger one (stricter than engine.md 3.2).
+  // Capped at a majority: with `all`, each side would otherwise discount the other as quorumless (stricter than engine.md 3.2).
   const needed = Math.min(
     votesNeeded(input.quorum, absent + visible),
     votesNeeded('majority', absent + visible),
@@ -140,13 +140,13 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   }
   const voters = unknown > 0 ? counts.outdated + quorumless + unknown + visible : visible;
   const quorumAt = votesNeeded(input.quorum, voters);
-  // A disk that returns to a node with quorum raises the number of copies only when it is one (other than in engine.md 3.2).
+  // While we have quorum, a returning disk raises the required number of copies only once it is UpToDate (unlike engine.md 3.2).
   const countedDisks = input.quorumNow
     ? Math.min(voters, Math.max(input.countedDisks, counts.upToDate))
     : voters;
   const minimumAt = votesNeeded(input.minimumRedundancy, countedDisks);
   const byOwnCount = visible >= quorumAt && counts.upToDate >= minimumAt;
-  // A peer may reach copies that a diskless node does not write to.
+  // A quorate peer may count copies that this diskless node does not write to, so the copies are counted here too.
   const hasOwnCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, counts.upToDate);
   const have = (counts.quoratePeers > 0 && hasOwnCopies) || byOwnCount;
   const byTiebreaker =
@@ -156,7 +156,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     visible === quorumAt - 1 &&
     counts.diskless >= votesNeeded('majority', counts.diskless + counts.missingDiskless) &&
     (input.quorumNow || input.hadTiebreaker);
-  // It replaces a vote, not a copy (stricter than engine.md 3.2).
+  // A tiebreaker replaces a vote, not a copy (stricter than engine.md 3.2).
   const disksBeside = Math.min(countedDisks, visible);
   const hasCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, disksBeside);
   return {

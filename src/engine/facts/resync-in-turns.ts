@@ -1,6 +1,6 @@
 /**
- * A resync of new storage to all peers at once would cost a Primary its quorum. So none is started, and the out-of-sync bits go to one
- * peer after the other, when the Primary can do without it (reconcile/due-resyncs.ts).
+ * Resyncing new storage to all peers at once would cost a Primary its quorum. So the resize starts no resync, and the peers are resynced
+ * one after the other, each when the Primary can do without it (reconcile/due-resyncs.ts).
  */
 import { ConnectionState, Role } from '../../control/contract/states';
 import { type Resource } from '../model/objects';

@@ -1,4 +1,4 @@
-/** Is there a node whose data cannot be overtaken while we sync from an unstable one (engine.md 5.11)? */
+/** Whether a stable sync source is available while we resync from an unstable one (engine.md 5.11). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../model/lineage';
@@ -14,7 +14,7 @@ function isEstablishedOrSyncs(repl: ReplicationState): boolean {
   );
 }
 
-/** Looks at `peer` (the unstable one) and at the other peers. */
+/** `peer` is the unstable source; the stable one is sought among the other peers. */
 export function hasStableSource(node: DeviceChange, peer: PeerDeviceChange, side: Side): boolean {
   const unstable = peer.peerDevice.uuids;
   const authoritative =
@@ -27,10 +27,10 @@ export function hasStableSource(node: DeviceChange, peer: PeerDeviceChange, side
     if (other.link[side].peerRole === Role.Primary && !peerDevice.connection.options.allowTwoPrimaries)
       return true;
     const stable = peerSays(peerDevice, UUID_FLAG.STABLE);
-    // A node that this Primary has left behind has nothing that would help.
+    // A node with another current UUID than the unstable source is of no use.
     if (unstable && peerDevice.uuids && !sameUuid(peerDevice.uuids.currentUuid, unstable.currentUuid))
       return false;
-    // One that is a target itself sees no Primary either, but what it has comes from a node that may see one.
+    // A node that is a sync target itself may report stable, but its data come from a node that may see a Primary.
     return isSyncTarget(other[side].repl) && stable && other[side].pdsk === DiskState.UpToDate;
   });
 }

@@ -1,19 +1,19 @@
 /**
- * A tiebreaker keeps quorum and never grants it. So that a restart of a daemon does not take quorum away, the tiebreaker tells a disk that
- * connects whether it has given its vote to nobody else since that disk last had quorum with it (twopc/keep-votes.ts).
+ * A tiebreaker keeps quorum and never grants it. So that a daemon restart does not cost quorum, the tiebreaker tells a connecting disk
+ * whether it has voted with any other disk since this one last had quorum with it (twopc/keep-votes.ts).
  */
 import { ReplicationState } from '../../control/contract/states';
 import { type Connection, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { isUnknownTo } from './data-trust';
 
-/** Cleared among the weak nodes of P_CURRENT_UUID. No node has this id, and a kernel module always sets it. */
+/** A bit among the weak nodes of P_CURRENT_UUID, clear if the vote was kept. No node has this id, and a kernel module always sets it. */
 const VOTE_IS_GONE = nodeBit(63);
 
 export function withKeptVote(peer: PeerDevice, weak: NodeMask): NodeMask {
   const { device, resource, peerNodeId } = peer;
   const isTiebreaker = device.options.intentionalDiskless && resource.usesQuorum;
-  // Disks that are here take part in the connect, and count that node again.
+  // Connected disks take part in the connect, and then count that node as a voter again.
   const isHere = (other: PeerDevice): boolean =>
     other === peer || !wantsBitmap(other) || other.now.repl !== ReplicationState.Off;
   const isKept =

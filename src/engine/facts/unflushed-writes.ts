@@ -1,4 +1,4 @@
-/** Writes that a peer has acknowledged, would lose with its power, and is not going to be sent again. */
+/** The peer has acknowledged writes that it would lose in a power failure, and that will not be resent. */
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../model/lineage';
@@ -19,8 +19,8 @@ export function hasUnflushed({ connection, device }: PeerDevice, isResent = true
     );
 }
 /**
- * Writes in flight that this connecting peer was never sent. A suspended resource may hold them for long, and a third
- * node may have resynced the peer to our UUID meanwhile: no bit is set for them yet.
+ * There are writes in flight that were never sent to this connecting peer. A suspended resource may hold them for long, and a third node
+ * may have resynced the peer to our UUID meanwhile; no bit is set for them yet.
  */
 export function hasUnsent({ connection, device }: PeerDevice): boolean {
   const bit = bitOf(connection.peerNodeId);
@@ -32,7 +32,7 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
       return true;
   return false;
 }
-/** It has refused a write, or was lost with some in its cache that it would lose with its power. */
+/** The peer has sent P_NEG_ACK, or was lost with unflushed writes in its cache. */
 export const hasLostWrites = ({ refusedWrite, connection, io, device }: PeerDevice): boolean =>
   refusedWrite !== undefined ||
   (!isConnected(connection) && io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid));
@@ -45,13 +45,13 @@ export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boo
       peer.connection !== lost && peer.now.pdsk === DiskState.UpToDate && peer.refusedWrite === undefined,
   );
 
-/** Is any write of the resource on its way? */
+/** Is any write of the resource still in the transfer log? */
 export const hasWritesInLog = (resource: Resource): boolean => resource.io.logHead !== undefined;
 
 export const wasRestarted = ({ uuids }: PeerDevice): boolean =>
   uuids !== undefined && (uuids.flags & UUID_FLAG.RECONNECT) === 0n;
 
-/** The connecting peer was restarted before it had flushed all retained writes that it acknowledged, and we cannot resend them. */
+/** The connecting peer was restarted before it had flushed all writes that it acknowledged, and we cannot resend them. */
 export function mayLackAcknowledged(peerDevice: PeerDevice): boolean {
   const { device, io } = peerDevice;
   if (!wasRestarted(peerDevice)) return false;
@@ -60,11 +60,11 @@ export function mayLackAcknowledged(peerDevice: PeerDevice): boolean {
   );
 }
 
-/** It has not said that it has stored the new current UUID of this diskless Primary. */
+/** The peer has not yet confirmed that it has stored this diskless Primary's new current UUID. */
 export const hasYetToConfirmUuid = ({ device, peerNodeId }: PeerDevice): boolean =>
   ((device.io.unconfirmedUuid?.awaited ?? 0) & bitOf(peerNodeId)) !== 0;
 
-/** A peer has refused a write and not said yet that it has lost its disk: until then it is wrongly treated as one that has everything. */
+/** A peer has sent P_NEG_ACK but not yet reported the loss of its disk: until then it is wrongly treated as having every write. */
 export const awaitsLossOfDisk = (device: Device): boolean =>
   device.peerDevices.some(
     ({ refusedWrite, now }) => refusedWrite !== undefined && now.pdsk === DiskState.UpToDate,

@@ -1,7 +1,7 @@
 /**
- * What a lost quorum leaves behind: writes that failed for the application because no peer acknowledged them, but are
- * on this disk. In engine.md 2.6 step 9 the flag is cleared as soon as quorum returns. We keep it: a peer that was away
- * meanwhile has the same current UUID and would count as in sync.
+ * After a loss of quorum, this disk may hold writes that failed for the application because no peer acknowledged them. In engine.md 2.6
+ * step 9 the flag for this is cleared as soon as quorum returns. We keep it: a peer that was absent meanwhile has the same current UUID and
+ * would count as in sync.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
@@ -9,7 +9,7 @@ import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type DeviceChange } from '../model/state-change';
 
-/** By its bitmap UUID it has our current UUID, but blocks are out of sync. */
+/** The peer has our current UUID according to its bitmap UUID, but blocks are out of sync. */
 export function lacksOurWrites(peerDevice: PeerDevice): boolean {
   const { device, peerNodeId } = peerDevice;
   const slot = device.backing?.superblock.peers[peerNodeId];

@@ -10,7 +10,7 @@ export function chainOf({ exposedUuid, known: { unusedUuids } }: Device): readon
   return unusedUuids.some((uuid) => sameUuid(uuid, exposedUuid)) ? unusedUuids : [];
 }
 
-/** Those that were taken back. An absent peer may have one of them: it must become an ancestor before anything is written. */
+/** The withdrawn UUIDs. An absent peer may have one of them, so each must become an ancestor before anything is written. */
 export function skippedUuids(device: Device): readonly bigint[] {
   const chain = chainOf(device);
   return chain.slice(chain.findIndex((uuid) => sameUuid(uuid, device.exposedUuid)) + 1);
@@ -24,7 +24,7 @@ export const equivalentUuids = (device: Device): readonly bigint[] => [
 
 /**
  * The predecessor of an unused current UUID is stored as the bitmap UUID of our own node id, which DRBD does not use. It is XORed with the
- * current UUID, so that it names nothing once a kernel module has used the disk and created another one.
+ * current UUID, so that it becomes invalid once a kernel module has used the disk and created another current UUID.
  */
 export const ownSlot = (device: Device): PeerSlot09 | undefined =>
   device.backing?.superblock.peers[device.resource.nodeId];

@@ -1,4 +1,4 @@
-/** Whose data count in the blocks that a verify has found different? Nothing is copied until the operator or a Primary decides that. */
+/** Which side wins in blocks that a verify found different. Nothing is resynced until the operator or a Primary decides. */
 import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../model/objects';
@@ -8,7 +8,7 @@ import { hasThirdNode } from './equal-uuids';
 export const differingBlocks = ({ device, peerNodeId }: PeerDevice): number =>
   device.backing?.differing.count(peerNodeId) ?? 0;
 
-/** What this node decides for the connection that is being made. A Primary that differs from two disks is likely the damaged one. */
+/** The side that this node chooses while connecting. A Primary that differs from two disks chooses none: it is likely the damaged one. */
 export function chosenAtConnect(peerDevice: PeerDevice): 'ours' | 'theirs' | undefined {
   const { connection, device, resource, peerNodeId } = peerDevice;
   if (differingBlocks(peerDevice) === 0) return undefined;
@@ -20,7 +20,7 @@ export function chosenAtConnect(peerDevice: PeerDevice): 'ours' | 'theirs' | und
 export const peerDiscards = (peerDevice: PeerDevice): boolean =>
   peerSays(peerDevice, UUID_FLAG.DISCARD_MY_DATA);
 
-/** A kernel module keeps the findings in its bitmap. Its bits are just these, and it has not chosen a side either. */
+/** A kernel peer keeps a verify's findings in its bitmap. True if it has no other bits set, and has not chosen a side either. */
 export function peerBitsAwaitChoice(peerDevice: PeerDevice, peerRole: Role): boolean {
   if (peerDevice.uuids?.dirtyBits !== differingBlocks(peerDevice) || peerDiscards(peerDevice)) return false;
   return peerRole !== Role.Primary || hasThirdNode(peerDevice);

@@ -20,7 +20,7 @@ const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
   vote.uuid !== 0n &&
   relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
 
-/** No disk knows the vote: there is none, the disks have been set back or made anew, or nothing was written under it. */
+/** No disk knows the UUID of the vote: there is no vote, the disks were restored or recreated, or nothing was written under that UUID. */
 function isVoteVoid(device: Device): boolean {
   const { options, now, vote, peerDevices } = device;
   const isSeen =
@@ -33,7 +33,7 @@ function isVoteVoid(device: Device): boolean {
 const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
   now.repl > ReplicationState.Off && connection.now.peerRole === Role.Primary && session.peerQuorate;
 
-/** The UUID that the vote is to name now. */
+/** The UUID that the stored vote should hold now. */
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;
   if (hasOwnData(device))
@@ -52,8 +52,8 @@ export function uuidToVoteFor(device: Device): bigint {
 }
 
 /**
- * Of a peer that connects or attaches. One that has quorum without us is not held up: an operator has forced it, or others have voted.
- * A node without data and without a vote may have been that majority's witness, so it waits until it has seen every disk, and then takes the newest.
+ * Whether to refuse a peer that connects or attaches. A peer with quorum is accepted: an operator has forced it, or others have voted. A
+ * node without data or vote may have been part of the last majority, so it waits until it has seen every disk, then takes the newest.
  */
 export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, session } = peer;
@@ -72,13 +72,13 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   return !isVoteVoid(device) || (!hasNewest && isOlder(peer.uuids?.currentUuid));
 }
 
-/** In the handshake, by its own disk or by its exposed UUID. */
+/** The handshake itself outdates an older disk, because our disk or our exposed UUID has the UUID of the vote. */
 const outdatesOlderDisks = (device: Device): boolean =>
   device.backing === undefined
     ? sameUuid(device.exposedUuid, device.vote.uuid)
     : device.now.disk >= DiskState.Outdated && ownDiskKnowsVote(device);
 
-/** A disk that is in touch may become UpToDate before our own has stored that it is a voter again, or after ours has failed. */
+/** An absent disk whose link is up may become UpToDate before our disk has stored that it is a voter again, or after our disk has failed. */
 export function doubtsAbsence({ backing, now, options, peerDevices, vote }: Device): boolean {
   const disks = peerDevices.filter(wantsBitmap);
   if (backing === undefined || now.disk < DiskState.Inconsistent)

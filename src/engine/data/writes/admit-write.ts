@@ -1,4 +1,4 @@
-/** The way of an application's write to its submission: admission, conflicts, activity log (engine.md 10.1, 10.2). */
+/** The steps of an application write before its submission: admission, conflicts, activity log (engine.md 10.1, 10.2). */
 import { DiskState, Role } from '../../../control/contract/states';
 import { isBlocked, isSendBufferFull, takesRequests, writableBacking } from '../../facts/may-write';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
@@ -14,12 +14,12 @@ import { answer, releaseExtents } from './complete-write';
 import { giveUpRetained } from './retained-data';
 import { localDone, submit } from './submit-write';
 
-/** The data is UpToDate on some disk: what a write needs. */
+/** A write needs at least one UpToDate disk, ours or a peer's. */
 export const hasUpToDateDisk = (device: Device): boolean =>
   device.now.disk === DiskState.UpToDate ||
   device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
 
-/** Begins a request, or tries again to. In every case it completes in a later task. */
+/** Starts a write, or retries one that had to wait. It never completes before this function returns. */
 export function startWrite(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
@@ -39,7 +39,7 @@ export function startWrite(request: WriteRequest): void {
     answer(request, Errno.EIO);
   } else admit(request);
 }
-/** Milliseconds. A stream tells only when it is nearly empty, and the link would be idle by then. */
+/** Polling interval in milliseconds. A stream signals only when it is nearly empty, and the link would be idle by then. */
 const LOOK_AT_SEND_BUFFER = 2;
 
 function awaitNetwork(request: WriteRequest): void {
@@ -101,7 +101,7 @@ function startAgain(request: WriteRequest): void {
   if (request.repeats) request.device.io.toResend.push(request);
   else startWrite(request);
 }
-/** What the application has been told to be written is written again, before anything else. */
+/** Resends the retained writes, which the application has seen complete, before any other request. */
 export function resendRetained(device: Device): void {
   const { io, resource } = device;
   if (io.toResend.length === 0) return;

@@ -21,10 +21,10 @@ import { bitOf } from '../../node-mask';
 import { mayHaveLostCache, noteFlushFailed } from './own-cache';
 
 export class AppFlush implements WaitingFlush, Task {
-  /** Position in the write stream: completed writes lie before it, except those that have been resent since. */
+  /** Position in the write stream: the writes completed before this flush lie before it, unless they have been resent since. */
   private readonly askedAt: number;
   private local: LocalFlush | undefined;
-  /** Undefined until it completes. */
+  /** Undefined until the flush completes. */
   private error: ErrnoCode | undefined;
 
   constructor(
@@ -46,19 +46,19 @@ export class AppFlush implements WaitingFlush, Task {
     const outcome = this.error === undefined ? this.outcome() : undefined;
     if (outcome === undefined) return;
     const { resource } = this.device;
-    // Now a promise rests on the peers alone: the disk that has failed is not current any more.
+    // This flush succeeds on the peers' copies alone, so our failed disk no longer counts as having all completed writes.
     if (outcome === 0 && mayHaveLostCache(this.device)) noteCompletedWrite(this.device, false);
     this.error = outcome;
     resource.io.flushes.splice(resource.io.flushes.indexOf(this), 1);
     resource.host.ports.scheduler.soon(this);
   }
-  /** As a task: answers the application. */
+  /** Runs as a task, and reports the result to the application. */
   run(): void {
     if (this.error !== 0) noteFlushFailed(this.device);
     this.waiter.onIoDone(this.error ?? Errno.EIO);
   }
 
-  /** 0 or an errno; undefined: not yet. */
+  /** 0 or an errno; undefined while the flush has to wait. */
   private outcome(): ErrnoCode | undefined {
     const { device } = this;
     if (device.admission === 'fails') return Errno.EIO;
@@ -75,7 +75,7 @@ export class AppFlush implements WaitingFlush, Task {
     if (backing === undefined) return Errno.EIO;
     if (this.local?.backing !== backing) this.local = new LocalFlush(this.device, backing, this);
     const { error } = this.local;
-    // After an error that counts the disk is about to be detached.
+    // After any error but "unsupported" the disk is about to be detached, and the flush waits for that.
     return error === 0 || (error !== undefined && flushUnsupported(error)) ? error : undefined;
   }
 
@@ -102,7 +102,7 @@ export class AppFlush implements WaitingFlush, Task {
   }
 }
 
-/** They may have the last writes of an earlier Primary, or of this one before its daemon was restarted, only in their caches. */
+/** Absent disks may hold the last writes of an earlier Primary, or of this one before a daemon restart, only in their caches. */
 function absentSincePromotion({ resource, hasWritten, backing, options, peerDevices }: Device): number {
   if (hasWritten || !resource.usesQuorum) return 0;
   let absent = backing === undefined && !options.intentionalDiskless ? bitOf(resource.nodeId) : 0;
@@ -113,7 +113,7 @@ function absentSincePromotion({ resource, hasWritten, backing, options, peerDevi
 
 /** The flush of our own disk. */
 class LocalFlush implements DiskWaiter {
-  /** Undefined: under way. */
+  /** Undefined while the flush is in flight. */
   error: ErrnoCode | undefined;
   constructor(
     private readonly device: Device,

@@ -64,8 +64,8 @@ export function completeConfirmed(resource: Resource): void {
   lookAtFlushes(resource);
 }
 /**
- * They fail, or the application gets what those peers said that are still there (2.6 step 12). If there is another reason to suspend I/O
- * they wait for the end of that.
+ * Stops waiting for the UUID's confirmation: the withheld writes fail, or complete on the acks of the peers that are still connected (2.6
+ * step 12). If I/O is suspended for another reason, they keep waiting until it resumes.
  */
 export function giveUpConfirmation(resource: Resource): void {
   if (resource.isSuspended && !resource.now.failIo) return;
@@ -95,10 +95,10 @@ export function retire(resource: Resource): void {
   if (resource.io.flushRequests.length > 0) completeFlushes(resource);
 }
 
-/** Stricter than the kernel module: what only a target of a resync has is lost when it gets the rest. */
+/** Sync targets do not count, unlike in the kernel module: the resync may overwrite a write that only the target has. */
 const okAtPeers = ({ okMask, partialMask }: WriteRequest): number => okMask & ~partialMask;
 
-/** A lost peer may have lost power, and with it what it had acknowledged. The kernel module counts it all the same. */
+/** A lost peer's ack does not count, unlike in the kernel module: the peer may have lost power, and the write with it. */
 function verdictOn(request: WriteRequest): Verdict {
   const { device, backing, localOk, okMask } = request;
   const own = device.options.intentionalDiskless && !localOk ? 0 : bitOf(device.resource.nodeId);
@@ -110,7 +110,7 @@ function verdictOn(request: WriteRequest): Verdict {
   return completionGate(device, okAtPeers(request) | (isOnOwnDisk ? own : 0), lacking);
 }
 
-/** Undefined: it waits. A write that cannot wait here, because it would hold up a resync or an attach, starts afresh. */
+/** Undefined: the write keeps waiting. If waiting here would block a resync or an attach, a verdict is returned and the write restarts. */
 function outcomeOf(request: WriteRequest): Verdict | undefined {
   const { device } = request;
   if (isWithheld(device)) return undefined;
@@ -122,7 +122,7 @@ function outcomeOf(request: WriteRequest): Verdict | undefined {
   return verdict;
 }
 
-/** The engine's own check of the gate, by the meta-data. */
+/** Invariant check: verifies the completion gate's verdict against the meta-data. */
 function isSound({ device, okMask }: WriteRequest): boolean {
   const { resource } = device;
   for (const peer of device.peerDevices)
@@ -161,16 +161,16 @@ export function answer(request: WriteRequest, error: ErrnoCode): void {
   request.device.resource.host.ports.scheduler.soon(request);
 }
 
-/** Done on every peer that could do it: bits, extents, peer ack. */
+/** All peers are done with the write: updates the bitmap, releases its activity log extents and queues the peer ack. */
 function finishWrite(request: WriteRequest): void {
   const { device } = request;
-  // Its last barrier ack may have come, or its last peer have gone, along with that of an earlier one.
+  // The write may have got its last barrier ack, or lost its last peer, together with an earlier write.
   becameSafe(request);
   if (request.stage === 'postponed') {
-    // It may fail when it is tried again, and has changed our disk all the same.
+    // The retry may fail, but this attempt has already changed our disk.
     if (request.localOk) applyBits(request);
     releaseExtents(request);
-    // No second attempt follows: the peers that have it must set out-of-sync bits for those that do not.
+    // No retry follows, so the peers that have the write must set out-of-sync bits for those that lack it.
     if (isToFail(device)) notePeerAck(request);
     startAfresh(request.successor());
     return;
@@ -183,13 +183,13 @@ function finishWrite(request: WriteRequest): void {
 const isToFail = ({ resource, admission }: Device): boolean =>
   admission === 'fails' || resource.now.role !== Role.Primary;
 
-/** Slots of nodes that have it stay or are cleared; all others, unconfigured nodes included, are set. */
+/** Bits of the nodes that have the write are left alone or cleared; those of all others, unconfigured nodes included, are set. */
 function applyBits(request: WriteRequest): void {
   const { backing } = request;
   if (backing === undefined) return;
   const { bitmap, superblock } = backing;
   let settled = 0;
-  // The lowest bit of what is left, node by node.
+  // Iterates over the node ids in the mask, lowest first.
   for (let left = request.localOk ? request.okMask : 0; left !== 0; left &= left - 1) {
     const nodeId = 31 - Math.clz32(left & -left);
     const slot = superblock.peers[nodeId]?.bitmapIndex ?? -1;

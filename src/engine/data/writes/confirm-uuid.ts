@@ -15,7 +15,7 @@ const isBefore = (epoch: number, other: number): boolean => ((epoch - other) | 0
 
 const suspendsWithoutQuorum = ({ options }: Resource): boolean => options.onNoQuorum === 'suspend-io';
 
-/** The UUID was announced. Writes in flight wait for it too: a peer that has them may lose power, and would look no newer than one that lacks them. */
+/** Called once the UUID is sent. Writes in flight wait too: after a power loss, a peer with them would look no newer than one without. */
 export function awaitUuidConfirmation({ resource, io, peerDevices }: Device): void {
   const peers = peerDevices.filter(({ now }) => now.repl >= ReplicationState.Established);
   io.unconfirmedUuid = {
@@ -31,7 +31,7 @@ export function noteUuidConfirmed({ device: { io }, peerNodeId }: PeerDevice): v
 export function stopAwaitingConfirmation({ io }: Device): void {
   io.unconfirmedUuid = undefined;
 }
-/** Its writes wait until they are durable, whatever the peers said. */
+/** While the UUID is unconfirmed, the device's writes complete only when they are durable, not when they are acknowledged. */
 export const isWithheld = ({ io }: Device): boolean => io.unconfirmedUuid !== undefined;
 
 /** A barrier ack: a peer that has flushed a write that followed the UUID has stored the UUID too. */
@@ -72,11 +72,11 @@ function hasWithheld(device: Device): boolean {
     if (request.device === device) return true;
   return false;
 }
-/** A peer that has just come back is not yet known to have what was withheld: it is sent again first. */
+/** A peer that has just reconnected is not yet known to have the withheld writes: they are resent first. */
 const hasUpToDateDisk = ({ now, peerDevices }: Device): boolean =>
   now.disk === DiskState.UpToDate ||
   peerDevices.some((peer) => isConnected(peer.connection) && peer.now.pdsk === DiskState.UpToDate);
-/** Still there, and has not made all of it durable. Lost peers do not count. */
+/** A connected peer has yet to make the UUID or the withheld writes durable. Lost peers do not count. */
 const holdsUpConfirmation = (peer: PeerDevice): boolean =>
   isConnected(peer.connection) &&
   peer.connection.options.protocol === 'C' &&

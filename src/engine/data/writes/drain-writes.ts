@@ -25,8 +25,8 @@ function hasWritesUnderWay(device: Device): boolean {
 }
 
 /**
- * New writes wait from now on. `done` is called when the others are done, barriers included, except those that a
- * suspended resource retains. Returns what admits new writes again.
+ * Blocks new writes, and calls `done` when those in flight have finished, barrier acks included; writes that a suspended resource retains
+ * are not waited for. Returns the function that unblocks writes.
  */
 export function drainWrites(device: Device, done: () => void): () => void {
   const { resource } = device;
@@ -41,7 +41,7 @@ export function drainWrites(device: Device, done: () => void): () => void {
   return release;
 }
 
-/** New requests wait until the result is called. */
+/** New requests wait until the returned function is called. */
 export function holdRequests(device: Device): () => void {
   const { resource, io } = device;
   io.suspendCount++;

@@ -1,7 +1,7 @@
 /**
- * The flush before the end of a resync (engine.md 12.5, wire-protocol.md 10.7, protocol 123 and later): the target has
- * to know of every write that its Primaries began before the resync, also of those that only a third node can tell of.
- * It asks the Primaries; each answers, and lets its peers answer, when all that was written until then is settled.
+ * The flush before the end of a resync (engine.md 12.5, wire-protocol.md 10.7, protocol 123 and later). The sync target must learn of every
+ * write that a Primary began before the resync, including those that only a third node can report. So it asks the Primaries; each replies,
+ * and has its peers reply, once all its earlier writes have left the transfer log.
  */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { NO_VOLUME } from '../../../wire/features';
@@ -20,7 +20,7 @@ const isPrimaryToAsk = (connection: Connection): boolean =>
 
 // --- the target of a resync
 
-/** Answers are awaited: the pass does not end. */
+/** Replies are outstanding, so the resync cannot end yet. */
 export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
 /** Deferred (engine.md 2.7 step 6): a resync began or got replication, or a peer that had yet to reply is gone. */
@@ -36,7 +36,7 @@ export function followFlushes(change: StateChange): void {
   if (begins) askPrimaries(resource);
 }
 
-/** A Primary forwards the request only to the nodes that it is connected with just then: it is repeated, at growing intervals. */
+/** A Primary forwards the request only to the nodes connected at that moment, so the request is repeated at growing intervals. */
 const FIRST_REPEAT_MILLISECONDS = 2000;
 
 function askPrimaries(resource: Resource, patience = FIRST_REPEAT_MILLISECONDS): void {
@@ -90,7 +90,7 @@ function settle(resource: Resource, primaryNode: number, mask: number): void {
   else flushExpected.delete(primaryNode);
 }
 
-/** P_FLUSH_REQUESTS_ACK. True: that was the last one, runs may end. */
+/** P_FLUSH_REQUESTS_ACK. After the last outstanding one, returns the resyncs that may now end. */
 export function flushAcked(from: Connection, sequence: number, primaryNode: number): TargetRun[] {
   const { resource } = from;
   const { io } = resource;
@@ -138,9 +138,9 @@ function sendAck({ link }: Connection, flushSequence: number, primaryNodeId: num
   link.sendData({ type: 'P_FLUSH_REQUESTS_ACK', volume: NO_VOLUME, flushSequence, primaryNodeId });
 }
 
-// --- the others
+// --- the Primary's other peers
 
-/** P_FLUSH_FORWARD: the peer acks before it were acted on, and what followed from them is on its way. */
+/** P_FLUSH_FORWARD: the earlier peer acks have been processed, and the packets that they caused are already queued. */
 export function flushForwarded(primary: Connection, flushSequence: number, initiator: number): void {
   const connection = primary.resource.connectionTo(initiator);
   if (connection !== undefined && takesPart(connection))

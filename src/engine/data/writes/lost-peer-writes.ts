@@ -1,4 +1,4 @@
-/** Writes under way when the connection to a peer is lost, comes back, or does not (engine.md 6.1, 10.6). */
+/** What happens to writes in flight when a peer disconnects, returns, or stays away (engine.md 6.1, 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
@@ -10,7 +10,7 @@ import { retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 import { type PeerDeviceChange } from '../../model/state-change';
 
-/** The peer's part of every write that is not durable there has failed. */
+/** Treats every write that is not yet durable on the peer as failed there. */
 export function loseRequests(connection: Connection): void {
   const { resource, io } = connection;
   io.sentWrites.closeEpoch();
@@ -26,7 +26,7 @@ export function losePart(connection: Connection, request: WriteRequest): void {
     retainForResend(request);
   if (request.stopAwaitingAck(bit)) request.device.peerDeviceOf(connection.peerNodeId)?.io.countPending(-1);
   request.giveUp(bit);
-  // No disk has refused it: one that has returned meanwhile may take it.
+  // No disk has the write, but none refused it either: it restarts, since a disk may have returned meanwhile.
   if (!request.completed && isOnNoDisk(request)) request.enter('restarts');
 }
 const isOnNoDisk = ({ localOk, localPending, okMask, pendingMask, partialMask }: WriteRequest): boolean =>
@@ -58,7 +58,7 @@ function doubtIncomplete({ resource, peerNodeId }: Connection): void {
   }
 }
 
-/** Bits of every write that the peer has not made durable, before the bitmap is sent to it (engine.md 2.7 4e). */
+/** Sets the bits of every write that the peer has not made durable, before the bitmap is sent to it (engine.md 2.7 4e). */
 export function setUnflushedOutOfSync(peerDevice: PeerDevice): void {
   const { device, bitmapSlot, connection } = peerDevice;
   const bitmap = device.backing?.bitmap;
@@ -70,7 +70,7 @@ export function setUnflushedOutOfSync(peerDevice: PeerDevice): void {
   }
 }
 
-/** Some write waits for the disk, or for a peer that is there. */
+/** Some write waits for our disk, or for a connected peer. */
 export function hasIncompleteWrites(resource: Resource): boolean {
   const connected = connectedNodes(resource);
   for (let request = resource.io.logHead; request; request = request.next)
@@ -79,8 +79,8 @@ export function hasIncompleteWrites(resource: Resource): boolean {
 }
 
 /**
- * The connection is lost while I/O is suspended. What the peer acknowledged it may still lose with its power, and our disk is where the
- * application looks: the writes are not sent again. The peer is brought them when it returns.
+ * The connection is lost while I/O is suspended, and the peer may still lose acknowledged writes in a power failure. Our disk has them and
+ * serves the application, so they are set out of sync instead of being resent.
  */
 export function setUnflushedBits({ io, peerNodeId }: Connection): void {
   const bit = bitOf(peerNodeId);
@@ -91,13 +91,13 @@ export function setUnflushedBits({ io, peerNodeId }: Connection): void {
   }
 }
 
-/** The connection is lost. Its writes are retained for it, or about to be forgotten. */
+/** On connection loss, records the exposed UUID if the peer may lack writes that will not be resent. */
 export function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void {
   for (const peerDevice of peerDevices)
     if (hasUnflushed(peerDevice, areRetained)) peerDevice.io.unflushedUuid = peerDevice.device.exposedUuid;
 }
 
-/** Only the end of another connection outdates that note. A failed attempt to connect does not. */
+/** `unflushedUuid` is cleared only when the next connection ends, not by a failed attempt to connect. */
 export function forgetUnflushed({ peerDevice, old, new: now }: PeerDeviceChange): void {
   if (old.repl !== ReplicationState.Off && now.repl === ReplicationState.Off)
     peerDevice.io.unflushedUuid = 0n;

@@ -26,7 +26,7 @@ export function mayHaveLostCache(device: Device): boolean {
   return !cachedOn.isFlushedSince(cachedMark);
 }
 
-/** A peer was lost, or its disk has failed, with completed writes in its cache, and others may have taken its data for ours since. */
+/** A peer was lost, or its disk failed, with completed writes in its cache, and its data may have been treated as equal to ours since. */
 const mayPeersLackWrites = ({ peerDevices, exposedUuid, backing }: Device): boolean =>
   peerDevices.some(({ io, refusedWrite, reportedUuid }) => {
     const lacking = refusedWrite === 'completed' ? reportedUuid.uuid : io.unflushedUuid;
@@ -34,7 +34,7 @@ const mayPeersLackWrites = ({ peerDevices, exposedUuid, backing }: Device): bool
     return lacking !== 0n && (sameUuid(lacking, exposedUuid) || sameUuid(lacking, stored));
   });
 
-/** It only lost the connection, or its daemon, and with the exposed UUID it has acknowledged every completed write. */
+/** The returning peer lost only its connection or its daemon, not its cache, and had acknowledged every completed write. */
 const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): boolean =>
   old.pdsk !== DiskState.UpToDate &&
   now.pdsk === DiskState.UpToDate &&
@@ -43,7 +43,7 @@ const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): 
   peerSays(peerDevice, UUID_FLAG.RECONNECT) &&
   !peerMayLackWrites(peerDevice);
 
-/** After every change of state. With an UpToDate peer nothing is in doubt: it has all completed writes, and resyncs the disk. */
+/** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
 export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
   const { io, resource } = device;
   if (resource.now.role !== Role.Primary) {
@@ -77,7 +77,7 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
 export function noteDroppedWrite({ io }: Device): void {
   io.flushFails = 'once';
 }
-/** The application knows now. */
+/** The application has seen the error, so later flushes may succeed. */
 export function noteFlushFailed({ io }: Device): void {
   io.flushFails = undefined;
 }

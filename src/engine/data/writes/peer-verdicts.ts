@@ -1,4 +1,4 @@
-/** What a peer says of the writes that it was sent (engine.md 10.4). */
+/** Handles a peer's acknowledgements of writes and barriers (engine.md 10.4). */
 import { DiskState } from '../../../control/contract/states';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
@@ -9,7 +9,7 @@ import { noteConfirmation } from './confirm-uuid';
 import { peerLostWrite } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 
-/** `received`: protocol B; `written`: also in sync if `inSync`; `failed`: P_NEG_ACK. */
+/** `received`: protocol B; `written`: protocol C; `in-sync`: written, and the bits may be cleared; `failed`: P_NEG_ACK. */
 export type PeerVerdict = 'received' | 'written' | 'in-sync' | 'failed';
 
 export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verdict: PeerVerdict): void {
@@ -29,7 +29,7 @@ export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verd
   settle(request);
 }
 
-/** The peer has made the epoch durable. `bad` is the text of a protocol error. */
+/** The peer has made the epoch durable. Returns the text of a protocol error, if there is one. */
 export function barrierAcked(connection: Connection, barrier: number, setSize: number): string | undefined {
   const { io } = connection;
   const oldest = io.sentWrites.first();
@@ -70,7 +70,7 @@ export function stableConfirmed(
   lookAtFlushes(connection.resource);
   return true;
 }
-/** The peer has it and will keep it. */
+/** The write is on the peer's stable storage. */
 export function stableOnPeer(connection: Connection, request: WriteRequest): void {
   const bit = bitOf(connection.peerNodeId);
   request.noteDurable(bit);

@@ -46,7 +46,7 @@ export interface ReceivedWrite {
   readonly flags: number;
 }
 
-/** Data of so many bytes are not copied, if the network lets them stay. */
+/** Data of at least this many bytes are not copied, if the network port can retain its buffer. */
 const LARGE = 64 * 1024;
 
 const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
@@ -62,17 +62,17 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   dagtag = 0;
   holdsExtents = false;
   private stage: 'under-way' | 'written' | 'failed' = 'under-way';
-  /** Node ids (bits) that a resync from here has brought it to, or is about to. */
+  /** Node ids (bits) whose out-of-sync bits for this write were already set when we began to resync them. */
   private bitsSetFor = 0;
   private readonly flags: number;
   private readonly idHigh: number;
   private readonly idLow: number;
   private readonly life: number;
-  /** Its peer ack may come after the next current UUID. */
+  /** The UUID at the write's arrival. Its peer ack may come after the next current UUID. */
   private readonly uuid: Basis;
-  /** The device's count when this write arrived. */
+  /** The device's count of resync writes when this write arrived. */
   private readonly resyncWrites: number;
-  /** Holds the data where they were received. */
+  /** Keeps the receive buffer with the data from being reused. */
   private retained: Retained | undefined;
 
   constructor(
@@ -111,7 +111,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     takeBuffer(this.peerDevice.connection, this.data.length);
     this.peerDevice.io.countUnacked(1);
     this.peerDevice.device.io.intervals.insert(this);
-    // A disk that is detached stays until this write is done, whatever it waits for.
+    // A detach waits until this write is done, whatever the write itself waits for.
     this.backing.hold();
     this.holdsExtents = true;
     if (this.backing.activityLog.begin(this.sector, this.sectors, this)) this.afterExtents();
@@ -124,7 +124,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     }
   }
   private afterExtents(): void {
-    // Epochs do not mix: with a write order to keep, this one waits for the end of the one before.
+    // Unless write ordering is `none`, a write waits until the previous epoch has finished.
     if (this.mustHold()) this.epoch.held.push(this);
     else this.retryAfterConflict();
   }
@@ -135,15 +135,15 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     );
   }
   /**
-   * The connection is gone before the write's turn came. It was not acknowledged as written, and when those that remain
-   * compare how far they have come in the lost Primary's stream (engine.md 5.13) it does not count.
+   * The connection was lost before the write was submitted. It was never acknowledged as written, so it must not count when the remaining
+   * nodes compare their positions in the lost Primary's write stream (engine.md 5.13).
    */
   cancel(): void {
     const { connection } = this.peerDevice;
     notePosition(connection, Math.min(connection.lastDagtag, this.dagtag - this.sectors));
     this.finish(Errno.EIO);
   }
-  /** Called again when the epoch before is over. */
+  /** Called when the previous epoch has finished. */
   release(): void {
     this.retryAfterConflict();
   }
@@ -157,14 +157,14 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.acknowledgeReceipt();
     writeLocally(device, this.backing, this, this);
   }
-  /** Protocol B, and not before now: a write that still waits for its turn is given up with the connection. */
+  /** Protocol B. The ack is sent only on submission, because a write that still waits is dropped if the connection is lost. */
   private acknowledgeReceipt(): void {
     const { peerDevice, sector, sectors, flags, idHigh, idLow } = this;
     if (flags & DP.SEND_RECEIVE_ACK)
       sendBlockAck(peerDevice, 'P_RECV_ACK', sector, idHigh, idLow, sectors * 512);
   }
 
-  /** A diskless Primary writes only here: its own disk will lack this write when it is attached again. */
+  /** The sender has no usable disk: its disk will lack this write when it is attached again. */
   private rememberForDisklessSender(): void {
     const { now, bitmapSlot } = this.peerDevice;
     if (now.pdsk >= DiskState.Inconsistent || bitmapSlot < 0) return;
@@ -207,12 +207,12 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     connection.io.endDiskIo();
     this.backing.release();
   }
-  /** The disk that took it has failed since, and may have dropped its cache. It may have been attached again by now. */
+  /** The disk that took the write has failed since, and may have dropped its cache. It may have been attached again by now. */
   get isLost(): boolean {
     const { backing, now } = this.peerDevice.device;
     return this.backing.aborted || (backing === this.backing && now.disk === DiskState.Failed);
   }
-  /** Its epoch was flushed. If its disk was not there for that, it counts as a failed write after all. */
+  /** Called after the epoch's flush. If the disk was lost before that flush, the write gets a P_NEG_ACK after all. */
   revokeIfLost(): void {
     if (!this.isLost && this.peerDevice.device.backing !== undefined) return;
     this.stage = 'failed';
@@ -222,7 +222,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     const { peerDevice, sector, sectors, flags, idHigh, idLow } = this;
     const ack = (name: 'P_WRITE_ACK' | 'P_NEG_ACK' | 'P_RS_WRITE_ACK' | 'P_WRITE_ACK_IN_SYNC'): void =>
       sendBlockAck(peerDevice, name, sector, idHigh, idLow, sectors * 512);
-    // A failed write is told under protocol A and B, too: the barrier ack that follows would count it as written.
+    // A failed write is reported under protocol A and B, too: otherwise the barrier ack that follows would count it as written.
     if (this.stage === 'failed') ack('P_NEG_ACK');
     else if ((flags & DP.SEND_WRITE_ACK) === 0) return;
     else if (this.clearsBits()) {
@@ -232,12 +232,12 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   }
   private clearsBits(): boolean {
     const { now, bitmapSlot } = this.peerDevice;
-    // Its source has gone Ahead since, and may have told of a newer write there.
+    // The sender has gone Ahead since, and may have reported a newer write to these blocks.
     if (now.repl === ReplicationState.Behind) return false;
     return (this.flags & DP.MAY_SET_IN_SYNC) !== 0 && bitmapSlot >= 0 && now.pdsk >= DiskState.Inconsistent;
   }
 
-  /** Its data are not here yet, but a resync will wait for them. */
+  /** The write is not on our disk yet, but a resync read of these blocks will wait for it. */
   setBitsForOthers(): void {
     const { backing, peerDevice, sector, sectors } = this;
     backing.setInAllSlots(sector, sectors, peerDevice.bitmapSlot);
@@ -245,7 +245,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       if (peerNodeId !== peerDevice.peerNodeId) tellSyncTarget(this, peerNodeId);
   }
 
-  /** A resync of `target` from here begins. The peer ack will say whether it has this write, but its bitmap is compared now. */
+  /** We begin to resync `target`. Only the peer ack will say whether it has this write, but the bitmaps are exchanged now. */
   setBitsFor(target: PeerDevice): void {
     if (target.device !== this.peerDevice.device || target.bitmapSlot < 0) return;
     this.backing.bitmap.setRange(target.bitmapSlot, this.sector, this.sectors);
@@ -257,8 +257,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.holdsExtents = false;
   }
   /**
-   * The nodes of `mask` have this write, others may not (engine.md 10.5). Where we have a bit for the Primary itself something else has
-   * become of the blocks here since then.
+   * The nodes of `mask` have this write, others may not (engine.md 10.5). Where a bit is set for the Primary itself, our blocks have
+   * changed since the write, so no bit is cleared there.
    */
   applyPeerAck(mask: number): void {
     const { peerDevice, sector, sectors, backing } = this;
@@ -304,8 +304,8 @@ export function abandonPeerWrite(write: PeerWrite): void {
 }
 
 /**
- * No peer ack will come, and the disk is not done with all of it. Set out of sync for others at once: a third node may be synced by us before
- * that, and would never get it.
+ * No peer ack will come, and some writes are still on their way to our disk. Their bits are set for the other nodes at once: a third node
+ * that we resync before these writes finish would otherwise never get them.
  */
 export function setUnackedBits(connection: Connection): void {
   for (const write of connection.io.unacked.all()) {
@@ -314,7 +314,7 @@ export function setUnackedBits(connection: Connection): void {
   }
 }
 
-/** The activity log is full of writes that wait for their peer ack: let go of what is written, with bits set. */
+/** The activity log is full of writes that await their peer ack: sets the bits of the finished ones and releases their extents. */
 export function releaseWrittenExtents(connection: Connection): void {
   for (const write of connection.io.unacked.all())
     if (write.finished && write.holdsExtents) write.applyPeerAck(0);

@@ -29,7 +29,7 @@ export function releaseBuffer(connection: Connection, bytes: number): void {
 const resumeAfter = (connection: Connection, wait: number) =>
   connection.resource.host.ports.scheduler.after(wait, { onTimer: () => resume(connection) });
 
-/** In a task: a write may end while a packet is being handled. */
+/** Resumes in a separate task, because a write may finish while a packet is being handled. */
 function resume(connection: Connection): void {
   const { io, link, resource } = connection;
   const generation = io.bufferPause?.generation;

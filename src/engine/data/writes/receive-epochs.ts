@@ -21,7 +21,7 @@ function attached(resource: Resource): AttachedDisk[] {
   return disks;
 }
 
-/** The strongest method that all attached disks allow. Barriers within the stream of writes are no more; flushes do the same. */
+/** The strongest write ordering that all attached disks allow. `disk-barrier` is implemented by flushes. */
 function allowedOrdering({ devices }: Resource): 'none' | 'drain' | 'flush' {
   const withoutFlush = devices
     .flatMap(({ backing, diskOptions }) => (backing && diskOptions ? [diskOptions] : []))
@@ -30,7 +30,7 @@ function allowedOrdering({ devices }: Resource): 'none' | 'drain' | 'flush' {
   return withoutFlush.every(({ diskDrain }) => diskDrain) ? 'drain' : 'none';
 }
 
-/** Disks or their options changed. */
+/** Called when disks or their options have changed. */
 export function recomputeWriteOrdering(resource: Resource): void {
   const ordering = allowedOrdering(resource);
   if (ordering === resource.io.writeOrdering) return;
@@ -92,8 +92,8 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
 }
 
 /**
- * A diskless Primary that has to suspend I/O retains unflushed writes only for a peer that it has lost. Under fencing that would cost us the
- * host, so it is done only where our disk may take the Primary's quorum with it, which leaves no new current UUID to tell what the disk lacks.
+ * Whether a lost cache is reported by disconnecting: a diskless Primary retains unflushed writes only for a peer that it has lost. Under
+ * fencing that would get us fenced, so it is done only if the Primary may lose quorum with our disk and cannot create a new current UUID.
  */
 const tellsByDisconnecting = ({ peerDevices, options, resource }: Connection): boolean =>
   peerDevices.some(({ now }) => now.pdsk !== DiskState.UpToDate) &&

@@ -150,7 +150,7 @@ const differsFromGoodDisk = (peer: PeerDevice): boolean =>
   peer.now.pdsk >= DiskState.Outdated &&
   outOfSyncBits(peer) > 0;
 
-/** P_PEER_ACK: what becomes of all writes up to `dagtag`. False: there is no such write. */
+/** P_PEER_ACK: `mask` names the nodes that have all writes up to `dagtag`. False: there is no such write. */
 export function peerAckArrived(connection: Connection, mask: number, dagtag: number): boolean {
   const { io } = connection;
   if (!io.unacked.hasUpTo((write) => write.dagtag - dagtag)) return io.droppedWrites;
@@ -159,15 +159,15 @@ export function peerAckArrived(connection: Connection, mask: number, dagtag: num
     noteRecentWrite(write.peerDevice.device, connection.peerNodeId, write, mask);
     write.applyPeerAck(mask);
   }
-  // No change of state need follow the bits that it sets, or that a full activity log has set before it came.
+  // Bits set by this peer ack, or earlier by a full activity log, cause no state change that would start their resync.
   for (const device of connection.resource.devices)
     if (device.peerDevices.some(differsFromGoodDisk)) reconcile(device);
   return true;
 }
 
 /**
- * A resync of `target` begins: whether it has what a Primary has sent to us the peer ack will say (engine.md 2.6 step 10, whose
- * kernel module sets the bits for all nodes, and only while that one is Primary).
+ * We begin to resync `target`, and only the peer ack will say whether it has the writes that a Primary sent us (engine.md 2.6 step 10; the
+ * kernel module sets the bits for all nodes, and only while the sender is Primary).
  */
 export function setUnackedBitsForTarget(target: PeerDevice): void {
   for (const connection of target.resource.connections) {
@@ -176,7 +176,7 @@ export function setUnackedBitsForTarget(target: PeerDevice): void {
   }
 }
 
-/** Our resync from `source` begins. A write that fails gets its peer ack late, and would stay on this disk alone. */
+/** Our resync from `source` begins. A write that fails gets its peer ack late, and would otherwise remain on this disk alone. */
 export function setUnackedBitsForSource({ resource, device, connection, bitmapSlot }: PeerDevice): void {
   if (bitmapSlot < 0) return;
   for (const { io } of resource.connections.filter((other) => other !== connection))
@@ -194,11 +194,11 @@ export function drainConnection(connection: Connection, done: () => void): void 
     forgetVerify(peerDevice);
     peerDevice.io.resetTrafficCounters();
   }
-  // Writes held back for the order of epochs were never acknowledged: they are not done any more.
+  // Writes that waited for an earlier epoch were never acknowledged, so they are cancelled.
   for (const epoch of io.epochs.splice(0)) for (const write of epoch.held.splice(0)) write.cancel();
   for (const read of io.dagtagWaiters.splice(0)) read.begin();
   for (const other of resource.connections) forgetReadsFor(connection, other.io.dagtagWaiters);
-  // What waits for overlapping work is given up: that work may be a write which waits for this connection to end.
+  // Requests that wait for an overlapping one are cancelled: that may be a write which itself waits for this connection to end.
   for (const { device } of connection.peerDevices) wakeConflicts(device);
   io.whenDiskIsIdle(resource.host.ports.scheduler, () => {
     windUp(connection);

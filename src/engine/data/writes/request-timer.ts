@@ -7,7 +7,7 @@ import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { changeState } from '../../state/transaction';
 
-/** Milliseconds from the first request to the first look, and at least between two. */
+/** Milliseconds from the first request to the first check, and the minimum between two checks. */
 const FIRST_LOOK = 1000;
 const SHORTEST_PAUSE = 100;
 
@@ -27,7 +27,7 @@ function look(resource: Resource): void {
   if (next !== Infinity) lookAfter(resource, Math.max(SHORTEST_PAUSE, next - now));
 }
 
-/** Scheduler time at which to look again. */
+/** Checks the peer for a timeout. Returns the scheduler time of the next check. */
 function lookAtPeer(connection: Connection, now: number): number {
   const { options, io } = connection;
   const limit = options.koCount * options.timeout * 100;
@@ -41,7 +41,7 @@ function lookAtPeer(connection: Connection, now: number): number {
   const settings = `${limit}ms > ko-count (${options.koCount}) * timeout (${options.timeout} * 0.1s)`;
   const owed = read + limit <= now || (write !== undefined && isAwaited(connection, write));
   if (owed) return giveUp(connection, `Remote failed to finish a request within ${settings}`);
-  // The write is acknowledged, its epoch not. A peer that has got no barrier is not late.
+  // The write is acknowledged, but its epoch is not. The peer is not late as long as we have sent no barrier.
   if (write === undefined || io.sentWrites.isOpen(write.epoch)) return now + limit;
   if (now < io.barrierSentAt + limit) return io.barrierSentAt + limit;
   const times = `(sent at ${Math.floor(io.barrierSentAt)} jif; now=${Math.floor(now)} jif)`;

@@ -14,7 +14,7 @@ import { stableOnPeer } from './peer-verdicts';
 import { retainForResend, noteRepeated } from './retained-data';
 import { sendToPeer } from './submit-write';
 
-/** Sends again what the peer has not made durable, but for what our disk has and the application was told: that was set out of sync, and synced. */
+/** Resends what the peer has not made durable, except completed writes that are on our disk: those were set out of sync instead. */
 export function resendRequests(connection: Connection): void {
   const { io } = connection;
   const bit = bitOf(connection.peerNodeId);
@@ -43,8 +43,8 @@ export function resendRequests(connection: Connection): void {
 }
 
 /**
- * A diskless Primary writes them again to all peers, when I/O resumes: this peer may have lost them and resynced another disk since, or
- * may get its disk back only later. Not if a write has completed without this peer, since a repeated write could undo a later one.
+ * A diskless Primary resends the writes to all peers when I/O resumes: this peer may have lost them and resynced another disk since, or may
+ * attach its disk only later. Not if a write has completed without this peer, since a resent write could undo a later one.
  */
 const startsAfresh = (peer: PeerDevice): boolean =>
   peer.device.backing === undefined && !holdsOtherData(peer) && !hasUnsent(peer);
@@ -67,7 +67,7 @@ export function noteNewTarget({ peerDevice, old, new: now }: PeerDeviceChange): 
     if (request.device === device) request.noteSyncTarget(bitOf(peerNodeId));
 }
 
-/** A diskless node starts no resync: the write would land among the blocks of another UUID, and nobody would set its bit. */
+/** Nothing is resent to a disk with another UUID: a diskless node starts no resync, and no node would set the write's bit. */
 const holdsOtherData = ({ device, now, uuids }: PeerDevice): boolean =>
   device.backing === undefined &&
   (now.pdsk === DiskState.Outdated || now.pdsk === DiskState.Consistent) &&
@@ -75,8 +75,8 @@ const holdsOtherData = ({ device, now, uuids }: PeerDevice): boolean =>
   !sameUuid(uuids.currentUuid, device.exposedUuid);
 
 /**
- * The peer has set out of sync for us what it had received and not written when the connection was lost. With this write both disks hold the same
- * there: a resync of it would make the peer Inconsistent for nothing.
+ * On connection loss the peer set bits for writes that it had received but not written. The resent write makes both disks equal there, so
+ * it clears these bits: a resync would make the peer Inconsistent needlessly.
  */
 const clearsBits = ({ device, now, uuids }: PeerDevice, request: WriteRequest): boolean =>
   (uuids?.dirtyBits ?? 0) > 0 &&

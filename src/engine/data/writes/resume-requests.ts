@@ -1,4 +1,4 @@
-/** Requests that had to wait go on: after a change of state, or when what they waited for is over (engine.md 10.1, 10.2). */
+/** Resumes waiting requests after a state change, or when what they waited for has finished (engine.md 10.1, 10.2). */
 import { ConnectionState, ReplicationState } from '../../../control/contract/states';
 import { isSuspended, isSyncTarget } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';
@@ -35,11 +35,11 @@ export function stateCommitted(change: StateChange): void {
     peers.forEach(noteAttachedDisk);
     peers.forEach(noteNewTarget);
     for (const { peerDevice, old: before, new: after } of peers) {
-      // A connect takes its time to commit: there it is what was compared.
+      // Not for a connect, which commits some time after the comparison: there the compared UUID counts.
       if (after.repl === WFBitMapT && before.repl !== WFBitMapT && before.repl !== Off)
         noteHandshakeUuid(peerDevice);
       if (waitsForBitmap(before.repl) && after.repl <= ReplicationState.Established) {
-        // The exchange came to nothing (a disk was lost): the next one begins anew.
+        // The bitmap exchange was aborted (a disk was lost): the next one starts from the beginning.
         peerDevice.session.peerBitmap.endTransfer();
         peerDevice.session.peerBitmap.awaitNext();
       }
@@ -49,7 +49,7 @@ export function stateCommitted(change: StateChange): void {
   completeConfirmed(change.resource);
 }
 
-/** Those that were retained for this peer while I/O was suspended. */
+/** Resends or gives up the writes that were retained for this peer while I/O was suspended. */
 function settleRetainedWrites(change: StateChange, { connection, old, new: now }: LinkChange): void {
   if (now.cstate < ConnectionState.Connected) {
     if (!isSuspended(change, 'new') || change.new.failIo) loseRequests(connection);
@@ -58,11 +58,11 @@ function settleRetainedWrites(change: StateChange, { connection, old, new: now }
     else resendRequests(connection);
   }
 }
-/** What it lacks is set out of sync. A source never had it, and we may have lost it with our disk since: it is sent again. */
+/** A resync gives the peer the writes. Not if it is the source: it never had them, and our disk may have lost them, so they are resent. */
 const getsByResync = (repl: ReplicationState): boolean =>
   repl > ReplicationState.Established && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);
 
-/** Requests that had to wait are looked at again, those first that the application takes for done. */
+/** Retries the waiting requests, after the retained writes that the application has seen complete. */
 function goOn(device: Device): void {
   const { io } = device;
   resendRetained(device);

@@ -18,7 +18,7 @@ const MOST_RETAINED = 32 << 20;
 const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
   localOk && device.now.disk === DiskState.UpToDate;
 
-/** The application cannot have its buffer back: too much is retained already. */
+/** The write cannot complete before it is durable, because retaining its data would exceed the limit. */
 export function awaitsRoom(request: WriteRequest): boolean {
   const { barrierMask, data, repeats, device } = request;
   if (barrierMask === 0 || repeats || isOnOurDisk(request)) return false;
@@ -36,7 +36,7 @@ export function retainData(request: WriteRequest): void {
   request.device.resource.io.retainedBytes += request.data.length;
 }
 
-/** It is durable where it was sent to, or given up there. */
+/** The write is durable on every peer that it was sent to, or was given up there. */
 export function becameSafe(request: WriteRequest): void {
   const { device } = request;
   if (request.keeps && request.completed && awaitsNewUuid(device)) {
@@ -46,7 +46,7 @@ export function becameSafe(request: WriteRequest): void {
     dropHeldForUuid(device);
     request.keeps = false;
     device.resource.io.retainedBytes -= request.data.length;
-    // The network may still look at what was sent again.
+    // The buffer of a resent write is not pooled: the network may still be reading it.
     if (!request.repeats && request.data.length > 0) giveBack(request.data);
     request.dropData();
   }
@@ -56,7 +56,7 @@ export function becameSafe(request: WriteRequest): void {
   }
 }
 
-/** A disk has dropped out. Until the others have stored a newer UUID, its UUID says that it has their writes. */
+/** A disk has dropped out. Until the others have stored a newer UUID, it is wrongly treated as having their writes. */
 const awaitsNewUuid = (device: Device): boolean =>
   device.resource.now.role === Role.Primary &&
   device.now.disk !== DiskState.UpToDate &&
@@ -65,12 +65,12 @@ const awaitsNewUuid = (device: Device): boolean =>
     device.io.unconfirmedUuid !== undefined ||
     awaitsLossOfDisk(device));
 
-/** Also as soon as a later write is not retained: they must not be written over that one. */
+/** Also called as soon as a later write is not retained: resending the held writes could overwrite that one. */
 function dropHeldForUuid({ io, resource }: Device): void {
   while (io.heldForUuid.length > 0) resource.io.retainedBytes -= io.heldForUuid.pop()?.data.length ?? 0;
 }
 
-/** True: the last good disk has gone before that UUID was stored, so they are written again, before all later ones. */
+/** True: the last UpToDate disk was lost before the new UUID was stored, so the held writes are resent, ahead of all later ones. */
 export function reviewHeldForUuid(device: Device): boolean {
   const { io } = device;
   if (!awaitsNewUuid(device)) dropHeldForUuid(device);
@@ -81,14 +81,14 @@ export function reviewHeldForUuid(device: Device): boolean {
   return true;
 }
 
-/** Sent again to the peer that had it; new requests wait until it is durable. */
+/** The write is being resent to the peer that had it; new requests wait until it is durable. */
 export function noteRepeated(request: WriteRequest): void {
   if (request.repeats) return;
   request.repeats = true;
   request.device.io.repeating++;
 }
 
-/** The peer had acknowledged it, and its disk has failed before the flush. */
+/** The peer had acknowledged the write, but its disk failed before the flush. */
 export function peerLostWrite(connection: Connection, request: WriteRequest): void {
   const { device } = request;
   if (request.stage !== 'completed' || isElsewhere(device, connection)) return;
@@ -96,7 +96,7 @@ export function peerLostWrite(connection: Connection, request: WriteRequest): vo
   else noteDroppedWrite(device);
 }
 
-/** The last disk that had it is out of reach: it is written again as soon as there is one. */
+/** The last disk that had the write is unreachable: the write is resent as soon as a disk is available. */
 export function retainForResend(request: WriteRequest): void {
   const { device } = request;
   if (!request.keeps || device.resource.now.role !== Role.Primary) return;

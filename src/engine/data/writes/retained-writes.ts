@@ -1,6 +1,6 @@
 /**
- * While I/O is suspended, a Primary retains the writes that a lost peer has not made durable, to send them again when it returns (engine.md
- * 10.6). They end early, and start afresh when I/O resumes, if they must not be sent any more or are in the way.
+ * While I/O is suspended, a Primary retains the writes that a lost peer has not made durable, to resend them when it returns (engine.md
+ * 10.6). If they must not be resent or would block a resync, they leave the transfer log early, and restart when I/O resumes.
  */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { isConnected, isSync } from '../../facts/derived';
@@ -19,7 +19,7 @@ export function reviewRetainedWrites(resource: Resource): void {
   restartAllWrites(resource);
 }
 
-/** Quorum returns when a resync ends, and that waits for every write in the transfer log. */
+/** Quorum returns only when a resync ends, and the resync waits for every write in the transfer log: a deadlock. */
 const holdUpResync = ({ now, requiresCopies, devices }: Resource): boolean =>
   now.suspQuorum &&
   requiresCopies &&
@@ -45,7 +45,7 @@ export function releaseRetainedWrites(connection: Connection): void {
   if (connection.io.sentWrites.length > 0) restartWrites(connection.resource, [connection]);
 }
 
-/** Nothing completes that these peers lack: it is written again, after the new current UUID. On a Secondary it fails. */
+/** No write that these peers lack completes: it is repeated after the new current UUID. On a Secondary it fails. */
 function restartWrites(resource: Resource, lost: readonly Connection[]): void {
   const owed = lost.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
   for (let request = resource.io.logHead; request; request = request.next) {

@@ -30,7 +30,7 @@ const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
   (now.repl >= ReplicationState.Established &&
     (now.pdsk === DiskState.Outdated || (now.pdsk === DiskState.Inconsistent && !now.replication)));
 
-/** It has returned with our exposed UUID and is about to report UpToDate: no UUID would show that it lacks this write. */
+/** The peer has returned with our exposed UUID and is about to report UpToDate: no UUID would show that it lacks this write. */
 const isAboutToServe = ({ now, device, uuids }: PeerDevice): boolean =>
   now.repl === ReplicationState.Established &&
   (now.pdsk === DiskState.Consistent ||
@@ -67,7 +67,7 @@ export function submit(request: WriteRequest): void {
   watchRequests(resource);
   const full = resource.io.epochWrites >= smallestEpochSize(resource);
   if (precedesFlush(resource) || full || isWithheld(device)) startNewEpoch(resource);
-  // Nobody left to wait for: protocol A without a disk, or all gone since the admission.
+  // There may be nothing to wait for: protocol A without a disk, or all disks were lost since the admission.
   settle(request);
 }
 function smallestEpochSize(resource: Resource): number {
@@ -87,8 +87,8 @@ export function sendToPeer(peerDevice: PeerDevice, request: WriteRequest, clears
   request.noteSent(bit, awaitsAck);
   if (peerDevice.now.pdsk !== DiskState.UpToDate) request.noteSyncTarget(bit);
   if (awaitsAck) peerDevice.io.countPending(1);
-  // Under protocol A nothing but the loss of the connection says that the peer has not got it. An ack that comes all
-  // the same (MAY_SET_IN_SYNC) does not hold up the completion.
+  // Under protocol A the peer counts as having the write unless the connection is lost. An ack that comes anyway (MAY_SET_IN_SYNC) does not
+  // delay the completion.
   if (connection.options.protocol !== 'A') return;
   request.noteTaken(bit, false, false);
   watchCongestion(peerDevice);
@@ -100,12 +100,12 @@ function tellOutOfSync(peerDevice: PeerDevice, request: WriteRequest): void {
   const isKnown = bitmap && slot >= 0 && bitmap.setRange(slot, request.sector, request.sectors) === 0;
   if (isKnown && hasOurBits(peerDevice)) return;
   sendOutOfSync(peerDevice, request.sector, request.sectors);
-  // Asked for this block, another source is to have got the write.
+  // Lets the peer ask another sync source to wait for this write before it reads the block.
   if (request.device.peerDevices.length > 1) sendDagtagIfNeeded(peerDevice.connection, request.dagtag);
 }
-/** A bit that is set here is set at the peer too, and stays so. */
+/** A bit that is set in our bitmap is set in the peer's too, and stays set. */
 function hasOurBits({ now: { repl }, io, device, resource }: PeerDevice): boolean {
-  // Before a full sync everything is out of sync, and yet another source may have brought it already.
+  // Before a full sync all bits are set here, but another source may already have resynced the block.
   if (repl === ReplicationState.StartingSyncS) return false;
   if (repl !== ReplicationState.Ahead && !isSyncSource(repl)) return true;
   return device.peerDevices.length === 1 && (resource.io.logHead?.dagtag ?? Infinity) > io.replicatedUpTo;

@@ -1,4 +1,4 @@
-/** Application flushes that have not completed. Code that changes what they wait for lets them look again. */
+/** Re-evaluates the application flushes that have not completed. Call it after changing anything that they wait for. */
 import { type Resource } from '../../model/objects';
 
 export function lookAtFlushes({ io }: Resource): void {
