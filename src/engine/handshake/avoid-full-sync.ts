@@ -1,4 +1,4 @@
-/** A resync by bitmap where the bitmap UUIDs do not fit, and yet the two bitmaps are known to cover all that differs. */
+/** Chooses a resync by bitmap where the bitmap UUIDs do not match, but the two bitmaps are known to cover all differences. */
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../model/lineage';
 import { hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
@@ -10,9 +10,9 @@ import { type Rule, type Strategy } from './strategy';
 /** `isCompared`: both disks have been connected since their handshake. */
 export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isCompared = false): Strategy {
   if (rule === 'just-created-self' || rule === 'just-created-peer') return strategy;
-  // A kernel module sets all bits as a target, or clears its own.
+  // Not with a kernel module, which as a target sets all bits or clears its own.
   if ((view.peer.flags & OWN_UUID_FLAGS) === 0n) return strategy;
-  // Only the source knows. It sets all bits when it has to, and sends them.
+  // Only the source knows whether a full sync is needed. If so, it sets all bits and sends them.
   if (strategy.kind === 'target' && strategy.how === 'set-bitmap')
     return { kind: 'target', how: 'use-bitmap' };
   if (strategy.kind !== 'source' || !setsAllBits(view.peerDevice, strategy)) return strategy;
@@ -21,10 +21,10 @@ export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isComp
 
 function bitmapsCover({ peerDevice, self, peer }: View): boolean {
   const isTarget = (peer.flags & UUID_FLAG.SYNC_TARGET) !== 0n;
-  // The target of another resync names its source's UUID, and has set the bits of that resync for us too.
+  // The target of another resync reports its source's UUID, and has set the bits of that resync for us too.
   if (isTarget && sameUuid(peer.current, self.current)) return true;
   const lineage = { currentUuid: peer.current, historyUuids: peer.history, bitmapUuids: peer.bitmap };
   if (hasBeenThroughBasis(peerDevice, lineage)) return true;
-  // Its bitmap UUID for us is where that resync began.
+  // A sync target's bitmap UUID for us is the UUID that it had when that resync began.
   return isAsItWasLost(peerDevice, (isTarget ? peer.bitmap[self.nodeId] : peer.current) ?? 0n, peer.flags);
 }

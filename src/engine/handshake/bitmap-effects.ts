@@ -44,7 +44,7 @@ export function prepareBitmap(
       } else if (slot >= 0) {
         const text = `Copying bitmap of peer node_id=${strategy.node} (bitmap_index=${slot})`;
         logLine(peerDevice, 'info', text);
-        // What is out of sync for the peer itself stays: last writes on their way to it, or to the node that it got its data from.
+        // The peer's own bits stay: they may stand for last writes that were in flight to it, or to its sync source.
         mergeSlot(device, slot, bitmapSlot);
         for (const other of alike) mergeSlot(device, other, bitmapSlot);
       } else {
@@ -61,15 +61,15 @@ export function prepareBitmap(
       break;
     }
     case 'clear-bitmap':
-      // What we have set out of sync for the source stays: the last writes of that node may be here, or those of a third that we were
-      // synced from, and the source, which never got them, knows nothing of them.
+      // Our bits for the source stay: we may hold the last writes of that node, or of a third one that resynced us, which the source never
+      // got and knows nothing about.
       logLine(peerDevice, 'info', `Resync source provides bitmap (node_id=${strategy.node})`);
       break;
   }
   writeBitmap(device);
 }
 
-/** For a source: would `prepareBitmap` do that? */
+/** As sync source: would `prepareBitmap` set all bits? */
 export function setsAllBits({ device, peerNodeId }: PeerDevice, strategy: Strategy): boolean {
   if (strategy.kind !== 'source' || device.backing === undefined) return false;
   if (strategy.how !== 'copy-other-bitmap') return strategy.how === 'set-bitmap';
@@ -92,7 +92,7 @@ function setBitmap(
   logLine(peerDevice, 'info', 'Setting and writing one bitmap slot, after drbd_sync_handshake');
   setSlot(device, bitmapSlot);
   if (side === 'source' && current.peer !== UUID_JUST_CREATED) {
-    // No other slot may remember the former one, and somebody may still be at it.
+    // The former bitmap UUID enters the history: some node may still have it, and no other slot may record it.
     setBitmapUuidWithHistory(device, peerDevice.peerNodeId, current.peer);
   }
 }

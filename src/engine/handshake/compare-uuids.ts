@@ -50,11 +50,11 @@ export function compareUuids(comparison: Comparison): Decision {
   return sameUuid(self.current, peer.current) ? compareEqual(comparison) : compareDifferent(comparison);
 }
 
-/** What it had as a crashed Primary is gone when it was to be synced from somebody else since. */
+/** A crashed Primary no longer has its last writes once a resync from another node has made it Inconsistent. */
 const hasLastWrites = (node: ComparedNode): boolean =>
   has(node, UUID_FLAG.CRASHED_PRIMARY) && !has(node, UUID_FLAG.INCONSISTENT);
 
-/** It may have met the crashed Primary only when that had no disk any more. */
+/** Even a surviving node may lack writes: it may have connected to the crashed Primary only after that lost its disk. */
 const lacksWrites = (node: ComparedNode): boolean => has(node, UUID_FLAG.MAY_LACK_WRITES);
 
 function compareEqual(comparison: Comparison): Decision {
@@ -115,7 +115,7 @@ function compareDifferent(comparison: Comparison): Decision {
   const common = upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history)));
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
 }
-/** Its initial sync has not ended, and it has a UUID that only the source of that knows. To a kernel module that is unrelated data. */
+/** The node's initial sync has not ended, and only that sync's source knows its UUID. A kernel module calls that unrelated data. */
 const isStillBlank = (node: ComparedNode, other: ComparedNode): boolean =>
   has(node, UUID_FLAG.INCONSISTENT) &&
   !has(node, UUID_FLAG.SYNC_TARGET) &&

@@ -14,7 +14,7 @@ import { setExposedUuid } from '../state/exposed-uuid';
 import { yieldToNewerData } from '../state/force-secondary';
 import { exposeEquivalent } from '../uuid/unused-uuids';
 
-/** What the peer's disk may count as, or how the connect attempt ends. */
+/** Returns the disk state that the peer counts as, or how the connect attempt ends. */
 export function disklessHandshake(
   peerDevice: PeerDevice,
   peerDisk: DiskState,
@@ -27,16 +27,16 @@ export function disklessHandshake(
   logLine(peerDevice, 'info', `peer's current UUID: ${hex16(peer)}`);
   if (uuids === undefined) return peerDisk;
   if (peerDisk > DiskState.Inconsistent && lacksOurs(peerDevice, peer)) {
-    // Stricter than the kernel module: they are on the disk that this Primary has lost, if anywhere.
+    // Stricter than the kernel module: those writes are at best on the disk that this Primary has lost.
     logLine(peerDevice, 'error', 'Peer was restarted and may lack writes that it acknowledged.');
     noteVolumeRefusal(peerDevice, 'peer-lacks-writes');
-    // An attach or a demotion ends this.
+    // The retries end when we attach that disk or are demoted.
     return 'retry';
   }
   if (peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
     if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
     else if (device.hasData) return DiskState.Outdated;
-    // The peer has compared with what we exposed before.
+    // The peer has compared with the UUID that we exposed before.
     return 'retry';
   }
   if (peerDisk !== DiskState.UpToDate) {
@@ -63,7 +63,7 @@ export function disklessHandshake(
     logLine(peerDevice, 'warning', "Downgrading joining peer's disk as its data is older");
     return DiskState.Outdated;
   }
-  // It takes that back when it meets a peer with a disk.
+  // The peer withdraws its unused UUID when it meets a node with a disk.
   if ((uuids.flags & UUID_FLAG.UNUSED_CURRENT) !== 0n) return 'retry';
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
   noteVolumeRefusal(peerDevice, 'not-exposed-data');
@@ -76,8 +76,8 @@ const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
   !sameUuid(peer, device.exposedUuid) && equivalentUuids(device).some((uuid) => sameUuid(uuid, peer));
 
 /**
- * It has every completed write, unless it refused one, or was lost with some in its cache that only our disk had besides: a Primary that
- * never had a disk still retains those. Beside a disk that is here we only go forward.
+ * The peer has every completed write, unless it refused one, or was lost with unflushed writes whose only other copy was our disk (a
+ * Primary that never had a disk still retains those). While we have accessible data, we only move forward to a withdrawn UUID.
  */
 function servesForExposed({ device, io, refusedWrite }: PeerDevice, peer: bigint): boolean {
   if (refusedWrite === 'completed' || (io.unflushedUuid !== 0n && !device.options.intentionalDiskless))
@@ -85,7 +85,7 @@ function servesForExposed({ device, io, refusedWrite }: PeerDevice, peer: bigint
   return !device.hasData || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
 }
 
-/** Only a handshake changes what we expose. */
+/** The peer attaches a disk with a UUID equivalent to the exposed one. Only a handshake can switch the exposed UUID to it. */
 export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, now, uuids } = peerDevice;
   if (
@@ -109,7 +109,7 @@ export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): bool
   );
 }
 
-/** A node that is still at `former` may not be connected to the peer with newer data: we tell it, and it turns Outdated. */
+/** A node that still has `former` may not reach the peer with newer data: we send it the new UUID, which makes it Outdated. */
 function tellLeftBehind({ device, peerNodeId }: PeerDevice, former: bigint, uuid: bigint): void {
   for (const other of device.peerDevices) {
     const { now, uuids } = other;
@@ -119,7 +119,7 @@ function tellLeftBehind({ device, peerNodeId }: PeerDevice, former: bigint, uuid
   }
 }
 
-/** It has our exposed UUID, or will be taken to have it, but not all writes that it has acknowledged. */
+/** The peer has our exposed UUID, but may lack writes that it acknowledged under it. */
 function lacksOurs(peerDevice: PeerDevice, peer: bigint): boolean {
   const { device, resource } = peerDevice;
   const lostDisk = resource.now.role === Role.Primary && !device.options.intentionalDiskless;
@@ -139,9 +139,9 @@ const isAncestor = (peerDevice: PeerDevice, uuid: bigint): boolean =>
   );
 
 /**
- * The peer still calls its disk UpToDate after the handshake, or does so again when an equally old node has synced it:
- * it has not heard of the newer data. If we believed it, its older data would become the base of a new UUID. Nobody
- * else knows of writes that a node has only on its own detached disk.
+ * The peer has older data but reports UpToDate, after the handshake or after a resync from an equally old node, because it does not know of
+ * the newer data. If we believed it, its older data would become the base of a new UUID. A UUID that the peer does not know counts too: no
+ * other node knows of writes that are only on our own detached disk.
  */
 export function staysOlder(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, now, uuids, resource } = peerDevice;

@@ -1,6 +1,6 @@
 /**
- * A resync that both sides decide on by themselves while they are connected: with what they have told each other last one of them may come to
- * another result, and then no bitmap comes.
+ * While connected, both sides decide on a resync independently, from the UUIDs that they last exchanged. They may come to different
+ * results, and then no bitmap arrives.
  */
 import { ConnectionState } from '../../control/contract/states';
 import { isBitmapExchange } from '../facts/derived';
@@ -13,7 +13,7 @@ const PATIENCE_MILLISECONDS = 10_000;
 export const exchangesBitmaps = ({ now }: PeerDevice): boolean => isBitmapExchange(now.repl);
 const waits = (peer: PeerDevice): boolean => exchangesBitmaps(peer) && peer.session.peerBitmap.isAwaited;
 
-/** Without one they connect again, which compares everything afresh. */
+/** If no bitmap arrives in time, the nodes reconnect and compare everything again. */
 export function expectBitmap(connection: Connection, peerDevices: readonly PeerDevice[]): void {
   const { resource, link } = connection;
   const { attempt } = link;

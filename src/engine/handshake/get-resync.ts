@@ -15,7 +15,7 @@ import { strategyWhileConnected } from './sync-handshake';
 
 const PREFERENCE_AS_TARGET = { 'if-both-failed': 4, 'use-bitmap': 3, 'set-bitmap': 2, 'clear-bitmap': 1 };
 
-/** How good it would be; 0: no help. */
+/** Ranks a strategy, the higher the better; 0: of no use. */
 function preference(strategy: Strategy): number {
   if (strategy.kind === 'no-sync') return 5;
   return strategy.kind === 'target' ? PREFERENCE_AS_TARGET[strategy.how] : 0;
@@ -29,7 +29,7 @@ export function tryToGetResync(device: Device): void {
     if (peer.now.pdsk !== DiskState.UpToDate || peer.now.repl < ReplicationState.Established) continue;
     const strategy = strategyWhileConnected(peer);
     if (strategy === undefined) continue;
-    // A peer that is behind the Primary as we are is no help.
+    // A peer whose data are as old as ours is of no use.
     if (strategy.kind === 'no-sync' && behind) continue;
     const rank = preference(strategy);
     if (rank > (best?.rank ?? 0)) best = { peer, strategy, rank };

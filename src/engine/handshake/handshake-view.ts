@@ -1,6 +1,6 @@
 /**
- * What two hosts compare: what each last told the other (engine.md 5.7). That is the current, bitmap and former UUIDs with their
- * flags, the states of the disks, the roles, and how many blocks each has set out of sync for the other.
+ * What two nodes compare is what each last sent to the other (engine.md 5.7): the current, bitmap and history UUIDs with their flags, the
+ * disk states, the roles, and the number of out-of-sync bits that each has for the other.
  */
 import { ConnectionState, DiskState, type Role } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
@@ -20,7 +20,7 @@ export interface View {
   readonly self: ComparedNode;
   readonly peer: ComparedNode;
   readonly ownDisk: DiskState;
-  /** As the peer reads what we announced: one that is negotiating is Consistent or Inconsistent to it (engine.md 5.6). */
+  /** Our disk state as the peer reads it: it takes a Negotiating disk as Consistent or Inconsistent (engine.md 5.6). */
   readonly ownDiskAsSeen: DiskState;
   readonly peerDisk: DiskState;
   readonly peerRole: Role;
@@ -30,8 +30,8 @@ export interface View {
 }
 
 /**
- * What the peer compares with: what we last told it. A peer that attaches is told once more after this comparison
- * (engine.md 2.6 step 4d), and until then a resync may have settled our crash.
+ * Our flags as the peer compares them: those that we last sent. An attaching peer is sent them again after this comparison (engine.md 2.6
+ * step 4d), and by then a resync may have cleared CRASHED_PRIMARY.
  */
 function ownUuidFlags(peerDevice: PeerDevice, attach: boolean): bigint {
   const { device, announced } = peerDevice;
@@ -82,8 +82,8 @@ export function makeView(
 }
 
 /**
- * What we compare must be what the peer compares: something changed since we announced it. A connection that is being
- * made is tried again; on one that exists the comparison goes on with a warning (engine.md 5.7).
+ * Checks whether our UUIDs have changed since we sent them, since both sides must compare the same values. True: a connect has to be
+ * retried. On an existing connection the comparison continues with a warning (engine.md 5.7).
  */
 export function announcementOutdated(view: View): boolean {
   const { peerDevice, self } = view;
@@ -116,7 +116,7 @@ export function announcementOutdated(view: View): boolean {
   return true;
 }
 
-/** Announced as one that is being attached: the peer takes that for Consistent, and itself for our target if it is not. */
+/** We announced a Negotiating disk, which the peer takes as Consistent: an Inconsistent peer would expect a resync from us. */
 const turnedInconsistent = ({ announced, device }: PeerDevice): boolean =>
   announced.disk === DiskState.Negotiating &&
   device.now.disk === DiskState.Inconsistent &&

@@ -1,6 +1,6 @@
 /**
- * After the loss of a Primary: those that remain may have received different last writes of it. Who got further brings
- * the other up to date (engine.md 5.13).
+ * After the loss of a Primary, the remaining nodes may have received different amounts of its last writes. The node that is further in its
+ * write stream resyncs the other (engine.md 5.13).
  */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
@@ -35,7 +35,7 @@ import { askCluster } from '../twopc/ask-cluster';
 import { expectBitmap } from './expect-bitmap';
 import { currentUuidOf } from '../facts/data-trust';
 
-/** *In commit.* The others are told when the connection is cleaned up, since its last writes may still be on their way to the disk. */
+/** *In commit.* The other peers are told only after the connection's cleanup, since the Primary's last writes may not be on disk yet. */
 export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void {
   const peers = lost.resource.devices.flatMap(({ peerDevices }) => peerDevices);
   lost.lostPrimary = {
@@ -65,16 +65,16 @@ export function endReconciliation({ peerDevice, old, new: now }: PeerDeviceChang
   return true;
 }
 
-/** A connection is cleaned up: with whom nothing is settled yet? */
+/** Called after a connection's cleanup: tells the others of a lost Primary, and stops waiting for the lost node. */
 export function afterLoss(lost: Connection): void {
   const { lostPrimary } = lost;
   const isUntold = lostPrimary?.stage === 'untold';
   if (isUntold) tellOthersOfLostPrimary(lost, lostPrimary);
-  // A node that is leaving needs no report any more.
+  // The lost node's report of its position is no longer awaited.
   if (forgetPending(lost.peerDevices) || isUntold) settled(lost.resource);
 }
 
-/** The connection was to a Primary: tell everybody who has a disk how far we had come in its stream. */
+/** Tells every peer with a disk our position in the lost Primary's write stream. */
 function tellOthersOfLostPrimary(lost: Connection, primary: LostPrimary): void {
   primary.stage = 'told';
   for (const other of lost.resource.connections) {
@@ -86,7 +86,7 @@ function tellOthersOfLostPrimary(lost: Connection, primary: LostPrimary): void {
     const hasToldBefore = hasNode(primary.lostBeforeBy, other.peerNodeId);
     for (const peerDevice of diskful) {
       const { device } = peerDevice;
-      // From a Primary this packet names the UUID that it writes under.
+      // From a Primary, this packet must carry the UUID that it writes under.
       const least = lost.resource.now.role === Role.Primary ? DiskState.UpToDate : DiskState.Inconsistent;
       const own = device.now.disk >= least ? currentUuidOf(device) : 0n;
       const uuid = own || device.exposedUuid;
@@ -104,7 +104,7 @@ function tellOthersOfLostPrimary(lost: Connection, primary: LostPrimary): void {
   }
 }
 
-/** A Primary brings everybody up to date itself; with one that has lost its role the handshake has settled it. */
+/** Reconciliation is no longer needed: a Primary resyncs all nodes itself, and if it was demoted, the handshake has settled it. */
 export function primaryCameBack(connection: Connection): void {
   const { resource, lostPrimary } = connection;
   connection.lostPrimary = undefined;
@@ -116,7 +116,7 @@ export function primaryCameBack(connection: Connection): void {
 export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DAGTAG'>): void {
   const { resource, link } = connection;
   const lost = resource.connectionTo(packet.nodeId);
-  // In a handshake it would need a feature that is not offered.
+  // Handling this packet during a handshake would need a feature that we do not offer.
   if (lost === undefined || connection.now.cstate !== ConnectionState.Connected) return;
   const { attempt } = link;
   link.pauseData();
@@ -128,14 +128,14 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
       resource.host.actions.resumeReading(connection);
     }
   };
-  // On a Primary the cleanup may wait for a two-phase commit, whose packets are behind this one.
+  // A Primary does not wait for the cleanup, which may wait for a two-phase commit whose packets are queued behind this one.
   const isGone = (): boolean =>
     lost.now.cstate < ConnectionState.Connected &&
     (lost.link.phase !== 'cleanup' || resource.now.role === Role.Primary);
   const isOver = (): boolean => link.attempt !== attempt || !link.up;
   const awaitLoss = (): void => whenState(resource, () => isGone() || isOver(), goOn);
   if (lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
-  // Is it really gone? An answer means that only the others have lost it.
+  // Checks that the Primary is really gone: a reply to the ping means that only the others have lost it.
   requestPing(lost, () => {
     if (lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
     letPeerCompare(connection);
@@ -144,8 +144,8 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
 }
 
 /**
- * Only the peer has lost that node, or was connected to it. Unless somebody has newer data, our position tells the peer
- * whether we lack any write.
+ * Only the peer has lost that Primary, or only the peer was connected to it. If we are stable, we offer a comparison of UUIDs, which tells
+ * the peer whether we lack any write.
  */
 function letPeerCompare({ peerDevices, resource }: Connection): void {
   const state = committedState(resource);
@@ -242,7 +242,7 @@ function withoutResync(
   settle(connection);
 }
 
-/** Nothing is pending between us any more. */
+/** No reconciliation with this peer is pending any more. */
 function settle(connection: Connection): void {
   if (forgetPending(connection.peerDevices)) settled(connection.resource);
 }
@@ -251,7 +251,7 @@ function forgetPending(peerDevices: readonly PeerDevice[]): boolean {
   for (const peerDevice of pending) peerDevice.reconciliation = undefined;
   return pending.length > 0;
 }
-/** If nothing else holds a disk back it may become UpToDate again. */
+/** Starts the two-phase commit that makes a Consistent disk UpToDate again, unless another reconciliation is pending. */
 function settled(resource: Resource): void {
   const doubted = resource.devices.filter((device) => device.now.disk === DiskState.Consistent);
   if (doubted.length === 0 || doubted.some(hasReconcileHold)) return;

@@ -1,4 +1,4 @@
-/** Where the disk states know better than the UUIDs (engine.md 5.8). Pure. */
+/** Overrides the result of the UUID comparison by the disk states (engine.md 5.8). Pure. */
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
@@ -41,7 +41,7 @@ function applies(decision: Decision, { own, peer }: DiskView, protocol: number):
   return strategy.kind === 'no-sync' && oneInconsistent;
 }
 
-/** `kind`: which of the two we are. */
+/** `kind`: our side of the resync. */
 function resyncBetween(kind: 'source' | 'target', source: ComparedNode, target: ComparedNode): Strategy {
   const useBitmap: Strategy = { kind, how: 'use-bitmap' };
   if ((target.flags & UUID_FLAG.SYNC_TARGET) === 0n) return useBitmap;

@@ -1,4 +1,4 @@
-/** A second look at the UUIDs while connected (engine.md 5.11 "resync after unstable"). */
+/** Compares the UUIDs again while connected (engine.md 5.11 "resync after unstable"). */
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import {
   DiskState,
@@ -21,9 +21,9 @@ import { compareWhileConnected } from './sync-handshake';
 export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boolean): void {
   const { device, now, resource } = peerDevice;
   if (device.now.disk < DiskState.Inconsistent || now.pdsk < DiskState.Inconsistent) return;
-  // DRBD 8.4 is made to compare in another way (drbd84/offer-resync.ts).
+  // A DRBD 8.4 peer is made to compare in another way (drbd84/offer-resync.ts).
   if (peerDevice.connection.capabilities.speaks84) return;
-  // The resync that follows brings all that differs.
+  // The resync that ends Ahead or Behind covers all differences.
   if (isAheadOrBehind(now.repl)) return;
   const repl = compareWhileConnected(peerDevice, disklessPrimary);
   if (repl === undefined) return;
@@ -44,8 +44,8 @@ export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boo
 }
 
 /**
- * The source comes to the same result with the UUIDs that it has just told, and sends no bitmap. We had compared older ones, which
- * crossed with ours.
+ * Leaves WFBitMapT: with the UUIDs that it has just sent, the source also finds nothing to resync, and sends no bitmap. Our earlier
+ * comparison used its older UUIDs, which crossed with ours.
  */
 function waitNoLonger(peerDevice: PeerDevice): void {
   const { now, session, resource } = peerDevice;
@@ -62,7 +62,7 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
   if (device.now.disk === DiskState.Consistent && now.pdsk === DiskState.UpToDate)
     settledByUpToDatePeer(device);
   if (device.now.disk !== DiskState.Outdated || now.pdsk < DiskState.Consistent) return;
-  // The resync of these blocks raises it.
+  // The disk becomes UpToDate by the resync of these blocks instead.
   if (
     now.pdsk === DiskState.UpToDate &&
     peerDevice.connection.capabilities.resyncsEqualUuids &&
@@ -76,11 +76,11 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
   });
 }
 
-/** A comparison during the resync asked for one that could not begin meanwhile; the peer has probably come to the same result. */
+/** Starts a resync that was postponed because another one was running; the peer has probably postponed it too. */
 export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void {
   if (peerDevice.session.resyncAgain === 0) return;
   peerDevice.session.resyncAgain--;
-  // The peer learns of the end of this resync first.
+  // Deferred, so that the peer first learns of the end of this resync.
   afterDeferred(peerDevice.resource, () => {
     if (peerDevice.now.repl !== ReplicationState.Established) return;
     changeState(peerDevice.resource, { tag: 'resync-again', verbose: true }, () => {
@@ -89,7 +89,7 @@ export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void 
     expectBitmap(peerDevice.connection, [peerDevice]);
   });
 }
-/** Part of every commit: a resync that was postponed is off with either disk. */
+/** Part of every commit: cancels a postponed resync when either disk is lost. */
 export function reviewPostponedResyncs(
   node: DeviceChange,
   { peerDevice, new: { pdsk } }: PeerDeviceChange,

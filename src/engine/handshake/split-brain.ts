@@ -10,7 +10,7 @@ export interface SplitBrainView {
   readonly afterSb2: AfterSplitBrain2;
   readonly selfPrimary: boolean;
   readonly peerPrimary: boolean;
-  /** Lowest bit of each side's bitmap UUID for the other: was Primary when it split. */
+  /** The side was Primary when the split brain began: the lowest bit of its bitmap UUID for the other. */
   readonly selfWasPrimary: boolean;
   readonly peerWasPrimary: boolean;
   /** Bits out of sync as each side counts them. */
@@ -20,7 +20,7 @@ export interface SplitBrainView {
 }
 export interface SplitBrainDecision {
   readonly side: Side;
-  /** We are to be target although Primary: the policy wants us to give up that role first. */
+  /** We are Primary but are to become sync target: the policy demands a demotion first. */
   readonly demoteFirst?: boolean;
 }
 

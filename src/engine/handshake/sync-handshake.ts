@@ -29,10 +29,10 @@ export type HandshakeResult =
   | { readonly kind: 'go-on'; readonly repl: ReplicationState }
   | { readonly kind: 'retry' }
   | { readonly kind: 'disconnect' }
-  /** `connect --tentative`: it was logged what would happen. */
+  /** `connect --tentative`: the result was only logged. */
   | { readonly kind: 'dry-run' };
 
-/** `peerDisk` and `peerRole` as in the peer's state word; `attach` while connected already (5.10). */
+/** `peerDisk` and `peerRole` are from the peer's state word; `attach`: a disk is attached on an existing connection (5.10). */
 export function syncHandshake(
   peerDevice: PeerDevice,
   peerDisk: DiskState,
@@ -62,8 +62,8 @@ export function syncHandshake(
 }
 
 /**
- * Compares again while connected (engine.md 5.11). The replication state to enter, Established for no resync,
- * undefined if nothing can be said.
+ * Compares again while connected (engine.md 5.11). Returns the replication state to enter: Established for no resync, undefined if the
+ * comparison has no usable result.
  */
 export function compareWhileConnected(
   peerDevice: PeerDevice,
@@ -72,7 +72,7 @@ export function compareWhileConnected(
   const { pdsk } = peerDevice.now;
   const live = makeView(peerDevice, pdsk, peerDevice.connection.now.peerRole, true);
   if (live === undefined) return undefined;
-  // The peer has compared with what we told it. We may have become a target since; when that ends we offer a resync again.
+  // The peer compared with the UUID that we sent. If we have become a sync target since, we offer a resync again when that ends.
   const view = { ...live, self: { ...live.self, current: peerDevice.announced.currentUuid } };
   let strategy = decideConnected(view, byDisks);
   if (strategy.kind === 'split-brain-auto-recover') {
@@ -87,7 +87,7 @@ export function compareWhileConnected(
   return strategyToRepl(view, strategy);
 }
 
-/** The kernel says nothing of this comparison. */
+/** Not logged, as in the kernel module. */
 function decideConnected(view: View, byDisks: boolean): Strategy {
   const decision = compare(view);
   const disks = { own: view.ownDisk, peer: view.peerDisk };
@@ -100,7 +100,7 @@ function decideConnected(view: View, byDisks: boolean): Strategy {
     byDisks || areRanked ? overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol) : undefined;
   return avoidFullSync(view, decision.rule, demanded ?? decision.strategy, true);
 }
-/** What a comparison with this connected peer would lead to; nothing is done about it. */
+/** The result that a comparison with this connected peer would have, without acting on it. */
 export function strategyWhileConnected(peerDevice: PeerDevice): Strategy | undefined {
   const { connection, now } = peerDevice;
   const view = makeView(peerDevice, now.pdsk, connection.now.peerRole, true);
@@ -122,7 +122,7 @@ function compare(view: View): Decision {
 }
 
 /**
- * One side can take its current UUID back (uuid/unused-uuids.ts), and the other has not heard of it: as it stands they would find a split
+ * One side has an unused current UUID (uuid/unused-uuids.ts) that the other does not know. Unless it is withdrawn, they would find a split
  * brain, or resync more than differs.
  */
 function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision): boolean {
@@ -133,8 +133,8 @@ function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision
 }
 
 /**
- * A sync target names its source's current UUID, and gets the source's history only at the end: until then a former UUID looks foreign.
- * And a Secondary may not know a UUID that its Primary knows: the Primary resyncs an Inconsistent disk, or resolves that by quorum.
+ * A sync target reports its source's current UUID, but gets the source's history only at the end: until then an older UUID looks unrelated.
+ * A Secondary may also lack a UUID that its Primary knows; the Primary resolves that by a resync or by quorum.
  */
 function divergesByMissedUuids(
   { self, peer, peerDevice, attach }: View,
@@ -150,14 +150,14 @@ function divergesByMissedUuids(
   return isSaid(UUID_FLAG.INCONSISTENT) || (usesQuorum && isSplitBrain(strategy));
 }
 
-/** The peer has compared first, and its request to retry has overtaken its state: without this we would offer the same UUID for ever. */
+/** The peer compared first, and its request to retry overtook its state. We compare now, or we would offer the same UUID forever. */
 export function afterAbortedHandshake(peerDevice: PeerDevice, peerDisk: DiskState, peerRole: Role): void {
   if (predecessorOfUnused(peerDevice.device) === undefined || peerDisk < DiskState.Negotiating) return;
   const view = makeView(peerDevice, peerDisk, peerRole, false);
   if (view !== undefined && divergesByUnusedUuid(view, compare(view))) takeBackOnDisk(peerDevice.device);
 }
 
-/** Should the connection break once more, the target still has its present UUID. */
+/** The source stores the target's present UUID as its bitmap UUID, in case the connection breaks again. */
 function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): Decision {
   const strategy = afterUnheardEnd(peerDevice, compared, self, peer);
   if (strategy === undefined) return compared;
@@ -166,7 +166,7 @@ function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): 
   if (isSource(strategy)) setBitmapUuidWithHistory(peerDevice.device, peerDevice.peerNodeId, peer.current);
   return { rule: compared.rule, strategy };
 }
-/** The peer takes both of us for the same, and forgets then what it has set out of sync for us. */
+/** The peer considers both disks equal, and would then clear its out-of-sync bits for us. */
 function wouldClearItsBits(
   { peerDevice, peer, peerBits, peerDisk, peerRole, ownDisk }: View,
   { rule }: Decision,
@@ -179,8 +179,8 @@ function wouldClearItsBits(
 }
 
 /**
- * We lack what it has set out of sync, and say so in the next attempt: by our disk, unless we are Primary and bring over what is out of sync
- * ourselves, or the peer is known to be behind.
+ * We lack the blocks that the peer has set out of sync, and show that in the next attempt by outdating our disk. Not if we are Primary and
+ * resync those blocks ourselves, or if the peer is not UpToDate or discards its data.
  */
 function askForPeersBits({ peerDevice, peerBits, peerDisk }: View): void {
   const { device, resource } = peerDevice;
@@ -228,7 +228,7 @@ export function conclude(view: View, strategy: Strategy): HandshakeResult {
   return { kind: 'go-on', repl: strategyToRepl(view, strategy) };
 }
 
-/** A blank disk may have taken a UUID that is newer than ours, and as our bitmap UUID that would look older. */
+/** A blank disk may have taken a UUID that is newer than ours, which would look older if we stored it as its bitmap UUID. */
 const currentUuids = (view: View): { self: bigint; peer: bigint } => ({
   self: view.self.current,
   peer: compare(view).rule === 'just-created-peer' ? UUID_JUST_CREATED : view.peer.current,

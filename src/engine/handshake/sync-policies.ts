@@ -1,4 +1,4 @@
-/** What disks, options and roles make of a comparison (engine.md 5.9). */
+/** Adjusts the result of a comparison by disk states, options and roles (engine.md 5.9). */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, diskStateName, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -49,8 +49,8 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
 }
 
 /**
- * A disk is attached beside a Primary with another UUID. Because of that Primary it never becomes stable, and with
- * nothing to sync it would count as UpToDate. An Inconsistent one has nothing to lose.
+ * A disk is attached beside a Primary with another UUID. Because of that Primary it never becomes stable, and without a resync it would
+ * count as UpToDate. If it is Inconsistent it has nothing to lose, so it becomes the sync target.
  */
 function replaceInconsistent({ self, peer }: View): Strategy | undefined {
   const isGood = ({ flags }: ComparedNode): boolean =>
@@ -71,7 +71,7 @@ function asDisksDemand(view: View, decision: Decision): Strategy {
   return strategy;
 }
 
-/** Before protocol 124 the end of a resync that was missed with nothing left to sync could not be made good (5.9 step 1). */
+/** Before protocol 124, a missed end of a resync with no bits left could not be repaired (5.9 step 1). */
 function missedEndWithoutBits(view: View, { rule }: Decision): Strategy | undefined {
   const { peerDevice, selfBits, peerBits } = view;
   const { connection, resource } = peerDevice;
@@ -256,6 +256,6 @@ function skipWithoutGoodSource(view: View, decision: Decision, strategy: Strateg
   return strategy;
 }
 
-/** The source may have become a target since, of which only a part is there: then it is one now, too. */
+/** The former source may have become Inconsistent as another node's target since: then it is the target here, too. */
 const otherwiseByDisks = (view: View): Strategy =>
   asDisksDemand(view, { rule: 'both-off', strategy: NO_SYNC });

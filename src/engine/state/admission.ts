@@ -1,4 +1,4 @@
-/** What becomes of new requests. It is kept with the device, because the data path asks for every request (engine.md 1.5). */
+/** Whether new requests run, wait or fail. Cached in the device, because the data path asks for every request (engine.md 1.5). */
 import { failsRequests, isSuspended, isUnstableForIo } from '../facts/derived';
 import { computeQuorum } from '../facts/quorum-view';
 import { type Device, type Resource } from '../model/objects';

@@ -5,11 +5,11 @@ import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 
-/** A diskless node takes its first UUID only with quorum, so the UUID that a tiebreaker names proves who had its vote last. */
+/** A diskless node takes its first UUID only with quorum, so the UUID that a tiebreaker reports proves who had its vote last. */
 const staysWithoutUuid = ({ exposedUuid, options, now }: Device): boolean =>
   exposedUuid === 0n && options.intentionalDiskless && !now.haveQuorum;
 
-/** What the previous daemon exposed. */
+/** Restores the UUID that the previous daemon exposed. */
 export function recallExposedUuid(device: Device, uuid: bigint): void {
   device.exposedUuid = withoutPrimaryBit(uuid);
 }

@@ -6,7 +6,7 @@ import { logLine } from '../model/object-log';
 import { type PeerDevice, type Resource } from '../model/objects';
 import { changeState } from './transaction';
 
-/** In the handshake, which both hosts go through: how a connect has failed only the one learns that began it. */
+/** Done in the handshake, which runs on both nodes: only the initiator of a connect learns why it failed. */
 export function yieldToNewerData(peerDevice: PeerDevice): void {
   const { resource } = peerDevice;
   if (!resource.isSuspended || resource.options.onSuspendedPrimaryOutdated !== 'force-secondary') return;

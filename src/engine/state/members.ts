@@ -32,8 +32,8 @@ export function setMembers(resource: Resource, members: NodeMask): void {
 }
 
 /**
- * Step 6 of the pipeline (engine.md 2.2): the coordinator knows the members, and so does who has quorum by what it commits; everybody adds
- * who has just connected.
+ * Step 6 of the pipeline (engine.md 2.2). The members become the reachable nodes on the coordinator, and on any node that has quorum after
+ * the commit. Every node adds the peers that have just connected.
  */
 export function updateMembers(change: StateChange, options: ChangeOptions): void {
   const { resource } = change;
@@ -64,7 +64,7 @@ export function adoptMembers(resource: Resource, reachable: NodeMask): void {
   resource.reachedByOthers = reachable & complement(resource.members);
 }
 
-/** Whatever the meta-data say of how that peer left. */
+/** Counts the peer as a voter again, even if the meta-data say that it left as Outdated. */
 export function countAsVoter({ device, resource, peerNodeId }: PeerDevice): void {
   const slot = device.backing?.superblock.peers[peerNodeId];
   if (slot !== undefined) slot.flags = (slot.flags & ~PeerFlag.OUTDATED) >>> 0;
@@ -82,11 +82,11 @@ export function reviewRestoredQuorum(node: DeviceChange): void {
   if ((!node.old.haveQuorum && node.new.haveQuorum) || node.new.disk < DiskState.UpToDate) {
     if (node.old.disk >= DiskState.Negotiating) device.restoreQuorum = false;
   }
-  // Quorum of its own: what it had before the reboot says nothing any more.
+  // Once the device has quorum by itself, the quorum stored before the reboot no longer matters.
   if (node.new.quorum && node.new.disk >= DiskState.Negotiating) device.restoreQuorum = false;
 }
 
-/** The node gets a bitmap UUID. Unless it is a member, it meets none of us from now on. */
+/** Called when the node gets a bitmap UUID. Unless it is a member, it cannot meet any of our partition unnoticed from now on. */
 export function noteLeftBehind(device: Device, node: number): void {
   if (!hasNode(device.resource.members, node)) device.known.mayHaveMetOthers &= ~nodeBit(node);
 }

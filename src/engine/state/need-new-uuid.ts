@@ -1,7 +1,7 @@
 /**
- * When a new current UUID is asked for before the next write (engine.md 2.6 steps 6 and 7, 4.4): at a promotion, and
- * whenever a disk that has our present one, ours or a peer's, will miss a Primary's next write because it is lost,
- * detached or outdated. facts/node-data.ts decides whether it is then created.
+ * Decides when to request a new current UUID before the next write (engine.md 2.6 steps 6 and 7, 4.4): at a promotion, and whenever a disk
+ * with our current UUID, ours or a peer's, will miss a Primary's next write because it is lost, detached or outdated. facts/node-data.ts
+ * decides whether the UUID is then created.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { hasAccessibleData, shouldReplicate } from '../facts/derived';
@@ -18,7 +18,7 @@ const losesData = (from: DiskState, to: DiskState): boolean =>
   PEER_HAS_DATA.has(from) &&
   (to < DiskState.Inconsistent || to === DiskState.Outdated || to === DiskState.DUnknown);
 
-/** The role that counts: a demotion in the same change has written before. */
+/** The new role counts: a node that is demoted in the same change writes no more. */
 const isPrimary = (change: StateChange): boolean => change.new.role === Role.Primary;
 
 function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
@@ -26,7 +26,7 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
   const to = peer.new.pdsk;
   if (peer.new.repl === ReplicationState.Ahead) {
     if (peer.old.repl !== ReplicationState.Ahead) return true;
-    // The peer only confirms that it is Behind. The first write after the resync would wait for a ping, and find no UUID needed.
+    // The peer only confirms that it is Behind. Requesting a UUID would needlessly make the first write after the resync wait for a ping.
     if (to === DiskState.Outdated && isKnownToBeOlder(peer.peerDevice)) return false;
   }
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
@@ -46,7 +46,7 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
 function asksForNewUuid(change: StateChange, node: DeviceChange): boolean {
   if (node.peers.some((peer) => peerMissesNextWrite(change, node, peer))) return true;
   if (isPrimary(change) && hasAccessibleData(node, 'new')) {
-    // The disk went while no other one was known to be UpToDate.
+    // Our disk was lost while no other disk was known to be UpToDate.
     if (!hasAccessibleData(node, 'old') && isLostDiskCurrent(node.device)) return true;
     const from = node.old.disk;
     const to = node.new.disk;
@@ -60,7 +60,7 @@ export function noteNeededUuids(change: StateChange): void {
   for (const node of change.devices) if (asksForNewUuid(change, node)) node.device.newUuid.need();
 }
 
-/** Whatever has led there: a peer that was added, say, or a report that has cleared a bitmap UUID. */
+/** Requests a UUID if an absent disk counts as in sync, whatever the cause: a new peer, say, or a report that cleared a bitmap UUID. */
 export function needUuidForAbsentDisks({ now, devices }: Resource): void {
   if (now.role !== Role.Primary) return;
   for (const device of devices)

@@ -1,4 +1,4 @@
-/** What a two-phase commit says of far Primaries (far-primaries.ts): who outdates its disk, and which Primary yields. */
+/** Acts on the far Primaries that a two-phase commit reports (far-primaries.ts): a Secondary outdates its disk, a Primary may yield. */
 import { DiskState, Role } from '../../control/contract/states';
 import { lostSincePrepare, neighbours } from '../facts/far-primaries';
 import { isOnlyCurrentDisk } from '../facts/node-data';
@@ -25,8 +25,8 @@ export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areInc
 }
 
 /**
- * The Primary has voted, and we have lost it since. If it is dead, every disk would be Outdated. Our own two-phase commit, which is waiting
- * its turn, decides as if the loss had come after this one.
+ * The Primary voted, and we have lost it since. If it is dead, outdating would leave every disk Outdated. Our own two-phase commit, which
+ * is queued, decides instead, as if the loss had come after this one.
  */
 const asksAgain = (resource: Resource, far: NodeMask): boolean =>
   lostSincePrepare(resource, far) === far &&
@@ -42,7 +42,7 @@ function hasPrecedence(resource: Resource, node: number): boolean {
   return connection.peerDevices.some((peer) => wantsBitmap(peer) || !peer.device.options.intentionalDiskless);
 }
 
-/** The Primary has voted before it noticed that it lost us. Our own two-phase commit, which is waiting its turn, tells it and decides. */
+/** The Primary voted before it noticed that it lost us, perhaps its only disk. Our own queued two-phase commit tells it, and decides. */
 function mayBeItsOnlyDisk({ resource, now, peerDevices }: Device, far: NodeMask): boolean {
   const { twopc } = resource;
   if (now.disk !== DiskState.UpToDate || !twopc.remoteActive || !twopc.asksAboutLostPeer) return false;

@@ -88,7 +88,7 @@ function replicationRules(peer: PeerDeviceChange): StateCode {
   const { connection } = peer.peerDevice;
   if (isVerify(to) && !isVerify(from)) {
     if (connection.options.verifyAlg === '') return StateCode.NoVerifyAlgorithm;
-    // It was never connected.
+    // The peer was never connected.
     if (connection.agreedProtocol === 0) return StateCode.NotSupported;
   }
   if (isSyncSource(from) && to === ReplicationState.WFBitMapS) return StateCode.ResyncRunning;

@@ -1,4 +1,4 @@
-/** The only writer of what a peer has said of itself, in either protocol, or is known to have done without saying so. */
+/** The only writer of a peer's reported state, in either protocol, and of what the peer is known to have done without reporting it. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isDetached } from '../facts/data-trust';
 import { isStartingSync } from '../facts/derived';
@@ -6,12 +6,12 @@ import { type Connection, type PeerDevice } from '../model/objects';
 import { type PeerUuids } from '../model/peer-uuids';
 import { type PeerDeviceChange } from '../model/state-change';
 
-/** Undefined: a DRBD 8.4 without a disk, which has none. */
+/** Undefined: a diskless DRBD 8.4 peer, which has no UUIDs. */
 export function notePeerUuids(peer: PeerDevice, uuids: PeerUuids | undefined): void {
   peer.uuids = uuids;
   peer.session.uuidsReceived = uuids !== undefined;
 }
-/** 0: it works on its own disk, or has not said. */
+/** 0: the peer uses its own disk, or has reported no exposed UUID. */
 export function noteExposedByPeer({ session }: PeerDevice, uuid: bigint): void {
   session.primaryWorksOn = uuid;
 }
@@ -23,9 +23,9 @@ export function reviewExposedByPeer({
   old,
   new: now,
 }: PeerDeviceChange): void {
-  // A Secondary follows newer UUIDs without telling.
+  // A Secondary takes newer UUIDs without reporting them, so its last report is void on promotion.
   if (link.old.peerRole === Role.Secondary && link.new.peerRole === Role.Primary) session.primaryWorksOn = 0n;
-  // What a Primary has said last may be of a disk that was behind, and that it has lost now.
+  // A Primary's last UUIDs may describe an out-of-date disk that it has now lost: its exposed UUID counts instead.
   const isLost = old.pdsk > DiskState.Failed && old.pdsk < DiskState.Consistent && isDetached(now.pdsk);
   if (isLost && link.new.peerRole === Role.Primary && uuids !== undefined && session.primaryWorksOn !== 0n)
     uuids.currentUuid = session.primaryWorksOn;
@@ -38,7 +38,7 @@ export function noteReportedReplication({ session }: PeerDevice, repl: number): 
   if (isStartingSync(session.lastReplState) && !isStartingSync(repl)) session.startUnanswered = false;
   session.lastReplState = repl;
 }
-/** Our own replication state has changed. */
+/** Called when our own replication state has changed. */
 export function expectAnswerTo({ session }: PeerDevice, repl: ReplicationState): void {
   if (isStartingSync(repl) || repl === ReplicationState.Off) session.startUnanswered = isStartingSync(repl);
 }
@@ -46,7 +46,7 @@ export function expectAnswerTo({ session }: PeerDevice, repl: ReplicationState):
 export function noteVerifyAlgorithm({ link }: Connection, name: string): void {
   link.peerVerifyAlg = name;
 }
-/** We have the peer's writes up to there, or are about to get them. */
+/** We have the peer's writes up to `dagtag`, or are about to get them. */
 export function notePosition(connection: Connection, dagtag: number): void {
   connection.lastDagtag = dagtag;
 }

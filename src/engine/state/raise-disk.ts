@@ -1,4 +1,4 @@
-/** The one place where our disk becomes UpToDate: on evidence that it holds every completed write. Lint and an invariant keep it so. */
+/** The one place where our disk becomes UpToDate, on evidence that it holds every completed write. Lint and an invariant enforce that. */
 import { DiskState } from '../../control/contract/states';
 import { mayBeUpToDate, mayReturnToUpToDate } from '../facts/data-trust';
 import { missesOnePrimary } from '../facts/far-primaries';
@@ -12,13 +12,13 @@ export type Evidence =
   | 'resync'
   /** The attach handshake with UpToDate peers found nothing to resync. */
   | 'attach'
-  /** A diskless Primary exposes our current UUID; or the last one does, and all other disks have it too. */
+  /** A diskless Primary exposes our current UUID; or the last Primary does, and all other disks have it too. */
   | 'diskless-primary'
   /** An UpToDate peer has our current UUID, and there is nothing to resync. */
   | 'equal-peer'
   /** A two-phase commit has found no Primary that writes without us. */
   | 'cluster'
-  /** It was a Primary's UpToDate disk when the daemon was restarted, and its meta-data still say so. */
+  /** The disk was a Primary's UpToDate disk when the daemon was restarted, and its meta-data still say so. */
   | 'restart'
   /** The disk was UpToDate, and no peer says otherwise. */
   | 'meta-data';
@@ -50,7 +50,7 @@ export function raiseDisk(device: Device, evidence: Evidence): boolean {
   return true;
 }
 
-/** Our disk holds what a peer's does, and is as good as that. */
+/** Our disk has the same data as a peer's, so it takes that disk's state. */
 export function adoptDiskState(device: Device, peerDisk: DiskState, evidence: Evidence): void {
   if (peerDisk === DiskState.UpToDate) raiseDisk(device, evidence);
   else device.next.disk = peerDisk;

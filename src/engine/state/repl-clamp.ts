@@ -44,7 +44,7 @@ export function clampByReplication(node: OpenDeviceChange, peer: OpenPeerDeviceC
   const [diskMin, diskMax, pdskMin, pdskMax] = clampOf(peer.new.repl);
   node.new.disk = greater(lesser(node.new.disk, diskMax), diskMin);
   peer.new.pdsk = greater(lesser(peer.new.pdsk, pdskMax), pdskMin);
-  // P_SYNC_UUID makes the target Inconsistent at once, and it does not say so.
+  // P_SYNC_UUID makes the target Inconsistent at once, without its reporting that.
   if (peer.new.repl === ReplicationState.PausedSyncS && peer.peerDevice.connection.capabilities.usesSyncUuid)
     peer.new.pdsk = Inconsistent;
 }

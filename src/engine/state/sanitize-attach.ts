@@ -11,12 +11,12 @@ type Result = ReplicationState | 'no-result' | undefined;
 export const attachResult = ({ session: { attachAnswer } }: PeerDevice): Result =>
   attachAnswer === 'awaited' ? undefined : attachAnswer;
 
-/** It takes effect with the next change of state. */
+/** The answer takes effect with the next state change. */
 export function noteAttachAnswer({ session }: PeerDevice, answer: Exclude<Result, undefined>): void {
   session.attachAnswer = answer;
 }
 
-/** The peer's state has come, and another peer's answer may have ended the attach already. */
+/** The peer's state has arrived, possibly after another peer's answer has already ended the attach. */
 export function stopAwaitingAttachAnswer({ session }: PeerDevice): void {
   if (session.attachAnswer === 'awaited') session.attachAnswer = undefined;
 }
@@ -44,8 +44,8 @@ export function settleAttachNegotiation(node: OpenDeviceChange, notes: Transacti
   for (const peer of node.peers) {
     const result = resultOf(peer);
     if (result === undefined || peer.new.repl === ReplicationState.Off) continue;
-    // A future source whose own disk becomes Inconsistent exchanges bitmaps first: S13 pauses it when it enters the resync.
-    // Paused at once, as the kernel module has it, it would leave the peer waiting in WFBitMapT for ever.
+    // A future source whose own disk becomes Inconsistent exchanges bitmaps first; S13 pauses it when it enters the resync. Pausing it at
+    // once, as the kernel module does, would leave the peer waiting in WFBitMapT forever.
     peer.new.repl = result === 'no-result' ? ReplicationState.Established : result;
   }
 }
@@ -58,12 +58,12 @@ function negotiatedDisk(
   if (partners.some((peer) => resultOf(peer) === ReplicationState.WFBitMapT))
     // The peer with this Primary's data was lost meanwhile, and the source that remains is older.
     return holdsOlderData(node, 'new') ? DiskState.Detaching : DiskState.Inconsistent;
-  // One is enough, unlike in the kernel module: that peer has what we lack, and may wait for a bitmap. Peers with an
-  // older UUID would make this disk the one that counts.
+  // One refusal is enough, unlike in the kernel module: that peer has data that we lack, and may wait for a bitmap. Otherwise peers with an
+  // older UUID would make this disk the current one.
   if (partners.some((peer) => resultOf(peer) === 'no-result')) return DiskState.Detaching;
   const good = partners.filter((peer) => peer.new.pdsk === DiskState.UpToDate);
   if (good.length === 0) return diskStateWithoutPartner(node);
-  // A split brain is put off while a Primary writes to that peer. Its data are the ones in use.
+  // A split brain is ignored while a Primary writes to that peer. The peer's data are the ones in use, so our disk is Outdated.
   const hasDiverged = (peer: OpenPeerDeviceChange): boolean =>
     resultOf(peer) === ReplicationState.Established &&
     isUnknownTo(node.device, peer.peerDevice.uuids?.currentUuid ?? 0n);

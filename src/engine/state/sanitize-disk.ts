@@ -28,7 +28,7 @@ const hasGotStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevi
 const hasPeersCurrentUuid = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
   peer.peerDevice.uuids !== undefined &&
   sameUuid(peer.peerDevice.uuids.currentUuid, currentUuidOf(node.device));
-/** Some peer has data that we lack, whatever another one says. */
+/** Some peer has data that we lack, whatever another peer reports. */
 const awaitsResync = ({ peers }: OpenDeviceChange): boolean =>
   peers.some((peer) => isOrBecomesSyncTarget(peer.new.repl));
 
@@ -55,14 +55,14 @@ export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDevice
     adoptDiskState(node.device, peer.new.pdsk, 'equal-peer');
   }
 }
-/** The peer's attach has ended, and nobody has a block to sync: without this we would stay Outdated beside it. */
+/** The peer's attach has ended, and neither side has bits set: without this rule we would stay Outdated beside it. */
 function hasAttachedEqual({ peerDevice, old, new: now }: OpenPeerDeviceChange): boolean {
   const attached = old.pdsk === DiskState.Negotiating || old.pdsk === DiskState.Consistent;
   if (!attached || now.pdsk !== DiskState.UpToDate || peerDevice.uuids?.dirtyBits !== 0) return false;
   return outOfSyncBits(peerDevice) === 0;
 }
 
-/** A peer that is good, or a resync that did not begin, leaves our disk UpToDate: S19 to S21. */
+/** S19 to S21: our disk becomes UpToDate beside an UpToDate peer, or when a resync was aborted before it began. */
 export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   const brokenOff = peer.old.repl === ReplicationState.WFBitMapT && peer.new.repl === ReplicationState.Off;
   if (brokenOff && node.new.disk === DiskState.Outdated && !awaitsResync(node)) {
@@ -86,7 +86,7 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
   }
 }
 
-/** A diskless Primary with other data is demoted, or the last disk that could have been newer is here. */
+/** A diskless Primary with other data is demoted, or the last disk that could have been newer has connected. */
 function endsDoubt(node: OpenDeviceChange, { link, new: { pdsk } }: OpenPeerDeviceChange): boolean {
   const isDemoted = link.old.peerRole === Role.Primary && link.new.peerRole === Role.Secondary;
   if (isDemoted && pdsk === DiskState.Diskless) return !mayReturnToUpToDate(node, 'old');
@@ -105,7 +105,7 @@ export function upgradeBesidePrimary(node: OpenDeviceChange, peer: OpenPeerDevic
   raiseDisk(node.device, 'equal-peer');
 }
 
-/** The peer is a Primary that has just connected without a disk, or with one that it is detaching: what does it work on? */
+/** If the peer is a Primary that has just connected with no disk or a detaching one: whether it exposes our data or other data. */
 export function meetsDisklessPrimary(
   node: DeviceChange,
   peer: PeerDeviceChange,
@@ -128,7 +128,7 @@ export function compareWithDisklessPrimary(
   if (met === undefined) return;
   const { device } = node;
   if (met === 'our-data') {
-    // A disk that is half resynced, or was invalidated, can have an equal UUID too.
+    // An Inconsistent disk, partly resynced or invalidated, can have an equal UUID too.
     if (
       node.old.disk < DiskState.UpToDate &&
       node.new.disk !== DiskState.Inconsistent &&
@@ -146,8 +146,8 @@ export function compareWithDisklessPrimary(
 }
 
 /**
- * S23: without a disk, an UpToDate peer must have the data we know of. So with one that has just failed: the peer that connects may have
- * been about to become its target.
+ * S23: a diskless node trusts an UpToDate peer only if it has the exposed UUID. That includes a node whose disk has just failed: the
+ * connecting peer may have been about to become its sync target.
  */
 export function distrustPeerDisk(
   change: OpenChange,
@@ -193,13 +193,13 @@ export function distrustOlderPeer(
   if (node.peers.some(isLeftBy)) peer.new.pdsk = DiskState.Outdated;
 }
 
-/** A disk that is not UpToDate is as good as none. A resync that runs with this peer has compared the UUIDs itself. */
+/** A disk that is not UpToDate counts as no disk, except during a resync with this peer, whose handshake has compared the UUIDs. */
 const reliesOnPeer = ({ new: { disk } }: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean =>
   isDetached(disk) || (isBehindPeers(disk) && peer.new.repl === ReplicationState.Established);
 const isBehindPeers = (disk: DiskState): boolean =>
   disk === DiskState.Inconsistent || disk === DiskState.Outdated;
 
-/** S21, its end: the announcement "I became stable" is consumed. */
+/** The end of S21: clears the peer's GOT_STABLE flag once it has been acted on. */
 export function consumeGotStable(peer: OpenPeerDeviceChange, notes: TransactionNotes): void {
   const { uuids } = peer.peerDevice;
   if (uuids === undefined || !hasGotStable(peer)) return;

@@ -1,7 +1,7 @@
 /**
- * A majority of disks that stores a new current UUID keeps any other majority from writing without it. A Primary whose
- * quorum rests on a tiebreaker, on a peer that is not UpToDate or on a peer's report has no such majority, and the lost
- * peer may still be running: it asks the cluster before it writes again.
+ * Once a majority of disks has stored a new current UUID, no other majority can write without it. A Primary whose quorum rests on a
+ * tiebreaker, on a peer that is not UpToDate or on a peer's report has no such majority, and the lost peer may still be running. So it runs
+ * a two-phase commit before it writes again.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { awaitsPrecedence } from '../facts/far-primaries';
@@ -18,15 +18,15 @@ const lacksMajority = (device: Device): boolean =>
   (!computeQuorum(committedDevice(device), 'new').byUpToDateDisks ||
     device.peerDevices.some(isOutdatedFromAfar));
 
-/** It is no voter since a commit that others pass on to it, and that may not have arrived. */
+/** An absent peer that counts as no voter because of a commit that others forward to it, and that may not have arrived. */
 const isOutdatedFromAfar = ({ now, resource, peerNodeId }: PeerDevice): boolean =>
   now.repl === ReplicationState.Off &&
   now.pdsk === DiskState.Outdated &&
   hasNode(resource.members, peerNodeId);
 
 /**
- * Before the UUID is created, possibly at once: the two-phase commit after the loss brings the peers' reports up to date, outdates the lost
- * peer if others reach it, and tells which of two Primaries goes on.
+ * Waits, if needed before the UUID is created, for the two-phase commit that follows the loss of a peer. That commit refreshes the peers'
+ * reports, outdates the lost peer if others reach it, and decides which of two Primaries keeps quorum.
  */
 export function whenClusterHasAnswered(device: Device, done: () => void): void {
   const { resource } = device;
@@ -35,7 +35,7 @@ export function whenClusterHasAnswered(device: Device, done: () => void): void {
   whenState(resource, hasAnswered, done);
 }
 
-/** After it was sent. Nobody acknowledges a commit or tells that it has no disk to store a UUID on; a vote in the next one proves both arrived. */
+/** Waits after the UUID was sent. Neither a commit nor a UUID sent to a diskless node is acknowledged; a vote in the next commit proves both. */
 export function whenClusterKnows(device: Device, done: () => void): void {
   const { resource } = device;
   if (lacksMajority(device)) askCluster(resource, 'lost-peer');

@@ -14,10 +14,10 @@ import { type TimerHandle, type TimerWaiter } from '../ports';
 import { requestPing } from '../send/keep-alive';
 import { noteUnconfirmed } from './note-node-data';
 
-/** A follower that has been silent for so long is pinged: it may be dead. */
+/** A peer that has not confirmed the UUID after this long is pinged: it may be dead. */
 const PING_AFTER_MILLISECONDS = 2000;
 
-/** As for a write that it does not acknowledge (engine.md 6.3). No timeout lets a write complete. */
+/** The same limit as for an unacknowledged write (engine.md 6.3). A timeout disconnects the peer; it never lets a write complete. */
 const isOverdue = ({ options: { koCount, timeout } }: Connection, milliseconds: number): boolean =>
   koCount > 0 && milliseconds >= koCount * timeout * 100;
 
@@ -27,7 +27,7 @@ const isFollower = ({ now, reportedDisk, connection }: PeerDevice): boolean =>
   now.repl === ReplicationState.Established &&
   now.pdsk === DiskState.UpToDate &&
   reportedDisk !== DiskState.Inconsistent;
-/** It was to follow, and went while the UUID was being stored: no bitmap UUID names what it has. */
+/** The peer was to take the new UUID, but left while we stored it: no bitmap UUID records which UUID it has. */
 const hasLeftMeanwhile = (peer: PeerDevice): boolean =>
   !follows(peer) &&
   peer.bitmapSlot >= 0 &&
@@ -36,7 +36,7 @@ const isAt = ({ uuids }: PeerDevice, uuid: bigint): boolean =>
   uuids === undefined || sameUuid(uuids.currentUuid, uuid);
 
 /**
- * Calls `done` when writes may continue, possibly at once; `former` is the UUID before. For a diskless Primary see
+ * Calls `done` when writes may continue, possibly at once; `former` is the previous current UUID. For a diskless Primary see
  * data/writes/confirm-uuid.ts.
  */
 export function whenFollowed(device: Device, former: bigint, done: () => void): void {
@@ -48,8 +48,8 @@ export function whenFollowed(device: Device, former: bigint, done: () => void): 
 class Followers implements TimerWaiter {
   private awaited: readonly PeerDevice[];
   /**
-   * They answer pings under protocol A, so the UUID waits behind earlier writes: in a proxy's buffer, for minutes. No write waits for them,
-   * but they are still watched, since their bitmap UUID has to be right if they are lost first.
+   * Peers under protocol A that answer pings, so the UUID is only queued behind earlier writes, in a proxy's buffer for minutes. No write
+   * waits for them, but they are still watched: their bitmap UUID has to be right if they are lost before they confirm.
    */
   private readonly lagging = new Set<PeerDevice>();
   private timer: TimerHandle | undefined;
@@ -86,9 +86,9 @@ class Followers implements TimerWaiter {
 
   private stillAwaited(): readonly PeerDevice[] {
     const { device, former, current } = this;
-    // The next one has been created, or our disk is gone: nobody has to confirm this one.
+    // Another UUID has been created, or our disk is gone: this UUID needs no confirmation any more.
     if (!sameUuid(currentUuidOf(device), current)) return [];
-    // A peer whose disk has failed may name the UUID that it could not store.
+    // A peer whose disk has failed may report the UUID that it could not store.
     for (const peer of this.awaited) if (!isFollower(peer)) noteUnconfirmed(peer, former);
     return this.awaited.filter((peer) => isFollower(peer) && !isAt(peer, current));
   }

@@ -1,4 +1,4 @@
-/** Creates the new current UUID that a device needs (model/new-uuid.ts). `done` comes when that is over, with or without success. */
+/** Creates the new current UUID that a device needs (model/new-uuid.ts). `done` is called afterwards, on success or failure. */
 import { DiskState } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
 import { hasWritesInLog } from '../facts/unflushed-writes';
@@ -14,12 +14,12 @@ import { beginToUse } from './unused-uuids';
 type Done = () => void;
 const nothing: Done = () => undefined;
 
-/** Pings all peers first, so that one UUID leaves behind all that are lost. */
+/** Pings all peers first, so that one new UUID covers all peers that are lost. */
 export function createNeededUuidAfterPing(device: Device, done: Done = nothing): void {
   if (device.newUuid.begin(done)) checkPeers(device.resource, () => create(device));
 }
 
-/** For a request that waits for it. */
+/** Called for a request that waits for the new UUID. */
 export function askForNewUuid(device: Device): void {
   if (!device.newUuid.isBeingCreated && !isPeerAttaching(device)) createNeededUuidAfterPing(device);
 }
@@ -38,7 +38,7 @@ export function createNeededUuids({ devices }: Resource, done: Done): void {
   );
 }
 
-/** Whether that peer stays behind is seen when it has told. */
+/** Whether an attaching peer needs a new UUID is known only after it has sent its own UUIDs. */
 export const isPeerAttaching = ({ peerDevices }: Device): boolean =>
   peerDevices.some(({ session, now }) => session.peerAttaching || now.pdsk === DiskState.Negotiating);
 

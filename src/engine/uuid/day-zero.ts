@@ -1,6 +1,6 @@
 /**
- * Unused slots of the bitmap are not idle: they record what has changed since "day 0", the UUID that stands in the
- * entries of all unused node ids (engine.md 4.1, metadata.md 3). A node that gets a slot later begins with these bits.
+ * Unused bitmap slots record what has changed since "day 0", the bitmap UUID in the entries of all unused node ids (engine.md 4.1,
+ * metadata.md 3). A node that gets a slot later starts with these bits.
  */
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { setSlot, superblockOf, unusedBitmapIndex } from '../model/meta-data';
@@ -9,7 +9,7 @@ import { forgetBasis } from '../out-of-sync/bitmap-basis';
 import { copySlot } from '../out-of-sync/clear-bits';
 import { pushHistory } from './stored-uuids';
 
-/** The entry of the highest node id that is nobody's, or undefined if all have been somebody's. */
+/** The entry of the highest node id that was never used, or undefined if all have been used. */
 function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undefined {
   const configured = new Set(peerDevices.map(({ peerNodeId }) => peerNodeId));
   return backing?.superblock.peers.findLast(
@@ -18,14 +18,14 @@ function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undef
   );
 }
 
-/** The entry gets the day 0 UUID: it takes an unused slot of the bitmap, or gives up the one it had. */
+/** Gives the entry the day 0 UUID, when it takes an unused bitmap slot or gives up its slot. */
 export function countFromDayZero(device: Device, slot: PeerSlot09): void {
   const { bitmapUuid = 0n, bitmapDagtag = 0n } = dayZero(device) ?? {};
   slot.bitmapUuid = bitmapUuid;
   slot.bitmapDagtag = bitmapDagtag;
 }
 
-/** Nobody has this slot of the bitmap any more. */
+/** Turns a node's bitmap slot into an unused one, which holds all changes since day 0. */
 export function freeSlot(device: Device, slot: PeerSlot09): void {
   const other = unusedBitmapIndex(superblockOf(device));
   if (other >= 0) copySlot(device, other, slot.bitmapIndex);
@@ -34,6 +34,6 @@ export function freeSlot(device: Device, slot: PeerSlot09): void {
   const former = slot.bitmapUuid;
   slot.bitmapIndex = -1;
   countFromDayZero(device, slot);
-  // An absent node may have that UUID, and nothing else may name it.
+  // An absent node may have that UUID, and it may be recorded nowhere else.
   pushHistory(device, former);
 }

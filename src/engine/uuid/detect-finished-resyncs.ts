@@ -1,4 +1,4 @@
-/** What a peer's UUIDs tell of resyncs that have ended elsewhere (engine.md 4.8). */
+/** Infers from a peer's UUIDs which resyncs have finished without our noticing (engine.md 4.8). */
 import { ReplicationState } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
@@ -31,7 +31,7 @@ export function detectFinishedResyncs(peerDevice: PeerDevice): boolean {
   if (uuids === undefined || device.backing === undefined) return false;
   const own = resolvedCurrent(device, peerDevice);
   const equal = !isAnnouncedTarget(uuids) && !own.syncTarget && sameUuid(own.uuid, uuids.currentUuid);
-  // What was found before concerned another handshake, or an attempt at this one that was aborted.
+  // An earlier result belongs to another handshake, or to an aborted attempt at this one.
   peerDevice.session.missedEnd = undefined;
   if (peerDevice.now.repl === ReplicationState.Off && equal) return detectMissedEnds(peerDevice, uuids);
   return detectEnds(peerDevice, uuids, equal);
@@ -39,14 +39,14 @@ export function detectFinishedResyncs(peerDevice: PeerDevice): boolean {
 
 const isAnnouncedTarget = ({ flags }: PeerUuids): boolean => (flags & UUID_FLAG.SYNC_TARGET) !== 0n;
 
-/** In the handshake: one side still thinks of a resync that the other saw end. */
+/** In the handshake: detects a resync whose end only one side has seen. */
 function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   const { device, connection } = peerDevice;
   const current = superblockOf(device).currentUuid;
   const theirs = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
   const mine = slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid;
   const open = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, current);
-  // The peer decides by what we told it: that may have changed since.
+  // The peer decides by the bit count that we sent, which may have changed since.
   const told = peerDevice.session.initialStateSent ? peerDevice.announced.dirtyBits : undefined;
   const nothingToSync = (told ?? outOfSyncBits(peerDevice)) === 0 && uuids.dirtyBits === 0;
   const oldProtocol = !connection.capabilities.repairsMissedEnd;
@@ -70,8 +70,8 @@ function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
 }
 
 /**
- * Nothing is out of sync at the end of a resync. What is out of sync nevertheless was brought by others, who may have had more than
- * the source that waits for this end, unless that one has been there all the time.
+ * A finished resync leaves no bits set. If the former target has bits, third nodes have resynced it since, and they may have had more than
+ * the source that missed the end, unless that source has been running all the time.
  */
 function wasSyncedByOthers(
   peerDevice: PeerDevice,
@@ -80,7 +80,7 @@ function wasSyncedByOthers(
   areWeTarget: boolean,
 ): boolean {
   const { device, resource, peerNodeId } = peerDevice;
-  // By the nodes that either side has announced: only one may have been told to forget the third.
+  // Counts the nodes that either side has announced: `forget-peer` may have been run on one side only.
   const isThird = (slot: PeerSlot09, node: number): boolean =>
     isAnnounced(slot) && node !== resource.nodeId && node !== peerNodeId;
   if (bitsOfTarget === 0 || !superblockOf(device).peers.some(isThird)) return false;
@@ -103,16 +103,16 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
     const other = device.peerDeviceOf(node);
     if (other !== undefined && other !== peerDevice && other.now.repl > ReplicationState.Established)
       continue;
-    // The peer is in sync with itself; not every version says so.
+    // The peer is in sync with itself, although not every version reports that.
     const reported = node === peerDevice.peerNodeId ? 0n : uuids.bitmapUuids[node];
     if (reported !== 0n || slot.bitmapUuid === 0n) continue;
     if (equal) {
-      // A kernel module's Inconsistent disk takes a new UUID without a bitmap UUID for those who stay behind.
+      // A kernel module's Inconsistent disk takes a new UUID without setting bitmap UUIDs for the nodes that miss it.
       if (node !== peerDevice.peerNodeId && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n) continue;
       clearBitmapUuid(peerDevice, node);
       changed = true;
     } else if (node === peerDevice.peerNodeId && peerIsTarget) {
-      // It reports the UUID that it is being resynced to: it may still lack blocks.
+      // A sync target reports the UUID that it is being resynced to, and may still lack blocks.
       continue;
     } else if (copyFromNewerSlot(peerDevice, uuids, node)) {
       changed = true;
@@ -121,11 +121,11 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
   return mirrorSlotCopies(peerDevice, uuids) || changed;
 }
 
-/** Node `node` has what the peer has, and the peer has what we have. */
+/** Node `node` is in sync with the peer, and the peer with us. */
 function clearBitmapUuid(peerDevice: PeerDevice, node: number): void {
   const { device } = peerDevice;
   const slot = slotOf(superblockOf(device), node);
-  // The dagtag stays: it tells from where the bitmap counted.
+  // The dagtag is kept: it records where in the write stream the bitmap started.
   pushHistoryAfterClear(device, node);
   markDirty(device);
   if (node === peerDevice.peerNodeId) {
@@ -137,7 +137,7 @@ function clearBitmapUuid(peerDevice: PeerDevice, node: number): void {
     logLine(device, 'info', `Clearing bitmap UUID for node ${node}`);
     return;
   }
-  // Recorded kernels say nothing when the node is configured here.
+  // The kernel module, as recorded, logs nothing if the node is configured here.
   if (device.peerDeviceOf(node) === undefined) {
     const bits = slotBits(device, slot.bitmapIndex);
     const what = `clearing bitmap UUID and content (${bits} bits)`;
@@ -161,7 +161,7 @@ function copyFromNewerSlot(peerDevice: PeerDevice, uuids: PeerUuids, node: numbe
   const { device } = peerDevice;
   const superblock = superblockOf(device);
   const slot = slotOf(superblock, node);
-  // It had our present UUID (4.6): what the peer says of it is older.
+  // The node had our current UUID (4.6), so the peer's report on it is out of date.
   if (sameUuid(slot.bitmapUuid, superblock.currentUuid)) return false;
   const from = superblock.peers.findIndex(
     (other, id) =>
@@ -193,17 +193,17 @@ function followNode(device: Device, from: number, to: number): void {
   logLine(device, 'info', `${nodes} ${copying}`);
   const partial = slots.find((slot) => isPartialSlot(device, slot));
   if (partial !== undefined) {
-    // Its own slot and the node's bitmap for us still cover all, unless a kernel module has cleared the latter.
+    // Our slot for the node and its bitmap for us still cover all differences, unless a kernel module has cleared the latter.
     if (hasBasis(device, to)) mergeSlot(device, partial, target.bitmapIndex);
     else setSlot(device, target.bitmapIndex);
     return;
   }
-  // Else what was out of sync stays: the node may have been synced while that other one still got our writes, of which it has none since then.
+  // Otherwise the old bits stay: `to` may have been resynced while `from` still got our writes, and has received none since.
   if (!hasNode(device.known.mayHaveMetOthers, to)) copySlot(device, source.bitmapIndex, target.bitmapIndex);
   for (const slot of slots) mergeSlot(device, slot, target.bitmapIndex);
 }
 
-/** The peer holds one UUID for two absent nodes: it made such a copy; so do we if we own a bitmap with that UUID. */
+/** The peer has the same bitmap UUID for two absent nodes, so it has copied a slot. We do the same if we have a slot with that UUID. */
 function mirrorSlotCopies(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   const { device } = peerDevice;
   const superblock = superblockOf(device);

@@ -30,10 +30,10 @@ function commonUuidOfPeers(node: DeviceChange): bigint {
     common = current;
     isHeld ||= sameUuid(current, exposedUuid);
   }
-  // One of them may not have taken the UUID that a Primary works on.
+  // One of the peers may not have taken the UUID that this Primary exposes.
   return isHeld && resource.now.role === Role.Primary ? exposedUuid : common;
 }
 
-/** What it has written there does not go back when only peers are left, perhaps gone already, that had not followed. */
+/** A Primary without UpToDate data keeps its exposed UUID, even if the remaining peers, perhaps already dead, never took it. */
 const worksOnWithoutDisk = ({ device, old }: DeviceChange): boolean =>
   device.resource.now.role === Role.Primary && device.exposedUuid !== 0n && old.disk < DiskState.UpToDate;

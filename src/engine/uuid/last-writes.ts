@@ -1,6 +1,6 @@
 /**
- * The only writer of what is known about the last writes on our disk, where the current UUID does not tell: it may have writes that no peer
- * has (`crashedPrimary`, `primaryLostQuorum`), or lack some that peers have (`mayLackWrites`). The meta-data store all three.
+ * Keeps the flags for what the current UUID does not show: our disk may have writes that no peer has (`crashedPrimary`,
+ * `primaryLostQuorum`), or lack some that peers have (`mayLackWrites`). Only this file sets them; the meta-data store all three.
  */
 import { DiskState, Role } from '../../control/contract/states';
 import { mayLackWrites } from '../../metadata/generation-mark';
@@ -26,12 +26,12 @@ export function noteLastWrites(change: StateChange, node: DeviceChange): void {
     device.primaryLostQuorum = false;
   if (node.peers.some((peer) => settlesCrash(node, peer))) device.crashedPrimary = false;
   if (old.disk <= DiskState.Failed || now.disk > DiskState.Failed) return;
-  // A demotion before the disk is Diskless must not hide what only this disk has.
+  // A demotion before the disk is Diskless must not hide the writes that only this disk has.
   if (wasPrimary && now.disk === DiskState.Failed) device.crashedPrimary = true;
   device.leftCrashed = device.crashedPrimary && !wasPrimary;
 }
 
-/** We follow another Primary, or every other disk has been compared with ours. An absent one may have more of the last writes, or less. */
+/** The crash is settled if we follow another Primary, or every other disk has been compared with ours. An absent one may still differ. */
 function settlesCrash(node: DeviceChange, peer: PeerDeviceChange): boolean {
   const { UpToDate } = DiskState;
   if (node.new.disk !== UpToDate || peer.new.pdsk !== UpToDate) return false;
@@ -50,7 +50,7 @@ export function noteWriteAdmitted(device: Device): void {
   device.hasWritten = true;
 }
 
-/** A new current UUID is stored, or we have taken another one by a resync: who lacks those writes has an older UUID. */
+/** Called once we have stored a new current UUID or taken one by resync: a disk that lacks our last writes now has an older UUID. */
 export function forgetCrash(device: Device): void {
   device.crashedPrimary = false;
 }
@@ -69,14 +69,14 @@ export function loadLastWrites(device: Device, backing: BackingDevice): void {
   device.primaryLostQuorum = (superblock.flags & DeviceFlag.PRIMARY_LOST_QUORUM) !== 0;
 }
 
-/** For a former Primary's disk, when the cluster has agreed to the attach: the peers that held the data may have gone meanwhile. */
+/** Checks a former Primary's disk again once the cluster has agreed to the attach: the peers with the data may have left meanwhile. */
 export function reviewCrash(device: Device, backing: BackingDevice): void {
   if (!continuesItsRun(device, backing)) device.crashedPrimary = true;
 }
 
 /**
- * Without notice: what it had not flushed is gone with its power. A Primary that crashed itself is known as such, and wins. Of two with
- * disks and a third host without one nothing is said, as the kernel module does.
+ * This Secondary crashed while connected to a Primary, and may have lost unflushed writes. A crashed Primary has its own flag, and wins. As
+ * in the kernel module, nothing is concluded in a cluster of two disks and a diskless third node.
  */
 function stoppedUnderPrimary({ flags, peers, nodeId }: Superblock09): boolean {
   const isAnother = ({ flags: known }: PeerSlot09, node: number): boolean => node !== nodeId && known !== 0;
@@ -90,18 +90,18 @@ function stoppedUnderPrimary({ flags, peers, nodeId }: Superblock09): boolean {
 }
 
 /**
- * Whether the Primary that the meta-data tell of still runs, and its peers have followed it all along (9.1). If no peer
- * has the exposed UUID, only this disk may have the last writes. A new UUID that is needed but not yet created changes
- * nothing for a disk that has the exposed one.
+ * Whether the Primary that the meta-data record is still running, and its peers have followed it all along (9.1). If no peer has the
+ * exposed UUID, only this disk may have the last writes. A new UUID that is needed but not yet created changes nothing for a disk that has
+ * the exposed one.
  */
 function continuesItsRun(device: Device, backing: BackingDevice): boolean {
   const { now } = device.resource;
   if (now.role === Role.Primary && now.suspNoData) return true;
   if (device.newUuid.isNeeded && !sameUuid(device.exposedUuid, backing.superblock.currentUuid)) return true;
-  // A Secondary that has been diskless since it was started has the UUID from its peers.
+  // A Secondary that has been diskless since its start got its exposed UUID from its peers.
   const isFirstDisk = now.role === Role.Secondary && device.known.lastDiskUuid === 0n;
   if (device.exposedUuid === 0n || isFirstDisk) return false;
   if (device.peerDevices.some((peer) => peer.now.pdsk === DiskState.UpToDate)) return true;
-  // Once demoted it works on no UUID: one that it created while diskless may have reached nobody.
+  // After a demotion the exposed UUID proves nothing: one created while diskless may have reached no peer.
   return now.role === Role.Primary && !sameUuid(device.exposedUuid, backing.superblock.currentUuid);
 }

@@ -38,9 +38,8 @@ const inHandshake = (resource: Resource): boolean =>
   resource.devices.some((device) => device.peerDevices.some((peer) => peer.inHandshake));
 
 /**
- * Creates a new current UUID if some node would need to know; waits for handshakes to end. `forced` is for a forced
- * promotion: Inconsistent peers do not take it. `done` is called when it is settled or could not be written, possibly
- * at once.
+ * Creates a new current UUID if one is needed, after any handshake has ended. `forced` is for a forced promotion: Inconsistent peers do not
+ * take that UUID. `done` is called when the UUID is settled or could not be written, possibly at once.
  */
 export function newCurrentUuid(device: Device, forced: boolean, done: Settled = nothing): void {
   const { resource } = device;
@@ -58,7 +57,7 @@ export function newCurrentUuid(device: Device, forced: boolean, done: Settled = 
 
 function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void {
   const { disk, haveQuorum } = device.now;
-  // A disk that hangs can take so long that another node has been promoted meanwhile.
+  // Storing on a hanging disk can take so long that another node is promoted meanwhile.
   const mayGoOn = (): boolean => device.now.disk >= disk && (device.now.haveQuorum || !haveQuorum);
   rotateOnDisk(device, mayGoOn, (outcome) => {
     if (outcome === 'rotated') announceNewCurrent(device, forced);
@@ -66,7 +65,7 @@ function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void 
   });
 }
 
-/** `new-current-uuid` (engine.md 4.11): whatever the disk's state is, and nobody is told. */
+/** `new-current-uuid` (engine.md 4.11): works in any disk state, and is not announced to the peers. */
 export function newCurrentUuidByAdmin(device: Device, done: Done): void {
   const mayGoOn = (): boolean => device.now.disk >= DiskState.Negotiating;
   rotateOnDisk(device, mayGoOn, (outcome) => {
@@ -75,12 +74,12 @@ export function newCurrentUuidByAdmin(device: Device, done: Done): void {
   });
 }
 
-/** `needless`: no node stays behind. */
+/** `needless`: no other node would keep the present UUID. */
 type Rotation = 'rotated' | 'needless' | 'failed';
 
 /**
- * A crash may tear the superblock. A UUID that will only be in the history has to be stored there before it is
- * replaced: else a node that has it would find a split brain.
+ * A crash may tear the superblock. So a UUID that only the history will hold is stored there before it is replaced: otherwise a node that
+ * has it would find a split brain.
  */
 function rotateOnDisk(device: Device, mayGoOn: () => boolean, done: (outcome: Rotation) => void): void {
   if (!isNeededOnDisk(device)) return done('needless');
@@ -106,22 +105,22 @@ function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
   const stored = device.newUuid.store();
   syncMetadata(device, (error) => {
     stored();
-    // It was taken back meanwhile.
+    // The new UUID was withdrawn meanwhile.
     if (sameUuid(superblock.currentUuid, before.currentUuid)) return done('failed');
-    // A disk that is being detached may have it, and no peer is told of what such a disk holds.
+    // A detaching disk may have stored the UUID, but its UUIDs are no longer sent to peers.
     const leaves = error === 0 && device.now.disk < DiskState.Negotiating;
     if (leaves || error !== 0) noteUnannounced(device, superblock.currentUuid, before.currentUuid);
     if (leaves) {
       done('failed');
       return;
     }
-    // A disk is detached only after its last write of meta-data has ended: it is still there.
+    // A disk is detached only after its last meta-data write has ended, so the superblock can still be rolled back.
     if (error !== 0) {
       Object.assign(superblock, before);
       setExposedUuid(device, before.currentUuid);
       markDirty(device);
     }
-    // Peers that were not compared with since our crash are now known to be behind.
+    // Peers that we have not compared with since our crash now have an older UUID.
     else forgetCrash(device);
     done(error === 0 ? 'rotated' : 'failed');
   });
@@ -144,7 +143,7 @@ function announceNewCurrent(device: Device, forced: boolean): void {
   }
 }
 
-/** False: there is nobody to tell. The disk may have failed since the UUID was asked for. */
+/** False: there is no UpToDate peer to store the UUID. Our disk may have failed since the UUID was requested. */
 function newCurrentWithoutDisk(device: Device): boolean {
   const { resource } = device;
   const { actions, ports } = resource.host;
@@ -160,7 +159,7 @@ function newCurrentWithoutDisk(device: Device): boolean {
   return true;
 }
 
-/** The disk of a weak node stays behind (receive-new-current.ts). */
+/** A weak node with a disk does not take the new UUID (receive-new-current.ts). */
 const keepsItsUuid = ({ peerNodeId, now }: PeerDevice, weak: NodeMask): boolean =>
   hasNode(weak, peerNodeId) && now.pdsk >= DiskState.Inconsistent;
 

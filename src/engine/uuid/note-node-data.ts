@@ -1,6 +1,6 @@
 /**
- * The only writer of what the UUIDs do not tell about a node's data: `KnownUuids.mayBeOnCurrent`, `lastDiskUuid`, `lostDiskUuid` and
- * `followedUuid`. Lint keeps it so; node-data.ts draws the conclusions.
+ * Records what the UUIDs do not show about a node's data: `KnownUuids.mayBeOnCurrent`, `lastDiskUuid`, `lostDiskUuid` and `followedUuid`.
+ * Lint ensures that only this file sets them; node-data.ts draws the conclusions.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
@@ -46,14 +46,14 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
 }
 
-/** A handshake tells nothing of a disk that is detached. */
+/** The peer's disk has just been compared with ours. A handshake proves nothing about a detached disk. */
 function isCompared({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
   const isSeen = ({ repl, pdsk }: typeof now): boolean =>
     repl > ReplicationState.Off && (pdsk >= DiskState.Inconsistent || !wantsBitmap(peerDevice));
   return isSeen(now) && !isSeen(old);
 }
 
-/** Absent nodes that are in sync with this peer, under our current UUID. A resync from here makes it forget that. */
+/** Absent nodes that this peer reports in sync under our current UUID. The peer forgets that when we resync it. */
 function caughtUpWith({ device, uuids, peerNodeId }: PeerDevice): NodeMask {
   const superblock = device.backing?.superblock;
   if (superblock === undefined || uuids === undefined || !sameUuid(uuids.currentUuid, superblock.currentUuid))
@@ -69,15 +69,15 @@ function caughtUpWith({ device, uuids, peerNodeId }: PeerDevice): NodeMask {
     .reduce((nodes, peer) => nodes | nodeBit(peer.peerNodeId), NO_NODES);
 }
 
-/** Its resync may end, with our current UUID, before it hears that we are Ahead. */
+/** A sync target may finish its resync, and take our current UUID, before it learns that we are Ahead. */
 const isTargetLeftBehind = ({ old, new: now }: PeerDeviceChange): boolean =>
   old.pdsk === DiskState.Inconsistent &&
   old.repl !== ReplicationState.Ahead &&
   now.repl === ReplicationState.Ahead;
 
 /**
- * A Primary without data of its own has the UUID of the disks that it works on, whatever its bitmap UUID says. If it
- * was frozen, it would take what another Primary has written under that UUID for its own, and keep writing.
+ * An absent Primary without data of its own may expose our current UUID, whatever its bitmap UUID says. If it was only frozen, it would
+ * mistake another Primary's writes under that UUID for its own data, and keep writing.
  */
 function mayWorkOnOurData(
   change: StateChange,
@@ -87,9 +87,9 @@ function mayWorkOnOurData(
   const { bitmapUuid = 0n, flags = 0 } =
     peerDevice.device.backing?.superblock.peers[peerDevice.peerNodeId] ?? {};
   if (link.old.peerRole === Role.Primary) return old.pdsk < DiskState.UpToDate && bitmapUuid !== 0n;
-  // Our own disk tells that already.
+  // A bitmap UUID of 0 on our own disk already says that the node may have our UUID.
   if (bitmapUuid === 0n && hasOwnData(peerDevice.device)) return false;
-  // We need not have seen who was Primary before us.
+  // On promotion, any absent node may have been the previous Primary without our seeing it.
   if (change.old.role !== Role.Secondary || change.new.role !== Role.Primary) return false;
   const { leftInOrder, lastPeerRole } = peerDevice.connection;
   if (!change.resource.usesQuorum)
@@ -97,7 +97,7 @@ function mayWorkOnOurData(
   return !wantsBitmap(peerDevice) || (now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0);
 }
 
-/** Our neighbours reach it. A resync that one of them began while it knew of no Primary may end at any moment, without our next write. */
+/** An absent peer that our neighbours reach. A resync that one of them began before it knew of a Primary may end without our next write. */
 function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean {
   if (change.new.role !== Role.Primary || now.repl !== ReplicationState.Off || !wantsBitmap(peerDevice))
     return false;
@@ -109,7 +109,7 @@ function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: Peer
   );
 }
 
-/** For a peer that was connected when the disk was last in use, the end of a resync may not have reached the meta-data. */
+/** A peer that was connected when the disk was last in use may have finished a resync that the meta-data do not record. */
 export function noteAttached(device: Device, superblock: Superblock09): void {
   noteBasesLoaded(device, superblock);
   device.known.mayBeOnCurrent = superblock.peers.reduce(
@@ -134,7 +134,7 @@ export function noteUnconfirmed({ device, peerNodeId }: PeerDevice, former: bigi
     setBitmapUuid(device, peerNodeId, former);
 }
 
-/** No absent node can have it. */
+/** No absent node can have the UUID that has just been created. */
 export function noteNewCurrentUuid(device: Device): void {
   device.known.mayBeOnCurrent = NO_NODES;
   for (const { now, peerNodeId } of device.peerDevices) {
@@ -150,7 +150,7 @@ export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
   for (const peer of device.peerDevices) if (peer.refusedWrite !== undefined) peer.refusedWrite = 'completed';
 }
 
-/** A sync target may have ended its resync and stored our current UUID, and the refusal has overtaken that news. */
+/** A sync target may have finished its resync and stored our current UUID, with its P_NEG_ACK overtaking the report of that. */
 export function noteRefusedWrite(peer: PeerDevice, { stage, keeps }: WriteRequest): void {
   const { device, now, peerNodeId } = peer;
   if (now.pdsk === DiskState.Inconsistent && (peer.refusedWrite === undefined || isSyncSource(now.repl))) {

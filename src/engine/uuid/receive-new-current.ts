@@ -21,7 +21,7 @@ import { rotateIntoBitmapSlots } from './rotate';
 import { pushHistory, pushHistoryOf, setBitmapUuidWithHistory, setCurrentUuid } from './stored-uuids';
 import { storeVote } from './store-vote';
 
-/** What it has we are to get: we take its UUID when that resync ends. */
+/** A peer that resyncs us, or is about to. We take its UUID when that resync ends. */
 const isSource = ({ now: { repl } }: PeerDevice): boolean =>
   isSyncTarget(repl) || repl === ReplicationState.StartingSyncT || repl === ReplicationState.Behind;
 
@@ -40,7 +40,7 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
     setExposedUuid(device, uuid, true);
     return;
   }
-  // We do not get its writes: under its name nobody would see that they are missing here.
+  // We do not get the Primary's writes: if we took its UUID, nothing would show that they are missing here.
   if (device.now.disk < DiskState.UpToDate && hasNode(weak, device.resource.nodeId)) return;
   if (isLeftBehind(peerDevice, weak)) return outdate(device);
   const superblock = superblockOf(device);
@@ -53,10 +53,10 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
     noteSentNewUuid(device, node);
     setBitmapUuidWithHistory(device, node, uuid);
   }
-  // What is out of sync between us is yet to be resynced.
+  // Out-of-sync bits on either side mean that a resync is still due, so the flag stays.
   if (!hasBitsOnEitherSide(peerDevice)) noteMayLackWrites(device, false);
   setCurrentUuid(device, uuid);
-  // We may be resynced to an older UUID before we have all data of this one: it has to be known as older.
+  // We may be resynced to an older UUID before we have all data of this one; the history must identify it as older.
   if (device.now.disk === DiskState.Inconsistent && peerDevice.uuids) pushHistoryOf(device, peerDevice.uuids);
   pushHistory(device, previous);
   announce(peerDevice, got);
@@ -66,8 +66,8 @@ const hasBitsOnEitherSide = (peerDevice: PeerDevice): boolean =>
   outOfSyncBits(peerDevice) > 0 || (peerDevice.uuids?.dirtyBits ?? 0) > 0;
 
 /**
- * It had not heard yet that we are UpToDate when it went on, and has only set out of sync for us what it wrote since: on its disk, or on the one
- * that it writes to.
+ * The Primary created its new UUID before it learned that we are UpToDate. So its writes since then were not sent to us, only set out of
+ * sync for us, on its own disk or on the one that it writes to.
  */
 export const isLeftBehind = ({ device, now }: PeerDevice, weak: NodeMask): boolean =>
   hasNode(weak, device.resource.nodeId) &&
@@ -79,7 +79,7 @@ export const isLeftBehind = ({ device, now }: PeerDevice, weak: NodeMask): boole
 function announce(from: PeerDevice, got: NodeMask): void {
   const { device } = from;
   syncMetadata(device, (error) => {
-    // Peers take this for a confirmation. They hear of the failed disk instead.
+    // Peers would take our UUIDs as confirmation that the new one is stored. They get the disk failure instead.
     if (error !== 0) return;
     for (const peerDevice of device.peerDevices) {
       const { repl, pdsk } = peerDevice.now;
@@ -94,7 +94,7 @@ function announce(from: PeerDevice, got: NodeMask): void {
   });
 }
 
-/** A diskless node tells its exposed UUID (P_CURRENT_UUID). */
+/** A diskless node reports its exposed UUID (P_CURRENT_UUID). */
 export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNodes: NodeMask): void {
   const { device, connection } = peerDevice;
   const before = peerDevice.uuids;
@@ -104,15 +104,15 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   noteExposedByPeer(peerDevice, uuid);
   storeVote(device);
   const primary = connection.now.peerRole === Role.Primary;
-  // A disk that is not UpToDate lacks earlier writes, so it must not take this UUID. A diskless Secondary takes it if
-  // it reaches a disk.
+  // A disk that is not UpToDate lacks earlier writes, so it must not take this UUID. A diskless Secondary takes it only if it reaches a
+  // disk.
   const ownPrimary = device.resource.now.role === Role.Primary;
-  // Nor must a disk that was attached when the Primary, with a disk of its own, already had this UUID.
+  // The UUID must be new: a disk that was attached after the Primary, then with a disk of its own, created it must not take it.
   const begins = before === undefined || !sameUuid(before.currentUuid, uuid);
   const follows =
     device.backing === undefined ? ownPrimary : device.now.disk === DiskState.UpToDate && begins;
   if (primary && follows && peerDevice.now.repl >= ReplicationState.Established) {
-    // It has just lost its disk, and may have agreed to do without ours before.
+    // The Primary has just lost its disk. It may have voted for a change of ours that relied on that disk, so that change yields.
     if (peerDevice.now.pdsk === DiskState.UpToDate) device.resource.twopc.local?.yieldTo();
     if (before === undefined) notePeerUuids(peerDevice, uuidsOfCurrent(uuid, weakNodes));
     receiveNewCurrent(peerDevice, uuid, weakNodes | nodeBit(peerDevice.peerNodeId));
@@ -124,7 +124,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
     peerDevice.now.repl >= ReplicationState.Established && peerDevice.now.pdsk > DiskState.Diskless;
   if (before !== undefined && diskful) before.currentUuid = uuid;
   else notePeerUuids(peerDevice, uuidsOfCurrent(uuid, weakNodes));
-  // What it said in an attempt to connect that was aborted may have come late.
+  // The earlier report may have been a late packet from an aborted attempt to connect.
   if (connection.now.peerRole === Role.Unknown && sameUuid(uuid, currentUuidOf(device)))
     peerDevice.session.hasLeftUsBehind = false;
   if (!movedOn) return;
@@ -160,24 +160,24 @@ export function followPrimaryAfterSync({ device, peerNodeId: source, rsStartUuid
   if (device.peerDevices.some((peer) => worksOnUnknownUuid(peer, rsStartUuid))) outdate(device);
 }
 
-/** It has left our disk out of a UUID that our source had not received yet, or not stored. `left`: the UUID that we had before the resync. */
+/** The Primary has a UUID that excludes our disk, and that our source had not yet received or stored. `left`: our UUID before the resync. */
 function worksOnUnknownUuid({ device, connection, now, session, uuids }: PeerDevice, left: bigint): boolean {
   const uuid = now.pdsk === DiskState.UpToDate ? (uuids?.currentUuid ?? 0n) : session.primaryWorksOn;
   return connection.now.peerRole === Role.Primary && !sameUuid(uuid, left) && isUnknownTo(device, uuid);
 }
-/** It may have given that up, and have attached its disk. */
+/** The Primary still exposes the last UUID that it created. It may have withdrawn that, and attached its disk. */
 function worksOnLast({ uuids }: PeerDevice, begun: readonly CreatedUuid[]): boolean {
   const last = begun.at(-1);
   return last !== undefined && uuids !== undefined && sameUuid(uuids.currentUuid, last.uuid);
 }
-/** There is a node of this number, though it may never want a bitmap. */
+/** Records that this node id exists, although the node may never need a bitmap. */
 function noteNode({ device, peerNodeId }: PeerDevice): void {
   const slot = device.backing?.superblock.peers[peerNodeId];
   if (slot === undefined || (slot.flags & PeerFlag.NODE_EXISTS) !== 0) return;
   slot.flags = (slot.flags | PeerFlag.NODE_EXISTS) >>> 0;
   device.backing?.markDirty();
 }
-/** The next writes belong to the new UUID, which nobody else has on disk: none may reach our disk before it. */
+/** Pauses reading until the new UUID is stored: the next writes belong to it, and none may reach our disk before it. */
 function waitForSuperblock({ device, connection }: PeerDevice): void {
   syncMetadata(device, pauseReading(connection));
 }
@@ -187,7 +187,7 @@ function outdate(device: Device): void {
   });
 }
 
-/** It had our current UUID, and now has one that we have never heard of. */
+/** The peer had our current UUID, and now has one that we do not know. */
 function hasMovedOn(peerDevice: PeerDevice, before: PeerUuids, uuid: bigint): boolean {
   const superblock = peerDevice.device.backing?.superblock;
   if (superblock === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;

@@ -46,7 +46,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
 
   const hasMovedOn = !sameUuid(peerDevice.uuids?.currentUuid ?? 0n, received.currentUuid);
   notePeerUuids(peerDevice, received);
-  // It works on its own disk, and what it once sent as P_CURRENT_UUID is out of date.
+  // The peer uses its own disk, so the exposed UUID from its last P_CURRENT_UUID is out of date.
   if (peerDevice.now.pdsk === DiskState.UpToDate) noteExposedByPeer(peerDevice, 0n);
 
   // The transaction below consumes GOT_STABLE.
@@ -86,8 +86,8 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
 }
 
 /**
- * Sent before the peer got the UUID that we created while diskless: it counts as having that (engine.md 4.4). Else we
- * would expose the UUID before again, and our old disk would be treated as current.
+ * The peer sent these UUIDs before it got the one that we created while diskless, and counts as having the new one (engine.md 4.4).
+ * Otherwise we would expose the previous UUID again, and our old disk would be treated as current.
  */
 function crossedOurNewUuid({ device, now, uuids }: PeerDevice, received: PeerUuids): boolean {
   const {
@@ -96,13 +96,13 @@ function crossedOurNewUuid({ device, now, uuids }: PeerDevice, received: PeerUui
   } = device;
   if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
   if (now.repl < ReplicationState.Established || exposedUuidPredecessor === 0n) return false;
-  // It speaks of the disk that it attaches.
+  // These UUIDs belong to a disk that the peer is attaching.
   if (now.pdsk <= DiskState.Negotiating) return false;
   if (uuids === undefined || !sameUuid(uuids.currentUuid, exposedUuid)) return false;
   return sameUuid(received.currentUuid, exposedUuidPredecessor);
 }
 
-/** Nodes that the peer has heard of exist, and may want a bitmap some day; we are one of them. */
+/** Records the node ids that the peer knows, ours included: those nodes may need a bitmap some day. */
 function learnNodes(device: Device, received: PeerUuids): void {
   const { peers } = superblockOf(device);
   for (const node of nodesIn(received.knownNodes)) {
@@ -113,7 +113,7 @@ function learnNodes(device: Device, received: PeerUuids): void {
   }
 }
 
-/** Without a disk we doubted a peer whose UUIDs did not match; now they do. */
+/** Being diskless, we counted the peer as only Consistent because its UUID differed from the exposed one; now they match. */
 const hasExposedDataAgain = ({ device, now, uuids, reportedDisk }: PeerDevice): boolean =>
   device.now.disk === DiskState.Diskless &&
   now.pdsk === DiskState.Consistent &&
@@ -122,7 +122,7 @@ const hasExposedDataAgain = ({ device, now, uuids, reportedDisk }: PeerDevice): 
   uuids !== undefined &&
   sameUuid(uuids.currentUuid, device.exposedUuid);
 
-/** We took it for Outdated since another peer had left it behind (sanitize-disk.ts). It does not know, and will send no new state. */
+/** We counted the peer as Outdated because another had a newer UUID (sanitize-disk.ts). It is unaware, so it sends no new state. */
 function hasCaughtUp({ device, now, uuids, reportedDisk }: PeerDevice): boolean {
   if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.Outdated) return false;
   if (reportedDisk !== DiskState.UpToDate || uuids === undefined) return false;
@@ -145,8 +145,8 @@ function trustPeerAgain(peerDevice: PeerDevice): void {
 }
 
 /**
- * What it took from others it had set out of sync for us. Nothing is out of sync there any more: our bits tell the truth about it again, and
- * others are told. Without that four nodes would sync each other in a ring for ever.
+ * The peer had set bits for us for blocks that it took from other nodes. It has none left, so our bitmap describes it again, and the other
+ * peers are told. Otherwise four nodes could resync each other in a ring forever.
  */
 function notePeerHasNoBits(peerDevice: PeerDevice): void {
   const { now, uuids } = peerDevice;
@@ -166,8 +166,8 @@ function followsPeer({ device, now }: PeerDevice): boolean {
 }
 
 /**
- * The Primary writes without nodes that we, being diskless, still reach. Our vote must not give them quorum later, so
- * they are told, and turn Outdated.
+ * The Primary writes without nodes that we, being diskless, still reach. Our vote must not give them quorum later, so we send them the new
+ * UUID, which makes them Outdated.
  */
 function tellLeftBehind({ device, peerNodeId }: PeerDevice, { currentUuid, nodeMask }: PeerUuids): void {
   for (const other of device.peerDevices) {
@@ -200,7 +200,7 @@ export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): 
   for (const other of device.peerDevices) {
     if (other.now.repl === ReplicationState.Off) continue;
     if (other.now.pdsk === DiskState.Diskless) sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
-    // It knows our disk as just created, and would take that UUID after a resync from here.
+    // That peer still knows our UUID as just created, and would take that value after a resync from here.
     else if (other !== peerDevice) sendUuids(other, 0n);
   }
 }
@@ -212,7 +212,7 @@ function announceToOthers(peerDevice: PeerDevice): void {
   }
 }
 
-/** A weak node has nothing that is worth a resync. */
+/** A weak node does not get the Primary's writes, so it is useless as a sync source. */
 function abortResyncFromWeakNodes(device: Device, weak: NodeMask): void {
   const sources = device.peerDevices.filter(
     (peer) => isSyncTarget(peer.now.repl) && hasNode(weak, peer.peerNodeId),
@@ -226,7 +226,7 @@ function abortResyncFromWeakNodes(device: Device, weak: NodeMask): void {
   }
 }
 
-/** GOT_STABLE: the peer has become stable and offers a resync. RESYNC: it wants one to be considered. */
+/** GOT_STABLE: the peer has become stable and offers a resync. RESYNC: the peer asks us to compare UUIDs again. */
 function followUp(peerDevice: PeerDevice, flags: bigint): AfterUuids {
   const { device, resource } = peerDevice;
   if (peerDevice.now.repl < ReplicationState.Established || peerDevice.reconciliation === 'resync')
@@ -236,9 +236,9 @@ function followUp(peerDevice: PeerDevice, flags: bigint): AfterUuids {
   }
   if ((flags & UUID_FLAG.GOT_STABLE) === 0n || peerDevice.now.repl !== ReplicationState.Established)
     return 'nothing';
-  // A disk that is being attached will be compared: to consider a resync is not for one side alone.
+  // An attaching disk will be compared anyway, and one side must not decide on a resync alone.
   if (device.now.disk < DiskState.Inconsistent) return 'nothing';
-  // A Primary that has just been synced itself is who makes us unstable, and has what we need.
+  // An unstable node declines, unless the offer comes from the Primary: that one makes us unstable, and has the data we need.
   const isPrimary = peerDevice.connection.now.peerRole === Role.Primary;
   if (!isPrimary && !isStable(committedState(resource), committedDevice(device), 'new')) return 'nothing';
   sendUuids(peerDevice, UUID_FLAG.RESYNC);

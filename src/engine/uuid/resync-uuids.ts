@@ -31,13 +31,13 @@ export function adoptInitialUuid(peerDevice: PeerDevice): void {
   const fromSource = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
   if (readBitmapUuid(fromSource) !== 'behind') return;
   setCurrentUuid(device, fromSource);
-  // The data are what they were: a second source has not been overtaken.
+  // Our data have not changed, so a second source's handshake must not look out of date.
   for (const { io } of device.peerDevices)
     if (io.handshakeUuid === UUID_JUST_CREATED) io.handshakeUuid = fromSource;
   logOwnUuids(peerDevice, 'setting UUIDs to');
 }
 
-/** The direction of a resync is being decided. */
+/** Records the current UUID on which the direction of a resync is decided. */
 export function noteHandshakeUuid({ io, device }: PeerDevice): void {
   io.handshakeUuid = currentUuidOf(device);
 }
@@ -51,15 +51,15 @@ export function noteResyncStart(peerDevice: PeerDevice): void {
 }
 
 /**
- * The end of a stable resync as target: we have what the source has. Returns the nodes that the source knows to be
- * behind: their data is outdated for us too.
+ * Takes the source's UUIDs at the end of a resync from a stable source. Returns the nodes that the source knows to have older data: they
+ * are Outdated for us too.
  */
 export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   const { device, uuids } = peerDevice;
   const superblock = superblockOf(device);
   if (uuids === undefined) return NO_NODES;
   const goesBack = isOlderThanOurs(peerDevice, uuids);
-  // Our UUID stays, so no node gets a bitmap UUID: what differs is set out of sync.
+  // If our UUID does not change, no node gets a bitmap UUID: only out-of-sync bits record the differences.
   const keepsItsUuid = sameUuid(peerDevice.rsStartUuid, uuids.currentUuid);
   pushHistoryOf(device, uuids);
   let behind = NO_NODES;
@@ -72,13 +72,13 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     const differs = atSource === 'differs' && bitmapUuid !== 0n;
     const isAhead = goesBack && sameUuid(bitmapUuid, peerDevice.rsStartUuid);
     if (isAhead) {
-      // In the history it would be treated as older than what we have now.
+      // The UUID stays out of the history, where it would be treated as older than our new one.
       setBitmapUuid(device, node, 0n);
     } else if (atSource === 'in-sync' || differs || isOnCurrent(peerDevice, node)) {
       if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
       noteCalledInSync(device, node);
     } else if (bitmapUuid === 0n && !goesBack && !keepsItsUuid) {
-      // A slot in use has an older bitmap UUID already: recorded kernels leave it alone.
+      // A slot that already has an older bitmap UUID keeps it, as in the recorded kernel module.
       setBitmapUuid(device, node, peerDevice.rsStartUuid);
       behind |= nodeBit(node);
     }
@@ -92,12 +92,12 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     forgetCrash(device);
   if (isForgottenAncestor(peerDevice, superblock.currentUuid)) rememberCurrent(device);
   setCurrentUuid(device, uuids.currentUuid);
-  // A resync from another source begins here: nodes that it leaves behind stay at this UUID.
+  // For a resync from another source this is the starting UUID: nodes that miss that resync stay at it.
   for (const other of device.peerDevices)
     if (other !== peerDevice) other.rsStartUuid = superblock.currentUuid;
   logOwnUuids(peerDevice, 'updated UUIDs');
   markDirty(device);
-  // Until the source speaks again its set is taken to be ours.
+  // Until the source sends its UUIDs again, they are assumed to equal ours.
   uuids.dirtyBits = 0;
   superblock.peers.forEach((slot, node) => {
     uuids.bitmapUuids[node] = slot.bitmapUuid;
@@ -106,8 +106,8 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
 }
 
 /**
- * An invalidated disk may take older data if nobody else is there. A node with the UUID that it leaves is then ahead of
- * it, and that UUID as a bitmap UUID would reverse the next resync.
+ * An invalidated disk may be resynced to older data if no other peer is connected. A node with our previous UUID then has newer data than
+ * we do, and storing that UUID as its bitmap UUID would reverse the next resync.
  */
 function isOlderThanOurs({ device, rsStartUuid }: PeerDevice, uuids: PeerUuids): boolean {
   if (rsStartUuid === 0n || relationTo(uuids, rsStartUuid) !== 'unknown') return false;
@@ -126,7 +126,7 @@ function isOnCurrent(peerDevice: PeerDevice, node: number): boolean {
   );
 }
 
-/** The source descends from it and none of our bitmap UUIDs names it: a third node that still has it would look like a split brain. */
+/** `uuid` is an ancestor of the source's, but none of our bitmap UUIDs: a third node that still has it would look like a split brain. */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const { device } = source;
   const mayHaveIt = ({ peerNodeId, now, options, uuids }: PeerDevice): boolean =>

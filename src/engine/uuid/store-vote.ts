@@ -1,10 +1,10 @@
-/** Keeps the stored vote (facts/vote.ts) in step with what this node works on. */
+/** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
 import { DiskState } from '../../control/contract/states';
 import { doubtsAbsence, knowsVote, uuidToVoteFor } from '../facts/vote';
 import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
 
-/** Writes, confirmations of a new current UUID and answers in two-phase commits wait until it is stored. */
+/** Writes, confirmations of a new current UUID and replies in two-phase commits wait until the vote is stored. */
 export function storeVote(device: Device): void {
   const { resource, vote } = device;
   if (!resource.usesQuorum) return;
@@ -15,7 +15,7 @@ export function storeVote(device: Device): void {
   });
 }
 
-/** The peer has named its UUIDs and the state of its disk. */
+/** Called when the peer has reported its UUIDs and its disk state. */
 export function noteDiskSeen(peer: PeerDevice, disk: DiskState): void {
   if (disk >= DiskState.Inconsistent && !knowsVote(peer)) peer.device.vote.noteUnknownTo(peer.peerNodeId);
 }

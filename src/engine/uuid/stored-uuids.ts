@@ -15,7 +15,7 @@ const PRIMARY_BIT = 1n;
 
 const isCurrent = ({ currentUuid }: Superblock09, uuid: bigint): boolean => sameUuid(uuid, currentUuid);
 
-/** The primary bit follows the committed role; the exposed UUID follows silently, unless a Primary works on other disks. */
+/** The primary bit follows the committed role. The exposed UUID follows without a log line, except on an Inconsistent Primary. */
 export function setCurrentUuid(device: Device, uuid: bigint): void {
   const superblock = superblockOf(device);
   const primary = device.resource.now.role === Role.Primary;
@@ -24,7 +24,7 @@ export function setCurrentUuid(device: Device, uuid: bigint): void {
   markDirty(device);
 }
 
-/** `dagtag` is the position of the write stream at which the bitmap starts to count; the resource's own if not given. */
+/** `dagtag` is the position in the write stream from which the bitmap records changes; by default the resource's own. */
 export function setBitmapUuid(
   device: Device,
   nodeId: number,
@@ -44,7 +44,7 @@ export function setBitmapUuidWithHistory(device: Device, nodeId: number, uuid: b
   if (previous !== 0n) pushHistory(device, previous);
 }
 
-/** All that a peer names as former, or as what others are at. */
+/** Adds a peer's history UUIDs and bitmap UUIDs to our history. */
 export function pushHistoryOf(device: Device, { historyUuids, bitmapUuids }: PeerUuids): void {
   for (const uuid of historyUuids) pushHistory(device, uuid);
   for (const uuid of bitmapUuids) if (readBitmapUuid(uuid) === 'behind') pushHistory(device, uuid);
@@ -68,7 +68,7 @@ export function pushHistory(device: Device, uuid: bigint): void {
   historyUuids.unshift(value);
 }
 
-/** The current UUID is about to become a former one that is nobody's bitmap UUID. */
+/** Puts the current UUID into the history, before it is replaced without becoming any node's bitmap UUID. */
 export function rememberCurrent(device: Device): void {
   const superblock = superblockOf(device);
   const { historyUuids, currentUuid } = superblock;

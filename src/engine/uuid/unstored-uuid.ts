@@ -1,6 +1,6 @@
 /**
- * A sync target reports the end of its resync before it has stored that. Lost at that moment, it returns Inconsistent with the UUID that it had
- * before, which is older than the basis of our bitmap (bitmap-basis.ts). What it last reported tells that from a disk that was set back.
+ * A sync target reports the end of its resync before it has stored the new UUID. If it fails just then, it returns Inconsistent with its
+ * previous UUID, older than the basis of our bitmap (bitmap-basis.ts). Its last reports distinguish that from a restored disk.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -10,7 +10,7 @@ import { type PeerUuids } from '../model/peer-uuids';
 import { type PeerDeviceChange } from '../model/state-change';
 
 export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerUuids): void {
-  // A sync target names its source's UUID, and a diskless peer the exposed one.
+  // A sync target reports its source's UUID, and a diskless peer the exposed one: neither describes its disk.
   if ((flags & UUID_FLAG.SYNC_TARGET) !== 0n || peer.now.pdsk < DiskState.Negotiating) return;
   const { reportedUuid, unstoredUuid, resource } = peer;
   if (unstoredUuid !== undefined && !sameUuid(unstoredUuid.stored, currentUuid))
@@ -32,13 +32,13 @@ export function noteUnstoredUuid({ peerDevice: peer, old, new: now }: PeerDevice
 const assumedUuid = ({ device, peerNodeId }: PeerDevice): bigint =>
   device.backing?.superblock.peers[peerNodeId]?.bitmapUuid || device.exposedUuid;
 
-/** It may have died at that moment: noticing takes this long. */
+/** The peer may have died right after its last report: detecting that takes this long. */
 function hasJustReported({ reportedUuid, connection: { options }, resource }: PeerDevice): boolean {
   const elapsed = resource.host.ports.scheduler.now() - reportedUuid.since;
   return elapsed <= options.pingInt * 1000 + options.pingTimeout * 200;
 }
 
-/** The peer is back with the disk as we lost it, at `uuid`: our out-of-sync bits cover all that it lacks. */
+/** The peer has returned with `uuid`, and its disk is as it was when we lost it: our out-of-sync bits cover all that it lacks. */
 export function isAsItWasLost(peer: PeerDevice, uuid: bigint, flags: bigint): boolean {
   if (peer.unstoredUuid === undefined || uuid === 0n) return false;
   const { assumed, stored } = peer.unstoredUuid;

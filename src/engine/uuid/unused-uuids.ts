@@ -1,6 +1,6 @@
 /**
- * A new current UUID is unused until a write completes under it: it stands for the same data as its predecessor. A Primary that fails or is
- * cut off before its peers have heard of it takes it back. Else nobody would know it, and that looks like a split brain.
+ * A new current UUID is unused until a write completes under it, and until then stands for the same data as its predecessor. A Primary that
+ * fails or is cut off before its peers get the UUID withdraws it. Otherwise it would be unknown to all, and look like a split brain.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -27,12 +27,12 @@ export function exposeNewUuid(device: Device, created: bigint): void {
   device.known.unusedUuids = [...(goesOn ? device.known.unusedUuids : [predecessor]), device.exposedUuid];
 }
 
-/** A write has completed, or a peer has stored the exposed UUID: there is no way back. */
+/** A write has completed, or a peer has stored the exposed UUID: it can no longer be withdrawn. */
 export function noteUsed(device: Device): void {
   if (device.known.unusedUuids.length > 0) device.known.unusedUuids = [];
 }
 
-/** We expose the UUID that a returning peer has, one of `equivalentUuids`. */
+/** Exposes the UUID that a returning peer has, which is one of `equivalentUuids`. */
 export function exposeEquivalent(device: Device, uuid: bigint): void {
   logLine(
     device,
@@ -41,7 +41,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   );
   setExposedUuid(device, uuid);
   device.known.exposedUuidPredecessor = 0n;
-  // A peer that remembers the unused UUID would never call its disk UpToDate again.
+  // A peer that still remembers the unused UUID as ours would never become UpToDate again.
   for (const peer of device.peerDevices)
     if (peer.now.repl >= ReplicationState.Established && peer.reportedDisk !== DiskState.UpToDate)
       sendCurrentUuid(peer, device.exposedUuid, nodeBit(peer.peerNodeId));
@@ -49,7 +49,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   device.resource.host.actions.restartAllWrites(device.resource);
 }
 
-/** A demoted node goes back to the UUID that its last write completed under: every successor of that is known as one. */
+/** A demoted node returns to the UUID of its last completed write: other nodes recognize every successor of that one as newer. */
 export function takeBackOnDemotion(device: Device): void {
   const [used] = chainOf(device);
   if (used !== undefined && !device.hasData) setExposedUuid(device, used, true);
@@ -58,7 +58,7 @@ export function takeBackOnDemotion(device: Device): void {
 
 // --- with a disk
 
-/** The current UUID has just been created, and is about to be stored. Only a peer or a tiebreaker that is to hear of it can miss it. */
+/** Called before a newly created current UUID is stored. It needs to be withdrawable only if a connected peer or tiebreaker may miss it. */
 export function noteUnusedOnDisk(device: Device, predecessor: bigint): void {
   const hasPeer = device.peerDevices.some(({ now }) => now.repl > ReplicationState.Off);
   if (hasPeer && device.newUuid.isBeingCreated) storePredecessor(device, predecessor);
@@ -75,7 +75,7 @@ function storePredecessor(device: Device, predecessor: bigint): void {
   if (slot !== undefined) slot.bitmapUuid = withoutPrimaryBit(predecessor ^ currentUuidOf(device));
 }
 
-/** The disk that is being attached had stored one when it failed, and this device or its peers know only its predecessor. */
+/** Withdraws an unused UUID that the attaching disk had stored when it failed, if this device or its peers know only its predecessor. */
 export function takeBackOnAttach(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
@@ -88,26 +88,26 @@ export function takeBackOnAttach(device: Device): void {
     takeBackOnDisk(device);
 }
 
-/** Another node is about to work on our data. It has not heard of a UUID that a former Primary is still storing, as on a disk that hangs. */
+/** Another node is about to use our data, and does not know a UUID that we, a former Primary, are still storing (as on a hanging disk). */
 export function takeBackUnstored(device: Device): void {
   if (hasUnstoredUuid(device) && device.resource.now.role !== Role.Primary) takeBackOnDisk(device);
 }
 
-/** Writes are about to complete under it, or a peer is about to learn it. False: it counted as used already. */
+/** Marks the UUID as used: writes are about to complete under it, or a peer is about to learn it. False: it was used already. */
 export function forgetUnusedOnDisk(device: Device): boolean {
   if (predecessorOfUnused(device) === undefined) return false;
   setBitmapUuid(device, device.resource.nodeId, 0n);
   return true;
 }
 
-/** True: that has to be stored first, and `stored` is called when it is. */
+/** True: the UUID's change to used has to be stored first, and `stored` is called when it is. */
 export function beginToUse(device: Device, stored: () => void): boolean {
   if (device.now.disk < DiskState.Inconsistent || !forgetUnusedOnDisk(device)) return false;
   syncMetadata(device, stored);
   return true;
 }
 
-/** Back to the predecessor, together with the connected peers that have followed. The out-of-sync bits stay. */
+/** Returns to the previous UUID, together with the connected peers that took the new one. The out-of-sync bits stay. */
 export function takeBackOnDisk(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
@@ -130,8 +130,8 @@ export function takeBackOnDisk(device: Device): void {
 }
 
 /**
- * A Primary detaches a disk whose UUID no peer has confirmed. It continues from the UUID before, and the disk must
- * later find its own among the ancestors.
+ * A Primary detaches a disk whose UUID no peer has confirmed, and continues with the previous UUID. The disk's UUID is remembered, so that
+ * it can be made an ancestor before the disk returns.
  */
 export function rememberUnconfirmed({ device, old }: DeviceChange, uuid: bigint): void {
   const { exposedUuid, backing, resource } = device;
