@@ -1,7 +1,7 @@
 /**
- * Since which UUID does our bitmap for a node cover every change? Its bitmap UUID may be later: DRBD moves that on when the node is expected to
- * take a new UUID, or when a third node believes so. The basis moves on facts only: the node reports a UUID, or a block is counted as being on
- * its disk. A disk that has been through the basis gets a resync by bitmap. One that has not was set back, and gets a full sync.
+ * The basis is the UUID since which our bitmap for a node covers every change. The bitmap UUID may be later: DRBD advances it when the node
+ * is expected to take a new UUID, or a third node believes so. The basis advances only on evidence: the node reports a UUID, or a block is
+ * counted as being on its disk. A disk that has had the basis gets a resync by bitmap; any other was restored, and gets a full sync.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type Basis, basisTag, isSameBasis } from '../../metadata/bitmap-basis';
@@ -37,14 +37,14 @@ function setBasis(device: Device, node: number, basis: Basis | undefined): void 
   syncMetadata(device);
 }
 
-// --- the node itself tells
+// --- the node's own reports
 
 const isOnDisk = (disk: DiskState): boolean => disk >= DiskState.Inconsistent && disk !== DiskState.DUnknown;
-/** The handshake has made the two bitmaps cover all that differs, and neither disk can have been set back since. */
+/** The handshake has made the two bitmaps cover all differences, and neither disk can have been restored to older data since. */
 const areCompared = (disk: DiskState, { repl, pdsk }: PeerDevice['now']): boolean =>
   repl >= ReplicationState.Established && isOnDisk(disk) && isOnDisk(pdsk);
 
-/** A kernel module sets all bits itself where the bitmap UUID does not fit. */
+/** A kernel peer gets no basis: it sets all bits itself where the bitmap UUID does not match. */
 function takeReport({ device, peerNodeId }: PeerDevice, { currentUuid, flags }: PeerUuids): void {
   if ((flags & OWN_UUID_FLAGS) === 0n) setBasis(device, peerNodeId, undefined);
   else setBasis(device, peerNodeId, namesItsSource(flags) ? presentBasis(device) : currentUuid);
@@ -62,9 +62,9 @@ export function noteReportedBasis(peer: PeerDevice, received: PeerUuids): void {
     takeReport(peer, received);
 }
 
-// --- others tell
+// --- third nodes' reports
 
-/** A third node says that `node` has blocks which we got under `uuid`: they are not, or no longer, out of sync. */
+/** A third node reports that `node` has blocks which we got under `uuid`, so their bits are cleared or never set. */
 export function noteHeldBlocks(device: Device, node: number, uuid = presentBasis(device)): void {
   const basis = device.backing?.bases[node];
   if (basis === undefined || isSameBasis(basis, uuid)) return;
@@ -72,10 +72,7 @@ export function noteHeldBlocks(device: Device, node: number, uuid = presentBasis
   else noteCaughtUp(device, node);
 }
 
-/**
- * A disk that is not UpToDate gets blocks and yet keeps its UUID until its resync ends. Then it reports the next one, or a third node does so
- * for it.
- */
+/** A disk that is not UpToDate gets blocks but keeps its UUID until its resync ends. Then it reports the new one, or a third node does. */
 function mayKeepItsUuid(device: Device, node: number): boolean {
   const peer = device.peerDeviceOf(node);
   if (peer !== undefined && peer.reportedDisk !== DiskState.UpToDate) return true;
@@ -85,7 +82,7 @@ function mayKeepItsUuid(device: Device, node: number): boolean {
 const isBehind = (superblock: Superblock09, node: number): boolean =>
   isOlder(slotOf(superblock, node).bitmapUuid, superblock.currentUuid);
 
-/** The bitmap UUID of `node` is about to move on, since the Primary has sent it a new current UUID. If it is behind it will not take that. */
+/** The bitmap UUID of `node` is about to advance, since the Primary sent it a new current UUID. A node with older data will not take it. */
 export function noteSentNewUuid(device: Device, node: number): void {
   if (isBehind(superblockOf(device), node)) device.known.servedAsTarget |= nodeBit(node);
 }
@@ -96,14 +93,14 @@ export function noteCaughtUp(device: Device, node: number): void {
   if (basis !== undefined && basis !== presentBasis(device)) setBasis(device, node, presentBasis(device));
 }
 
-/** A third node takes `node` for in sync. If we knew it as a target, its resync has ended without our hearing of it. */
+/** A third node reports `node` as in sync. If we knew it as a sync target, its resync has ended unnoticed. */
 export function noteCalledInSync(device: Device, node: number): void {
   if (hasNode(device.known.servedAsTarget, node)) noteCaughtUp(device, node);
 }
 
 // --- our own disk
 
-/** Which of the nodes that are behind were served before is not stored. */
+/** The meta-data do not record which nodes with a bitmap UUID were sync targets, so all of them are assumed to be. */
 export function noteBasesLoaded(device: Device, { peers }: Superblock09): void {
   device.known.servedAsTarget = peers.reduce(
     (nodes, { bitmapUuid }, node) => (bitmapUuid === 0n ? nodes : nodes | nodeBit(node)),

@@ -1,7 +1,7 @@
 /**
- * The only place where out-of-sync bits are cleared. A block is out of sync for everyone who may lack what we hold; the bit goes when that disk is known to hold
- * what we hold now. One function for each kind of evidence, with what has to be looked at before it is believed. Whole slots are
- * cleared or copied here too.
+ * The only place where out-of-sync bits are cleared. A block is out of sync for every node that may lack our data, and the bit is cleared
+ * when that node's disk is known to hold our present data. There is one function for each kind of evidence, with the checks that it needs.
+ * Whole slots are cleared or copied here too.
  */
 import { ReplicationState } from '../../control/contract/states';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
@@ -12,9 +12,9 @@ import { noteCaughtUp } from './bitmap-basis';
 import { isToBeReplaced } from './set-bits';
 import { uuidsAreTrue } from './third-node-reports';
 
-// --- one of the two has it from the other
+// --- one of the two nodes got the blocks from the other
 
-/** Our target has what we read for it: it has written that, or its checksum is ours. Not where we are about to get other data ourselves. */
+/** Our sync target has written the blocks, or its checksum matches. Bits stay where we are about to be resynced ourselves. */
 export function clearHeldByTarget(peerDevice: PeerDevice, { sector, sectors }: SectorRange): void {
   const { device, bitmapSlot } = peerDevice;
   const bitmap = device.backing?.bitmap;
@@ -24,34 +24,34 @@ export function clearHeldByTarget(peerDevice: PeerDevice, { sector, sectors }: S
   else bitmap.clearRange(bitmapSlot, sector, sectors);
 }
 
-/** We have written what the source sent us, or have the same already. False: not as the target of this resync any more. */
+/** We have written the source's blocks, or had them already. False: the bits stay, because another resync has replaced this one. */
 export function clearBroughtBySource(
   peerDevice: PeerDevice,
   bitmap: DeviceBitmap,
   request: ResyncRequest,
 ): boolean {
-  // The last answers of a resync that was given up for another one: a bit that is set anew with its block may reach the disk after that.
+  // Late replies of a resync that was abandoned for another one: a bit that is set again might reach the disk later than its block.
   if (
     peerDevice.now.repl !== ReplicationState.SyncTarget &&
     isToBeReplaced(peerDevice, bitmap, request.sector, request.sectors)
   )
     return false;
-  // What somebody else has written there meanwhile the source may never get: the peer ack tells, or the next pass asks again.
+  // Bits stay where a write came meanwhile, which the source may never get: the peer ack clears them, or the next pass asks again.
   for (const part of without(request, [...request.overwritten, ...request.setAgain]))
     bitmap.clearRange(peerDevice.bitmapSlot, part.sector, part.sectors);
   return true;
 }
 
-/** Both have a write of the application: one of them sent it, and the other one says that it is on its disk. */
+/** Both nodes have an application write: one sent it, and the other reports that it is on its disk. */
 export function clearWritten(bitmap: DeviceBitmap, slot: number, { sector, sectors }: SectorRange): void {
   bitmap.clearRange(slot, sector, sectors);
 }
 
-// --- a third host says so (third-node-reports.ts)
+// --- a third node reports it (third-node-reports.ts)
 
 /**
- * `reporter` says that the node of `slot` holds the same as itself: true of us as far as nothing is out of sync for the reporter. Returns how many
- * bits went.
+ * `reporter` says that the node of `slot` has the same data as itself. That holds for us too where no bit is set for the reporter. Returns
+ * the number of bits cleared.
  */
 export function clearByReport(
   bitmap: DeviceBitmap,
@@ -79,7 +79,7 @@ export function clearSlot({ backing }: Device, slot: number): void {
 export function clearAllSlots({ backing }: Device): void {
   for (let slot = 0; slot < (backing?.bitmap.slots ?? 0); slot++) backing?.bitmap.clearAll(slot);
 }
-/** The node of slot `to` lacks what that of `from` lacks, and no more. */
+/** The node of slot `to` lacks exactly the blocks that the node of slot `from` lacks. */
 export function copySlot({ backing }: Device, from: number, to: number): void {
   backing?.bitmap.copySlot(from, to);
 }

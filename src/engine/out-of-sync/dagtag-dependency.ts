@@ -15,8 +15,8 @@ export const usesDagtags = ({ connection }: PeerDevice): boolean =>
   (connection.agreedFeatures & FEATURE.RESYNC_DAGTAG) !== 0;
 
 /**
- * The Primary whose writes a resync request depends on: node id and position in its stream. A request can name only one; a source has its
- * own writes, and for the rest see `overlapsUnnamedPrimary`.
+ * The Primary whose writes a resync request depends on: its node id and the position in its stream. A request can name only one. A source
+ * that is Primary has its own writes anyway; for further Primaries see `overlapsUnnamedPrimary`.
  */
 function dagtagDependency(source: PeerDevice): DagtagDependency {
   const { connection, resource } = source;
@@ -24,7 +24,7 @@ function dagtagDependency(source: PeerDevice): DagtagDependency {
   if (resource.now.role === Role.Primary) return { nodeId: resource.nodeId, dagtag: resource.dagtag };
   const [third] = thirdPrimaries(source);
   if (third !== undefined) return positionIn(third);
-  // The Primary itself has all that it ever wrote: it names no position before the stream of this connection began.
+  // A source that is Primary has all its own writes, so no position is named until it has sent one on this connection.
   return isConnectedPrimary(connection) && connection.receivedDagtag ? positionIn(connection) : NONE;
 }
 const thirdPrimaries = ({ resource, connection }: PeerDevice): Connection[] =>
@@ -34,7 +34,7 @@ const positionIn = ({ peerNodeId, lastDagtag }: Connection): DagtagDependency =>
   dagtag: lastDagtag,
 });
 
-/** A Primary that the request cannot name has written there, and no peer ack says yet that the source has that: the range has to wait. */
+/** The range has to wait: a Primary that the request cannot name has written there, and no peer ack shows that the source has that. */
 export function overlapsUnnamedPrimary(source: PeerDevice, sector: number, sectors: number): boolean {
   const unnamed = thirdPrimaries(source).slice(source.resource.now.role === Role.Primary ? 0 : 1);
   return unnamed.some(({ io }) =>
@@ -44,7 +44,7 @@ export function overlapsUnnamedPrimary(source: PeerDevice, sector: number, secto
   );
 }
 
-/** Where the one who verifies, or answers, stands in the stream of the Primary, if there is only one. */
+/** This node's position in the Primary's write stream, for a verify request or reply; none unless there is exactly one Primary. */
 export function verifiedPosition(peerDevice: PeerDevice): DagtagDependency {
   const { resource } = peerDevice;
   if (!usesDagtags(peerDevice)) return NONE;
@@ -55,7 +55,7 @@ export function verifiedPosition(peerDevice: PeerDevice): DagtagDependency {
 
 const sentWith = new WeakMap<ResyncRequest, DagtagDependency>();
 
-/** The request is sent now: what its source is to wait for. */
+/** Records and returns the position that the source has to wait for, as the request is sent. */
 export function noteDependency(request: ResyncRequest): DagtagDependency {
   const found = dagtagDependency(request.source);
   sentWith.set(request, found);
@@ -63,8 +63,8 @@ export function noteDependency(request: ResyncRequest): DagtagDependency {
 }
 
 /**
- * The Primary was restarted: what we had of its stream in its former life may be more than it has written now. A source that we have
- * asked to wait for that would do so until the Primary has written as much: what it was asked for is asked anew.
+ * The Primary was restarted, so our position in its old write stream may be beyond its new one. A source that we asked to wait for that
+ * position would wait until the Primary has written as much, so we reconnect to it and repeat the requests.
  */
 export function positionWentBack(primary: Connection, position: number): void {
   const { resource } = primary;

@@ -1,4 +1,4 @@
-/** Dirty pages of the bitmap are written at leisure during a resync (engine.md 11.2). */
+/** During a resync, dirty bitmap pages are written after a delay (engine.md 11.2). */
 import { type Device } from '../model/objects';
 
 const LAZY_MILLISECONDS = 2000;

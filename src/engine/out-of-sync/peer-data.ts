@@ -1,4 +1,4 @@
-/** The only writer of what our out-of-sync bits for a peer mean: `PeerDevice.data`, and the last resync that was decided on. */
+/** The only writer of `PeerDevice.data`, which qualifies our out-of-sync bits for a peer, and of the last resync decision. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
 import { isSync, isSyncSource } from '../facts/derived';
@@ -20,12 +20,12 @@ export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
   }
   if (isSyncSource(old.repl) && now.repl === Off) data.mayHaveReached = peerDevice.announced.currentUuid;
   if (now.repl !== Established) peerDevice.session.isResyncRefused = false;
-  // A peer that goes keeps what it has.
+  // The flag survives a disconnect, since the peer keeps those data.
   if (connects || now.repl > Established) data.tookOtherData = false;
   else if (now.repl === Established && takesOtherData(node, peer)) data.tookOtherData = true;
 }
 
-/** It becomes the target of a third node, or remains that when the resync between us is over. */
+/** The peer becomes the sync target of a third node, or still is one when the resync between us ends. */
 function takesOtherData(node: DeviceChange, { old, new: { pdsk } }: PeerDeviceChange): boolean {
   const { Inconsistent, Outdated, UpToDate, DUnknown } = DiskState;
   if (isSync(old.repl)) return pdsk === Inconsistent || (pdsk === Outdated && node.new.disk === UpToDate);
@@ -33,7 +33,7 @@ function takesOtherData(node: DeviceChange, { old, new: { pdsk } }: PeerDeviceCh
   return wasSettled && (pdsk === Outdated || pdsk === Inconsistent) && pdsk < old.pdsk;
 }
 
-/** What it takes from others it has out of sync for us. Without such bits ours alone tell what differs. */
+/** The peer sets bits for us for blocks that it takes from other nodes. If it has none, our bits alone show what differs. */
 export function notePeersBits({ data, uuids }: PeerDevice): void {
   data.tookOtherData = (uuids?.dirtyBits ?? 0) > 0;
 }
@@ -61,7 +61,7 @@ export function noteResyncDecided(peerDevice: PeerDevice, pdsk: DiskState): void
   };
 }
 
-/** The same resync, but code that waits on the way into it is not to continue. */
+/** Replaces the decision with a copy: the resync is the same, but code that waits on the old decision stops. */
 export function renewDecision(peerDevice: PeerDevice): void {
   peerDevice.decision = peerDevice.decision && { ...peerDevice.decision };
 }

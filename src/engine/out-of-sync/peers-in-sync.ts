@@ -23,12 +23,12 @@ import { stillTrue, takesUsForDifferent } from './third-node-reports';
 
 const ACTIVE = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite;
 
-/** The bits towards this peer tell the truth about it. */
+/** Our out-of-sync bits for this peer show exactly where it differs from us. */
 function isComparable(peerDevice: PeerDevice): boolean {
   const { now, bitmapSlot, connection, device } = peerDevice;
   if (bitmapSlot < 0 || !isConnected(connection)) return false;
   if (isSync(now.repl)) return true;
-  // Else it may be getting writes that we are not.
+  // A peer with another disk state than ours may be getting writes that we are not.
   const isAsGood =
     now.pdsk === device.now.disk && (now.pdsk === DiskState.UpToDate || isOutdatedAlike(peerDevice));
   return now.repl === ReplicationState.Established && isAsGood && !isElsewhere(peerDevice);
@@ -38,15 +38,15 @@ const isOutdatedAlike = ({ now, uuids, device }: PeerDevice): boolean =>
 const isElsewhere = (peerDevice: PeerDevice): boolean =>
   peerDevice.data.tookOtherData || isAhead(peerDevice) || keepsBitsForUs(peerDevice);
 
-/** A kernel module clears them when the UUIDs are equal. Those of a disk before its initial sync are gone without a word if that is skipped. */
+/** A kernel module clears its bits when the UUIDs are equal. A disk also drops them silently when its initial sync is skipped. */
 const keepsBitsForUs = (peerDevice: PeerDevice): boolean =>
   takesUsForDifferent(peerDevice) &&
   peerSays(peerDevice, OWN_UUID_FLAGS) &&
   !peerSays(peerDevice, UUID_FLAG.INCONSISTENT | UUID_FLAG.SKIP_INITIAL_SYNC);
 
 /**
- * It left with our current UUID, which `about` has too. Whatever one of us has and another lacks is out of sync on the
- * node that wrote it, or in its activity log if it has crashed.
+ * The peer left in an orderly way with our current UUID, which `about` has too. Any block in which the three differ is out of sync on the
+ * node that wrote it, or in that node's activity log if it has crashed.
  */
 function hasParted(
   { device, connection, bitmapSlot, peerNodeId, data }: PeerDevice,
@@ -69,12 +69,12 @@ function hasParted(
   )
     return false;
   if (!sameUuid(about.uuids.currentUuid, superblock.currentUuid)) return false;
-  // Both had the same when the resync of `about` began: what that has got from us the other one may lack.
+  // The peer was in sync with `about` when that one's resync began, so it may lack the blocks that we have sent since.
   if (hasNode(about.decision?.peerInSyncWith ?? NO_NODES, peerNodeId)) return false;
   return superblock.peers[peerNodeId]?.bitmapUuid === 0n;
 }
 
-/** It has a UUID that we have never heard of: its bits are relative to that, and ours are not. */
+/** The peer has a UUID that we do not know: its bits are relative to that UUID, and ours are not. */
 function isAhead({ device, uuids }: PeerDevice): boolean {
   const { superblock } = device.backing ?? {};
   if (superblock === undefined || uuids === undefined) return false;
@@ -82,14 +82,14 @@ function isAhead({ device, uuids }: PeerDevice): boolean {
 }
 
 /**
- * The range may have become clean towards `about`: it and all other peers for which it is clean are told of each other.
- * Nobody is told of us: towards us they know themselves.
+ * The range may now be in sync for `about`: tells it and all other peers for which the range is in sync about each other. Our own node id
+ * is not included, since each peer has its own bitmap for us.
  */
 export function announceInSync(about: PeerDevice, sector: number, sectors: number): void {
   const { device } = about;
-  // Between two nodes there is nobody to tell, or to tell of. A kernel module expects it all the same.
+  // With two nodes there is nothing to report, but a kernel module expects the packet anyway.
   if (device.peerDevices.length < 2 && peerSays(about, UUID_FLAG.KEEPS_BITS)) return;
-  // A peer that has crashed since we last heard of it may have lost what we take it to have.
+  // Pings first: a peer that has crashed unnoticed may have lost blocks that we believe it has.
   const others = device.peerDevices.filter((peer) => peer !== about && isComparable(peer));
   whenAll(
     others,
@@ -98,17 +98,17 @@ export function announceInSync(about: PeerDevice, sector: number, sectors: numbe
   );
 }
 
-/** All of the device, if there is a third node to tell of it. */
+/** Announces the whole device, if there is a third node to tell. */
 export function announceNeighbour(about: PeerDevice): void {
   const { device, connection } = about;
   if (!device.peerDevices.some((peer) => peer !== about && isComparable(peer))) return;
-  // The connection is new, perhaps: an answer means that the peer takes part.
+  // The connection may be new: a reply to the ping shows that the peer is ready for the report.
   requestPing(connection, () => {
     if (isComparable(about)) announceInSync(about, 0, device.backing?.bitmap.sectors ?? 0);
   });
 }
 
-/** Announcements made in one go. */
+/** The most announcements in one task. */
 const MOST_ANNOUNCED = 64;
 
 function announceRange(about: PeerDevice, sector: number, sectors: number): void {
@@ -117,7 +117,7 @@ function announceRange(about: PeerDevice, sector: number, sectors: number): void
   let left = MOST_ANNOUNCED;
   for (let at = sector; at < end;) {
     if (left-- === 0) {
-      // On large disks other work gets its turn. Which nodes are in sync is asked again afterwards.
+      // Yields to other work on large disks. Which nodes are in sync is determined again afterwards.
       const rest = at;
       resource.host.ports.scheduler.after(0, {
         onTimer: () => announceInSync(about, rest, end - rest),
@@ -132,7 +132,7 @@ function announceRange(about: PeerDevice, sector: number, sectors: number): void
     at = next;
   }
 }
-/** Nobody writes there, and nothing is out of sync for anybody: one report covers all of it. */
+/** The range has no writes in flight and no bits set for any peer, so one report covers all of it. */
 function isQuiescent(device: Device, sector: number, sectors: number): boolean {
   const { backing, peerDevices } = device;
   return (
@@ -168,7 +168,7 @@ function announceExtent(about: PeerDevice, sector: number, sectors: number): voi
     (nodes, { peerNodeId }) => nodes | nodeBit(peerNodeId),
     nodeBit(about.peerNodeId),
   );
-  // A peer ack that is put off would set again what is cleared now.
+  // A delayed peer ack would set the bits again that this report clears.
   flushPeerAck(device.resource);
   for (const part of isBusy ? withoutWrites(device, { sector, sectors }) : [{ sector, sectors }])
     for (const peer of told)
@@ -187,8 +187,8 @@ const isWrittenTo = ({ backing, io }: Device, sector: number, sectors: number): 
   io.intervals.find(sector, sectors, ACTIVE) !== undefined;
 
 /**
- * Who has a write in flight is known only from its peer ack. The rest of its extent does not wait, since a journal may keep that busy
- * for ever, and the disks would resync each other in turns. A Primary with a disk needs no report.
+ * The range without its writes in flight: only their peer acks tell who has them. The rest of the extent is announced at once, since a
+ * journal may keep it busy forever, and the disks would resync each other in turns. A Primary with a disk needs no report.
  */
 function withoutWrites({ resource, io }: Device, range: SectorRange): SectorRange[] {
   if (resource.io.logHead !== undefined) return [];
@@ -204,7 +204,7 @@ function postpone(about: PeerDevice, extent: number): void {
   else due.add(about);
 }
 
-/** No write holds the extent any more: what could not be announced because of that. */
+/** Sends the announcements that were postponed while writes held this extent. */
 export function announceDue(device: Device, extent: number): void {
   const due = device.io.announcementsDue.get(extent);
   if (due === undefined) return;
@@ -213,8 +213,8 @@ export function announceDue(device: Device, extent: number): void {
 }
 
 /**
- * The nodes of the mask hold the same in this range, we too if we are among those told: as far as the sender knows. Where
- * we have a bit for the sender itself it does not know us. `asOf`: it had the Primary's writes up to there (0: it does not say).
+ * The sender reports that the nodes of `mask` have the same data as itself in this range. That says nothing about us where we have a bit
+ * set for the sender. `asOf`: the sender had the Primary's writes up to this position (0: not stated).
  */
 export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: SectorRange, asOf: number): void {
   const { device } = peerDevice;
@@ -229,11 +229,11 @@ export function peersInSync(peerDevice: PeerDevice, mask: NodeMask, range: Secto
     if (cleared > before) noteHeldBlocks(device, nodeId);
   });
   if (cleared > 0) {
-    // A bit that a power cut brings back looks like a difference.
+    // The cleared bits are stored: one that came back after a power cut would look like a difference.
     writeBitmapLazily(device);
     announceClearedSlots(device);
   }
-  // A source passes on what its target says; without news it would go round for ever.
+  // A source passes on its target's report. Other reports are passed on only if they cleared bits, or they would circulate forever.
   if (cleared > 0 || peerDevice.now.repl === ReplicationState.SyncSource)
     announceInSync(peerDevice, range.sector, range.sectors);
 }

@@ -1,7 +1,6 @@
 /**
- * A write that a peer was not sent is set out of sync for it when it retires, behind all older ones (engine.md 10.4): a bit made
- * before could be wiped by an older write of the same blocks. A resync may have brought it to the peer by then; what it
- * brought is not set out of sync once more.
+ * A write that a peer was not sent is set out of sync for it only when it retires, after all older writes (engine.md 10.4), since an older
+ * write to the same blocks could clear an earlier bit. Blocks that a resync has copied to the peer by then are not set again.
  */
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type Device } from '../model/objects';
@@ -9,8 +8,8 @@ import { type SectorRange } from '../model/sector-range';
 import { type WriteRequest } from '../model/write-request';
 
 /**
- * The peer of the slot says that it has written these blocks. What was read for it was locked against writes until now:
- * each write in the log that touches them is older than the data, and in them.
+ * The peer of the slot has written these resync blocks. They were locked against writes since they were read, so the resync data include
+ * every write in the transfer log that touches them.
  */
 export function noteResynced(device: Device, slot: number, range: SectorRange): void {
   const { backing, resource } = device;

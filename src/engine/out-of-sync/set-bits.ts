@@ -12,18 +12,18 @@ const ANSWERS = IntervalKind.ResyncRequest | IntervalKind.ResyncWrite;
 
 export function setBitsByPeer(peerDevice: PeerDevice, sector: number, sectors: number): void {
   setBitsFor(peerDevice, sector, sectors);
-  // The peer has other data there than a verify has seen.
+  // The peer's data there have changed since a verify found them different.
   const { backing } = peerDevice.device;
   if (backing?.differing.remove(peerDevice.peerNodeId, backing.bitmap.coveredBits(sector, sectors)))
     backing.storeDiffering();
-  // A target tells what it got from its source. What a Primary writes others have got, from whom we are (to be) synced: that may
-  // end before the resync with this peer begins.
+  // A sync target reports blocks from its own source. A Primary's writes, however, have reached our other sync sources, and a resync from
+  // one of those may end before the resync with this peer begins.
   if (peerDevice.connection.now.peerRole !== Role.Primary) return;
   for (const other of peerDevice.device.peerDevices)
     if (other !== peerDevice && isOrBecomesSyncTarget(other.now.repl)) setBitsFor(other, sector, sectors);
 }
 
-/** No bitmaps are exchanged before the resync that ends Ahead: the peer is told of the bits that were set before. */
+/** The resync after Ahead exchanges no bitmaps, so the bits that were set earlier are sent as P_OUT_OF_SYNC. */
 export function announceAllBits(peerDevice: PeerDevice): void {
   const { bitmapSlot, device } = peerDevice;
   const bitmap = device.backing?.bitmap;
@@ -39,11 +39,11 @@ function announceBits(peerDevice: PeerDevice, bitmap: DeviceBitmap, { from, end 
   sendOutOfSync(peerDevice, sector, Math.min(bitmap.sectorOfBit(end), bitmap.sectors) - sector);
 }
 
-/** The peer has our bitmap, or says itself that it waits to be synced by us: a bit that we set now it would never hear of. */
+/** The peer already has our bitmap, or reports being our sync target: it must be told of every bit that we set from now on. */
 export const takesOurBits = ({ now, connection, session: { lastReplState } }: PeerDevice): boolean =>
   isOrBecomesSyncSource(now.repl) || (isConnected(connection) && isSyncTarget(lastReplState));
 
-/** We are to get these blocks from somebody else: what the peer has of us now will not be what we have then. */
+/** Another node is going to resync these blocks to us, so a copy that the peer takes now will be out of date. */
 export const isToBeReplaced = (
   { device, bitmapSlot }: PeerDevice,
   bitmap: DeviceBitmap,
@@ -62,21 +62,21 @@ function setBitsFor(peerDevice: PeerDevice, sector: number, sectors: number): vo
   const { device, bitmapSlot, now, io } = peerDevice;
   if (bitmapSlot >= 0 && device.backing && device.backing.bitmap.setRange(bitmapSlot, sector, sectors) > 0)
     io.hasNewBits = true;
-  // What was asked for before may be answered with what was there before: the bit stays.
+  // The reply to an earlier request may carry the old data, so it must not clear the bit.
   if (io.resync)
     device.io.intervals.forEach(sector, sectors, ANSWERS, (interval) => {
       if (interval instanceof ResyncInterval && interval.source === peerDevice)
         interval.setAgain.push({ sector, sectors });
     });
-  // A running scan may have passed the place already. Without replication that is for the next pass, or this one would never end.
+  // Rewinds a scan that has passed these blocks. Without replication the next pass does that, or this one would never end.
   const run = targetRunOf(peerDevice);
   if (run && now.repl === ReplicationState.SyncTarget && now.peerReplication)
     run.scanFrom(Math.min(run.nextBit, Math.floor(sector / 8)));
 }
 
 /**
- * What is out of sync towards the source will be replaced: every other node may differ from us there. Returns how many bits are
- * newly set.
+ * The blocks that are out of sync for the source will be replaced, so they are set out of sync for every other node too. Returns the number
+ * of newly set bits.
  */
 export function setAllBitsForOthers(source: PeerDevice, bitmap: DeviceBitmap): number {
   const { bitmapSlot, device } = source;
@@ -89,9 +89,8 @@ export function setAllBitsForOthers(source: PeerDevice, bitmap: DeviceBitmap): n
   return bitmap.spreadSlot(bitmapSlot);
 }
 /**
- * Our data changes here: every node but the source may now differ from us. The source's P_PEERS_IN_SYNC, or equal
- * UUIDs in the end, say otherwise. The bits are in the same page as those of the source, so both reach the disk
- * together.
+ * A resync changes these blocks, so every node but the source may now differ from us, until the source's P_PEERS_IN_SYNC or equal UUIDs at
+ * the end show otherwise. The bits are in the same page as those of the source, so both reach the disk together.
  */
 export function setBitsForOthers(
   source: PeerDevice,
@@ -109,8 +108,8 @@ export function setBitsForOthers(
 }
 
 /**
- * A second source. It would tell third nodes that we still have what it brought us, or wrote here as Primary. What was out of sync when
- * both compared their bitmaps it knows of.
+ * A second sync source, which has to be told of new bits: otherwise it would report to third nodes that we still have the blocks that it
+ * resynced, or wrote as Primary. It already knows the bits that were set when the bitmaps were exchanged.
  */
 const waitsForItsTurn = ({ now, bitmapSlot, connection, session }: PeerDevice): boolean =>
   bitmapSlot >= 0 &&
@@ -139,5 +138,5 @@ function* newlySet(bitmap: DeviceBitmap, from: number, to: number): Generator<Bi
     bit = bitmap.findNext(from, end);
   }
 }
-/** 1 GiB: the size in a packet is an int of 32 bits for a kernel. */
+/** 1 GiB: a kernel module reads the size in a packet as a 32-bit int. */
 export const MOST_SECTORS = 1 << 21;

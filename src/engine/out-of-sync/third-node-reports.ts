@@ -1,8 +1,8 @@
 /**
- * When a reporter is trusted: a peer that says that a third node holds the same data as itself. It says so of one write
- * (P_PEER_ACK), of a range (P_PEERS_IN_SYNC), or of everything (no bitmap UUID for that node). The report counts where
- * we hold what the reporter holds (`clearByReport`), unless we know something newer of the third node. A peer ack comes
- * in the order of the writes, so only resync data can be newer.
+ * Decides when to trust a reporter: a peer that says that a third node has the same data as itself, for one write (P_PEER_ACK), for a range
+ * (P_PEERS_IN_SYNC), or for the whole disk (no bitmap UUID for that node). The report counts where our data equal the reporter's
+ * (`clearByReport`), unless we have newer knowledge of the third node. Peer acks arrive in the order of the writes, so only resync data can
+ * be newer than one.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -43,36 +43,36 @@ export function uuidsAreTrue(reporter: PeerDevice, node: number): boolean {
   return third === undefined || third.now.repl < ReplicationState.Established || !haveParted(third, reporter);
 }
 
-// --- we know more of the third host
+// --- we have newer knowledge of the third node
 
-/** What they had in common is of the past. */
+/** The two nodes have different current UUIDs now, so the report is out of date. */
 const haveParted = (third: PeerDevice, reporter: PeerDevice): boolean =>
   third.uuids !== undefined &&
   reporter.uuids !== undefined &&
   !sameUuid(third.uuids.currentUuid, reporter.uuids.currentUuid);
-/** For a range this is the only condition: a sync target has another UUID than its source, but equal blocks where it is done. */
+/** For a range, other UUIDs matter only if the third node is our source: a target's UUID differs, but its resynced blocks are equal. */
 const isSourceAhead = (third: PeerDevice, reporter: PeerDevice): boolean =>
   isSyncTarget(third.now.repl) && haveParted(third, reporter);
-/** The reporter takes both for equal, by their current UUID or on the third node's report: that is just what we doubt. */
+/** The reporter considers both equal by their current UUID or the third node's own report, which is exactly what we doubt. */
 const isForBothToSettle = ({ data, session, now }: PeerDevice): boolean =>
   session.isResyncRefused || (data.hasWritesInDoubt && now.repl === ReplicationState.Off);
 
-// --- the reporter need not hold what we hold
+// --- the reporter's data may differ from ours
 
-/** One of us has only a part of the data of its current UUID, and nobody knows what the rest is. */
+/** We or the reporter are Inconsistent, so the current UUID describes only a part of that disk. */
 const isHalfSynced = (reporter: PeerDevice): boolean =>
   reporter.device.now.disk <= DiskState.Inconsistent || peerSays(reporter, UUID_FLAG.INCONSISTENT);
 
-/** Until its disk has negotiated, it does not say for which nodes it has out-of-sync bits. */
+/** Until its disk has negotiated, the reporter does not say for which nodes it has out-of-sync bits. */
 const isAttaching = ({ now }: PeerDevice): boolean =>
   now.repl === ReplicationState.Established &&
   (now.pdsk === DiskState.Negotiating || now.pdsk === DiskState.Consistent);
 
-/** One of us: the last ones before a crash as Primary, or those that failed for want of quorum. */
+/** We or the reporter may have writes that no peer has: the last before a crash as Primary, or those that failed without quorum. */
 const hasOwnWrites = (reporter: PeerDevice): boolean =>
   reporter.device.crashedPrimary ||
   reporter.device.primaryLostQuorum ||
   peerSays(reporter, UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM);
 
-/** It has out-of-sync bits for us, for blocks that it took from others: we need not have what it shares with a third node. */
+/** The reporter has bits set for us, for blocks that it took from others: we may lack what it shares with a third node. */
 export const takesUsForDifferent = ({ uuids }: PeerDevice): boolean => (uuids?.dirtyBits ?? 0) > 0;

@@ -1,7 +1,7 @@
 /**
- * A peer that ends its connection may only be restarting its daemon, and one whose disk was UpToDate until a resync began is soon
- * so again. A Primary that needs it for quorum or for data suspends I/O for that moment, whatever `on-no-quorum` and
- * `on-no-data-accessible` say, and a tiebreaker that is back in time gives its vote again.
+ * A peer that disconnects may only be restarting its daemon, and a disk that was UpToDate until a resync began will soon be UpToDate again.
+ * A Primary that needs that peer for quorum or data briefly suspends I/O, whatever `on-no-quorum` and `on-no-data-accessible` say, and a
+ * tiebreaker that returns in time gives its vote again.
  */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type Connection, type Resource, wantsBitmap } from '../model/objects';
@@ -10,9 +10,9 @@ import { changeState } from '../state/transaction';
 import { regainTiebreaker } from './recall-state';
 import { isOrWasPrimary } from './resource-record';
 
-/** Milliseconds from the close: for the peer to connect, also on a busy host, and for its handshake and resync to end. */
+/** Milliseconds from the disconnect: for the peer to connect, even on a busy host, and for its handshake and resync to end. */
 const [CONNECT_WAIT, RESYNC_WAIT] = [15_000, 30_000];
-/** Milliseconds: between two looks, and after which a disk counts as hanging. */
+/** Milliseconds: the polling interval, and the time after which a disk counts as hanging. */
 const [LOOK, HANGS] = [50, 1_000];
 
 /** The peers that each resource waits for. */
@@ -28,7 +28,7 @@ const isBack = ({ now, peerDevices }: Connection): boolean =>
 const isCatchingUp = ({ peerDevices }: Connection): boolean =>
   peerDevices.some(({ now }) => now.pdsk === DiskState.Outdated || now.pdsk === DiskState.Inconsistent);
 
-/** No peer can connect while a disk hangs, here or on another node. The result is to be called at every look. */
+/** Returns a function, to be called at every poll, that tells whether a disk hangs here or on another node: no peer can connect then. */
 function watchForHang({ devices, host }: Resource): () => boolean {
   let [work, workedAt] = [-1, 0];
   return () => {
@@ -39,19 +39,19 @@ function watchForHang({ devices, host }: Resource): () => boolean {
   };
 }
 
-/** While the resource can still serve. Setting the resource's options ends the wait. */
+/** A Primary starts to wait only while it still has quorum and data. Setting the resource's options ends the wait. */
 export function awaitPeer(connection: Connection): void {
   if (connection.resource.now.role !== Role.Primary) awaitDisklessPrimary(connection);
   else if (canServe(connection.resource)) waitFor(connection);
 }
 
-/** It is also our tiebreaker, and has quorum only if one of its disks has. */
+/** Waits for a diskless Primary. It is also our tiebreaker, and has quorum only if one of its disks has. */
 function awaitDisklessPrimary(connection: Connection): void {
   const { resource, peerDevices } = connection;
   const { scheduler } = resource.host.ports;
   if (!isOrWasPrimary(connection) || peerDevices.some(wantsBitmap)) return;
   const until = scheduler.now() + RESYNC_WAIT;
-  // A disk that we have left in order has quorum alone.
+  // A disk from which we disconnected in an orderly way has quorum alone.
   const hasLeftDisk = (other: Connection): boolean =>
     other.leftInOrder && !isBack(other) && other.peerDevices.some(wantsBitmap);
   const look = (): void => {
@@ -62,7 +62,7 @@ function awaitDisklessPrimary(connection: Connection): void {
   scheduler.after(LOOK, { onTimer: look });
 }
 
-/** It could serve until it left its peers for a reload, which was then refused. */
+/** The resource left its peers for a reload that was then refused. If that cost it quorum or data, it waits for them. */
 export function awaitLeftPeers(resource: Resource): void {
   if (canServe(resource)) return;
   resource.connections.filter((connection) => !isBack(connection)).forEach(waitFor);

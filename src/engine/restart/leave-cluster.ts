@@ -17,9 +17,9 @@ import { connectSteps, refusalText, requestStep, runSteps } from './set-up';
 import { forgetLeftOut } from '../twopc/keep-votes';
 import { hasNode } from '../node-mask';
 
-/** Milliseconds between two looks whether the peers have all writes. */
+/** Milliseconds between two checks whether the peers have all writes. */
 const LOOK = 5;
-/** The same whether a connection has ended. */
+/** Milliseconds between two checks whether a connection has ended. */
 const LOOK_AGAIN = 200;
 
 function isOnlyDataOfPrimary({ devices, connections }: ResourceSnapshot): boolean {
@@ -56,7 +56,7 @@ function isCopyForDisklessPrimary({ options, devices, connections }: ResourceSna
   });
 }
 
-/** Why it cannot leave at this moment; undefined if it can try. */
+/** Why the resource cannot leave at this moment; undefined if it can try. */
 export function whyNotNow(snapshot: ResourceSnapshot): string | undefined {
   if (isOnlyDataOfPrimary(snapshot)) return 'the Primary has no other UpToDate data';
   if (isCopyForDisklessPrimary(snapshot)) return 'the Primary has no disk, and needs this host for quorum';
@@ -74,15 +74,15 @@ export function whyNotNow(snapshot: ResourceSnapshot): string | undefined {
 export const hasPrimaryPeer = ({ connections }: Resource): boolean =>
   connections.some(({ now }) => now.peerRole === Role.Primary);
 
-/** The record for the next daemon was made before. Call the result to learn whether it is still true. */
+/** The record for the next daemon was made earlier. The returned function reports a disk failure that has invalidated it since. */
 function watchDisks({ devices }: Resource): () => string | undefined {
   const attached = devices.filter(({ now }) => !isDetached(now.disk));
   return () => (attached.some(({ now }) => isDetached(now.disk)) ? 'its disk has just failed' : undefined);
 }
 
 /**
- * Finds out, without changing anything, whether leaving would be quick: the disks answer, and the peers have all writes.
- * `done` gets what is still not so after `patience` milliseconds. The caller holds back new requests.
+ * Checks, without changing any state, that leaving would be quick: the disks respond, and the peers have all writes. `done` gets the
+ * obstacle that remains after `patience` milliseconds, if any. The caller holds back new requests.
  */
 export function drain(
   resource: Resource,
@@ -141,7 +141,7 @@ export function leavePeers(resource: Resource, done: (refusal: string | undefine
   leave(inOrderOfLeaving(resource));
 }
 
-/** Undoes `leavePeers`. Requests that the caller lets go on from now on wait for the peers that they need. */
+/** Undoes `leavePeers`. Requests that the caller releases from now on wait for the peers that they need. */
 export function rejoinPeers(
   host: Host,
   resource: Resource,
@@ -163,12 +163,12 @@ function connectAgain(host: Host, resource: Resource, snapshot: ResourceSnapshot
   });
 }
 
-/** A Primary stays one when its last opener goes: the peers are to be left by a Primary. The record knows why it is one. */
+/** Keeps a Primary from being demoted at its last close, so that it leaves its peers as Primary. The record keeps why it was promoted. */
 export function keepRole(resource: Resource): void {
   if (resource.now.role === Role.Primary) noteWhyPrimary(resource, 'command');
 }
 
-/** Its users have closed the devices. `done` gets the record with the UUIDs that the disks are left with. */
+/** Called once the users have closed the devices. `done` gets the record, updated with the disks' final UUIDs. */
 export function takeDown(
   host: Host,
   resource: Resource,
@@ -197,7 +197,7 @@ export function takeDown(
   });
 }
 
-/** The disk that we have left had lost the tiebreaker, and keeps quorum alone. The tiebreaker does not know, and would give us its vote. */
+/** The disk that we left had lost the tiebreaker, and keeps quorum alone. The tiebreaker does not know that, and would give us its vote. */
 const hasGivenUpQuorum = ({ devices, leftOut }: Resource): boolean =>
   devices.some(({ peerDevices }) =>
     peerDevices.some((peer) => !wantsBitmap(peer) && hasNode(leftOut, peer.peerNodeId)),

@@ -1,4 +1,4 @@
-/** What a resource knew before a restart of its daemon, and its meta-data do not say. */
+/** Restores what a resource knew before a restart of its daemon, beyond what its meta-data hold. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { servesData } from '../facts/node-data';
@@ -16,7 +16,7 @@ import { afterDeferred, changeState, refreshDerivedState } from '../state/transa
 import { keepVote } from '../twopc/keep-votes';
 import { type ResourceRecord, volumeOf } from './resource-record';
 
-/** The previous daemon has outdated the peers that it left. Fencing would suspend I/O for them. */
+/** The previous daemon outdated the peers that it left. Without that knowledge, fencing would suspend I/O for them. */
 function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): void {
   for (const { peerNodeId, peerDevices } of snapshot.connections) {
     const connection = resource.connectionTo(peerNodeId);
@@ -30,8 +30,8 @@ function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): 
 }
 
 /**
- * The peers that were left for the reload are Outdated, but not by their operator's wish: `quorum-minimum-redundancy` goes on counting
- * their disks, or this node would write alone if they did not return.
+ * The peers were outdated by the reload, not by an operator, so `quorum-minimum-redundancy` keeps counting their disks. Otherwise this node
+ * would write alone if they did not return.
  */
 function recallCopies(resource: Resource, record: ResourceRecord): void {
   if (!resource.requiresCopies) return;
@@ -69,8 +69,8 @@ export function recallVotes({ connections }: Resource, { votes }: ResourceRecord
 }
 
 /**
- * A diskless Primary that has crashed may have exposed a UUID that no disk got, so it names the recorded one only when a disk has it.
- * That disk needs to hear it before it counts on this node's vote again.
+ * A diskless Primary that crashed may have exposed a UUID that no disk got, so it takes the recorded UUID only when its UpToDate peers have
+ * it. It then sends that UUID to them, since they need it before they count on this node's vote again.
  */
 export function recallSharedUuids({ devices }: Resource, record: ResourceRecord): void {
   for (const device of devices) {
@@ -85,8 +85,8 @@ export function recallSharedUuids({ devices }: Resource, record: ResourceRecord)
 }
 
 /**
- * After a reload, before it connects. Its peers are Outdated, so it is still the Primary, one that has lost its peers for a moment: it
- * needs no quorum to be that. Without a disk it exposes the UUID that makes those disks UpToDate again.
+ * Restores the Primary role after a reload, before connecting. The peers are Outdated, so this node is a Primary that has briefly lost its
+ * peers, and needs no quorum for the role. If diskless, it exposes the UUID that makes their disks UpToDate again.
  */
 export function recallRole(resource: Resource, record: ResourceRecord, done: () => void): void {
   recallExposedUuids(
@@ -104,15 +104,15 @@ export function recallRole(resource: Resource, record: ResourceRecord, done: () 
 }
 
 /**
- * With fencing a disk attaches as Consistent, and would be resynced from a peer that has less. It is as good as the disk of a
- * Secondary that has lost its peers: a promotion still has to meet or fence them.
+ * With fencing a disk attaches as Consistent, and would be resynced from a peer that has fewer writes. UpToDate is as safe here as on a
+ * Secondary that has lost its peers: a promotion still has to reach or fence them.
  */
 export function recallUpToDate(device: Device): void {
   if (device.now.disk !== DiskState.Consistent) return;
   changeState(device.resource, { tag: 'restart' }, () => void raiseDisk(device, 'restart'));
 }
 
-/** For a node that had quorum until a daemon was restarted, its own or a tiebreaker's. */
+/** Regains the tiebreaker's vote for a node that had quorum until its own daemon or the tiebreaker's was restarted. */
 export function regainTiebreaker(resource: Resource): void {
   const mayHaveIt = ({ now, peerDevices }: Device): boolean => {
     const tiebreakers = peerDevices.filter(

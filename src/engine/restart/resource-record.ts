@@ -17,7 +17,7 @@ export interface DiskRecord {
 export interface VolumeRecord {
   readonly minor: number;
   readonly exposedUuid: Hex64;
-  /** The current UUID on stable storage: a new one may still be on its way there. Missing in the records of earlier releases. */
+  /** The current UUID on stable storage; a newer one may still be being written. Missing in the records of earlier releases. */
   readonly storedUuid?: Hex64;
   readonly disks: readonly DiskRecord[];
 }
@@ -27,9 +27,9 @@ export interface ResourceRecord {
   readonly explicitPrimary: boolean;
   /** Missing in the records of a daemon without a supervisor. */
   readonly volumes?: readonly VolumeRecord[];
-  /** Node ids of the peers that are Primary, or were when they were lost. Missing there, too. */
+  /** Node ids of the peers that are Primary, or were when they were lost. Also missing without a supervisor. */
   readonly primaries?: readonly number[];
-  /** Node ids of those for which it keeps its vote as a tiebreaker. */
+  /** Node ids of the peers for which this node, as a tiebreaker, keeps its vote. */
   readonly votes?: readonly number[];
 }
 
@@ -67,13 +67,13 @@ export const hadUpToDatePeer = ({ snapshot }: ResourceRecord, volume: number): b
     peerDevices.some((peer) => peer.volume === volume && peer.info.disk === DiskState.UpToDate),
   );
 
-/** Somebody relies on its data being what they were. */
+/** The resource is Primary or open, so its data must not change across the restart. */
 export const isInUse = (snapshot: ResourceSnapshot): boolean =>
   snapshot.info.role === Role.Primary || isOpen(snapshot);
 export const isOpen = ({ devices }: ResourceSnapshot): boolean =>
   devices.some(({ info }) => info.open === true);
 
-/** Why its users could not go on with another daemon; undefined if they could. */
+/** Why the resource's users could not continue with another daemon; undefined if they could. */
 export function whyNotResumable(snapshot: ResourceSnapshot): string | undefined {
   if (!isInUse(snapshot)) return undefined;
   if (snapshot.info.failIo) return 'it was demoted by force and is still open';
@@ -81,7 +81,7 @@ export function whyNotResumable(snapshot: ResourceSnapshot): string | undefined 
   return hasRival ? 'a peer is Primary, too' : undefined;
 }
 
-/** It comes back as a Secondary that nobody has open. */
+/** The record changed so that the resource comes back as a Secondary that is not open. */
 export const withoutUsers = <Record extends ResourceRecord>(record: Record): Record => ({
   ...record,
   explicitPrimary: false,

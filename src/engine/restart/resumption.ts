@@ -1,4 +1,4 @@
-/** One resource on its way back after a restart of the daemon. Its users wait until it is as it was, or cannot be. */
+/** Brings one resource back after a restart of the daemon. Its users wait until its former state is restored, or cannot be. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { isConnected } from '../facts/derived';
@@ -18,13 +18,13 @@ import { isInUse, isOpen, type ResourceRecord } from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
 
-/** Milliseconds that I/O waits for peers which are not needed to go on: with them it is replicated, and needs no resync. */
+/** Milliseconds that I/O waits for peers that it could do without: with them, writes are replicated and need no resync. */
 const PEER_WAIT = 3_000;
-/** Milliseconds that peers have at least, after a disk that hung has used up the time. */
+/** Milliseconds that peers get at least, after a hanging disk has used up the time. */
 const AFTER_HANG = 10_000;
-/** Milliseconds by which the wait grows at most for a disk that may hang on a peer: more than the `disk-timeout` of `udrbd init`. */
+/** Maximum extension of the wait, in milliseconds, for a disk that may hang on a peer: more than the `disk-timeout` of `udrbd init`. */
 const LONGEST_HANG = 70_000;
-/** Milliseconds between two looks when no event comes. */
+/** Milliseconds between two checks when no event arrives. */
 const LOOK = 100;
 
 type Stage =
@@ -41,19 +41,19 @@ type Waiting = Extract<Stage, { readonly peersUntil: number }>;
 const canServe = ({ now, hasData }: Device): boolean => now.haveQuorum && hasData;
 
 /**
- * The peer answers, and the cluster has not agreed to the connection: other resources come first, or a disk that hangs on any node
- * delays that until it is detached.
+ * The peer responds, but the cluster has not yet agreed to the connection: other resources are ahead in the queue, or a disk that hangs on
+ * some node delays the connect until it is detached.
  */
 const isHeldUp = ({ now, link }: Connection): boolean =>
   now.cstate === ConnectionState.Connecting && (link.phase === 'running' || link.turn?.isWaiting === true);
 
-/** Its methods are called in the order in which they stand here, each within an input. */
+/** The methods are called in the order in which they are declared, each within an engine input. */
 export class Resumption {
   readonly name: string;
   private readonly data: SameData;
   private readonly unsubscribe: () => void;
   private stage: Stage = { kind: 'setting-up' };
-  /** Who has made it Primary again. */
+  /** Who has promoted the resource again. */
   private promoter: 'nobody' | 'us' = 'nobody';
   private timer: TimerHandle | undefined;
 
@@ -108,8 +108,8 @@ export class Resumption {
   }
 
   /**
-   * `done` gets undefined when its users may go on, or the reason for which they get errors. After `left` milliseconds it
-   * waits only for quorum, and only if I/O is to be suspended without that.
+   * `done` gets undefined when the users may continue, or the reason why they get errors. After `left` milliseconds only quorum is still
+   * waited for, and only if `on-no-quorum` suspends I/O.
    */
   whenReady(left: number, done: (failure: string | undefined) => void): void {
     const patience = this.data.hasLostDisk ? Math.max(left, AFTER_HANG) : left;
@@ -123,13 +123,13 @@ export class Resumption {
     };
     this.decide();
   }
-  /** A cluster manager or an administrator wants it Secondary: it is not promoted behind their back. */
+  /** A cluster manager or an administrator wants the resource Secondary, so it is not promoted behind their back. */
   cancel(reason = 'it was demoted by command'): void {
     this.data.giveUp(reason);
     this.decideIn(0);
   }
 
-  /** Its users have opened it again, or have got errors. Promoted for its openers, it is demoted at their last close. */
+  /** Called when the users have reopened the devices or got errors. A resource promoted for its openers is demoted at their last close. */
   settleRole(hasFailed: boolean, done: () => void): void {
     const { resource, host, name } = this;
     const staysPrimary = this.promoter !== 'us' || (!hasFailed && this.record.explicitPrimary);
@@ -147,7 +147,7 @@ export class Resumption {
   private look(): void {
     const { resource, data } = this;
     data.look(resource);
-    // Else a peer that has stayed up would be the source of the resync, as after a power cut.
+    // Otherwise a peer that has stayed up would become the sync source, as after a power cut.
     const claims = this.wasPrimary && this.stage.kind !== 'over' && data.doubt === undefined;
     for (const device of resource?.devices ?? []) device.keptAllWrites = claims && data.isOnOwnDisk(device);
   }
@@ -172,7 +172,7 @@ export class Resumption {
     // When quorum returns, the promotion takes a moment more.
     if (this.waitsForQuorum(resource)) stage.deadline = Math.max(stage.deadline, now + PEER_WAIT);
     if (!isInUse(this.record.snapshot)) {
-      // Until its peers are back, an open here could promote it beside a Primary.
+      // Until the peers are back, an open here could promote this node although a peer is Primary.
       if (missing.length === 0 || now >= stage.peersUntil) this.end(stage, undefined);
     } else if (data.doubt !== undefined) this.end(stage, data.doubt);
     else if (resource !== undefined && data.isVerified(resource)) this.decideInUse(stage, resource, missing);
@@ -187,11 +187,11 @@ export class Resumption {
     if (isSafe && (isPrimary || !this.wasPrimary)) {
       const isWhole = missing.length === 0 && !this.awaitsResync(resource);
       const isReady = resource.devices.every(canServe) && (isWhole || now >= stage.peersUntil);
-      // Late, its requests fail as those of any node without quorum, and no longer.
+      // Past the deadline the requests are released, and fail only as long as quorum is missing, as on any node.
       if (isReady || isLate) this.end(stage, undefined);
     } else if (isLate) this.end(stage, lateness(missing));
     else if (isSafe && resource.devices.every(canServe)) {
-      // One that was away may have come up meanwhile, too: it gets a moment to say so.
+      // A peer that was absent before the restart may have come up meanwhile, so it gets a moment to connect.
       const unheard = this.data.missingPeers(resource, ConnectionState.Unconnected);
       if (unheard.length === 0 || now >= stage.peersUntil) this.promote(stage);
     }
@@ -201,7 +201,7 @@ export class Resumption {
     const lacksIt = resource.devices.some(({ now }) => !now.haveQuorum);
     return resource.usesQuorum && resource.options.onNoQuorum === 'suspend-io' && lacksIt;
   }
-  /** A peer that was UpToDate is about to be so again. */
+  /** A peer that was UpToDate before the restart is not yet UpToDate and Established again. */
   private awaitsResync(resource: Resource): boolean {
     return this.record.snapshot.connections.some(({ peerNodeId, peerDevices }) =>
       peerDevices.some(({ volume, info }) => {
@@ -225,7 +225,7 @@ export class Resumption {
     this.timer?.cancel();
     this.unsubscribe();
     this.look();
-    // They may be about to connect, and be needed by then.
+    // Peers that are still missing may be about to connect, and may be needed by then.
     for (const { peerNodeId, info } of this.record.snapshot.connections) {
       const connection = this.resource?.connectionTo(peerNodeId);
       if (
@@ -239,7 +239,7 @@ export class Resumption {
   }
 }
 
-/** No peer can have been promoted unknown to all of a majority. */
+/** We reach a majority, so no peer can have been promoted without our learning of it. */
 function hasMajority({ usesQuorum, connections, devices }: Resource): boolean {
   if (!usesQuorum) return false;
   const reached = connections.filter(({ peerDevices }) =>

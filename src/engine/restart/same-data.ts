@@ -1,5 +1,5 @@
 /**
- * Whether a resource still has the very data that its users saw last under the previous daemon. It is shown every state
+ * Checks that a resource still has exactly the data that its users last saw under the previous daemon. `look` is called for every state
  * from the attach on; the first doubt is final.
  */
 import { type DeviceSnapshot, fromHex64 } from '../../control/contract/snapshot';
@@ -31,7 +31,7 @@ function isDiskOf(
   );
 }
 
-/** A diskless node takes its first UUID only with quorum. A disk that was about to be resynced attaches with its former one. */
+/** A diskless node takes its first UUID only with quorum. A disk that was about to be resynced attaches with its former UUID. */
 const exposesPeersData = ({ peerDevices, exposedUuid }: Device): boolean =>
   exposedUuid !== 0n && peerDevices.some(servesData);
 
@@ -39,10 +39,10 @@ const upToDateIn = ({ snapshot }: ResourceRecord): DeviceSnapshot[] =>
   snapshot.devices.filter(({ info }) => info.disk === DiskState.UpToDate);
 
 export class SameData {
-  /** Why the data may be others. */
+  /** Why the data may have changed. */
   doubt: string | undefined;
   private seen: Resource | undefined;
-  /** Each minor whose users saw the data of its own disk, as that was right after the attach. */
+  /** For each minor whose users saw the data of the local disk: that disk's UUID and write count right after the attach. */
   private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
   private readonly seenDetached = new Set<PeerDevice>();
   private onOwnDisk: readonly DeviceSnapshot[];
@@ -67,7 +67,7 @@ export class SameData {
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
-  /** A disk that has failed is done without if a peer has every completed write: its UUID then has to be the one that was exposed. */
+  /** Continues without a failed disk if a peer has every completed write. That peer must then have the UUID that was exposed. */
   doWithout(device: Device): boolean {
     const isSynchronous = device.resource.connections.every(({ options }) => options.protocol === 'C');
     if (!this.isOnOwnDisk(device) || !hadUpToDatePeer(this.before, device.vnr) || !isSynchronous)
@@ -108,14 +108,14 @@ export class SameData {
     if (now.disk < DiskState.Consistent && !this.getsOwnWritesBack(device)) return 'a peer has newer data';
     if (first === undefined) return isTheSame ? undefined : `the disk of minor ${minor} has different data`;
     if (writtenByUsers !== first.written) return 'its disk was written to meanwhile';
-    // Only its own promotion may give it another current UUID.
+    // Only this node's own promotion may change the current UUID.
     return sameUuid(uuid, first.uuid) || resource.now.role === Role.Primary
       ? undefined
       : 'a peer has newer data';
   }
   /**
-   * A peer that was still writing at the crash, or was resynced since, has out-of-sync bits of its own, and may become the source.
-   * Under protocol C it has every completed write, and at the same current UUID no other.
+   * A peer that was still writing at the crash, or was resynced since, has out-of-sync bits of its own, and may become the sync source.
+   * That is harmless: under protocol C it has every completed write, and with the same current UUID it has no others.
    */
   private getsOwnWritesBack({ minor, vnr, peerDevices }: Device): boolean {
     const sources = peerDevices.filter(({ now }) => isOrBecomesSyncTarget(now.repl));
@@ -144,13 +144,13 @@ export class SameData {
       : 'a peer has newer data';
   }
 
-  /** The writes that a diskless Primary retained are gone with its daemon. A disk that has stayed attached still has them. */
+  /** The writes that a diskless Primary retained were lost with its daemon. Only a disk that has stayed attached still has them. */
   private mayLackUnflushed({ peerDevices }: Device): boolean {
     const isNew = (peer: PeerDevice): boolean => wasRestarted(peer) || this.seenDetached.has(peer);
     return this.before.snapshot.info.role === Role.Primary && peerDevices.filter(servesData).every(isNew);
   }
 
-  /** Peers that have not compared their data with ours yet, of those whose connection was at least in that state. */
+  /** The peers that have not finished their handshake yet, among those whose connection state was `least` or better before. */
   missingPeers(resource: Resource | undefined, least: ConnectionState): readonly string[] {
     const isBack = (node: number): boolean => {
       const connection = resource?.connectionTo(node);

@@ -21,7 +21,7 @@ export function refusalText({ code, infoTexts }: ControlReply): string | undefin
     .replaceAll('\n', ' ');
 }
 
-/** One after the other, also past a refusal. No step is given up: it would go on unseen. */
+/** Runs the steps in order, continuing after a refusal. No step has a timeout: an abandoned one would keep running unobserved. */
 export function runSteps(host: Host, steps: readonly Step[], done: (refusals: string[]) => void): void {
   const refusals: string[] = [];
   const runFrom = (index: number): void => {
@@ -54,7 +54,7 @@ function peerRequests(resource: string, connection: ConnectionSnapshot): Control
   ];
 }
 
-/** Those of all resources come before any disk: `resync-after` names a minor of another resource. */
+/** The objects of all resources are created before any disk is attached: `resync-after` names a minor of another resource. */
 export function objectSteps(host: Host, snapshot: ResourceSnapshot): Step[] {
   const { name: resource, nodeId, options, devices, connections } = snapshot;
   const requests: ControlRequest[] = [
@@ -76,7 +76,7 @@ export function diskSteps(
   return devices.flatMap(({ minor, disk, info: { disk: state } }) => {
     const steps: Step[] = [];
     const device = host.minors.get(minor);
-    // One that was just detached is named until it is closed.
+    // A disk that was just detached is still listed until it is closed.
     const wasAttached = disk !== undefined && state !== DiskState.Diskless;
     if (wasAttached && device !== undefined && device.backing === undefined) {
       const request = {
@@ -92,7 +92,7 @@ export function diskSteps(
   });
 }
 
-/** For the connections that were wanted then, and are not now. */
+/** Connects the peers that were connected or connecting in the snapshot, and are not now. */
 export function connectSteps(host: Host, { name: resource, connections }: ResourceSnapshot): Step[] {
   const isWanted = (state: ConnectionState | undefined): boolean =>
     state !== undefined && state > ConnectionState.Disconnecting;

@@ -9,7 +9,7 @@ import {
   type Side,
 } from '../model/state-change';
 
-/** A running target keeps its place unless another needs this many bits (1 MiB) less. */
+/** A running resync keeps its source unless another source has at least this many bits (1 MiB) fewer to send. */
 const BITS_WORTH_A_SWITCH = 256;
 
 const isCandidate = (peer: OpenPeerDeviceChange): boolean =>
@@ -51,7 +51,7 @@ export function selectSyncTarget(node: OpenDeviceChange): void {
   }
 }
 
-/** A source waits while it is a target itself, or somebody has paused it. */
+/** A sync source pauses while it is a sync target itself, or while the resync is suspended for another reason. */
 export function pauseSyncSource(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   const newlySource =
     peer.new.repl === ReplicationState.SyncSource && peer.old.repl !== ReplicationState.SyncSource;
@@ -82,7 +82,7 @@ export function pauseOtherPeers(node: OpenDeviceChange, peer: OpenPeerDeviceChan
   }
 }
 
-/** S24: is replication to and from an Inconsistent side on? */
+/** S24: decides whether writes are replicated to an Inconsistent disk, ours or the peer's. */
 export function settleReplication(
   change: OpenChange,
   node: OpenDeviceChange,
@@ -98,7 +98,7 @@ export function settleReplication(
   if ((peerIs('new') && !peerIs('old')) || (isSyncSource(peer.new.repl) && !isSyncSource(peer.old.repl))) {
     peer.new.replication = peerDevice.session.replicationNext;
   }
-  // The target asks a Secondary for no flush: it may be about to finish, and would miss the first writes.
+  // A target sends no flush request to a Secondary source, so it could finish without the first writes after our promotion.
   const promotes =
     change.old.role !== Role.Primary && change.new.role === Role.Primary && isSyncSource(peer.old.repl);
   if (promotes || (peer.old.pdsk === DiskState.Inconsistent && peer.new.pdsk !== DiskState.Inconsistent)) {

@@ -31,7 +31,7 @@ import { TransactionNotes } from './transaction-notes';
 export function sanitize(change: OpenChange, options: ChangeOptions): TransactionNotes {
   const notes = new TransactionNotes();
   for (const link of change.links) {
-    // Nobody knows the role of a peer that is away.
+    // The role of a disconnected peer is unknown.
     if (link.new.cstate < ConnectionState.Connected) {
       link.new.peerRole = Role.Unknown;
       if (link.old.cstate >= ConnectionState.Connected) replicationOff(change, link);
@@ -47,7 +47,7 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
   return notes;
 }
 
-/** Without a connection nothing is replicated: whoever ends the one ends the other. */
+/** The end of a connection turns replication off for all its volumes. */
 function replicationOff(change: OpenChange, link: OpenLinkChange): void {
   for (const node of change.devices) {
     for (const peer of node.peers) {
@@ -64,8 +64,8 @@ function isMaybeCrashedPrimary(link: OpenLinkChange, options: ChangeOptions): bo
 }
 
 /**
- * Without S27, by which the loss of one peer ends the negotiation of an attach with what the meta-data say: S4 does that
- * when nobody else is there to answer, and the others may hold newer data.
+ * Omits S27, by which the loss of one peer ends an attach negotiation with the state from the meta-data. The other peers may hold newer
+ * data, and S4 does the same when no peer is left to answer.
  */
 function sanitizeDevice(
   change: OpenChange,
@@ -73,7 +73,7 @@ function sanitizeDevice(
   options: ChangeOptions,
   notes: TransactionNotes,
 ): void {
-  // What is not there is neither detached nor outdated.
+  // A diskless device cannot be detached or outdated.
   if (node.old.disk === DiskState.Diskless && node.new.disk === DiskState.Detaching) {
     node.new.disk = DiskState.Diskless;
   }
@@ -115,7 +115,7 @@ function sanitizeDevice(
   settleQuorum(node, notes, options);
 }
 
-/** It has the data that we exposed last. */
+/** The peer is UpToDate and has our exposed UUID. */
 function isGoodPeer(node: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean {
   const { uuids } = peer.peerDevice;
   return (
@@ -146,7 +146,7 @@ function sanitizeLink(change: OpenChange, node: OpenDeviceChange, peer: OpenPeer
     state.repl > ReplicationState.Established &&
     (node.new.disk <= DiskState.Failed || state.pdsk <= DiskState.Failed)
   ) {
-    // Not so much is left of what was asked for without a connection; the rules refuse that.
+    // A resync requested without a connection is left as it is, so that the rules refuse it.
     if (peer.old.repl >= ReplicationState.Established || peer.link.new.cstate === ConnectionState.Connected)
       state.repl = ReplicationState.Established;
     state.resyncActive = false;
@@ -162,7 +162,7 @@ function sanitizeLink(change: OpenChange, node: OpenDeviceChange, peer: OpenPeer
   }
 }
 
-/** May this node keep writing? This is what it reports when quorum is off. */
+/** Computes quorum. With `quorum off` the result is only logged, not enforced. */
 function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: ChangeOptions): void {
   const { device } = node;
   const decision = computeQuorum(node, 'new', options.hadQuorum);
@@ -187,9 +187,9 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: 
 }
 
 /**
- * Others may have quorum meanwhile, and resync a disk that left as Outdated, so that disk is a voter again. Else a node
- * that loses its last peer, or gains one without quorum, would take itself for the only one left. Under `quorum all`
- * nobody can have continued.
+ * While we have no quorum, others may have it and resync a disk that left as Outdated, so that disk is a voter again. Otherwise a node that
+ * loses its last peer, or gains one without quorum, would regard itself as the only voter left. Under `quorum all` no other node can have
+ * continued.
  */
 function forgetOutdated(node: OpenDeviceChange): void {
   const { disk } = node.new;
@@ -217,11 +217,11 @@ function isSoleAuthority(node: OpenDeviceChange): boolean {
   );
 }
 
-/** Members that are neither this node nor directly connected: they may have outdated themselves, or not. */
+/** There are members that we are not directly connected to: we cannot tell whether they have outdated themselves. */
 const hasDistantMembers = (resource: Resource): boolean =>
   (resource.members & complement(neighbours(resource))) !== NO_NODES;
 
-/** For which reasons I/O is suspended now, S29 to S33. */
+/** S29 to S33: the reasons for which I/O is suspended. */
 function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
   const { resource } = change;
   const state = change.new;

@@ -1,4 +1,4 @@
-/** What a requester may not ask for (engine.md 2.5): the first rule that objects decides. */
+/** Rules that refuse a requested change (engine.md 2.5). The first rule that objects decides. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { hasAccessibleData, isOpenReadOnly, isSyncTarget } from '../facts/derived';
@@ -127,16 +127,16 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   return negotiating > 1 ? StateCode.InTransientState : OK;
 }
 
-/** The other nodes have committed. If another disk has dropped out since our vote, a refusal would leave them waiting for ever. */
+/** The other nodes have committed. If another disk has dropped out since our vote, a refusal would leave them waiting forever. */
 const isCommit = ({ prepared }: ChangeOptions): boolean => prepared === true;
 
-/** One more disk may raise the number of copies that quorum needs. Refused for that, it would never be resynced. */
+/** An additional disk may raise the number of copies that quorum needs. If it were refused for that, it would never be resynced. */
 const gainsDisk = ({ old, new: now, peers }: DeviceChange): boolean =>
   (old.disk === DiskState.Attaching && now.disk === DiskState.Negotiating) ||
   peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.repl !== ReplicationState.Off) ||
   peers.some((peer) => peer.old.pdsk === DiskState.Diskless && peer.new.pdsk === DiskState.Negotiating);
 
-/** Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would differ for good. */
+/** Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would stay different. */
 const waitsForResync = ({ device, peers }: DeviceChange): boolean =>
   device.resource.options.onNoQuorum === 'suspend-io' &&
   peers.some(

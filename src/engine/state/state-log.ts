@@ -1,4 +1,4 @@
-/** The lines that tell a state change (engine.md 15.2). */
+/** The log lines of a state change (engine.md 15.2). */
 import { stateCodeText } from '../../control/contract/codes';
 import {
   connectionStateName,
@@ -106,7 +106,7 @@ export function logChange(change: StateChange): void {
   for (const { object, text } of changeLines(change)) logLine(object, 'info', text);
 }
 
-/** A refused change: why, and what it would have been. */
+/** Logs why a change was refused, and what it would have changed. */
 export function logRefusal(change: StateChange, code: number): void {
   logLine(change.resource, 'error', `State change failed: ${stateCodeText(code) ?? '?'} (${code})`);
   for (const { object, text } of changeLines(change)) logLine(object, 'info', `Failed: ${text}`);

@@ -1,6 +1,6 @@
 /**
- * What sanitize finds out besides the states themselves. It is kept apart from the objects until the commit, so that
- * a prepared or refused transaction leaves nothing behind.
+ * Side effects of sanitize, other than states. They are held back until the commit, so that a transaction that is only prepared, or is
+ * refused, leaves nothing behind.
  */
 import { type LoggedObject, logLine } from '../model/object-log';
 import { type LogLevel } from '../ports';

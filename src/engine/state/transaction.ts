@@ -40,8 +40,8 @@ export function changeState(
 }
 
 /**
- * Quorum and the gates for I/O also depend on inputs that are no state: options, the set of peers, what peers report. Whoever may have
- * changed one calls this; it commits a change only if a derived value is out of date.
+ * Quorum and the admission of I/O also depend on inputs outside the state: options, the set of peers, the peers' reports. Call this after
+ * changing one of them; it commits a change only if a derived value is out of date.
  */
 export function refreshDerivedState(resource: Resource, tag: string): void {
   needUuidForAbsentDisks(resource);
@@ -91,7 +91,7 @@ function isEdited(change: OpenChange): boolean {
   );
 }
 
-/** GOT_STABLE or a result of the attach negotiation came in: sanitize has to look at it. */
+/** GOT_STABLE or a result of the attach negotiation has arrived, so sanitize has to run even without an edit. */
 function hasPendingResult(change: OpenChange): boolean {
   return change.devices.some(({ new: { disk }, peers }) =>
     peers.some(
@@ -121,10 +121,7 @@ function discardEdits(resource: Resource): void {
   }
 }
 
-/**
- * Calls `done` when the deferred actions of everything committed so far have run: what WAIT_COMPLETE is in
- * engine.md 2.1.
- */
+/** Calls `done` when the deferred actions of everything committed so far have run, like WAIT_COMPLETE in engine.md 2.1. */
 export function afterDeferred(resource: Resource, done: () => void): void {
   queueDeferred(resource, done);
 }

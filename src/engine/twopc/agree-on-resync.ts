@@ -8,8 +8,8 @@ import { whenState } from '../model/waiters';
 import { changeClusterWide } from './coordinator';
 
 /**
- * Agrees on the start of a resync with the peer; done when the starting state was left again. `stillWanted` is asked each time
- * before the peers are: other changes may have come first.
+ * Agrees with the peer to start a resync; `done` is called once the starting state has been left. `stillWanted` is checked before each
+ * prepare, since other changes may have come first.
  */
 export function agreeOnResync(
   peerDevice: PeerDevice,

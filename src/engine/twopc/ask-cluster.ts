@@ -1,4 +1,4 @@
-/** The empty two-phase commit: who is still there, and does a Primary write without us (engine.md 6.4)? */
+/** The empty two-phase commit, which finds out which nodes are reachable and whether a Primary writes without us (engine.md 6.4). */
 import { ConnectionState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { EMPTY_CHANGE } from '../model/change-words';
@@ -36,13 +36,13 @@ export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resu
 }
 
 function resume(resource: Resource): void {
-  // Whether there are data is decided there: the disk that came back may have been lost again.
+  // Sanitize decides whether data are accessible: the disk that came back may have been lost again.
   changeState(resource, { tag: 'primary-resumed', hard: true, forceRecalc: true }, () => {
     resource.next.awaitsOutdating = false;
   });
 }
 
-/** *In commit.* Nobody is asked about a peer that has taken its leave. */
+/** *In commit.* A peer that disconnected in an orderly way causes no such two-phase commit. */
 export function askAboutLostPeer(connection: Connection): void {
   const { resource } = connection;
   resource.host.ports.scheduler.soon({

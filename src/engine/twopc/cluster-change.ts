@@ -1,4 +1,4 @@
-/** What a voluntary change is to the coordinator: how to edit the state, and what to tell the peers. */
+/** A requested change as the coordinator sees it: how to edit the state, and what to send to the peers. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { changedField, type ChangeWord } from '../model/change-words';
 import { type Connection, type Device, type Resource } from '../model/objects';

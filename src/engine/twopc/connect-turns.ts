@@ -2,16 +2,16 @@
 import { StateCode } from '../../control/contract/codes';
 import { type Resource } from '../model/objects';
 
-/** Milliseconds in which all others have heard how a change ended. */
+/** Milliseconds until all other nodes have received the result of a change. */
 const TO_BE_HEARD = 5;
 /**
- * Milliseconds that a node lets go by before it connects where others may want to, too: the one with the lowest id is heard by all others
- * before these begin. Hosts that start together would otherwise be in each other's way at each of hundreds of connects.
+ * Milliseconds that a node waits before a connect that may collide with others: the prepare of the lowest node id arrives before the others
+ * begin. Otherwise hosts that start together would collide at each of hundreds of connects.
  */
 export const ownTurn = ({ nodeId, twopc }: Resource): number =>
   (TO_BE_HEARD * (nodeId + 1)) << Math.min(4, twopc.conflicts);
 
-/** No other connect begins before all have heard of the last one, and the later the more were in somebody's way. */
+/** Delays the next connect until all nodes have the result of the last one, and longer after each collision. */
 export function restAfterConnect(resource: Resource, code: number, rested: () => void): void {
   const { twopc, host } = resource;
   const { random, scheduler } = host.ports;

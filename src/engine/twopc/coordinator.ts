@@ -1,4 +1,4 @@
-/** The side of a two-phase commit that wants the change (engine.md 7.2). */
+/** The coordinator of a two-phase commit: the node that requests the change (engine.md 7.2). */
 import { ErrorCode, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { TWOPC_FLAG } from '../../wire/twopc';
@@ -36,7 +36,7 @@ import { outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated
 
 const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
-/** Queues a voluntary change; `done` comes when it was made, refused or found impossible. */
+/** Queues a requested change; `done` is called when it was made, refused or found impossible. */
 export function changeClusterWide(resource: Resource, change: ClusterChange, done: ChangeDone): void {
   resource.twopc.queue.push(new Coordinator(resource, change, done));
   startNext(resource);
@@ -81,7 +81,7 @@ class Coordinator implements LocalTransaction {
     if (this.change.kind !== 'disconnect' && this.resource.connections.some(isComparing84))
       return this.waitForHandshake();
     if (this.change.resize !== undefined) {
-      // The disk may have failed while this waited: without any disk there is no limit to the size.
+      // The disk may have failed while the request waited, and without any disk nothing would limit the size.
       if (this.change.resize.device.now.disk < DiskState.Inconsistent) this.finish(ErrorCode.NoDisk);
       else if (twopc.remote !== undefined) this.waitForRemote();
       else this.prepare();
@@ -215,7 +215,7 @@ class Coordinator implements LocalTransaction {
     return {
       volume: this.change.volume,
       tid: this.tid,
-      // A size travels where else the reachable nodes do.
+      // In a resize, the field of the reachable nodes carries the size.
       flags: TWOPC_FLAG.HAS_FLAGS | (this.change.resize ? 0 : TWOPC_FLAG.HAS_REACHABLE),
       initiatorNodeId: this.resource.nodeId,
       targetNodeId: this.change.target?.peerNodeId ?? -1,
@@ -252,11 +252,11 @@ class Coordinator implements LocalTransaction {
     if (!this.preparing) return;
     const isNeeded = this.change.kind === 'connect' && connection === this.change.target;
     if (isNeeded || this.votes.get(connection) === 'pending') this.votes.set(connection, 'retry');
-    // The verdict is none of the next connection's business.
+    // The verdict must not be sent on the next connection.
     else this.votes.delete(connection);
     this.evaluate();
   }
-  /** A node with a lower id wants a change too, and goes first (engine.md 7.3). Or a vote is out of date. */
+  /** Aborts, because a node with a lower id has a concurrent change and goes first (engine.md 7.3), or because a vote is out of date. */
   yieldTo(): void {
     this.conclude(StateCode.ConcurrentStateChange);
   }
@@ -331,7 +331,7 @@ class Coordinator implements LocalTransaction {
   /** Own contribution and local vetoes (engine.md 7.2 step 8). */
   private checkOutcome(): number {
     const { resource, outcome, change } = this;
-    // Its vote is stale: a commit would outdate every disk for a Primary that may be dead.
+    // A Primary was lost after it voted: a commit would outdate every disk for a Primary that may be dead.
     if (lostSincePrepare(resource, outcome.primaryNodes) !== NO_NODES) return StateCode.ConcurrentStateChange;
     if (change.kind === 'empty' && outdatesFirst(resource, outcome)) return StateCode.ConcurrentStateChange;
     const roleChange = changedField(this.word, 'role');
@@ -408,7 +408,7 @@ class Coordinator implements LocalTransaction {
     if (type === 'P_TWOPC_ABORT' && this.change.kind === 'connect') endSession(this.change.target);
   }
 
-  /** `reachable`: nobody else is; this node is alone from now on (engine.md 7.6). */
+  /** `reachable` is given if no peer is reachable: this node is the only member from now on (engine.md 7.6). */
   private commitLocally(reachable?: NodeMask): void {
     this.finish(this.changeLocally(reachable));
   }

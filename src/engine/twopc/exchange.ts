@@ -1,4 +1,4 @@
-/** The begin and the end of a session, and the handshake with which it begins (engine.md 5.4). */
+/** The start and end of a session, and the handshake that starts it (engine.md 5.4). */
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type Handshake, Session } from '../model/session';
 import { wakeStateWaiters } from '../model/waiters';
@@ -23,7 +23,7 @@ export function noteHandshakeResult(
     session.handshake = result;
 }
 
-/** No transaction covers the handshake with DRBD 8.4, and what it was told must hold until that is over. */
+/** No transaction covers the handshake with DRBD 8.4, so the state that we sent must not change until it is over. */
 export const isComparing84 = ({ capabilities, peerDevices }: Connection): boolean =>
   capabilities.speaks84 && peerDevices.some(({ inHandshake }) => inHandshake);
 
@@ -39,7 +39,7 @@ export function endSession(connection: Connection | undefined): void {
   wakeStateWaiters(connection.resource);
 }
 
-/** For both sides at once, when a disk has become UpToDate by force. */
+/** Makes the peer's next state packet trigger a UUID comparison. Both sides do this when a disk is forced UpToDate. */
 export function compareAtNextState({ session }: PeerDevice): void {
   session.considerResync = true;
 }

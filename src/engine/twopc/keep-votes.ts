@@ -10,7 +10,7 @@ const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
     ({ now, reportedDisk }) => now.pdsk > DiskState.Outdated && reportedDisk > DiskState.Failed,
   );
 
-/** Before its session ends. A disconnect is a two-phase commit, after which the disks that stay no longer count this one. */
+/** Called before the session ends. After an orderly disconnect, a two-phase commit, the remaining disks no longer count this peer. */
 export function keepVoteForLostPeer(connection: Connection): void {
   const stays = (other: Connection): boolean =>
     other !== connection && other.now.cstate === ConnectionState.Connected && hasGoodDisk(other);
@@ -24,8 +24,8 @@ export function keepVote({ resource, peerNodeId }: Connection, isKept: boolean):
 }
 
 /**
- * We agree to a two-phase commit with our neighbours and with `joining`. A good disk among them no longer counts the absent nodes
- * afterwards, and may keep quorum even without us.
+ * We vote yes in a two-phase commit with our neighbours and `joining`. A disk better than Outdated among them then stops counting the
+ * absent nodes, and may keep quorum even without us, so we no longer keep our vote for those nodes.
  */
 export function noteVoteGiven(resource: Resource, joining: Connection | undefined): void {
   const present = resource.connections.filter(
@@ -38,7 +38,7 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
   if (resource.keepsVoteFor !== before) resource.host.settings.onRecordChanged?.(resource.name);
 }
 
-/** A two-phase commit with these neighbours has reached only so many nodes. */
+/** Records the nodes that a two-phase commit with these neighbours did not reach. */
 export function noteLeftOut(resource: Resource, neighbours: readonly Connection[], reached: NodeMask): void {
   if (neighbours.some(hasGoodDisk)) resource.leftOut |= complement(reached);
 }

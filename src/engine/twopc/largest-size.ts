@@ -5,8 +5,8 @@ import { logLine } from '../model/object-log';
 import { type ClusterOutcome, type ResizePlan } from '../model/twopc-state';
 
 /**
- * A known disk that nobody reached may be too small for more, unless the operator says otherwise (9.9). A node that
- * replied while diskless may attach again.
+ * A known disk that no node reached may be too small to grow, unless the operator overrides that (9.9). A node that replied while diskless
+ * may attach its disk again.
  */
 export function largestSize({ device, ddsFlags }: ResizePlan, outcome: ClusterOutcome): number {
   const answered = Number(outcome.weakNodes);

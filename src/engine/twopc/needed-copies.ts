@@ -1,6 +1,6 @@
 /**
- * A Primary refuses a peer's command that would leave fewer copies than `quorum-minimum-redundancy` asks for. Its own quorum does not
- * show that in two cases: without a disk it has quorum as long as its peers report it, and a disk that is only cut off is Outdated as
+ * A Primary refuses a peer's command that would leave fewer copies than `quorum-minimum-redundancy` requires. Its own quorum does not show
+ * that in two cases: a diskless Primary has quorum as long as its peers report it, and a disk that is only cut off is Outdated just like
  * one that has left.
  */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';

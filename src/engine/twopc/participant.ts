@@ -1,4 +1,4 @@
-/** The side of a two-phase commit that is asked (engine.md 7.3). */
+/** A participant in a two-phase commit: a node that is asked to agree (engine.md 7.3). */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
@@ -61,7 +61,7 @@ function reply(
 
 // --- packets
 
-/** A size change travels and is answered as every other transaction; only its contents differ (engine.md 7.5). */
+/** A resize is forwarded and answered like every other transaction; only its contents differ (engine.md 7.5). */
 export function onPrepareResize(from: Connection, packet: PrepareResize): void {
   onPrepare(from, { ...packet, type: 'P_TWOPC_PREPARE', mask: 0, value: 0 }, packet);
 }
@@ -89,7 +89,7 @@ export function onPrepare(from: Connection, packet: Prepare, resize?: PrepareRes
   const bypassed = resize === undefined ? bypassedConnection(from, packet) : undefined;
   if (bypassed !== undefined) {
     if (isNew(bypassed)) return askToRetry(from, packet);
-    // Our vote must not count on its disk, nor on its getting our writes.
+    // Drops the dead connection first: our vote must not count on that peer's disk, nor on its getting our writes.
     logLine(bypassed, 'warning', 'The peer reaches us only by way of another node.');
     resource.host.actions.failConnection(bypassed, ConnectionState.NetworkFailure);
   }
@@ -114,8 +114,8 @@ export function askToRetry(from: Connection, packet: Prepare): void {
   reply(from, packet, 'P_TWOPC_RETRY', emptyOutcome(directlyConnected(from.resource)));
 }
 /**
- * The first neighbour that asked hears what all nodes below us say, the others only our own vote: replies that wait for
- * each other in a cycle would never come. The target of a connect replies to nobody before the two nodes have agreed.
+ * Only the first neighbour that asked gets the combined vote of the nodes downstream; the others get our own vote at once, since replies
+ * that wait for each other in a cycle would deadlock. The target of a connect replies only after its handshake.
  */
 function onDuplicate(running: RemoteTransaction, from: Connection): void {
   logLine(from, 'info', `Duplicate prepare for remote state change ${running.packet.tid}`);
@@ -199,7 +199,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
       dropRemote(remote);
     },
   });
-  // With whomever it connects; and from whomever it goes, it counts itself.
+  // A connecting initiator counts as reachable. A disconnecting one does not: it adds itself.
   if (changedField(packet, 'conn') === ConnectionState.Connected)
     reachable |= nodeBit(packet.initiatorNodeId);
   if (changedField(packet, 'conn') === ConnectionState.Disconnecting) {
@@ -223,7 +223,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   if (remote.isConnect && affected !== undefined) beginHandshake(affected);
   voteAndForward(remote, from);
 }
-/** A node asks about a lost peer by way of a third one: it had no connection with us then, although we have one with it. */
+/** The initiator's empty change came through a third node: it had no connection to us then, although we believe we have one to it. */
 function bypassedConnection(
   { resource, peerNodeId }: Connection,
   { mask, initiatorNodeId }: Prepare,
@@ -233,7 +233,7 @@ function bypassedConnection(
   return mask === 0 && initiatorNodeId !== peerNodeId && isConnected ? direct : undefined;
 }
 
-/** The question may be older than a connection that has just been made. */
+/** The prepare may have been sent before a connection that has just been made. */
 const isNew = ({ resource, lastReconnectTime, options }: Connection): boolean =>
   resource.host.ports.scheduler.now() - lastReconnectTime < options.pingTimeout * 100;
 
@@ -246,8 +246,8 @@ function voteAndForward(remote: RemoteTransaction, from: Connection): void {
 }
 
 /**
- * A node that connects to a third one may have restarted unnoticed. It outdates its disk if we say that we have data, so a Primary
- * that has only its peers' data makes sure of them first.
+ * A node that connects to a third one may have restarted unnoticed, and outdates its disk if we report accessible data. So a Primary that
+ * relies on its peers' disks pings them before it votes.
  */
 function checkServers(remote: RemoteTransaction, from: Connection): void {
   const { resource, votes } = remote;
@@ -351,7 +351,7 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   endRemote(remote);
   if (!remote.isConnect || remote.affected === undefined) return;
   const { actions } = resource.host;
-  // The peer is Connected now. The kernel module leaves it at that; only a new handshake brings both together.
+  // The peer has committed and is Connected. The kernel module leaves it at that, but only a new handshake makes both agree.
   if (failed) actions.failConnection(remote.affected, ConnectionState.NetworkFailure);
   else actions.handshakeCommitted(remote.affected);
 }
@@ -368,7 +368,7 @@ function endRemote(remote: RemoteTransaction): void {
   restoreUpToDate(remote.resource);
   remote.resource.twopc.remoteEnded();
 }
-/** The verdict can no longer come: forget the transaction and tell those that were asked (engine.md 6.1 step 4). */
+/** The verdict can no longer arrive: drops the transaction, and aborts it on the nodes we forwarded it to (engine.md 6.1 step 4). */
 function dropRemote(remote: RemoteTransaction): void {
   const { packet } = remote;
   for (const connection of remote.votes.keys()) {
@@ -385,7 +385,7 @@ function dropRemote(remote: RemoteTransaction): void {
       reachableNodes: NO_NODES,
     });
   }
-  // The others may have grown without us.
+  // The other nodes may have committed the resize without us.
   const grown =
     remote.resize && remote.answered === 'P_TWOPC_YES' ? remote.resource.volume(packet.volume) : undefined;
   for (const peer of grown?.peerDevices ?? [])

@@ -65,7 +65,7 @@ function applyStaged(peerDevice: PeerDevice): void {
   peerDevice.next.resyncSuspPeer = staged.resyncSuspPeer;
 }
 
-/** We are no direct part of it; a Primary with data takes the far initiator of an empty change for outdated (6.4). */
+/** An empty change. A Primary with data regards an initiator that it is not connected to as Outdated (6.4). */
 function editEmpty(
   { resource, packet, primariesIncapable }: RemoteEdit,
   phase: ChangePhase,
@@ -90,7 +90,7 @@ export function becomeUpToDate(resource: Resource): void {
   }
 }
 
-/** Two others are about to sync: who is going to be Outdated? */
+/** The peer that will become Outdated in a resync that two other nodes are about to start. */
 export function foreseenTarget({ resource, packet }: RemoteEdit): PeerDevice | undefined {
   const conn = changedField(packet, 'conn');
   const { WFBitMapS, WFBitMapT, StartingSyncS, StartingSyncT } = ReplicationState;
@@ -104,7 +104,7 @@ function foreseeTarget(edit: RemoteEdit): void {
   const target = foreseenTarget(edit);
   if (target && target.next.pdsk > DiskState.Outdated) target.next.pdsk = DiskState.Outdated;
 }
-/** A diskless Primary that can suspend I/O waits for a resync by bitmap: its peers settle their bits only once, after they have connected. */
+/** A diskless Primary that can suspend I/O accepts a resync by bitmap: its peers try to resync their bits only once, after they connect. */
 export function waitsForResyncOfPeers(edit: RemoteEdit): boolean {
   const target = foreseenTarget(edit);
   if (target === undefined || isStartingSync(changedField(edit.packet, 'conn') ?? 0)) return false;
@@ -120,7 +120,7 @@ function editFarAway(edit: RemoteEdit, phase: ChangePhase, outcome: ClusterOutco
   if (role !== undefined) connection.next.peerRole = asRole(role);
 }
 
-/** A node that leaves asks for Outdated on all volumes: that means nothing to those that are worse or diskless. */
+/** A leaving node requests Outdated for all volumes; a disk in a worse state, or none, stays as it is. */
 export const outdatedOr = (word: number, disk: DiskState): DiskState =>
   word === DiskState.Outdated && disk < DiskState.Outdated ? disk : asDiskState(word);
 
@@ -138,7 +138,7 @@ function editNeighbour(edit: RemoteEdit, connection: Connection): void {
   const disk = changedField(word, 'disk');
   const peerDisk = changedField(word, 'peerDisk');
   for (const peerDevice of volumes) {
-    // A peer may ask us to give up our disk, never to trust it.
+    // A peer may lower our disk state, but never make it UpToDate.
     if (disk !== undefined && disk !== DiskState.UpToDate)
       peerDevice.device.next.disk = outdatedOr(disk, peerDevice.device.next.disk);
     if (peerDisk !== undefined) peerDevice.next.pdsk = outdatedOr(peerDisk, peerDevice.next.pdsk);
@@ -149,8 +149,8 @@ function editNeighbour(edit: RemoteEdit, connection: Connection): void {
 }
 
 /**
- * The initiator has not heard that we took another UUID since it last compared. Its data are older, or a comparison is
- * about to tell.
+ * The initiator offers a resync, but does not know that we have taken another UUID since its last comparison. Its data are older, or a
+ * pending comparison will decide.
  */
 export function isOfferOfOtherData({ packet, word }: RemoteEdit, initiator: Connection): boolean {
   if (changedField(word, 'conn') !== ReplicationState.WFBitMapT) return false;
@@ -165,7 +165,7 @@ export function isOfferOfOtherData({ packet, word }: RemoteEdit, initiator: Conn
   );
 }
 
-/** A Primary writes to our disk, and may have lost the initiator, which would overwrite that. */
+/** A Primary writes to our disk and may have lost the initiator, whose resync would overwrite those writes with old data. */
 export function isOfferOfOldData({ packet, word, resource }: RemoteEdit, initiator: Connection): boolean {
   const conn = changedField(word, 'conn');
   if (conn !== ReplicationState.WFBitMapT && conn !== ReplicationState.StartingSyncT) return false;

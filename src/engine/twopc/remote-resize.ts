@@ -7,7 +7,7 @@ import { NO_NODES, nodeBit } from '../node-mask';
 import { agreesToResize, applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
 
-/** How large the device may become depends on what its disks are now. */
+/** Re-reads the size of the disks first, since it limits the size of the device. */
 export function lookAtDisks(remote: RemoteTransaction, next: () => void): void {
   const { resource, packet } = remote;
   const device = resource.volume(packet.volume);

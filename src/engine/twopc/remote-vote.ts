@@ -47,7 +47,7 @@ export function validate(remote: RemoteTransaction): Vote {
   return vote(remote, code);
 }
 
-/** A Primary that has not written yet can let a peer go when that has a newer UUID than the disks that left before. */
+/** A Primary that has not written yet can let a peer leave once that peer has a newer UUID than the disks that left earlier. */
 function createsUuidFirst({ resource, affected, edit }: RemoteTransaction): boolean {
   if (affected === undefined || changedField(edit.word, 'conn') !== ConnectionState.TearDown) return false;
   const devices = resource.devices.filter(isAboutToLeaveBehind);
@@ -55,7 +55,7 @@ function createsUuidFirst({ resource, affected, edit }: RemoteTransaction): bool
   return devices.length > 0;
 }
 
-/** The initiator has ended a resync that we are yet to begin, when our handler returns. We would take the two for one. */
+/** The initiator has ended a resync that we begin only when our handler returns. We would mistake its new offer for that resync. */
 function isOfferBeforeOurEnd({ affected, packet }: RemoteTransaction): boolean {
   const peer = affected?.peerDevice(packet.volume);
   const isResync = (changedField(packet, 'conn') ?? 0) > ReplicationState.Established;

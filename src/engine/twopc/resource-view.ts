@@ -9,11 +9,11 @@ import { hasUnstoredUuid } from '../model/meta-data';
 export const resourceHasAccessibleData = (resource: Resource): boolean =>
   resource.now.yieldsTo === NO_NODES && resource.devices.some(({ hasData }) => hasData);
 
-/** Nobody may compare with a UUID that is about to be replaced, or is not on disk yet. */
+/** No handshake may compare a UUID that is about to be replaced, or is not stored yet. */
 export const isChangingUuid = (resource: Resource): boolean =>
   resource.devices.some((device) => isStoringUuid(device) || isAboutToCreateUuid(device));
 
-/** The disk may fail before the UUID is stored. One that has been given up may never answer, and its UUID no longer counts. */
+/** The disk may fail before the UUID is stored. A disk that we have given up may never respond, so its UUID no longer counts. */
 const isStoringUuid = (device: Device): boolean =>
   hasUnstoredUuid(device) || (device.newUuid.isBeingStored && device.now.disk >= DiskState.Negotiating);
 

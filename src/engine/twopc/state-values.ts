@@ -1,4 +1,4 @@
-/** Numbers from the wire as the enumerations they should be; what no kernel sends becomes the harmless end. */
+/** Converts numbers from the wire to enumerations. A value that no kernel module sends becomes a harmless default. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 
 const roles: readonly Role[] = Object.values(Role);

@@ -1,6 +1,6 @@
 /**
- * A disk that leaves as Outdated is no voter any more, and the Primary may go on alone at once. So under quorum it stores that before the
- * commit: after a power cut it would be UpToDate, and have a majority with a node that has left earlier.
+ * A disk that leaves as Outdated stops being a voter, and the Primary may continue alone at once. So under quorum Outdated is stored before
+ * the commit: otherwise the disk would be UpToDate after a power cut, and form a majority with a node that left earlier.
  */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
@@ -22,12 +22,12 @@ const goodDisks = ({ devices, usesQuorum }: Resource): Device[] =>
 const hasStoredUpToDate = ({ backing }: Device): boolean =>
   ((backing?.superblockWriter.durable.flags ?? 0) & WAS_UP_TO_DATE) !== 0;
 
-/** `own`: the field of the word that speaks of our disk. */
+/** `own`: the field of the state word that refers to our disk. */
 const leavesAsOutdated = (word: ChangeWord, own: 'disk' | 'peerDisk'): boolean =>
   changedField(word, 'conn') === ConnectionState.Disconnecting &&
   changedField(word, own) === DiskState.Outdated;
 
-/** True: `stored` is called when that is over. */
+/** True: Outdated has to be stored first, and `stored` is called afterwards. */
 export function storesOutdated(
   resource: Resource,
   word: ChangeWord,
@@ -41,8 +41,8 @@ export function storesOutdated(
 }
 
 /**
- * A far Primary takes the initiator of an empty change for Outdated. True: our disk has yet to store that. The change is tried again, so
- * that a disk which hangs keeps no other node's change waiting.
+ * A far Primary regards the initiator of an empty change as Outdated. True: our disk has yet to store that state. The change is then
+ * aborted and retried, so that a hanging disk does not block other nodes' changes.
  */
 export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): boolean {
   const isFar = (outcome.primaryNodes & complement(neighbours(resource))) !== NO_NODES;
@@ -55,7 +55,7 @@ export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): bool
   );
 }
 
-/** We have agreed to that word, and its verdict is lost. The initiator may have committed it. */
+/** We voted yes to this change and never got the verdict. The initiator may have committed it. */
 export function assumeOutdated(resource: Resource, word: ChangeWord): void {
   if (!leavesAsOutdated(word, 'peerDisk')) return;
   changeState(resource, { tag: 'lost-peer', hard: true }, () => {
@@ -63,7 +63,7 @@ export function assumeOutdated(resource: Resource, word: ChangeWord): void {
   });
 }
 
-/** A two-phase commit is over, and may have left the disks as they were. */
+/** After a two-phase commit that did not outdate the disks, stores them as UpToDate again. */
 export function restoreUpToDate(resource: Resource): void {
   for (const device of goodDisks(resource))
     if ((superblockOf(device).flags & WAS_UP_TO_DATE) === 0) storeFlag(device, WAS_UP_TO_DATE);

@@ -1,4 +1,4 @@
-/** Changes of a peer that are looked at a moment later. Nothing that it sends overtakes them. */
+/** Prepares of a peer that have to wait a moment. Reading pauses meanwhile, so no later packet overtakes them. */
 import { ConnectionState, Role } from '../../control/contract/states';
 import { isOpenReadOnly } from '../facts/derived';
 import { changedField } from '../model/change-words';
@@ -27,7 +27,7 @@ export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   else onPrepare(from, packet);
 }
 
-/** Returns what goes on with `action`, unless the connection has ended by then. */
+/** Pauses reading. Returns a function that runs `action` and resumes, unless the connection has ended by then. */
 function putOff(from: Connection, action: () => void): () => void {
   const { link, resource } = from;
   const { generation } = link;
@@ -40,9 +40,9 @@ function putOff(from: Connection, action: () => void): () => void {
 }
 
 /**
- * A node that leaves a Primary turns Outdated, and sets the bits of writes that have had no peer ack. Right after the
- * last close, or `umount`, that must not depend on whether we have noticed the close: peer ack and demotion come first,
- * as with the kernel module, where they are a part of it.
+ * A node that leaves a Primary becomes Outdated, and sets the bits of writes without a peer ack. Right after the last close or `umount`,
+ * the result must not depend on whether we have noticed the close. So peer ack and demotion come first, as in the kernel module, where they
+ * are part of the close.
  */
 const leavesPrimary = ({ resource }: Connection, packet: Prepare): boolean =>
   resource.now.role === Role.Primary &&
@@ -51,7 +51,7 @@ const leavesPrimary = ({ resource }: Connection, packet: Prepare): boolean =>
 
 const hasReaders = ({ devices }: Resource): boolean => devices.some(isOpenReadOnly);
 
-/** A peer is to be promoted. Most readers are about to close, as udev, or have closed unnoticed (engine.md 7.3). */
+/** A peer is to be promoted while we are open read-only. Most readers, such as udev, close soon or have closed unnoticed (engine.md 7.3). */
 function isKeptOutByReaders({ resource }: Connection, packet: Prepare): boolean {
   if (changedField(packet, 'role') !== Role.Primary || changedField(packet, 'conn') !== undefined)
     return false;
@@ -61,7 +61,7 @@ function isKeptOutByReaders({ resource }: Connection, packet: Prepare): boolean 
   return resource.now.role === Role.Secondary && !resource.now.failIo && hasReaders(resource);
 }
 
-/** A host connects with us, and the end of its last change is still on its way by another one. No writes wait behind that. */
+/** A node connects to us while the verdict of its last change is still travelling through another node. Waiting for it delays no writes. */
 function overtakesVerdict(from: Connection, packet: Prepare): boolean {
   const running = from.resource.twopc.remote;
   if (
@@ -73,7 +73,7 @@ function overtakesVerdict(from: Connection, packet: Prepare): boolean {
   return running.packet.initiatorNodeId === packet.initiatorNodeId && running.packet.tid !== packet.tid;
 }
 
-/** Or after a twentieth of twopc-timeout. */
+/** Calls `goOn` when the running transaction ends, or after a twentieth of twopc-timeout. */
 function afterVerdict({ resource }: Connection, goOn: () => void): void {
   const { scheduler } = resource.host.ports;
   let waits = true;

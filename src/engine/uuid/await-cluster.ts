@@ -35,7 +35,7 @@ export function whenClusterHasAnswered(device: Device, done: () => void): void {
   whenState(resource, hasAnswered, done);
 }
 
-/** Waits after the UUID was sent. Neither a commit nor a UUID sent to a diskless node is acknowledged; a vote in the next commit proves both. */
+/** Waits after the UUID was sent. Neither a commit nor a UUID for a diskless node gets an ack; a vote in the next commit proves both. */
 export function whenClusterKnows(device: Device, done: () => void): void {
   const { resource } = device;
   if (lacksMajority(device)) askCluster(resource, 'lost-peer');
