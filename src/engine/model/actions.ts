@@ -33,23 +33,23 @@ export interface Actions {
   handshakeCommitted(connection: Connection): void;
 
   // --- requests that wait
-  /** What they waited for may be over. */
+  /** What the waiting requests waited for may be over. */
   requestsMayGoOn(device: Device): void;
   newCurrentUuidSettled(device: Device): void;
-  /** What this node works on, or has stored, may have changed. */
+  /** The UUID that this node uses, or has stored, may have changed. */
   storeVote(device: Device): void;
-  /** A diskless Primary has created a new current UUID (engine.md 4.5), and that peer has stored it. */
+  /** A diskless Primary has sent a new current UUID (engine.md 4.5); `newUuidStored`: the given peer has stored it. */
   newUuidAnnounced(device: Device): void;
   newUuidStored(peerDevice: PeerDevice): void;
-  /** Without waiting for the next write. */
+  /** Creates the needed current UUID without waiting for the next write. */
   createNeededUuid(device: Device): void;
-  /** Writes that have not completed, or are durable nowhere, start afresh. */
+  /** Restarts the writes that have not completed, or are durable nowhere. */
   restartAllWrites(resource: Resource): void;
 }
 
 /** Implemented by drbd84/: asked where `connection.capabilities` say that the peer is DRBD 8.4 (engine.md 18). */
 export interface Drbd84Actions {
-  /** The protocol version has just been agreed. False: the resource needs more than that, which is logged. */
+  /** The protocol version has just been agreed. False: the resource needs a newer one, which is logged. */
   accepts(connection: Connection): boolean;
   /** In place of the connect transaction. */
   beginConnecting(connection: Connection): void;
@@ -94,7 +94,7 @@ export interface Notices {
   /** UUIDs were received, resync made progress. */
   peerDeviceChanged(peerDevice: PeerDevice): void;
   helperCalled(command: string, on: Connection | Device | PeerDevice): void;
-  /** `rawStatus` as of wait(2): exit code times 256. */
+  /** `rawStatus` as returned by wait(2): the exit code times 256. */
   helperReturned(command: string, on: Connection | Device | PeerDevice, rawStatus: number): void;
   /** Deferred step 1: all objects whose listed variables changed, in the order of engine.md 1.6. */
   stateChanged(change: StateChange): void;

@@ -22,7 +22,7 @@ export interface ChangeOptions {
   readonly fsIgnOpeners?: boolean;
   /** The daemon is being replaced, and holds back all requests: a Primary may be without data, quorum or fenced peers. */
   readonly isIoHeld?: boolean;
-  /** It had quorum before its daemon was restarted, so a tiebreaker may keep that. */
+  /** The node had quorum before its daemon was restarted, so a tiebreaker may keep it. */
   readonly hadQuorum?: boolean;
   /** Commit of a two-phase commit: the nodes that took part; becomes `members` (engine.md 7.6). */
   readonly reachable?: NodeMask;

@@ -1,4 +1,4 @@
-/** The options of `connect`, which hold for less time than those of the connection. */
+/** The options of the `connect` command, which expire sooner than the connection's net options. */
 import { type Connect } from '../../control/contract/requests';
 import { type Connection } from './objects';
 

@@ -1,4 +1,4 @@
-/** Which connections use an address: among thousands of resources nobody looks at all paths for each new one. */
+/** An index of connections by address, so that adding a path does not search the paths of thousands of resources. */
 import { type SocketAddress } from '../../control/contract/snapshot';
 import { type Path } from '../ports';
 

@@ -1,14 +1,14 @@
 /**
- * Few connections to one peer agree at a time. When hundreds do so at once, as after the start of a host, each of them is so
- * slow that both sides take the other one for dead and begin anew. One that the peer has begun with never waits.
+ * Limits how many connections to one peer host are in their handshake at once. With hundreds at once, as after a host's start, each is so
+ * slow that both sides time out and start over. A handshake that the peer has begun never waits.
  */
 import { type Scheduler, type TimerHandle } from '../ports';
 
-/** Others wait while so many are under way. */
+/** Further handshakes wait while this many are running. */
 const TOGETHER = 4;
 /**
- * Milliseconds until one more begins whatever is under way: a peer may be far away, or not answer. Where the processor is
- * busy timers are late, and the next pause is longer by so many times that.
+ * Milliseconds after which one more handshake begins regardless, since a peer may be slow or not respond. On a busy processor timers are
+ * late, and the next pause grows by BACK_OFF times that delay.
  */
 const [PAUSE, BACK_OFF, LONGEST_PAUSE] = [10, 8, 500];
 
@@ -18,22 +18,22 @@ export class HandshakeTurn {
     readonly onBegin: () => void,
   ) {}
 
-  /** Begins now or later. */
+  /** Begins the handshake now, or queues it. */
   request(): void {
     this.peer.add(this);
   }
-  /** I/O waits for it. */
+  /** Moves the handshake to the front of the queue, because I/O waits for it. */
   hurry(): void {
     this.peer.hurry(this);
   }
   get isWaiting(): boolean {
     return this.peer.waiting.has(this);
   }
-  /** Out of turn. */
+  /** Begins the handshake at once, regardless of the limit. */
   begin(): void {
     this.peer.begin(this);
   }
-  /** It is connected or given up. One that still waits is told to begin, and finds that it is not wanted any more. */
+  /** The connection is made or given up. A turn that is still queued gets its `onBegin`, which finds that it is no longer wanted. */
   end(): void {
     this.peer.end(this);
   }
@@ -41,7 +41,7 @@ export class HandshakeTurn {
 
 class PeerTurns {
   readonly waiting = new Set<HandshakeTurn>();
-  /** Of those that wait. */
+  /** The waiting turns that go first. */
   private readonly hurried = new Set<HandshakeTurn>();
   private readonly running = new Set<HandshakeTurn>();
   private timer: TimerHandle | undefined;

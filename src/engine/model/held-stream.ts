@@ -20,9 +20,9 @@ export class HeldStream implements StreamReceiver {
   constructor(
     readonly stream: ByteStream,
     readonly path: Path,
-    /** The peer opened it. */
+    /** The peer opened the stream. */
     readonly accepted = false,
-    /** It may join a connection that is running, so that the peer sends data before we take it over. */
+    /** The stream may join a running connection, so the peer may send data before we take it over. */
     private readonly mayCarryData = false,
   ) {
     stream.setReceiver(this);
@@ -74,7 +74,7 @@ export class HeldStream implements StreamReceiver {
     this.chunks.length = 0;
     if (this.closed) receiver.onClosed(0);
   }
-  /** What is held; who asks takes the stream over. */
+  /** Returns the held bytes; the caller takes the stream over. */
   release(): readonly Uint8Array[] {
     return this.chunks.splice(0);
   }

@@ -8,7 +8,7 @@
  * every list, have one of their own.
  */
 export const IntervalKind = {
-  /** Its local disk does not have it yet. */
+  /** An application write that the local disk does not have yet. */
   AppWrite: 1,
   PeerWrite: 2,
   /** A resync request sent, its reply not here yet. */
@@ -19,9 +19,9 @@ export const IntervalKind = {
   ResyncRead: 16,
   /** A block of an online verify. */
   Verify: 32,
-  /** An application write that is over for the local disk, or has none, and waits for peers. */
+  /** An application write that is done on the local disk, or has none, and waits for peers. */
   AppWriteAtPeers: 64,
-  /** Copies are being compared (data/reads/copies.ts). Nothing waits for it. */
+  /** Copies are being compared (data/reads/copies.ts). No request waits for this kind. */
   Watch: 128,
 } as const;
 export type IntervalKind = (typeof IntervalKind)[keyof typeof IntervalKind];
@@ -38,7 +38,7 @@ export interface Interval {
 }
 
 const BUCKET_SECTORS = 256;
-/** Lists; a power of two. */
+/** The number of lists; a power of two. */
 const LISTS = 256;
 /** 4 MiB. */
 const WIDE_SECTORS = 8192;
@@ -78,7 +78,7 @@ export class IntervalSet {
     for (let bucket = bucketOf(interval.sector); bucket <= last; bucket++) {
       const list = this.lists[bucket % LISTS];
       if (list === undefined) continue;
-      // A few at most: faster than a call of indexOf.
+      // A list has only a few entries, so this loop is faster than a call of indexOf.
       let at = list.length - 1;
       while (at >= 0 && list[at] !== interval) at--;
       if (at < 0) continue;
@@ -110,7 +110,7 @@ export class IntervalSet {
       if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors)) return other;
     return undefined;
   }
-  /** Calls `visit` for each interval of the kinds that overlaps the range, once. It may change the set. */
+  /** Calls `visit` once for each interval of the kinds that overlaps the range. `visit` may change the set. */
   forEach(sector: number, sectors: number, kinds: number, visit: (interval: Interval) => void): void {
     let found: Set<Interval> | undefined;
     const last = lastBucket(sector, sectors);

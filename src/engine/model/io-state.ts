@@ -27,7 +27,7 @@ export class ResourceIo {
   /** Scheduler time at which pending barriers are to be sent. */
   barrierDue = 0;
   readonly writes = new RequestTable<WriteRequest>();
-  /** Of completed writes that are not on stable storage yet (retained-data.ts). */
+  /** Bytes of completed writes that are retained until they are on stable storage (retained-data.ts). */
   retainedBytes = 0;
   readonly reads = new RequestTable<ReadRequest>();
 
@@ -35,18 +35,18 @@ export class ResourceIo {
   ackDagtag = 0;
   ackMask = 0;
   ackSentTo = 0;
-  /** Of all writes that it stands for; 0: none is due. */
+  /** Sectors of all writes that the pending peer ack covers; 0: none is due. */
   ackSectors = 0;
   ackTimer: TimerHandle | undefined;
-  /** Scheduler time at which it is to be sent. */
+  /** Scheduler time at which the peer ack is to be sent. */
   ackDue = 0;
   // --- flushes before the end of a resync (flush-requests.ts)
   flushSequence = 0;
-  /** By Primary that was asked: nodes whose answers are not in. */
+  /** For each Primary that was asked: the nodes (bits) whose replies are outstanding. */
   readonly flushExpected = new Map<number, number>();
   /** Peers' requests to us as Primary, oldest first. */
   readonly flushRequests: FlushRequest[] = [];
-  /** Of the application, not completed yet (app-flush.ts). */
+  /** Application flushes that have not completed (app-flush.ts). */
   readonly flushes: WaitingFlush[] = [];
   /** Writes since the last flush was asked for, and whether that one followed a single write. */
   sinceFlush = 0;
@@ -84,13 +84,13 @@ export class ConnectionIo {
   activeDiskIo = 0;
   /** The cleanup of a lost connection waits for `activeDiskIo` to become 0. */
   private idleWaiter: (() => void) | undefined;
-  /** Bumped at each cleanup: work of an earlier life answers nobody. */
+  /** Incremented at each cleanup: work that began on an earlier connection sends no replies. */
   life = 0;
   /** Reads for the peer that wait for a dagtag of some Primary. */
   readonly dagtagWaiters: PeerRead[] = [];
-  /** Writes were dropped for want of a disk: their peer acks find nothing. */
+  /** Writes were dropped because we had no disk, so their peer acks match nothing. */
   droppedWrites = false;
-  /** How often our data was replaced, and up to which time the peer is known to have read what we said of them (P_PEERS_IN_SYNC). */
+  /** How often a resync replaced our data, and the count up to which the peer is known to have read our P_PEERS_IN_SYNC packets. */
   replacements = 0;
   readUpTo = 0;
 
@@ -100,7 +100,7 @@ export class ConnectionIo {
   endDiskIo(): void {
     if (--this.activeDiskIo === 0) this.idleWaiter?.();
   }
-  /** `done` is a task of its own. */
+  /** `done` is called in a task of its own. */
   whenDiskIsIdle(scheduler: Scheduler, done: () => void): void {
     if (this.activeDiskIo === 0) return scheduler.soon({ run: done });
     const run = (): void => {
@@ -121,7 +121,7 @@ export interface ConflictWaiter {
 export interface UnconfirmedUuid {
   /** A peer that makes this epoch durable has stored the UUID. */
   readonly announcedInEpoch: number;
-  /** Node ids, as bits. */
+  /** The peers that have not confirmed it: node ids, as bits. */
   awaited: number;
 }
 
@@ -131,7 +131,7 @@ export class DeviceIo {
   waiting = new Fifo<WriteRequest | ReadRequest>();
   conflicts: ConflictWaiter[] = [];
   readonly conflictTask = new SingleTask();
-  /** Writes, own and of peers, that were let in and did not reach the disk. */
+  /** Writes, ours and peers', that were admitted but did not reach the disk. */
   lostWrites = 0;
   /** The last read that met a bad block on every disk, until it succeeds, is overwritten, or the state changes. */
   badRead: SectorRange | undefined;
@@ -141,7 +141,7 @@ export class DeviceIo {
   suspendCount = 0;
   /** Application requests in the engine: the statistics counter upper-pending. */
   upperPending = 0;
-  /** Of the last attach, from its first request on. */
+  /** Watches the disk of the last attach, from its first request on. */
   diskWatch: DiskWatch | undefined;
   readonly depth = new RequestDepth();
   /** Position in the write stream of the last write that completed, and of the last one that was resent. */
@@ -150,22 +150,22 @@ export class DeviceIo {
   /** The disk that took the last completed write, and its `flushMark` then (writes/own-cache.ts). */
   cachedOn: WatchedDisk | undefined;
   cachedMark = 0;
-  /** Completed writes are on no disk in reach, so the next flush fails. `unless-found`: a disk that returns may have them. */
+  /** Completed writes are on no reachable disk, so the next flush fails. `unless-found`: a disk that returns may have them. */
   flushFails: 'unless-found' | 'once' | undefined;
   /** Completed writes that are to be resent when a peer returns, oldest first (retained-data.ts). */
   readonly toResend: WriteRequest[] = [];
-  /** The last retained writes, durable where they could be sent, while a new current UUID is not. */
+  /** The last retained writes: durable on the reachable peers, but held until a new current UUID is stored there too. */
   readonly heldForUuid: WriteRequest[] = [];
-  /** Their number, and that of those which were sent again and are not durable yet. New requests wait. */
+  /** The number of writes that are to be resent, or were resent and are not durable yet. New requests wait for them. */
   repeating = 0;
   /** Sectors since attach. */
   readSectors = 0;
   writtenSectors = 0;
-  /** Of these, those of resyncs. */
+  /** The part of `writtenSectors` that resyncs wrote. */
   resyncWrittenSectors = 0;
   /** Number of the next activity log transaction of this minor. */
   nextTransaction = 0;
-  /** Of a diskless Primary (data/writes/confirm-uuid.ts). */
+  /** A diskless Primary's new current UUID (data/writes/confirm-uuid.ts). */
   unconfirmedUuid: UnconfirmedUuid | undefined;
   /** Round robin over peers for reads. */
   lastReadPeer = -1;
@@ -174,13 +174,13 @@ export class DeviceIo {
   leaseReviewAt = -Infinity;
   readonly leaseWaiters: (() => void)[] = [];
   readonly openFiles: OpenedBy[] = [];
-  /** Its last user has gone, and is still counted until what he wrote is safe. */
+  /** The last opener has closed the device, but is still counted until its writes are durable. */
   lastIsClosing = false;
 
   lazyBitmapTimer: TimerHandle | undefined;
   /** Writes wait for room in a send buffer. */
   sendBufferTimer: TimerHandle | undefined;
-  /** By activity log extent: peers to speak of when no write holds the extent (wire-protocol.md 10.6). */
+  /** By activity log extent: peers whose P_PEERS_IN_SYNC is postponed until no write holds the extent (wire-protocol.md 10.6). */
   readonly announcementsDue = new Map<number, Set<PeerDevice>>();
   readonly recentWrites = new RecentWrites();
 
@@ -214,13 +214,13 @@ export class PeerDeviceIo {
 
   /** The running resync, or the last one. */
   resync: ResyncRun | undefined;
-  /** Of that one and of those before, until they are answered. */
+  /** Unanswered requests of that resync and of earlier ones. */
   readonly resyncRequests = new RequestTable<ResyncRequest>();
   /** The UUID of writes that the peer had acknowledged, but not flushed, when it was lost; 0: there were none. */
   unflushedUuid = 0n;
-  /** The peer has told us of blocks out of sync, which may not be on disk yet. */
+  /** The peer has reported out-of-sync blocks whose bits may not be on disk yet. */
   hasNewBits = false;
-  /** Position in the stream of writes when replication last stopped: a write before it may yet clear bits on both sides. */
+  /** Position in the write stream when replication last stopped: an earlier write may still clear bits on both sides. */
   replicatedUpTo = -1;
   /** Our current UUID when it was decided that we are the target. */
   handshakeUuid = 0n;
@@ -266,11 +266,11 @@ export interface ReceiveEpoch {
   size: number;
   /** Of these, not finished. */
   active: number;
-  /** Disks that it wrote to and that are to be flushed. */
+  /** The disks are being flushed for this epoch. */
   flushing: boolean;
-  /** Held back until the epoch before is over. */
+  /** Writes that wait until the previous epoch has finished. */
   readonly held: PeerWrite[];
-  /** On the disk, perhaps only in its cache. */
+  /** Writes that are on the disk, perhaps only in its cache. */
   readonly cached: PeerWrite[];
 }
 

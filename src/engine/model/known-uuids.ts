@@ -5,11 +5,11 @@ export class KnownUuids {
   exposedUuidPredecessor = 0n;
   /** Without a disk: the last UUID under which a write completed, and those created since. See uuid/unused-uuids.ts. */
   unusedUuids: readonly bigint[] = [];
-  /** Of the disk that this device had last; 0 = none. */
+  /** The current UUID of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
   /** Under quorum: the UUID that this Secondary exposed before it attached a disk that does not know it. 0 once that disk is UpToDate. */
   followedUuid = 0n;
-  /** Of the UpToDate disk that a Primary has lost, until a write completes without it; 0 = none. */
+  /** The current UUID of the UpToDate disk that a Primary has lost, until a write completes without it; 0 = none. */
   lostDiskUuid = 0n;
   /**
    * A UUID that only our disk may have, and under which no write has completed: its superblock could not be written, or
@@ -22,7 +22,7 @@ export class KnownUuids {
    * they are Primary without data of their own.
    */
   mayBeOnCurrent: NodeMask = NO_NODES;
-  /** Nodes that get blocks of a later UUID than their bitmap's basis, and may not have taken that UUID (out-of-sync/bitmap-basis.ts). */
+  /** Nodes that get blocks of a later UUID than their bitmap's basis, but may not have taken that UUID (out-of-sync/bitmap-basis.ts). */
   servedAsTarget: NodeMask = NO_NODES;
   /**
    * Nodes that may have met third nodes since their bitmap UUID was set. If such a node is in sync with a third node

@@ -6,18 +6,18 @@ const PRIMARY_BIT = 1n;
 /** Without the bit that says "was Primary when set". */
 export const withoutPrimaryBit = (uuid: bigint): bigint => uuid & ~PRIMARY_BIT;
 export const sameUuid = (a: bigint, b: bigint): boolean => withoutPrimaryBit(a) === withoutPrimaryBit(b);
-/** A bitmap UUID may be the current one: that node had it when a Primary sent it to us, with the Primary's lowest bit (engine.md 4.6). */
+/** A bitmap UUID is not older if it equals the current one, as after a Primary sent that UUID to both us and the node (engine.md 4.6). */
 export const isOlder = (uuid: bigint, present: bigint): boolean => uuid !== 0n && !sameUuid(uuid, present);
 
 /** The entry of a node that exists: peers are told of its bitmap UUID. */
 export const isAnnounced = ({ flags }: PeerSlot09): boolean =>
   (flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) !== 0;
 
-/** What a disk is at and has been at, by its own meta-data or as a peer tells it. */
+/** A disk's current and former UUIDs, from its own meta-data or as a peer reports them. */
 export interface Lineage {
   readonly currentUuid: bigint;
   readonly historyUuids: readonly bigint[];
-  /** By node id: since when that node may lack something. */
+  /** By node id: the UUID since which that node may lack writes. */
   readonly bitmapUuids: readonly bigint[];
 }
 export const lineageOf = ({ currentUuid, historyUuids, peers }: Superblock09): Lineage => ({
@@ -26,7 +26,7 @@ export const lineageOf = ({ currentUuid, historyUuids, peers }: Superblock09): L
   bitmapUuids: peers.map(({ bitmapUuid }) => bitmapUuid),
 });
 
-/** It has this UUID, as its current one or as a former one. */
+/** `uuid` is among the history UUIDs or the bitmap UUIDs. */
 export function remembers(
   { historyUuids, bitmapUuids }: Omit<Lineage, 'currentUuid'>,
   uuid: bigint,

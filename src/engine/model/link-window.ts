@@ -1,6 +1,6 @@
 /**
- * How much resync data a slow link may hold. The rate controller either leaves a long link half idle or fills its queue for seconds, so that
- * pings and writes wait. Twice what the link carries in a round trip keeps it busy, and lets the window grow.
+ * How much resync data may be in flight on a slow link. The rate controller either leaves a long link half idle or fills its queue for
+ * seconds, so that pings and writes wait. Twice what the link carries in a round trip keeps it busy, and lets the window grow.
  */
 
 /** Sectors. */

@@ -23,7 +23,7 @@ export function markDirty({ backing }: Device): void {
   backing?.markDirty();
 }
 
-/** `done` is called when the superblock as it is now is on stable storage, and then the vote that follows from it. */
+/** `done` is called when the present superblock, and then the vote that follows from it, are on stable storage. */
 export function syncMetadata(device: Device, done?: (error: ErrnoCode) => void): void {
   const { backing, resource } = device;
   const withVote = (error: ErrnoCode): void => {
@@ -65,7 +65,7 @@ export function mergeSlot({ backing }: Device, from: number, to: number): void {
   backing?.bitmap.mergeSlot(from, to);
 }
 
-/** The lowest slot of the bitmap that no node has; -1 = there is none. */
+/** The lowest bitmap slot that no node uses; -1 = there is none. */
 export function unusedBitmapIndex({ peers, bmMaxPeers }: Superblock09): number {
   const used = new Set(peers.map(({ bitmapIndex }) => bitmapIndex));
   for (let index = 0; index < bmMaxPeers; index++) if (!used.has(index)) return index;
@@ -73,15 +73,15 @@ export function unusedBitmapIndex({ peers, bmMaxPeers }: Superblock09): number {
 }
 
 /**
- * A node that comes back alone decides by its meta-data whether it has quorum. What lets it have that must not be there
- * any more when it is not true any more: this does not wait for the next lazy write.
+ * A node that restarts alone decides by its meta-data whether it has quorum. So stale grounds for quorum are overwritten at once, without
+ * waiting for the next lazy write.
  */
 export function persistForQuorum(device: Device): void {
   const { resource } = device;
   if (resource.usesQuorum) syncMetadata(device);
 }
 
-/** Our disk's current UUID is on its way to stable storage. The disk may fail or hang, so no peer hears of it yet. */
+/** Our disk's current UUID is not on stable storage yet. The disk may fail or hang, so no peer is told of it. */
 export const hasUnstoredUuid = ({ backing, now }: Device): boolean =>
   backing !== undefined &&
   now.disk >= DiskState.Negotiating &&

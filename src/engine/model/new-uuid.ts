@@ -20,15 +20,15 @@ export class NewUuid {
   private stage: Stage = { kind: 'not-needed' };
   private storing = false;
 
-  /** No write is admitted. */
+  /** While true, no write is admitted. */
   get isNeeded(): boolean {
     return this.stage.kind === 'creating' ? this.stage.need !== 'withdrawn' : this.stage.kind === 'needed';
   }
-  /** No write or flush completes. */
+  /** While true, no write or flush completes. */
   get isBeingCreated(): boolean {
     return this.stage.kind === 'creating';
   }
-  /** It is on its way to the disk, also for an operator's command. If that fails, nobody must have heard of it. */
+  /** A new UUID, even from `new-current-uuid`, is being written to disk. No peer may learn it yet, since the write may fail. */
   get isBeingStored(): boolean {
     return this.storing;
   }
@@ -41,7 +41,7 @@ export class NewUuid {
     if (this.stage.kind === 'creating') this.stage.need = 'withdrawn';
     else this.stage = { kind: 'not-needed' };
   }
-  /** One at a time, or a second one would be announced in place of the first. False: `done` waits for the one under way. */
+  /** Only one attempt runs at a time, or a second UUID would be announced in place of the first. False: `done` waits for the running one. */
   begin(done: () => void): boolean {
     if (this.stage.kind === 'creating') {
       this.stage.waiters.push(done);
@@ -50,20 +50,20 @@ export class NewUuid {
     this.stage = { kind: 'creating', need: this.isNeeded ? 'unchanged' : 'withdrawn', waiters: [done] };
     return true;
   }
-  /** The attempt covers every reason so far. Returns whether there was a new one. */
+  /** Makes this attempt cover every request so far. Returns whether a new request had come. */
   takeReasons(): boolean {
     const stage = this.creating();
     if (stage.need !== 'again') return false;
     stage.need = 'unchanged';
     return true;
   }
-  /** Returns those who have waited. */
+  /** Ends the attempt, and returns the callbacks that waited for it. */
   end(isSettled: boolean): readonly (() => void)[] {
     const { waiters } = this.creating();
     this.stage = { kind: this.isNeeded && !isSettled ? 'needed' : 'not-needed' };
     return waiters;
   }
-  /** Returns what ends the storing. */
+  /** Sets `isBeingStored` until the returned function is called. */
   store(): () => void {
     this.storing = true;
     return () => void (this.storing = false);

@@ -36,19 +36,19 @@ export interface HostSettings {
   /** The highest protocol to offer: with 101 two engines talk to each other as to DRBD 8.4, for the simulator. */
   readonly protocolMax?: number | undefined;
   readonly exportListener?: ExportListener;
-  /** Where a close is not told, as with a loop device: closes what nobody has open any more. `done` is an input of its own. */
+  /** For front ends that report no close, as a loop device: closes what is no longer open. `done` is an engine input of its own. */
   readonly lookAtOpeners?: (done: () => void) => void;
-  /** Internal meta-data have followed the end of their disk. */
+  /** Internal meta-data were moved to the new end of their disk. */
   readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
-  /** Something has changed that no event tells of, and that the next daemon has to know. */
+  /** Something that the next daemon has to know has changed without an event. */
   readonly onRecordChanged?: (resource: string) => void;
-  /** A peer has left, is about to be lost since it has closed its socket, or its disk is about to be resynced (restart/await-peer.ts). */
+  /** A peer has left, has closed its socket, or is about to be resynced (restart/await-peer.ts). */
   readonly onPeerAway?: ((connection: Connection) => void) | undefined;
-  /** What a peer's daemon tells of its scrubs (volume-copies.ts). The engine does not look into it. */
+  /** A note from a peer's daemon about its scrubs (volume-copies.ts). The engine does not interpret it. */
   readonly onScrubNote?: (resource: string, volume: number, note: Uint8Array) => void;
   /** `isolate` stops the I/O and the connections of that resource alone. `createHost` makes `throw` the default. */
   readonly onViolation?: 'throw' | 'isolate';
-  /** Told of every packet that breaks the protocol: between hosts of this engine, a defect of one of the two. */
+  /** Called for every packet that violates the protocol. Between two udrbd hosts that is a defect in one of them. */
   readonly onPeerFault?: (fault: PeerFault) => void;
 }
 
@@ -73,7 +73,7 @@ export interface ResourceState {
   role: Role;
   suspUser: boolean;
   suspNoData: boolean;
-  /** A Primary has data again, and `suspNoData` stays until nodes that it does not see are Outdated. */
+  /** A Primary has data again, but `suspNoData` stays until the nodes that it does not reach are Outdated. */
   awaitsOutdating: boolean;
   suspQuorum: boolean;
   suspUuid: boolean;
@@ -92,7 +92,7 @@ export interface DeviceState {
   disk: DiskState;
   haveQuorum: boolean;
   quorum: boolean;
-  /** The voters with a disk, but for those that have returned and are not UpToDate yet (facts/quorum.ts). */
+  /** The number of voters with a disk, except those that have returned and are not UpToDate yet (facts/quorum.ts). */
   countedDisks: number;
   /** We need the tiebreaker's vote, and have it. */
   byTiebreaker: boolean;
@@ -134,16 +134,16 @@ export class Resource {
   /** Sectors written through this node, ever (wire-protocol.md 12). */
   dagtag = 0;
 
-  /** By command, not by an open. */
+  /** Promoted by command, not by an open. */
   explicitPrimary = false;
   downInProgress = false;
   /** Demotions of this node under way. */
   demotions = 0;
   /** Nodes that left the members at the same moment: they may be connected to each other. */
   leftTogether: NodeMask = NO_NODES;
-  /** Told to be reachable through others when we had no quorum, and so no say in who the members are. */
+  /** Nodes reported as reachable through others while we had no quorum, and so did not update `members`. */
   reachedByOthers: NodeMask = NO_NODES;
-  /** Nodes that took no part in some two-phase commit with a good disk since this one began to leave for a reload. */
+  /** Nodes that missed a two-phase commit with a disk better than Outdated, since this node began to leave for a reload. */
   leftOut: NodeMask = NO_NODES;
   /** As a tiebreaker: nodes that had quorum when we lost them, and without which we have not voted since. */
   keepsVoteFor: NodeMask = NO_NODES;
@@ -175,7 +175,7 @@ export class Resource {
   get requiresCopies(): boolean {
     return this.usesQuorum && this.options.quorumMinimumRedundancy !== 'off';
   }
-  /** For any reason. */
+  /** I/O is suspended, for any reason. */
   get isSuspended(): boolean {
     const { suspUser, suspNoData, suspQuorum, suspUuid } = this.now;
     return (
@@ -192,11 +192,11 @@ export class Resource {
 
 /** The remaining nodes compare how far they got in a lost Primary's writes (handshake/lost-primary.ts). */
 export interface LostPrimary {
-  /** Whether they have been told our position. */
+  /** Whether the other peers have been told our position. */
   stage: 'untold' | 'told';
-  /** Nodes that had lost it before we did, and have told theirs already. */
+  /** Nodes that lost the Primary before we did, and have already sent their positions. */
   readonly lostBeforeBy: NodeMask;
-  /** Peers for which no block was out of sync until then, while neither disk has failed: a refused write counts in the position. */
+  /** Peers that had no bits set at the loss, as long as neither disk has failed: a refused write also counts in the position. */
   inSync: readonly PeerDevice[];
 }
 
@@ -214,19 +214,19 @@ export class Connection {
   /** Agreed with the peer at the last handshake; 0 before the first. */
   agreedProtocol = 0;
   agreedFeatures = 0;
-  /** Why it was last refused or dropped (refusals.ts). */
+  /** Why the connection was last refused or dropped (refusals.ts). */
   refusal: ConnectionRefusal | undefined;
 
   // hidden flags, engine.md 1.4
   discardMyData = false;
   dryRun = false;
-  /** Was Connected before since the object exists. */
+  /** The connection has been Connected at least once since it was created. */
   reconnect = false;
   /** One side closed the last connection on purpose. */
   leftInOrder = false;
-  /** From its loss as a Primary until it connects again. */
+  /** Set from the loss of this peer as a Primary until it connects again. */
   lostPrimary: LostPrimary | undefined;
-  /** Its role when the last connection ended, or when it outdated us from afar. */
+  /** The peer's role when the last connection ended, or when it outdated us as a far Primary. */
   lastPeerRole: Role = Role.Unknown;
 
   /** True on exactly one side: the one that accepted the control socket. */
@@ -279,32 +279,32 @@ export class Device {
   /** Only the daemon has crashed, not the machine: the disk has every completed write, so it is the source of the resync. */
   keptAllWrites = false;
   primaryLostQuorum = false;
-  /** As Primary, since it was promoted. */
+  /** A write was admitted since the last promotion. */
   hasWritten = false;
   /**
    * Our disk may lack the last writes under its current UUID: its host lost its cache while a Primary was writing, or
    * it was synced from such a disk. A disk with the same UUID and without this flag has at least as much.
    */
   mayLackWrites = false;
-  /** Nodes for which blocks are out of sync, as these or others were told. */
+  /** Nodes that we have announced as having out-of-sync blocks, to them or to others. */
   announcedOutOfSync: NodeMask = NO_NODES;
   readonly newUuid = new NewUuid();
   readonly vote: StoredVote;
   forceDetach = false;
-  /** It had quorum alone when its disk was last used. */
+  /** This node had quorum alone when its disk was last used. */
   restoreQuorum = false;
   /**
-   * As a target. `failed`: blocks could not be read or written, and only an operator can help. `stable`: its source was stable, and no data
-   * have come since from another one that is not.
+   * The result of the last resync as target. `failed`: blocks could not be read or written, and only an operator can help. `stable`: the
+   * source was stable, and no data have come from an unstable one since.
    */
   lastResync: 'failed' | 'stable' | undefined;
 
-  /** Of new application requests (state/admission.ts). */
+  /** What happens to new application requests (state/admission.ts). */
   admission: 'open' | 'waits' | 'fails' = 'open';
 
   /** An attach command is under way. */
   attaching = false;
-  /** A Secondary detached the disk before anybody was compared with its last writes as Primary. */
+  /** The disk was detached after a demotion, before any peer was compared with its last writes as Primary. */
   leftCrashed = false;
 
   openCount = 0;
@@ -328,7 +328,7 @@ export class Device {
   get unregistered(): boolean {
     return this.resource.host.minors.get(this.minor) !== this;
   }
-  /** It can be read and written, here or on a peer. */
+  /** The volume can be read and written, here or on a peer. */
   get hasData(): boolean {
     return (
       this.now.disk === DiskState.UpToDate ||
@@ -352,11 +352,11 @@ export interface PeerSizes {
   blockSize: number;
 }
 
-/** What the peer was last told of a volume (engine.md 1.4): it compares with that, whatever has become of us since. */
+/** What we last sent to the peer about a volume (engine.md 1.4). The peer compares with that, even if our state has changed since. */
 export interface Announced {
   readonly currentUuid: bigint;
   readonly bitmapUuid: bigint;
-  /** The newest of the former ones. */
+  /** The newest history UUID. */
   readonly formerUuid: bigint;
   readonly uuidFlags: bigint;
   readonly dirtyBits: number;
@@ -371,15 +371,15 @@ const NOTHING_ANNOUNCED: Announced = {
   disk: DiskState.Diskless,
 };
 
-/** What our out-of-sync bits for a peer do not tell of its disk. It outlasts the connection (out-of-sync/peer-data.ts). */
+/** What our out-of-sync bits for a peer do not show about its disk. It outlasts the connection (out-of-sync/peer-data.ts). */
 export interface PeerData {
-  /** It has taken data from a third node: only its own bits tell how it differs from us. */
+  /** The peer has taken data from a third node: only its own bits show how it differs from us. */
   tookOtherData: boolean;
-  /** We have set bits for a lost Primary's writes. Whether it has those, only a handshake between us can tell. */
+  /** We have set bits for a lost Primary's writes. Only a handshake with the peer can tell whether it has them. */
   hasWritesInDoubt: boolean;
-  /** It has bits for us and would clear them, as the kernel module does: the next handshake must lead to a resync. */
+  /** The peer has bits for us and would clear them, as the kernel module does: the next handshake must lead to a resync. */
   wantsPeersBits: boolean;
-  /** The UUID that we were resyncing it to when the connection was lost; else 0. */
+  /** The UUID that we were resyncing the peer to when the connection was lost; else 0. */
   mayHaveReached: bigint;
 }
 
@@ -390,7 +390,7 @@ export interface ResyncDecision {
   readonly wasBlank: boolean;
   /** Nodes that the peer was in sync with, under our current UUID. */
   readonly peerInSyncWith: NodeMask;
-  /** The target's disk, if the target was done before our before-resync-source handler. */
+  /** The target's disk state, if the target finished before our before-resync-source handler returned. */
   endedAs: DiskState | undefined;
 }
 
@@ -415,9 +415,9 @@ export class PeerDevice {
   uuids: PeerUuids | undefined;
   readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0, blockSize: 0 };
   session = new Session();
-  /** The resync that was decided on last. Code that waits on the way into it continues only if this is still the same object. */
+  /** The last resync decision. Code that waits while a resync starts continues only if this is still the same object. */
   decision: ResyncDecision | undefined;
-  /** With this peer, after the loss of a Primary (engine.md 5.13). */
+  /** The reconciliation with this peer after the loss of a Primary (engine.md 5.13). */
   reconciliation: 'awaiting-peer' | 'resync' | undefined;
   /** Our current UUID when the running resync (we being target) began. */
   rsStartUuid = 0n;
@@ -427,19 +427,19 @@ export class PeerDevice {
     wantsPeersBits: false,
     mayHaveReached: 0n,
   };
-  /** The current UUID that it last reported for its disk, and the one before. */
+  /** The current UUID that the peer last reported for its disk, and the one before. */
   reportedUuid = { uuid: 0n, former: 0n, since: 0 };
-  /** It was lost when we `assumed` a UUID that it may not have stored (uuid/unstored-uuid.ts). */
+  /** The peer was lost while we `assumed` a UUID that it may not have stored (uuid/unstored-uuid.ts). */
   unstoredUuid: { readonly assumed: bigint; readonly stored: bigint } | undefined;
 
-  /** Replaced whole, and by nobody but send/announce.ts. */
+  /** Only send/announce.ts sets this, and always as a whole. */
   announced: Announced = NOTHING_ANNOUNCED;
 
-  /** One of our writes that it has refused since it was last UpToDate, and whether such a write has completed without it. */
+  /** Set if the peer has refused a write since it was last UpToDate; `completed`: such a write has completed without it. */
   refusedWrite: 'in-flight' | 'completed' | undefined;
   /** Growth that came with an attach is to be resynced when the disks have negotiated. */
   resyncAfterNegotiation = false;
-  /** What the peer last said of its disk; `pdsk` may be less. */
+  /** The disk state that the peer last reported; `pdsk` may be lower. */
   reportedDisk: DiskState = DiskState.DUnknown;
 
   constructor(

@@ -1,9 +1,9 @@
-/** The peer's bitmap on the way into a resync: awaited, arriving in pieces, received. */
+/** The peer's bitmap in the exchange before a resync: awaited, arriving in pieces, received. */
 import { type BitmapReceiver } from '../../wire/bitmap-transfer';
 
 export class PeerBitmap {
   private receiver: BitmapReceiver | undefined;
-  /** A second one is ignored. */
+  /** While true, a second bitmap is ignored. */
   isReceived = false;
 
   get isAwaited(): boolean {
@@ -19,7 +19,7 @@ export class PeerBitmap {
   accept(): void {
     this.isReceived = true;
   }
-  /** The resync is entered, or the exchange came to nothing. */
+  /** The resync has begun, or the exchange was aborted. */
   awaitNext(): void {
     this.isReceived = false;
   }

@@ -1,4 +1,4 @@
-/** What a peer has sent and cannot have meant: one value from the handler that notices it to the log and to whoever listens. */
+/** A protocol violation by a peer, as one value that goes from the handler that finds it to the log and to any listener. */
 import { type LogLevel } from '../ports';
 import { type LoggedObject } from './object-log';
 
@@ -17,9 +17,9 @@ export type PeerFaultKind =
   | 'wrong-confirmation'
   | 'bad-bitmap'
   | 'concurrent-writes'
-  /** It answers pings, and a write, read or barrier not until ko-count was exceeded. */
+  /** The peer answers pings, but has not answered a write, read or barrier within ko-count times timeout. */
   | 'no-answer'
-  /** Sizes with which both cannot work together. Also what operators do with disks leads there. */
+  /** The two nodes' sizes are incompatible. An operator's changes to disks can cause that, too. */
   | 'sizes';
 
 export interface PeerFault {

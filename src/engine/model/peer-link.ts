@@ -26,7 +26,7 @@ export type LinkPhase =
   | 'challenge'
   | 'response'
   | 'running'
-  /** Streams are being closed and the peer's work is being wound up (engine.md 6.1). */
+  /** The streams are being closed, and the peer's requests cleaned up (engine.md 6.1). */
   | 'cleanup';
 
 /** What the link tells the receiver; set once per life of the streams. */
@@ -62,12 +62,12 @@ export class PeerLink {
   offer: ProtocolOffer = OFFER;
   myChallenge: Uint8Array | undefined;
 
-  /** Of this attempt. `asked`: DRBD 8.4 has not replied yet, and the end of its data stream may overtake the reply. */
+  /** An orderly disconnect. `asked`: DRBD 8.4 has not replied yet, and the end of its data stream may overtake the reply. */
   disconnect: 'asked' | 'agreed' | undefined;
 
   /** The next attempt waits a second: this one failed in a way that may repeat itself. */
   private pauseBeforeRetry = false;
-  /** Since it was last Connected. */
+  /** Handshakes that were repeated since the connection was last Connected. */
   repeatedHandshakes = 0;
 
   /** From the peer's P_SYNC_PARAM89. */
@@ -77,10 +77,10 @@ export class PeerLink {
   // keep-alive, engine.md 6.3
   /** The one ping in flight: a kernel may answer two with one P_PING_ACK. */
   pingInFlight: { readonly sentAt: number; readonly isProbe: boolean } | undefined;
-  /** Scheduler time. The peer had this connection then, or later. */
+  /** Scheduler time at which the last answered ping was sent. The peer still had this connection then. */
   answeredPingSentAt = -Infinity;
 
-  /** While there is one, the connection ends if no answer comes in time. */
+  /** While there is a waiter, the connection ends if the ping is not answered in time. */
   readonly pingWaiters: (() => void)[] = [];
   /** Scheduler time by which something must come on the control stream. */
   controlDeadline = 0;
@@ -89,11 +89,11 @@ export class PeerLink {
   /** The reader stands at a data packet whose handler wants to see it again. */
   private retryPacket = false;
 
-  /** Bumped at each start: what was planned for an earlier attempt does not concern this one. */
+  /** Incremented for each attempt to connect, so that work planned for an earlier attempt can be ignored. */
   attempt = 0;
   /** Bumped whenever the streams are dropped: late callbacks compare it. */
   generation = 0;
-  /** All end with the streams. */
+  /** All these timers end with the streams. */
   private readonly timers = new Map<LinkTimer, TimerHandle>();
   private data: ByteStream | undefined;
   private control: ByteStream | undefined;
@@ -106,7 +106,7 @@ export class PeerLink {
   get up(): boolean {
     return this.data !== undefined;
   }
-  /** Also while the streams are being sorted out. */
+  /** Also true while the two streams are still being established. */
   get hasReachedPeer(): boolean {
     return this.up || this.establishing?.holdsStream === true;
   }
@@ -128,7 +128,7 @@ export class PeerLink {
     return this.disconnect !== undefined;
   }
 
-  /** Returns whether it has to begin with a pause. */
+  /** Returns whether the attempt has to begin with a pause. */
   beginAttempt(): boolean {
     const { pauseBeforeRetry } = this;
     [this.pauseBeforeRetry, this.disconnect] = [false, undefined];
@@ -205,7 +205,7 @@ export class PeerLink {
     this.dataPauses++;
     if (this.dataPauses === 1) this.data?.pauseReading();
   }
-  /** The caller (receiver.ts) goes on reading afterwards if true. */
+  /** True: the last pause has ended, and the caller (receiver.ts) continues to read. */
   resumeData(): boolean {
     if (this.dataPauses === 0) return false;
     this.dataPauses--;
@@ -217,7 +217,7 @@ export class PeerLink {
   /** Lets what is queued leave, then closes; used when the peer is to read the last packet. */
   closeGently(): void {
     this.generation++;
-    // The control stream first: to the peer the loss of that one is a network failure, which is what it is told.
+    // The control stream first: the peer treats its loss as a network failure, which is what we want it to see.
     this.control?.end();
     this.data?.end();
     this.forget();
@@ -230,7 +230,7 @@ export class PeerLink {
     return () => control?.end();
   }
 
-  /** The connection is about to be ended by force: an ack that is stuck on the way must not complete a write when we are long gone. */
+  /** Before a forced disconnect: discards unsent acks, so that a delayed one cannot complete a write long after we have left. */
   withdrawAcks(): void {
     this.control?.reset?.();
   }
@@ -258,7 +258,7 @@ export class PeerLink {
     this.turn = undefined;
     turn?.end();
   }
-  /** In place of the one of that name; undefined only cancels it. */
+  /** Replaces the timer of that name; undefined only cancels it. */
   setTimer(name: LinkTimer, timer: TimerHandle | undefined): void {
     this.timers.get(name)?.cancel();
     if (timer !== undefined) this.timers.set(name, timer);
@@ -294,7 +294,7 @@ export class PeerLink {
   ): StreamReceiver {
     const retryPending = (): boolean => this.retryPacket;
     const window: ReceiveWindow = {
-      // A packet that is to be handled again has been taken: its payload must stay as well.
+      // A packet that is to be handled again has already been consumed, so its payload must be kept as well.
       get kept() {
         return retryPending() ? Infinity : reader.backlog;
       },

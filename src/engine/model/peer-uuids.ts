@@ -14,7 +14,7 @@ export interface PeerUuids {
   dirtyBits: number;
   flags: bigint;
   nodeMask: NodeMask;
-  /** Nodes that the peer knows of: those it told a bitmap UUID for. */
+  /** The nodes that the peer knows: those for which it sent a bitmap UUID. */
   readonly knownNodes: NodeMask;
 }
 
@@ -49,15 +49,15 @@ export function uuidsOfCurrent(current: bigint, nodeMask: NodeMask): PeerUuids {
 }
 
 /**
- * What a bitmap UUID says of its node. 0: it has the sender's current UUID and data. All ones: nothing shows that it
- * has another current UUID, but blocks may differ. Else it is behind, and the bitmap has the changes since that UUID.
+ * What a bitmap UUID says about its node. 0: it has the sender's current UUID and data. All ones: nothing shows that it has another current
+ * UUID, but blocks may differ. Otherwise it has older data, and the bitmap records the changes since that UUID.
  */
 export function readBitmapUuid(uuid: bigint | undefined): 'in-sync' | 'differs' | 'behind' {
   if (uuid === undefined || uuid === 0n) return 'in-sync';
   return uuid === UUID_NOT_IN_SYNC ? 'differs' : 'behind';
 }
 
-/** The peer is about to take a Primary's new current UUID, and to leave the `weak` nodes at the present one. It says so only later. */
+/** Updates a peer's UUIDs ahead of its report: it is about to take a Primary's new current UUID, which the `weak` nodes do not get. */
 export function assumeNewCurrent(uuids: PeerUuids, uuid: bigint, weak: NodeMask): void {
   const { currentUuid, bitmapUuids, historyUuids } = uuids;
   if (relationTo(uuids, uuid) === 'unknown' && uuids.knownNodes !== NO_NODES) {

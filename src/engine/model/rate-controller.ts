@@ -87,10 +87,7 @@ const wholeBlocks = (sectors: number): number => Math.ceil(sectors / 8) * 8;
 
 /** 1 MiB, in sectors. */
 const LEAST = 2048;
-/**
- * After a burst the plan may want nothing for a while; but with nothing under way nobody is spared by waiting. Sectors to
- * ask for then.
- */
+/** The sectors to request when nothing is in flight. After a burst the plan may want nothing for a while, but waiting then helps nobody. */
 export function leastRequest({ planAhead, maxRate, fillTarget, maxBuffers }: RateSettings): number {
   if (planAhead === 0) return 0;
   const limits = [LEAST, maxBuffers * 8];

@@ -8,15 +8,15 @@ export class ReadRequest implements DiskWaiter, Task {
   idLow = 0;
   idHigh = 0;
   submittedAt = 0;
-  /** Nodes that have refused it, or are asked now. */
+  /** Nodes (bits) that have refused the read, or are being asked. */
   tried = 0;
   localTried = false;
-  /** Nodes that have a bad block in it, ours included. */
+  /** Nodes (bits) that have a bad block in the range, ours included. */
   badOn = 0;
-  /** When nobody was left to ask for the first time, though some disk is said to be UpToDate; 0: not yet. */
+  /** When the read first ran out of nodes to ask although some disk counts as UpToDate; 0: not yet. */
   refusedSince = 0;
   backing: BackingDevice | undefined;
-  /** Asked just now. */
+  /** The peer that is being asked. */
   peerDevice: PeerDevice | undefined;
   error: ErrnoCode = 0;
   readonly began: number;
@@ -38,7 +38,7 @@ export class ReadRequest implements DiskWaiter, Task {
     this.localDone(this, error);
     backing?.release();
   }
-  /** As a task: answers the application. */
+  /** Runs as a task, and reports the result to the application. */
   run(): void {
     this.waiter.onIoDone(this.error);
   }

@@ -1,17 +1,17 @@
 /**
- * Writes that some node did not get, each set out of sync for it. Another node may have said just before, over a slow link, that this node is
- * in sync there (P_PEERS_IN_SYNC): such news must not clear what was out of sync for a later write (wire-protocol.md 10.6).
+ * Recent writes that some node did not get, and that were set out of sync for it. A P_PEERS_IN_SYNC that was sent before such a write may
+ * arrive after it over a slow link, and must not clear the write's bits (wire-protocol.md 10.6).
  */
 import { bitOf } from '../node-mask';
 import { type SectorRange, without } from './sector-range';
 
-/** Writes remembered: more than a Primary gets done while a packet is on its way. */
+/** The number of writes remembered: more than a Primary completes while a packet is in transit. */
 const WRITES = 4096;
 
 export interface PartialWrite extends SectorRange {
   /** Position in the writer's stream, in sectors. */
   readonly dagtag: number;
-  /** Nodes that have it. */
+  /** Nodes (bits) that have the write. */
   readonly mask: number;
 }
 
@@ -32,7 +32,7 @@ export class RecentWrites {
     this.next = (this.next + 1) % WRITES;
   }
 
-  /** Of a write that we do not get: only its writer is known to have it. A udrbd peer sends the position next. */
+  /** A write that we are not sent, so only its writer is known to have it. A udrbd peer sends its position next. */
   announce(writer: number, range: SectorRange): void {
     this.announced = { writer, ...range };
   }
@@ -43,7 +43,7 @@ export class RecentWrites {
     this.note(writer, { ...announced, dagtag, mask: ~bitOf(writer) });
   }
 
-  /** The connection with the writer is lost: it may come back as another one, that counts anew. */
+  /** The connection to the writer is lost: it may return after a restart, with positions that start over. */
   forget(writer: number): void {
     if (writer !== this.writer) return;
     this.writes = [];
@@ -51,8 +51,8 @@ export class RecentWrites {
   }
 
   /**
-   * What may be cleared for `node` on the report of a node that had the writes of `writer` up to `asOf`. Undefined: of
-   * the last writer.
+   * The parts of `range` that may be cleared for `node`, on the report of a node that had the writes of `writer` up to `asOf`. An undefined
+   * `writer` stands for the last one.
    */
   unwrittenSince(
     asOf: number,

@@ -3,7 +3,7 @@ import { type ConnectionRefusal, type DeviceRefusal } from '../../control/contra
 import { toHex64 } from '../../control/contract/snapshot';
 import { type Connection, type Device, type PeerDevice } from './objects';
 
-/** These only say that the attempt ended, and follow the reason that says why. */
+/** These only say that the attempt ended, so they do not replace an earlier reason that says why. */
 const CONSEQUENCES: readonly ConnectionRefusal['kind'][] = ['refused-by-peer', 'state-refused', 'peer-fault'];
 
 export function noteRefusal(connection: Connection, refusal: ConnectionRefusal): void {
@@ -27,7 +27,7 @@ export function noteDivergence(peerDevice: PeerDevice, kind: 'split-brain' | 'un
   noteRefusal(peerDevice.connection, { kind, volume: peerDevice.device.vnr, peerUuid });
 }
 
-/** `connect` tries again, perhaps with other settings. It changes nothing about data that have diverged. */
+/** `connect` tries again, perhaps with other settings. That cannot repair a split brain or unrelated data, so those reasons stay. */
 export function forgetRefusalOnConnect(connection: Connection): void {
   const kind = connection.refusal?.kind;
   if (kind !== 'split-brain' && kind !== 'unrelated-data') connection.refusal = undefined;

@@ -1,4 +1,4 @@
-/** max-io-depth: a device works on so many requests of its applications at a time, and the others wait in their order. */
+/** max-io-depth: a device works on at most this many application requests at a time, and the others wait in order. */
 import { type Scheduler, type Task } from '../ports';
 
 export class RequestDepth {

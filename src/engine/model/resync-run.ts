@@ -29,14 +29,14 @@ export class ResyncRequest extends ResyncInterval {
   idHigh = 0;
   /** Scheduler time, where a `LinkWindow` needs it. */
   askedAt = 0;
-  /** Newer writes went to these places since: what the reply says of them is not to be written. */
+  /** Ranges that were written since the request: the reply's data for them must not be written. */
   readonly overwritten: SectorRange[] = [];
   readonly setAgain: SectorRange[] = [];
   constructor(
     readonly run: TargetRun,
     readonly sector: number,
     readonly sectors: number,
-    /** `DeviceIo.lostWrites` when it was made. */
+    /** `DeviceIo.lostWrites` when the request was made. */
     readonly lostWrites: number,
     /** Zeros need not be sent. */
     readonly thin: boolean,
@@ -46,7 +46,7 @@ export class ResyncRequest extends ResyncInterval {
   get source(): PeerDevice {
     return this.run.peerDevice;
   }
-  /** Another resync has begun since: the source answers it all the same. */
+  /** Another resync has begun since; the source still answers this request. */
   get abandoned(): boolean {
     return this.source.io.resync !== this.run;
   }
@@ -54,7 +54,7 @@ export class ResyncRequest extends ResyncInterval {
   get isForHole(): boolean {
     return this.sectors > MOST_DATA_SECTORS;
   }
-  /** The sectors that it counts as for the rate. */
+  /** The sectors that the request counts as for the resync rate. */
   get weight(): number {
     return this.isForHole ? 8 : this.sectors;
   }
@@ -145,7 +145,7 @@ function uuidSharedWithCrashedPrimary({ uuids, session, device }: PeerDevice): b
 /** A source only answers requests. */
 export class SourceRun extends CountedRun {
   readonly side = 'source';
-  /** What the target has taken from us, and we are to get anew from somebody else: nobody else can say that both are in sync there. */
+  /** Blocks that the target got from us, but that another node will resync to us: no third node's report may clear their bits. */
   outdatedReplies: readonly SectorRange[] = [];
 
   /**
@@ -165,7 +165,7 @@ export type TargetStage = { readonly kind: 'asking' | 'finishing' | 'stopped' };
 export class TargetRun extends CountedRun {
   readonly side = 'target';
   stage: TargetStage = { kind: 'asking' };
-  /** Writes of meta-data under way that the next request relies on. */
+  /** Meta-data writes in flight that the next request has to wait for. */
   private persisting = 0;
   private timer: TimerHandle | undefined;
 
@@ -174,9 +174,9 @@ export class TargetRun extends CountedRun {
   /** Smallest bit that has to be asked for again. */
   againFrom = Infinity;
   lastPassBits = this.total;
-  /** The blocks of the source that were a hole when it last said so. */
+  /** The blocks that the source last reported as a hole. */
   hole = { from: 0, end: 0 };
-  /** The MiB in which the source has a bad block. No request crosses the border of one. */
+  /** The indexes of the MiB units in which the source has a bad block. No request crosses a MiB boundary. */
   private readonly badMebibytes = new Set<number>();
 
   // --- under way
@@ -197,26 +197,26 @@ export class TargetRun extends CountedRun {
 
   // --- the rate
   plan = emptyPlan(rateSettings(this.peerDevice));
-  /** On a connection that expects congestion. */
+  /** Set on a connection whose `on-congestion` is not `block`. */
   readonly linkWindow =
     this.peerDevice.connection.options.onCongestion === 'block' ? undefined : new LinkWindow(this.now);
   wantedRate = 0;
   lastTick = this.now;
-  /** Milliseconds that what the last tick asked for takes at the rate allowed. */
+  /** Milliseconds that the last tick's requests take at the allowed rate. */
   pace = 0;
-  /** Sectors under way when something was asked for last: with half of them left it is time for more. */
+  /** Sectors in flight after the last request; more are requested when half of them are left. */
   window = 0;
-  /** Whether others had to go first, when that was looked at, and the sectors that they had read and written then. */
+  /** Whether the resync yields to other I/O, when that was last checked, and the sectors of other I/O at that time. */
   throttled = false;
   throttleTime = -Infinity;
   othersBefore = 0;
 
   // --- the source
-  /** It was looked at, before the first block was asked for. */
+  /** The source's stability was checked, before the first block was requested. */
   isSourceChecked = false;
-  /** It follows a Primary that we do not see, and may be overtaken (engine.md 5.11). */
+  /** The source gets the writes of a Primary that we do not see, so its data may change during the resync (engine.md 5.11). */
   isSourceUnstable = false;
-  /** As it said when the resync began. */
+  /** As the source reported when the resync began. */
   readonly isSourceCrashedPrimary = ((this.peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
 
   get stopped(): boolean {
@@ -231,7 +231,7 @@ export class TargetRun extends CountedRun {
   get hasTimer(): boolean {
     return this.timer !== undefined;
   }
-  /** A resync that is stopped stays so. */
+  /** A stopped resync stays stopped. */
   enter(kind: TargetStage['kind']): TargetStage {
     if (!this.stopped) this.stage = { kind };
     if (kind === 'stopped') this.setTimer(undefined);
@@ -247,12 +247,12 @@ export class TargetRun extends CountedRun {
     this.lastTick = this.now;
     this.enter('asking');
   }
-  /** In place of the one that runs. */
+  /** Replaces the running timer. */
   setTimer(timer: TimerHandle | undefined): void {
     this.timer?.cancel();
     this.timer = timer;
   }
-  /** Nothing is asked for until the result is called. */
+  /** No blocks are requested until the returned function is called. */
   holdForMetaData(): () => void {
     this.persisting++;
     return () => void this.persisting--;
@@ -271,7 +271,7 @@ export class TargetRun extends CountedRun {
   hasBadBlockNear(bit: number): boolean {
     return this.badMebibytes.has(Math.floor((bit * 8) / MOST_DATA_SECTORS));
   }
-  /** Nothing is under way, and the scan goes back to what was refused. */
+  /** With nothing in flight, rewinds the scan to the first block that has to be requested again. */
   scanAgain(): void {
     [this.nextBit, this.againFrom] = [this.againFrom, Infinity];
   }

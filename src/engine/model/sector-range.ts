@@ -24,7 +24,7 @@ export function without(range: SectorRange, others: readonly SectorRange[]): Sec
 
 const MOST_RANGES = 256;
 
-/** Joined with the last one if it follows on it. When there are too many, one that covers them all. */
+/** Adds a range, merging it with the last one if adjacent. Too many ranges are replaced by one that covers them all. */
 export function addRange(ranges: readonly SectorRange[], range: SectorRange): readonly SectorRange[] {
   const last = ranges.at(-1);
   if (last !== undefined && last.sector + last.sectors === range.sector)

@@ -1,4 +1,4 @@
-/** Resync data sent whose ack is not in. */
+/** Resync data that were sent and are not acknowledged yet. */
 
 /**
  * A target may ask for a block again before its ack for the first reply is here: requests and acks come by different
@@ -19,7 +19,7 @@ export class SentReplies<Read extends { readonly sector: number; readonly sector
   has(read: Read): boolean {
     return this.bySector.get(read.sector)?.includes(read) === true;
   }
-  /** The oldest one of the range, which was acknowledged. */
+  /** Removes and returns the oldest reply for the range, which has been acknowledged. */
   take(sector: number, sectors: number): Read | undefined {
     const sent = this.bySector.get(sector);
     const at = sent?.findIndex((read) => read.sectors === sectors) ?? -1;
@@ -30,7 +30,7 @@ export class SentReplies<Read extends { readonly sector: number; readonly sector
     this.sectors -= sectors;
     return read;
   }
-  /** All of them; none is left. */
+  /** Removes and returns all replies. */
   takeAll(): Read[] {
     const all = [...this.bySector.values()].flat();
     this.bySector.clear();

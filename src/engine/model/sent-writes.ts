@@ -1,4 +1,4 @@
-/** The writes that one peer was sent and has not made durable, in the order of sending, and what they add up to. */
+/** The writes that were sent to one peer and are not durable there yet, in the order of sending, with their totals. */
 import { Fifo } from './request-lists';
 import { type WriteRequest } from './write-request';
 export class SentWrites {
@@ -30,20 +30,20 @@ export class SentWrites {
   noteAcked({ sectors }: WriteRequest): void {
     this.unackedSectors -= sectors;
   }
-  /** Its barrier is sent, or the connection is lost. */
+  /** The epoch's barrier is sent, or the connection is lost. */
   closeEpoch(): void {
     this.openEpochWrites = 0;
   }
   isOpen(epoch: number): boolean {
     return this.openEpochWrites > 0 && this.openEpoch === epoch;
   }
-  /** The oldest is durable. */
+  /** The oldest write is durable on the peer. */
   confirm(request: WriteRequest): void {
     if (this.writes.shift() !== request) throw new Error('a write was confirmed out of order');
     this.unconfirmedSectors -= request.payloadSectors;
     if (this.isOpen(request.epoch)) this.openEpochWrites--;
   }
-  /** To be given up, or to be sent again. */
+  /** Removes and returns all writes, to be given up or resent. */
   takeAll(): WriteRequest[] {
     const all = this.all();
     this.writes.clear();

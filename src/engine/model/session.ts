@@ -25,19 +25,19 @@ export interface StagedPeerState {
 /** Where the handshake of a volume stands, until the connect transaction ends (engine.md 5.4). */
 export type Handshake = 'awaiting-state' | 'retry' | 'disconnect' | StagedPeerState;
 
-/** What a peer makes of the disk that we attach (engine.md 2.3 S4). `no-result`: it refuses that disk. */
+/** A peer's verdict on the disk that we attach (engine.md 2.3 S4). `no-result`: it refuses that disk. */
 export type AttachAnswer = 'awaited' | 'no-result' | ReplicationState;
 
 export class Session {
   // --- the handshake
-  /** While there is one, our UUIDs must not change. */
+  /** While a handshake is in progress, our UUIDs must not change. */
   handshake: Handshake | undefined;
   initialStateSent = false;
   haveSizes = false;
   uuidsReceived = false;
   /** Which side missed the end of the last resync between both (engine.md 4.8). */
   missedEnd: 'we' | 'peer' | undefined;
-  /** It is diskless, and has replaced our current UUID by a newer one: the connect outdates our disk. */
+  /** The peer is diskless, and has replaced our current UUID with a newer one: the connect outdates our disk. */
   hasLeftUsBehind = false;
   /** One side has storage that the other did not know of, and that has to be resynced. */
   newStorageAtConnect = false;
@@ -48,44 +48,44 @@ export class Session {
   /** `DeviceIo.writtenSectors` when the handshake began. */
   writtenBefore: number | undefined;
 
-  /** While UUIDs wait to be stored: what is to be sent after them. */
+  /** Packets that are queued behind UUIDs which have to be stored before they are sent. */
   behindUuids: (() => void)[] | undefined;
 
   /** P_SCRUB_NOTE packets received. */
   scrubNotes = 0;
 
-  /** Number of the last packet sent that counts (wire-protocol.md 8.3). */
+  /** The sequence number of the last numbered packet sent (wire-protocol.md 8.3). */
   sequence = 0;
 
-  // --- from its last P_STATE
+  // --- from the peer's last P_STATE
   lastReplState: number = ReplicationState.Off;
   peerQuorate = false;
   peerAttaching = false;
 
   // --- the peer as a Primary without UpToDate data of its own
-  /** The UUID that it exposes; 0 when that is not known. */
+  /** The UUID that the peer exposes; 0 if unknown. */
   primaryWorksOn = 0n;
-  /** The UUIDs that it has created while our disk was being resynced. */
+  /** The UUIDs that the peer has created while our disk was being resynced. */
   createdDuringSync: CreatedUuid[] = [];
 
   readonly peerBitmap = new PeerBitmap();
 
   // --- comparisons while connected
   attachAnswer: AttachAnswer | undefined;
-  /** Its next P_STATE makes us compare UUIDs. */
+  /** The peer's next P_STATE makes us compare UUIDs. */
   considerResync = false;
   /** Both sides have started a full sync, and the peer's states may still be from before that. */
   startUnanswered = false;
   /** Resyncs that were decided on while another one ran. */
   resyncAgain = 0;
-  /** It has refused to resync our out-of-sync bits, and does not know of that difference. */
+  /** The peer has refused to resync our out-of-sync bits, and does not know of that difference. */
   isResyncRefused = false;
 }
 
 export const stagedState = ({ handshake }: Session): StagedPeerState | undefined =>
   typeof handshake === 'object' ? handshake : undefined;
 
-/** Of all volumes of a connection. */
+/** The combined result for all volumes of a connection. */
 export function handshakeOutcome(
   volumes: readonly { readonly session: Session }[],
 ): 'pending' | 'retry' | 'disconnect' | 'agreed' {

@@ -1,4 +1,4 @@
-/** What a node keeps of a volume on its host's own storage, so that it still knows it after a restart or without its disk. */
+/** The stored vote: a volume's newest UUID, kept on the host's own storage, so that the node knows it after a restart or without its disk. */
 import { type StoredVotes } from '../ports';
 import { withoutPrimaryBit } from './lineage';
 import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
@@ -20,16 +20,16 @@ export class StoredVote {
     this.wanted = this.stored = port?.recall(resource.name, volume) ?? 0n;
   }
 
-  /** The newest current UUID under which this node has worked; 0 = none. */
+  /** The newest current UUID that this node has used; 0 = none. */
   get uuid(): bigint {
     return withoutPrimaryBit(this.wanted);
   }
-  /** The meta-data on our disk may say of a node that it is Outdated or no member, although it has been in touch since. */
+  /** Our disk's meta-data may record a node as Outdated or as no member, although it has been in contact since. */
   get doubtsAbsence(): boolean {
     return (this.wanted & 1n) !== 0n;
   }
 
-  /** `stored` is called if there is something to wait for, when that is over. */
+  /** If this starts a write to storage, `stored` is called when that has finished. */
   set(uuid: bigint, doubtsAbsence: boolean, stored: () => void): void {
     if (withoutPrimaryBit(uuid) !== this.uuid) this.unknownTo = NO_NODES;
     this.wanted = withoutPrimaryBit(uuid) | (doubtsAbsence ? 1n : 0n);
@@ -42,7 +42,7 @@ export class StoredVote {
     this.unknownTo |= nodeBit(node);
   }
 
-  /** Possibly at once. */
+  /** `done` may be called at once. */
   whenStored(done: () => void): void {
     if (this.isStoring) this.waiters.push(done);
     else done();

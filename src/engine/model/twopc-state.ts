@@ -23,7 +23,7 @@ export const emptyOutcome = (reachable: NodeMask): ClusterOutcome => ({
   weakNodes: NO_NODES,
 });
 
-/** There are Primaries, and none has data to write to: one that has names some node as weak (engine.md 7.2). */
+/** There are Primaries, but none has accessible data: one that has would report some node as weak (engine.md 7.2). */
 export const arePrimariesIncapable = ({ primaryNodes, weakNodes }: ClusterOutcome): boolean =>
   primaryNodes !== NO_NODES && weakNodes === NO_NODES;
 
@@ -46,9 +46,9 @@ export class ResourceTwopc {
   readonly queue: LocalTransaction[] = [];
   /** This node and those that it was connected with when the latest transaction was prepared. */
   preparedAmong: NodeMask = NO_NODES;
-  /** Until this ends no connect begins. */
+  /** No connect begins while this timer runs. */
   rest: TimerHandle | undefined;
-  /** Connects since the last one that was in nobody's way. */
+  /** The number of connects in a row that collided with another change. */
   conflicts = 0;
   /** Called when the remote transaction has ended. */
   readonly remoteEndWaiters: (() => void)[] = [];
@@ -63,7 +63,7 @@ export class ResourceTwopc {
     return this.hasLocal('empty');
   }
 
-  /** The same, or whether a suspended Primary may go on. */
+  /** As `asksAboutLostPeer`, or the cluster is being asked whether a suspended Primary may resume. */
   get asksCluster(): boolean {
     return this.asksAboutLostPeer || this.hasLocal('primary-resume');
   }
@@ -72,7 +72,7 @@ export class ResourceTwopc {
     return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === kind);
   }
 
-  /** `remote`: another node coordinates it. */
+  /** `remote` is given if another node coordinates the transaction. */
   notePrepared(among: NodeMask, remote?: RemoteTransaction): void {
     this.preparedAmong = among;
     if (remote !== undefined) this.remote = remote;
@@ -97,7 +97,7 @@ export interface ResizePlan {
   /** 0: as large as possible. */
   readonly userSize: number;
   readonly ddsFlags: number;
-  /** Nobody is there to be asked. */
+  /** Called instead of `agreed` if there is no peer to ask. */
   alone(): void;
   agreed(size: number, diskfulPrimaries: NodeMask): void;
 }
@@ -107,13 +107,13 @@ export interface ClusterChange {
   /** With kind `resize`: a size is agreed on, no state is changed. */
   readonly resize?: ResizePlan;
   readonly options: Omit<ChangeOptions, 'prepare' | 'prepared' | 'twopc'>;
-  /** Of the header; NO_VOLUME for what concerns the resource or a connection. */
+  /** The volume in the packet header; NO_VOLUME for a change of the resource or a connection. */
   readonly volume: number;
   readonly target: Connection | undefined;
   edit(phase: ChangePhase, outcome: ClusterOutcome | undefined): void;
   /** Looked at after the edit, while `next` is valid. */
   word(): ChangeWord;
-  /** All have agreed: why this node would have no quorum afterwards all the same. */
+  /** Asked after all nodes have agreed: why this node would still have no quorum afterwards, if so. */
   readonly whyNoQuorum?: (outcome: ClusterOutcome) => string | undefined;
   /** A change to WFBitMapS or WFBitMapT is to be agreed (7.1). */
   readonly bitmapClusterWide?: boolean;
@@ -126,7 +126,7 @@ export type ChangeDone = (code: number, infoTexts: readonly string[]) => void;
 export interface RemoteEdit {
   readonly resource: Resource;
   readonly packet: Prepare;
-  /** In our view. */
+  /** The change from this node's point of view. */
   readonly word: ChangeWord;
   readonly affected: Connection | undefined;
   readonly isConnect: boolean;
@@ -160,7 +160,7 @@ export class RemoteTransaction {
     parent: Connection,
     /** The direct, concerned connection to the initiator; undefined: far away. */
     readonly affected: Connection | undefined,
-    /** A size is agreed on: `packet` then changes nothing. */
+    /** Set for a resize; `packet` then changes no state. */
     readonly resize?: PrepareResize,
   ) {
     this.parents.push(parent);
@@ -175,7 +175,7 @@ export class RemoteTransaction {
     return this.edit.isConnect;
   }
 
-  /** Everybody below has answered, our votes are stored, and for a connect aimed at us the handshake is through. */
+  /** All nodes downstream have replied, our votes are stored, and for a connect to us the handshake is finished. */
   get ready(): boolean {
     if (this.own === 'pending' || this.resource.devices.some(({ vote }) => vote.isStoring)) return false;
     if (this.own === 'retry' || anyVote(this.votes, 'retry')) return true;

@@ -14,7 +14,7 @@ export function reportViolation(resource: Resource, invariant: string): void {
   ports.scheduler.soon({ run: () => resource.host.actions.isolate(resource) });
 }
 
-/** The operator lets I/O go on. */
+/** Called when the operator resumes I/O. */
 export function forgetViolation(resource: Resource): void {
   resource.violation = undefined;
 }

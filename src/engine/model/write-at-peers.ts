@@ -1,18 +1,18 @@
 /** What has become of one write on each peer (engine.md 10.4). A peer is the bit `1 << node id`, so nothing is allocated for it. */
 export class WriteAtPeers {
-  /** Was sent the write over its present connection. */
+  /** Peers that were sent the write over their present connection. */
   sentMask = 0;
-  /** Its acknowledgement is not in. */
+  /** Peers whose acknowledgement is outstanding. */
   pendingMask = 0;
-  /** Its barrier ack is not in. */
+  /** Peers whose barrier ack is outstanding. */
   barrierMask = 0;
-  /** Has the write. */
+  /** Peers that have the write. */
   okMask = 0;
-  /** Has the write, and both sides may clear their bits. */
+  /** Peers that have the write, and for which both sides may clear their bits. */
   inSyncMask = 0;
-  /** Its disk is not UpToDate: a resync may yet bring it the older block. */
+  /** Peers whose disk is not UpToDate: a resync may still overwrite the write with the older block. */
   partialMask = 0;
-  /** Had the write, and was lost while that was retained: it may have got older blocks from others since. */
+  /** Peers that had the write, and were lost while it was retained: other nodes may have resynced older blocks to them since. */
   leftMask = 0;
 
   noteSent(peer: number, awaitsAck: boolean): void {
@@ -37,17 +37,17 @@ export class WriteAtPeers {
   noteDurable(peer: number): void {
     this.barrierMask &= ~peer;
   }
-  /** These peers no longer count as having it. */
+  /** These peers no longer count as having the write. */
   doubt(peers: number): void {
     this.okMask &= ~peers;
   }
-  /** The peer has forgotten the write with the connection, so a peer ack would name nothing. */
+  /** The peer forgets the write with the connection, so no peer ack is sent to it for this write. */
   noteDisconnected(peer: number, isRetained: boolean): void {
     this.sentMask &= ~peer;
     this.doubt(this.partialMask & peer);
     if (isRetained) this.leftMask |= this.okMask & peer;
   }
-  /** It will not become durable there. */
+  /** The write will not become durable on the peer. */
   giveUp(peer: number): void {
     this.barrierMask &= ~peer;
     this.inSyncMask &= ~peer;

@@ -16,7 +16,7 @@ export type WriteOperation = 'write' | 'discard' | 'zero-out';
 export const NO_DATA = new Uint8Array(0);
 
 /**
- * `restarts`: it is postponed whatever its outcome, since a peer that was to get it never will (retained-writes.ts).
+ * `restarts`: the write is postponed whatever its outcome, since a peer that should get it never will (retained-writes.ts).
  * `postponed`: this attempt is over, and the next begins when it has left the transfer log.
  */
 type WriteStage = 'open' | 'restarts' | 'postponed' | 'completed';
@@ -40,17 +40,17 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
   idHigh = 0;
   submittedAt = 0;
 
-  /** What a resync has brought since to peers that were not sent the write. */
+  /** Blocks that a resync has since copied to peers that were not sent the write. */
   resynced: ResyncedBlocks[] | undefined;
 
-  /** The disk in whose activity log it holds extents until it is retired. */
+  /** The disk in whose activity log the write holds extents until it is retired. */
   backing: BackingDevice | undefined;
   onOwnDisk: 'no' | 'pending' | 'written' = 'no';
 
   error: ErrnoCode = 0;
   /** `data` is retained for a peer that may return without it (retained-data.ts). */
   keeps = false;
-  /** It has completed before, and is being resent. */
+  /** The write has completed before, and is being resent. */
   repeats = false;
 
   // the transfer log
@@ -84,7 +84,7 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
     if (this.completed) throw new Error(`a write that is ${this.stage} cannot enter the stage '${stage}'`);
     this.stage = stage;
   }
-  /** The application may reuse its buffer. */
+  /** Copies the data, so that the application may reuse its buffer. */
   copyData(): void {
     if (this.data.length > 0) this.data = pooledCopy(this.data);
   }
@@ -95,7 +95,7 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
   get bytes(): number {
     return this.sectors * 512;
   }
-  /** What it puts on the network. */
+  /** The sectors of data that the write puts on the network. */
   get payloadSectors(): number {
     return this.operation === 'write' ? this.sectors : 0;
   }
@@ -105,7 +105,7 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
   onDiskDone(error: ErrnoCode): void {
     this.flow.localDone(this, error);
   }
-  /** A new request that takes over the data and the answer, while this one may stay in the transfer log. */
+  /** A new request that takes over the data and the waiter, while this one may stay in the transfer log. */
   successor(waiter = this.waiter): WriteRequest {
     const next = this.copy(waiter);
     this.data = NO_DATA;
@@ -115,9 +115,9 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
     const { flow, device, operation, sector, sectors, data, fua, mayUnmap } = this;
     return new WriteRequest(flow, device, operation, sector, sectors, waiter, data, fua, mayUnmap);
   }
-  /** As a task: answers the application. */
+  /** Runs as a task, and reports the result to the application. */
   run(): void {
-    // It may stay in the transfer log for as long as a slow link takes.
+    // Releases the data: the request may stay in the transfer log for as long as a slow link takes.
     if (!this.keeps) this.data = NO_DATA;
     this.waiter.onIoDone(this.error);
   }

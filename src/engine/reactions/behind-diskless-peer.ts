@@ -1,6 +1,6 @@
 /**
- * A diskless Secondary connects, and has seen a current UUID that we never had. It accepts us only if it knows ours to be older, so we
- * outdate our disk: the vote of a node whose disk has failed could otherwise give us quorum with these data.
+ * A diskless Secondary connects with a current UUID that we never had. It accepts us only if it knows ours to be older, so we outdate our
+ * disk: the vote of a node whose disk has failed could otherwise give us quorum with old data.
  */
 import { DiskState, Role } from '../../control/contract/states';
 import { isUnknownTo } from '../facts/data-trust';

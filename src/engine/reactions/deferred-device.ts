@@ -44,14 +44,14 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
 }
 
 /**
- * An absent peer must not share the UUID of writes that failed for lack of quorum, nor of writes on a disk that failed
- * before the UUID was stored and is back under its Primary. No further write may come that would create one.
+ * Creates the UUID now, since no further write may come to trigger it. An absent peer must not share the UUID of writes that failed for
+ * lack of quorum, nor of writes on a Primary's disk that failed before the UUID was stored and is attached again.
  */
 function createUuidIfNeeded(change: StateChange, { device, old, new: now, peers }: DeviceChange): void {
   if (change.new.role !== Role.Primary || !device.newUuid.isNeeded) return;
   const regained = !old.haveQuorum && now.haveQuorum && device.primaryLostQuorum;
   const cameBack = old.disk < DiskState.Inconsistent && now.disk === DiskState.UpToDate;
-  // The failed disk may have that UUID all the same: a peer that follows from now on must hear of it.
+  // Our failed disk may have stored the unannounced UUID, so a peer that has just become UpToDate must be told of it.
   const hasFollower =
     device.known.unannouncedUuid !== undefined &&
     peers.some((peer) => peer.old.pdsk !== DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate);
@@ -78,7 +78,7 @@ function leaveDisk(node: DeviceChange): void {
   const asksFirst =
     node.new.disk === DiskState.Failed && device.diskOptions?.onIoError === 'call-local-io-error';
   if (!asksFirst) return leave();
-  // The helper must have run before peers learn of it; nothing else may overtake.
+  // The helper must finish before peers learn of the failure, and no other deferred action may overtake it.
   const release = holdDeferred(device.resource);
   runHelper('local-io-error', device, () => {
     leave();

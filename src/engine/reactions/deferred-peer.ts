@@ -114,13 +114,13 @@ export function deferPeerDevice(
   if (isDemotedOutdated(node, peer) && connected()) sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
 }
 
-/** While it was Primary it could get nothing from us. */
+/** A demoted peer with an Outdated disk is offered a resync, which it could not accept while it was Primary. */
 const isDemotedOutdated = (node: DeviceChange, { peerDevice, link, new: now }: PeerDeviceChange): boolean =>
   link.old.peerRole === Role.Primary &&
   link.new.peerRole === Role.Secondary &&
   now.pdsk === DiskState.Outdated &&
   node.new.disk === DiskState.UpToDate &&
-  // Those are resynced (reconcile/due-resyncs.ts).
+  // Bits between equal UUIDs are resynced anyway (reconcile/due-resyncs.ts).
   !(
     outOfSyncBits(peerDevice) > 0 && sameUuid(currentUuidOf(node.device), peerDevice.uuids?.currentUuid ?? 0n)
   );
@@ -135,13 +135,13 @@ const resyncFinished = (peer: PeerDeviceChange): boolean =>
 const becameUnstable = (change: StateChange, node: DeviceChange): boolean =>
   isStable(change, node, 'old') && !isStable(change, node, 'new');
 
-/** a. */
+/** Step 4a. */
 function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   if (peer.new.repl <= Off) return false;
   // All peers learn that we have the source's UUID now.
   if (node.peers.some(resyncFinished)) return true;
   if (peer.old.repl === Off && announcedUuidsChanged(peer.peerDevice)) return true;
-  // We have taken back an unused UUID (uuid/unused-uuids.ts): it would keep the peer's disk from being UpToDate.
+  // We have withdrawn an unused UUID (uuid/unused-uuids.ts), which would keep the peer's disk from becoming UpToDate.
   const { announced, device } = peer.peerDevice;
   const isDemoted = change.old.role === Role.Primary && change.new.role === Role.Secondary;
   if (
@@ -154,7 +154,7 @@ function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDevi
   return isStable(change, node, 'old') !== isStable(change, node, 'new');
 }
 
-/** g. */
+/** Step 4g. */
 function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   const from = peer.old.repl;
   const to = peer.new.repl;
@@ -184,7 +184,7 @@ function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceCha
 const anyPause = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
   peer[side].resyncSuspUser || peer[side].resyncSuspPeer || combinedDependency(peer[side], node[side]);
 
-/** h (first half) and j. */
+/** Steps 4h (first half) and 4j. */
 function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   const running = (repl: ReplicationState): boolean => isRunningSync(repl) || isVerify(repl);
@@ -195,7 +195,7 @@ function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
   if (stopped || pausesChanged || syncsChanged) reconsiderResyncAfter(node.device);
 }
 
-/** k. */
+/** Step 4k. */
 function tellEndOfSync(node: DeviceChange, peer: PeerDeviceChange): void {
   const { device } = node;
   const from = peer.old.repl;
@@ -218,7 +218,7 @@ export function sendStateToAll(node: DeviceChange): void {
   }
 }
 
-/** m. */
+/** Step 4m. */
 function offersResync(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   const wasStable = isStable(change, node, 'old');
   if (!isStable(change, node, 'new')) return false;
@@ -233,7 +233,7 @@ function offersResync(change: StateChange, node: DeviceChange, peer: PeerDeviceC
   );
 }
 
-/** It was to be our source, and had to wait so long that another one has brought us beyond it. */
+/** The peer was our paused sync source, and another source has meanwhile given us a different UUID than it has. */
 function wasPassedBy({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
   const { device, uuids } = peerDevice;
   if (old.repl !== ReplicationState.PausedSyncT || now.repl !== Established || uuids === undefined)
@@ -241,7 +241,7 @@ function wasPassedBy({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
   return !sameUuid(uuids.currentUuid, currentUuidOf(device));
 }
 
-/** n, without the relabelling of engine.md 4.5. */
+/** Step 4n, without the relabelling of engine.md 4.5. */
 function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): void {
   const { device } = node;
   if (!device.newUuid.isNeeded) return;
@@ -253,7 +253,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
     node.old.disk > DiskState.Failed &&
     node.new.disk === DiskState.Failed &&
     change.new.role === Role.Primary;
-  // Writes that the peer no longer gets would complete, and no further write may come that creates the UUID.
+  // Writes in flight would complete without the peer, and there may be no later write to trigger the new UUID.
   const { Detaching, Diskless, UpToDate } = DiskState;
   const peerLeft =
     (peer.old.pdsk === UpToDate || peer.old.pdsk === Detaching) &&
@@ -262,7 +262,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
   if (peerFailed || ownFailed || peerLeft) createNeededUuid(device);
 }
 
-/** o. */
+/** Step 4o. */
 function startRunning(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   const from = peer.old.repl;

@@ -41,7 +41,7 @@ export function runDeferred(change: StateChange): void {
 /** Steps 2 and 3. */
 function firstPass(change: StateChange): PeerOutlook {
   const outlook: PeerOutlook = { tellOthers: new Set(), healed: false, lostData: false };
-  // The peer that skipped the initial sync: the others are told, and so is everybody about the volumes that follow.
+  // The peer with which the initial sync was skipped. All other peers are sent our state, for this volume and the following ones.
   let skipped: PeerDeviceChange | undefined;
   for (const node of change.devices) {
     for (const peer of node.peers) {

@@ -17,7 +17,7 @@ export function resumeAfterFencing(connection: Connection): void {
     createNeededUuids(resource, clear);
   } else if (peerDevices.every(({ now }) => now.repl >= ReplicationState.Established)) {
     for (const { device, now } of peerDevices) {
-      // A volume that does not get the next write stays behind, though its host is back.
+      // A volume whose peer disk will not get the next write still needs its new UUID, although the peer is back.
       if (now.pdsk <= DiskState.Outdated) continue;
       withdrawNeededUuid(device);
       resource.host.actions.newCurrentUuidSettled(device);

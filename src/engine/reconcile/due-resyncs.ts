@@ -1,6 +1,6 @@
 /**
- * Which resyncs are due that no handshake has started? A pure function of the committed state, the UUIDs and the bitmap, so it does not
- * matter what has led there. Peers offer a resync when they become stable (engine.md 5.11), but only once, and never within one current UUID.
+ * The resyncs that are due although no handshake has started them. A pure function of the committed state, the UUIDs and the bitmap, so the
+ * history does not matter. Peers offer a resync when they become stable (engine.md 5.11), but only once, and never with equal UUIDs.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -20,27 +20,27 @@ export interface DueResync {
     /** Both have the same current UUID, and the out-of-sync bits of both sides say what differs. */
     | 'bits-as-source'
     | 'bits-as-target'
-    /** The same for a disk below UpToDate, even without bits: the end of that resync raises it. */
+    /** The same for a disk below UpToDate, even without bits: the end of that resync makes it UpToDate. */
     | 'catch-up'
     /** The peer has a later UUID: both compare again. */
     | 'compare'
     /** Our disk is Inconsistent, or behind a diskless Primary: the best of the UpToDate peers is asked. */
     | 'find-source'
-    /** No disk is UpToDate, and a diskless Primary works on our UUID: their handshake raises our disk, if it lacks nothing. */
+    /** No disk is UpToDate, and a diskless Primary exposes our UUID: a new handshake makes our disk UpToDate, if it lacks nothing. */
     | 'reconnect';
-  /** Milliseconds for which it has to be due, since others may make it needless. Infinity: something else has to end first. */
+  /** Milliseconds for which the resync must stay due, since other nodes may make it needless. Infinity: something else has to end first. */
   readonly patience: number;
 }
 
 const { Inconsistent, Outdated, Consistent, UpToDate } = DiskState;
 const PATIENCE = 1000;
-/** A Consistent or Outdated disk is usually raised without a resync. */
+/** A Consistent or Outdated disk usually becomes UpToDate without a resync. */
 const PATIENCE_OF_CONSISTENT = 10_000;
 /** Under a diskless Primary no peer offers a resync. */
 const PATIENCE_WITHOUT_OFFER = 100;
 /**
- * What peers have said of their bits for us may be out of date, and three may wait for each other in a ring: nobody
- * waits for ever.
+ * Milliseconds, per node id, that a node waits for others to resync first. The wait is limited because the peers' reports of their bits may
+ * be out of date, and three nodes may wait for each other in a ring.
  */
 const TURN = 3000;
 
@@ -54,7 +54,7 @@ export const dueResyncs = (device: Device): DueResync[] => [
 function dueByBits(peer: PeerDevice): DueResync[] {
   const side = sideInResync(peer);
   const { device, resource } = peer;
-  // What we hold is about to be replaced.
+  // As a sync target, our data are about to be replaced.
   if (side === undefined || device.peerDevices.some(({ now }) => isOrBecomesSyncTarget(now.repl))) return [];
   const turn = isPrimaryFirst(peer) || isThirdNodeFirst(peer) ? TURN * (1 + resource.nodeId) : 0;
   const waits = hasReconcileHold(device) || awaitsPeerAcks(resource) || needsOneTargetAtATime(device);
@@ -80,7 +80,7 @@ function sideInResync(peer: PeerDevice): 'source' | 'target' | undefined {
   return isPeerPrimary || (!isPrimary && whoLacksWrites(peer) === 'we') ? 'target' : 'source';
 }
 
-/** A target does not count as a copy. */
+/** Sync targets do not count as copies, so with `quorum-minimum-redundancy` only one peer is resynced at a time. */
 const needsOneTargetAtATime = ({ resource, peerDevices }: Device): boolean =>
   resource.requiresCopies &&
   peerDevices.some(
@@ -93,14 +93,14 @@ const awaitsPeerAcks = ({ connections }: Resource): boolean =>
     io.unacked.all().some(({ finished, holdsExtents }) => finished && !holdsExtents),
   );
 
-/** We are about to become a Primary's target. Two targets at a time would cost it its quorum. */
+/** We are about to become a Primary's sync target. Two targets at a time would cost that Primary its quorum. */
 const isPrimaryFirst = (peer: PeerDevice): boolean =>
   peer.device.peerDevices.some(
     (other) =>
       other !== peer && other.connection.now.peerRole === Role.Primary && sideInResync(other) !== undefined,
   );
 
-/** A third node has bits for us, and may replace what we would pass on. Of two that have bits for each other the lower id begins. */
+/** A third node has bits for us, and may replace the blocks that we would pass on. If both have bits, the lower node id begins. */
 const isThirdNodeFirst = (peer: PeerDevice): boolean =>
   peer.device.peerDevices.some(
     (other) =>
@@ -138,14 +138,14 @@ function dueByDisks(device: Device): DueResync[] {
   return due('catch-up', sources.find(hasOurUuid), patience);
 }
 
-/** A resync from here that is paused may be waiting for this very disk. */
+/** No resync is running. A paused one with us as source does not count: it may be waiting for our disk to become UpToDate. */
 const bringsNothing = ({ now: { repl } }: PeerDevice): boolean =>
   repl <= ReplicationState.Established || repl === ReplicationState.PausedSyncS;
 
 const isDisklessPrimary = ({ connection, now }: PeerDevice): boolean =>
   connection.now.peerRole === Role.Primary && now.pdsk === DiskState.Diskless;
 
-/** Under fencing a lost connection would cost us the host. */
+/** Not under fencing, where dropping the connection would get this host fenced. */
 const waitsForOurData = (peer: PeerDevice): boolean =>
   isDisklessPrimary(peer) && hasOurUuid(peer) && peer.connection.options.fencing === 'dont-care';
 

@@ -1,6 +1,6 @@
 /**
- * Two ways to disks that are all Outdated and have every write. A Primary without a disk outdates the disks that it leaves, and may return as
- * a Secondary, as after a reload that lost its power. And a disk that fails stores Outdated if another is UpToDate, which may fail at the same moment.
+ * Makes disks UpToDate that are all Outdated but have every write. That happens when a diskless Primary outdates the disks that it leaves
+ * and returns as a Secondary (power lost in a reload), or when two disks fail together, each storing Outdated as the other was UpToDate.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
@@ -15,12 +15,12 @@ export function raiseNewestData(device: Device): void {
   changeState(device.resource, { tag: 'newest-data' }, () => void raiseDisk(device, 'diskless-primary'));
 }
 
-/** All nodes are here, and all disks are equal. */
+/** All nodes are connected, and all disks are equal. */
 function hasNewestData(device: Device): boolean {
   const { now, resource, peerDevices, known } = device;
   if (now.disk !== DiskState.Outdated || resource.now.role !== Role.Secondary) return false;
   if (!resource.usesQuorum || !peerDevices.every(agrees)) return false;
-  // A blank disk may have replaced the only one with newer data. Then only a diskless Primary's memory tells.
+  // A blank disk may have replaced the only one with newer data. Then only the UUID that a diskless Primary remembers is evidence.
   const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
   const hasSeenIt = [known.lastDiskUuid, known.followedUuid].some((uuid) =>
     sameUuid(uuid, currentUuidOf(device)),

@@ -1,4 +1,4 @@
-/** Starts each resync that has been due for long enough (due-resyncs.ts). Nobody has to remember to try again: what stays due is tried again. */
+/** Starts each resync that has been due for long enough (due-resyncs.ts). One that stays due is retried, so no caller has to do that. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -14,7 +14,7 @@ import { agreeOnResync } from '../twopc/agree-on-resync';
 import { type DueResync, dueResyncs } from './due-resyncs';
 import { raiseNewestData } from './newest-data';
 
-/** Milliseconds between two looks while anything is due, and at least between two tries. */
+/** Milliseconds between two checks while any resync is due, and the minimum between two tries. */
 const LOOK = 1000;
 
 interface Waiting {
