@@ -1,12 +1,12 @@
 /**
- * What comes from the peer's address, until its first packet is here. The first packets of all streams are waited for at
- * once: one that says nothing holds up nobody, and goes when there are too many or after a while.
+ * Streams accepted from the peer's address, until their initial packet arrives. All are waited for at once, so a silent one delays no
+ * other; it is closed after a timeout, or when there are too many.
  */
 import { CHUNK_HEADER_BYTES, writeChunkHeader } from '../../wire/chunks';
 import { HeldStream } from '../model/held-stream';
 import { type ByteStream, type Path, type Scheduler, type TimerHandle } from '../ports';
 
-/** Two turns' worth of what a listener accepts at once: the peer's packet is read before its stream is the oldest. */
+/** Twice what a listener accepts in one event-loop iteration, so the peer's packet is read before its stream is the oldest. */
 const MOST = 128;
 
 export type StreamKind = 'data' | 'control';
@@ -39,11 +39,11 @@ export interface ArrivedStream {
   readonly kind: StreamKind;
 }
 export interface ArrivalWaiter {
-  /** There is one to take. */
+  /** A stream is ready to be taken. */
   onArrived(): void;
-  /** One was closed before it said what it is, or is not DRBD's. */
+  /** A stream was closed before its initial packet, or is not DRBD's. */
   onNotArrived(): void;
-  /** One is DRBD's, but with another value of load-balance-paths. `onNotArrived` follows. */
+  /** A stream is DRBD's, but with another value of load-balance-paths. `onNotArrived` follows. */
   onOtherFraming(): void;
 }
 
@@ -69,7 +69,7 @@ export class ArrivingStreams {
     this.silent.set(held, this.scheduler.after(this.patience, { onTimer: () => this.drop(held) }));
     held.awaitFirstPacket((first) => this.onFirstBytes(held, first));
   }
-  /** Among those to take. */
+  /** Among the streams that are ready to be taken. */
   get hasOpenStream(): boolean {
     return this.arrived.some(({ held }) => !held.closed);
   }

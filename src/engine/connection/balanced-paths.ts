@@ -116,7 +116,7 @@ export class BalancedPaths {
       path,
     });
   }
-  /** Each node may have had another path first. Only one of them may break ties, so that of the lower node id counts. */
+  /** The nodes may have started with different paths. Exactly one may break ties, so the first path of the lower node id counts. */
   private agreeOn(peersFirst: Path): void {
     const { connection } = this;
     const state = this.states.get(peersFirst);

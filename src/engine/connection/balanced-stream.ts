@@ -15,7 +15,7 @@ import {
 
 /** Bytes that go over one path before the next is chosen. */
 const QUANTUM = 64 * 1024;
-/** So much that has come before its turn is kept for each socket; then the socket is not read. */
+/** Limits for data that arrive out of order on one socket; beyond them the socket is not read. */
 const MOST_EARLY_BYTES = 4 << 20;
 const MOST_EARLY_PIECES = 16 * 1024;
 
@@ -25,7 +25,7 @@ class Flow {
   readonly pieces: ChunkPiece[] = [];
   earlyBytes = 0;
   ended = false;
-  /** Its path was deleted: it is still read, since the peer may go on using it. */
+  /** The socket's path was deleted. It is still read, since the peer may keep using it. */
   retired = false;
   constructor(readonly held: HeldStream) {}
 }
@@ -155,7 +155,7 @@ export class BalancedStream implements ByteStream {
     this.delivering = false;
     if (this.closed) return;
     this.regulate();
-    // A socket's numbers only grow, so one that is past the expected chunk will never bring it.
+    // Sequence numbers only grow, so a chunk older than the expected one can never be delivered.
     if (this.flows.some(({ pieces: [next] }) => next && ((next.sequence - this.expected) | 0) < 0))
       this.failure ??= Errno.EIO;
     if (this.paused || this.receiver === undefined) return;
@@ -218,7 +218,7 @@ export class BalancedStream implements ByteStream {
     this.receiver = undefined;
     this.graceTimer?.cancel();
     for (const { held } of this.flows) {
-      // What still comes is dropped, so that the end of each socket is seen.
+      // Further data are read and dropped, so that the end of each socket is seen.
       if (how === 'end') {
         held.stream.setReceiver(NOBODY);
         held.stream.resumeReading();

@@ -87,7 +87,7 @@ function afterFailure(connection: Connection, code: number): void {
   else if (refused || code === StateCode.HandshakeDisconnect)
     noteRefusal(connection, { kind: 'refused-by-peer' });
   if (code === StateCode.HandshakeRetry || (refused && retry)) {
-    // A handshake is repeated for many reasons. One that found newer data has demoted us already (state/force-secondary.ts).
+    // A handshake is retried for many reasons. One that found newer data has already demoted us (state/force-secondary.ts).
     if (forceSecondary && refused) demoteForNewerData(connection);
     // Most often a resync with a third node has just changed a UUID, and the next try succeeds.
     const isFirst = code === StateCode.HandshakeRetry && connection.link.repeatedHandshakes++ === 0;

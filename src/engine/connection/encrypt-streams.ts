@@ -1,4 +1,4 @@
-/** TLS for both streams of a connection before anything but the initial packets is said (wire-protocol.md 4.5). */
+/** Starts TLS on both streams of a connection, right after the initial packets (wire-protocol.md 4.5). */
 import { HeldStream } from '../model/held-stream';
 import { type Connection } from '../model/objects';
 import { type EstablishedStreams } from './establish-streams';

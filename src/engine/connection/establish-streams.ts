@@ -158,7 +158,7 @@ export class EstablishStreams implements ConnectWaiter {
       this.connection.options,
     );
   }
-  /** With both streams in hand: wait a little, then see whether the peer kept them too; else accept. */
+  /** With both streams: wait a little, then check that the peer kept them too. Otherwise accept further streams. */
   private afterStep(): void {
     if (this.held.data !== undefined && this.held.control !== undefined) this.waitForCrossing();
     else this.waitForIncoming();
@@ -174,7 +174,7 @@ export class EstablishStreams implements ConnectWaiter {
         this.waiter.onEstablished({ data, control, path: data.path });
         return;
       }
-      // Through a forwarded port every connect succeeds, also when the peer has both streams and listens no more.
+      // Through a forwarded port every connect succeeds, even when the peer has both streams and no longer listens.
       if (this.arriving.hasOpenStream) this.waitForIncoming();
       else this.tryConnect();
     });
@@ -234,7 +234,7 @@ export class EstablishStreams implements ConnectWaiter {
     this.waiter.onCannotEstablish(`listen: ${error}`);
   }
 
-  // --- small things
+  // --- helpers
 
   private enter(stage: typeof this.stage): void {
     if (this.stage !== 'stopped') this.stage = stage;

@@ -1,4 +1,4 @@
-/** A state from a peer that we are Behind (engine.md 10.9). */
+/** Handles a P_STATE from the peer while our replication state is Behind (engine.md 10.9). */
 import { ReplicationState } from '../../control/contract/states';
 import { catchUpFromBehind } from '../data/congestion/behind';
 import { logLine } from '../model/object-log';

@@ -1,4 +1,4 @@
-/** What this side of the engine does with each packet: handshake, transactions, pings. The data path has its own. */
+/** The handlers of the packets for handshake, transactions and pings. The data path has its own. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { type PacketName } from '../../wire/packet-table';
@@ -42,7 +42,7 @@ function receiveProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'>)
   return onProtocol(connection, packet) === 'go-on' ? 'ok' : giveUp(connection);
 }
 
-/** The peer has decided that connecting makes no sense (engine.md 5.4). */
+/** The peer has refused the connection for good (engine.md 5.4). */
 function receiveDisconnect(connection: Connection): HandlerResult {
   noteRefusal(connection, { kind: 'refused-by-peer' });
   const code = changeState(connection.resource, { tag: 'receive-disconnect', hard: true }, () => {
@@ -131,7 +131,7 @@ const volumeHandlers: readonly [PacketName, VolumeHandler][] = [
   onVolume('P_ENABLE_REPLICATION', receiveReplication),
 ];
 
-/** The replication state a bitmap is for becomes visible when the disk is attached for good: until then it waits. */
+/** A bitmap waits while our disk is Negotiating: the replication state that it belongs to is entered only when the attach ends. */
 function afterNegotiation(handle: VolumeHandler): VolumeHandler {
   return (peerDevice, reader) => {
     const { device, connection, resource } = peerDevice;

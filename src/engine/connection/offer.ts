@@ -4,13 +4,13 @@ import { type Connection } from '../model/objects';
 
 const FEATURES_84 = FEATURE.TRIM | FEATURE.THIN_RESYNC | FEATURE.WSAME | FEATURE.WZEROES;
 
-/** Those of the last release with this protocol. */
+/** The features of the last DRBD release with this protocol. */
 const featuresOf = (protocol: number): number =>
   protocol > PROTOCOL_84_MAX ? OFFER.features : protocol === PROTOCOL_84_MAX ? FEATURES_84 : 0;
 
 /**
- * A resync without replication saves bandwidth on a long link, so it is offered under protocol A. With a third node the target would
- * have to agree with several peers on when replication is back, and there it is not offered.
+ * A resync without replication saves bandwidth on a long link, so it is offered under protocol A. Not with a third node: the target would
+ * have to agree with several peers on when replication resumes.
  */
 export function offerTo({ options, peerDevices, resource }: Connection): ProtocolOffer {
   const { protocolMax } = resource.host.settings;

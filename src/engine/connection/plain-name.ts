@@ -1,5 +1,5 @@
 /**
- * A name that a peer has sent, as it may be logged, shown on a terminal and sent again: not longer, and with a question mark
- * for all that is not plain ASCII, which could be a terminal's command or another line of the log.
+ * Makes a name from a peer safe to log, display and send again. Every character that is not printable ASCII, and could be a terminal escape
+ * or start another log line, becomes a question mark, so the name gets no longer.
  */
 export const plainName = (name: string): string => name.replace(/[^ -~]/g, '?');

@@ -22,7 +22,7 @@ import { reconnect } from './drop-connection';
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
   const { sizes, device } = peerDevice;
   const { diskSize, userSize, currentSize } = packet;
-  // Of an attempt to connect that was turned down: they come again with the next one.
+  // Sizes from an aborted attempt to connect are ignored: they come again with the next one.
   if (peerDevice.connection.now.cstate < ConnectionState.Connected && !peerDevice.inHandshake) return 'ok';
   if ((diskSize > 0 && currentSize > diskSize) || (userSize > 0 && currentSize > userSize)) {
     return refuse(peerDevice, 'Peer sent bogus sizes, disconnecting');
@@ -42,20 +42,20 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   return awaitsUuids(peerDevice) ? 'ok' : checkClaim(peerDevice, told, peerDevice.uuids?.currentUuid ?? 0n);
 }
 
-/** The peer has a size for which we have room, and other hosts have not as far as we know. */
+/** The peer uses a size that fits our disk, but exceeds what we know the other nodes to hold. */
 const claimsMore = ({ device, sizes }: PeerDevice): boolean =>
   sizes.dSize > 0 && determineSize(device, false, sizes.cSize) > determineSize(device);
 /** A peer that connects or attaches sends its UUIDs after its sizes. */
 const awaitsUuids = ({ inHandshake, session, now }: PeerDevice): boolean =>
   inHandshake ? !session.uuidsReceived : now.pdsk <= DiskState.Negotiating || now.pdsk === DiskState.DUnknown;
 
-/** The peer's UUIDs have come, `currentUuid` among them. */
+/** Called when the peer's UUIDs have arrived, `currentUuid` among them. */
 export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint): HandlerResult {
   const isPostponed = tellsItsSize(peerDevice) && awaitsUuids(peerDevice) && claimsMore(peerDevice);
   return isPostponed ? checkClaim(peerDevice, 0, currentUuid) : 'ok';
 }
 
-/** A blank disk has agreed on its size with nobody: it is merely that large. */
+/** A blank disk's size was agreed with no node, so it does not make the device grow. */
 function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
   if (!sameUuid(currentUuid, UUID_JUST_CREATED)) return adoptWithDisk(peerDevice, told);
   peerDevice.sizes.cSize = determineSize(peerDevice.device);
@@ -64,7 +64,7 @@ function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): 
   return result;
 }
 
-/** It need not see the host with the smallest disk. */
+/** Tells the peer to use at most our size: it may not be connected to the node with the smallest disk. */
 function holdToOurSize(peerDevice: PeerDevice): void {
   const { device, sizes } = peerDevice;
   sizes.cSize = Math.min(sizes.cSize, device.size);
@@ -77,7 +77,7 @@ function passOnSmallerSize(from: PeerDevice): void {
       holdToOurSize(other);
 }
 
-/** Another peer works with data beyond `size`, which we are to get. */
+/** Another peer has data beyond `size`, which we are to get by resync. */
 const cutsOffOthers = (peerDevice: PeerDevice, size: number): boolean =>
   peerDevice.device.peerDevices.some(
     (other) =>
@@ -87,7 +87,7 @@ const cutsOffOthers = (peerDevice: PeerDevice, size: number): boolean =>
       other.sizes.cSize > size,
   );
 
-/** In a connect transaction it is voted down; otherwise the connection is dropped. */
+/** In a connect transaction the connect is refused; otherwise the connection is dropped. */
 function refuse(peerDevice: PeerDevice, text: string): HandlerResult {
   if (peerDevice.inHandshake) {
     logLine(peerDevice, 'error', text);
@@ -123,7 +123,7 @@ function adoptUserSize({ device, sizes, inHandshake }: PeerDevice): void {
   changeOptionsOfDisk(device, { size });
 }
 
-/** `told`: the size that the peer had when it told of it last, 0 = never. */
+/** `told`: the size in the peer's previous P_SIZES; 0 = there was none. */
 function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const { device, sizes, now } = peerDevice;
   const size = determineSize(device, false, sizes.dSize > 0 ? sizes.cSize : 0);
@@ -160,25 +160,25 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
     if (sizes.dSize > 0) expectNewStorage(peerDevice, Math.min(known, sizes.cSize));
   } else if (known > 0 && size > known) {
     persistSize(device);
-    // It may attach a disk and know the size from before: what follows, a bitmap above all, is of the new one.
+    // The peer may be attaching a disk with the old size, and what follows, above all a bitmap, has the new one.
     if (sizes.cSize !== size) sendSizes(peerDevice, 0);
     syncGrown(peerDevice);
   } else if (told > 0 && told < size && sizes.cSize === size) syncGrown(peerDevice);
-  // Its disk comes back with the size from before the others grew.
+  // The peer's disk returns with the size from before the others grew.
   else if (sizes.cSize < size && sizes.dSize >= size) sendSizes(peerDevice, 0);
   if (known === 0 || size <= known) return 'ok';
-  // It may not know all the others as we do, and has been told the size from before: bitmaps must be of one length.
+  // The peer was sent our old size, and may not know all other nodes as we do: both bitmaps must have the same length.
   if (peerDevice.inHandshake && hasThirdNode(peerDevice)) sendSizes(peerDevice, 0);
   tellOthers(peerDevice, known);
   return exchangesBitmaps(peerDevice) ? connectAgain(peerDevice) : 'ok';
 }
 /**
- * A disk that is worse than the peer's gets the new storage with all else that it lacks. As a source it would make the
- * peer wait, and three such disks could deadlock beside an UpToDate one that has everything.
+ * A disk that is worse than the peer's gets the new storage with the rest of its resync. As a source it would make the peer wait, and three
+ * such disks could deadlock beside an UpToDate one that has all data.
  */
 const mayLead = ({ device, now }: PeerDevice): boolean => device.now.disk >= now.pdsk;
 
-/** While a disk is being attached nothing can be synced: then when it is there. */
+/** While a disk is Negotiating no resync can start, so it is postponed until the attach ends. */
 function syncGrown(peerDevice: PeerDevice): void {
   const { device, now } = peerDevice;
   const { Negotiating } = DiskState;
@@ -186,7 +186,7 @@ function syncGrown(peerDevice: PeerDevice): void {
   else if (mayLead(peerDevice)) syncNewStorage(peerDevice);
 }
 
-/** Peers that were here before learn of the new storage before anything is written there, and get what it holds. */
+/** The other peers learn the new size before anything is written to the new storage, and get it resynced. */
 function tellOthers(peerDevice: PeerDevice, known: number): void {
   const { device } = peerDevice;
   for (const other of device.peerDevices) {
@@ -202,13 +202,13 @@ function tellOthers(peerDevice: PeerDevice, known: number): void {
   }
 }
 
-/** The bitmap of one of both is on its way, and as long as the device was. */
+/** A bitmap with the old size is in transit, in one direction or the other. */
 function connectAgain({ connection }: PeerDevice): HandlerResult {
   logLine(connection, 'info', 'The size changed during a bitmap exchange, connecting again.');
   return reconnect(connection);
 }
 
-/** Another disk is there that could not hold this much: the peer will have to do with less when those two meet. */
+/** Another connected disk is too small for `size`: the peer will have to shrink when those two connect. */
 function hasSmallerPeer(peerDevice: PeerDevice, size: number): boolean {
   return peerDevice.device.peerDevices.some(
     ({ now, sizes }) => now.pdsk > DiskState.Diskless && sizes.maxSize > 0 && sizes.maxSize < size,
@@ -221,7 +221,7 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   if (size === 0 || size === device.size) return 'ok';
   const fromDiskless = sizes.dSize === 0;
   if (device.size > 0 && (fromDiskless || hasSmallerPeer(peerDevice, size))) return 'ok';
-  // Its disk was away while the device grew, and follows when it meets another disk.
+  // The peer's disk was absent while the device grew, and grows when it connects to another disk.
   const canFollow = device.size > size && sizes.dSize >= device.size;
   if (canFollow && !peerDevice.inHandshake) return 'ok';
   if (device.size > size && resource.now.role === Role.Primary) {
@@ -236,7 +236,7 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   return 'ok';
 }
 
-/** The device has another size from now on; new blocks of a disk count as out of sync. */
+/** Sets the device's new size; blocks that a disk gains are set out of sync. */
 export function resize(device: Device, size: number): void {
   const { host } = device.resource;
   device.backing?.resizeBitmap(size, size > device.size || device.size === 0);

@@ -39,10 +39,10 @@ import { answerNewVolume } from './added-volume';
 import { giveUp, reconnect } from './drop-connection';
 import { followFromBehind } from './follow-from-behind';
 
-/** The peer's announcement, in our names. */
+/** The peer's state word, decoded. */
 export interface PeerState {
   readonly role: Role;
-  /** Its combined connection state. */
+  /** The peer's connection or replication state, which share one field. */
   readonly conn: number;
   readonly disk: DiskState;
   readonly quorum: boolean;
@@ -83,7 +83,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (announced.disk > DiskState.Diskless && !peerDevice.options.bitmap)
     return refuseClientWithDisk(peerDevice, announced.disk);
   if (contradictsUs(peerDevice, announced)) {
-    // The UUIDs that each side compared had crossed on the way: a new handshake looks at the same ones.
+    // The UUIDs that each side compared crossed in transit; in a new handshake both compare the same ones.
     logLine(peerDevice, 'warning', 'Both sides are at the same end of a resync, connecting again.');
     return reconnect(connection);
   }
@@ -125,7 +125,7 @@ export function refuseClientWithDisk(peerDevice: PeerDevice, disk: DiskState): H
   return giveUp(peerDevice.connection);
 }
 
-/** Both wait for the same half of a bitmap exchange, or have taken each other's bitmap for the answer to their own. */
+/** Both sides wait in the same bitmap exchange state, or each took the other's bitmap as the reply to its own and became source. */
 const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
   conn === now.repl && (isBitmapExchange(conn) || conn === ReplicationState.SyncSource);
 
@@ -142,8 +142,8 @@ const crossedSkippedSync = (
   reportedUuid.uuid === UUID_JUST_CREATED;
 
 /**
- * The peer attaches its disk and compares it with ours (2.7 step 4d). It gets its answer when it says so itself, not at the
- * commit: the kernel module commits after its peers, overlooks what comes before that, and would wait for ever.
+ * Answers a peer that attaches its disk and compares it with ours (2.7 step 4d). The answer is sent when it reports Negotiating, not at the
+ * commit: a kernel module commits after its peers, ignores what arrives before that, and would wait forever.
  */
 function answerAttach(peerDevice: PeerDevice, announced: PeerState): void {
   const { Negotiating } = DiskState;
@@ -153,7 +153,7 @@ function answerAttach(peerDevice: PeerDevice, announced: PeerState): void {
   sendState(peerDevice);
 }
 
-/** A disk that is being attached over there counts as what it will be (5.6 step 2). */
+/** A peer's Negotiating disk counts as Consistent or Inconsistent, as its UUID flags say (5.6 step 2). */
 export function settleNegotiating(peerDevice: PeerDevice, announced: PeerState): PeerState {
   if (announced.disk !== DiskState.Negotiating) return announced;
   const inconsistent = peerSays(peerDevice, UUID_FLAG.INCONSISTENT);
@@ -186,8 +186,7 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
   if (now.repl !== ReplicationState.VerifyT || state.conn !== ReplicationState.Established) return false;
   noteReportedReplication(peerDevice, state.conn);
   verifyTargetOf(peerDevice)?.peerFinished();
-  // If either disk was not UpToDate, or no longer is, the state means more than that. An Outdated kernel module
-  // verifies for ever.
+  // If either disk was not UpToDate, or no longer is, the state has to be processed further. An Outdated kernel module verifies forever.
   return [device.now.disk, now.pdsk, state.disk].every((disk) => disk === DiskState.UpToDate);
 }
 
@@ -254,23 +253,23 @@ function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting
   if (connecting || peerDevice.session.considerResync) return true;
   const established = now.repl === ReplicationState.Established;
   const { conn } = announced;
-  // What it says late of a start that we know of may be over for us: another source was faster.
+  // A late report of a full sync that we started too is ignored: another source may have finished it for us already.
   if (established && isStartingSync(conn) && !peerDevice.session.startUnanswered) return true;
-  // The answer to an attach that is over, since we have connected to our source meanwhile.
+  // The answer to our attach, which has already ended because we connected to our sync source meanwhile.
   if (established && peerDevice.session.attachAnswer === 'awaited') return true;
   const crashed = peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY);
-  // A state that was sent before our resync began comes late, or says what both sides decided on in the handshake: what
-  // it asks for is under way.
+  // A state that was sent before our resync began may arrive late, or repeat what both sides decided in the handshake. The resync that it
+  // asks for is then already running.
   const underWay = isSync(now.repl) || now.repl === ReplicationState.WFBitMapS;
   if (conn === ReplicationState.WFBitMapT && crashed && !underWay) return true;
   if (!established) return now.repl === ReplicationState.Off;
   if (device.now.disk === DiskState.Negotiating || announced.disk === DiskState.Negotiating) return true;
-  // Both attached at the same moment: neither had anybody to negotiate with.
+  // Both attached at the same moment, so neither had a disk to negotiate with.
   return now.pdsk === DiskState.Diskless;
 }
 
 function refusal(peerDevice: PeerDevice, announced: PeerState, kind: Refused, attach: boolean): Staged {
-  // The peer that attaches may have come to a result, and would wait for us.
+  // An attaching peer may have reached a result and would wait for us, so a retry has to reconnect.
   if (!attach || (kind === 'retry' && peerDevice.device.now.disk !== DiskState.Negotiating)) return kind;
   if (peerDevice.device.now.disk === DiskState.Negotiating) noteAttachAnswer(peerDevice, 'no-result');
   return {
@@ -281,7 +280,7 @@ function refusal(peerDevice: PeerDevice, announced: PeerState, kind: Refused, at
   };
 }
 
-/** Inside the connect transaction: kept until its commit (5.4). */
+/** Inside the connect transaction the result is staged until the commit (5.4). */
 function stage(peerDevice: PeerDevice, staged: Staged): HandlerResult {
   const { resource } = peerDevice;
   noteHandshakeResult(peerDevice, staged === 'dry-run' ? 'disconnect' : staged);
@@ -305,7 +304,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   };
   const isBehind = staged.pdsk === DiskState.Outdated || staged.pdsk === DiskState.Inconsistent;
   if (isBehind && peerDevice.now.pdsk === DiskState.UpToDate) resource.host.settings.onPeerAway?.(connection);
-  // That the peer has lost its disk or its quorum is a fact, also if it costs us quorum or the last access to data.
+  // The peer's loss of its disk or its quorum cannot be refused, even if it costs us quorum or our last access to data.
   const verdict = changeState(resource, { prepare: true, forceRecalc }, edit);
   const hard = verdict === StateCode.NoQuorum || verdict === StateCode.NoUpToDateDisk;
   const code = changeState(resource, { tag: 'peer-state', verbose: true, hard, forceRecalc }, edit);

@@ -1,6 +1,4 @@
-/**
- * The life of a connection's streams: establishing, agreeing, receiving, cleaning up, again (engine.md 5.1-5.3, 6.1).
- */
+/** The life cycle of a connection's streams: establish, agree, receive, clean up, and start again (engine.md 5.1-5.3, 6.1). */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState } from '../../control/contract/states';
 import { describeFault } from '../../wire/fault';
@@ -48,7 +46,7 @@ import { IncomingStreams } from './incoming-streams';
 import { watchSending } from './send-stall';
 import { tuneStreams } from './tune-streams';
 
-/** After a handshake that may be tried again, milliseconds. */
+/** Milliseconds before a failed handshake is tried again. */
 const RETRY_PAUSE = 1000;
 const FOR_PEERS_DECISION = 10_000;
 
@@ -151,7 +149,7 @@ export class Receiver {
     this.host.ports.log.write(level, line);
   }
 
-  /** The state has left Connecting/Connected (or is to): wind up, then go where the state says. */
+  /** The state has left Connecting/Connected, or is about to: cleans up, then goes StandAlone or connects again as the state says. */
   cleanUp(connection: Connection): void {
     const { link } = connection;
     if (link.phase === 'cleanup') return;
@@ -189,7 +187,7 @@ export class Receiver {
   private closeStreams(connection: Connection): void {
     const { link, now } = connection;
     if (now.cstate !== ConnectionState.Disconnecting) link.close();
-    // DRBD 8.4 is told no reason. It finds the same one in our packets, unless the end of the control stream stops it first.
+    // DRBD 8.4 is sent no reason. It finds the same one in our packets, unless the end of the control stream stops it first.
     else if (isComparing84(connection))
       this.host.ports.scheduler.after(FOR_PEERS_DECISION, { onTimer: link.closeDataFirst() });
     else link.closeGently();
@@ -333,12 +331,12 @@ export class Receiver {
   }
   private onControlClosed(connection: Connection): void {
     if (connection.link.phase !== 'running') return this.retry(connection);
-    // The verdict on the disconnect is still in the data stream, or its end is.
+    // The data stream still holds the verdict on the disconnect, or its own end.
     if (connection.link.expectsEnd) return;
     logLine(connection, 'warning', 'meta connection shut down by peer.');
     if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerAway?.(connection);
     const fail = (): void => this.fail(connection, ConnectionState.NetworkFailure);
-    // We have refused it: its request not to try again may be in the data stream.
+    // We have refused the peer, and its P_DISCONNECT may still be in the data stream.
     if (connection.refusal !== undefined && connection.now.cstate === ConnectionState.Connecting)
       this.limitDataWait(connection, connection.options.pingTimeout * 100, fail);
     else fail();
@@ -411,7 +409,7 @@ export class Receiver {
     link.phase = 'running';
 
     sendProtocol(connection);
-    // The hosts of a cluster connect one after the other: the states come when it is this connection's turn.
+    // The nodes of a cluster connect one after the other, so the wait for the states grows with the number of connections.
     const turns = connection.resource.connections.length;
     this.limitDataWait(connection, connection.options.pingTimeout * 10 * 100 * turns, () => {
       if (connection.now.cstate === ConnectionState.Connected) return;

@@ -1,4 +1,4 @@
-/** Streams that take nothing any more (engine.md 6.3, "Data send"). */
+/** Detects streams that no longer accept data (engine.md 6.3, "Data send"). */
 import { ConnectionState } from '../../control/contract/states';
 import { logLine } from '../model/object-log';
 import { type Connection } from '../model/objects';
@@ -6,7 +6,7 @@ import { type StreamLevel } from '../model/peer-link';
 import { requestPing } from '../send/keep-alive';
 import { changeState } from '../state/transaction';
 
-/** Looks every `timeout` whether the network took something of what was waiting for it at the look before. */
+/** Checks every `timeout` whether the network has taken any of the bytes that were queued at the previous check. */
 export function watchSending(connection: Connection): void {
   const { link, resource } = connection;
   link.koCount = connection.options.koCount;

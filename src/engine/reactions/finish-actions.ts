@@ -89,7 +89,7 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   if (isOutdated) noteOutdatedFromAfar(device.resource, change.new.farPrimaries);
 }
 
-/** From now on writes may complete under it here, or on a peer that learns it. */
+/** From now on writes may complete under our current UUID, here or on a peer that learns it. */
 const sharesCurrentUuid = (change: StateChange, { peers }: DeviceChange): boolean =>
   (change.old.role !== Role.Primary && change.new.role === Role.Primary) ||
   peers.some(
@@ -123,7 +123,7 @@ function releaseRequests(change: StateChange): void {
     resource.host.ports.scheduler.soon({ run: () => giveUpConfirmation(resource) });
 }
 
-/** Step 13. Who was brought up to date is Consistent from now on, with its source, which begins. */
+/** Step 13. A reconciliation's target is only Consistent afterwards; its source starts the two-phase commit that makes both UpToDate. */
 function settleReconciliation(change: StateChange): void {
   const { resource } = change;
   if (change.devices.some(({ device }) => hasReconcileHold(device))) return;

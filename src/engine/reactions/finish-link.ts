@@ -52,26 +52,26 @@ export function noteFormerConnection(connection: Connection, peerRole: Role): vo
   connection.reconnect = true;
   connection.lastPeerRole = peerRole;
 }
-/** Our disk is Outdated for these Primaries, as if they had left us. */
+/** These far Primaries have outdated our disk, which counts as if they had disconnected from us. */
 export function noteOutdatedFromAfar({ connections }: Resource, primaries: NodeMask): void {
   for (const connection of connections)
     if (hasNode(primaries, connection.peerNodeId)) connection.lastPeerRole = Role.Primary;
 }
-/** Nodes that reconnect with equal UUIDs count as in sync, but this disk had no part in connections that ended without it. */
+/** Nodes that reconnect with equal UUIDs count as in sync, but a newly attached disk had no part in the earlier connections. */
 export function forgetFormerConnections({ connections }: Resource): void {
   for (const connection of connections)
     if (connection.now.cstate !== ConnectionState.Connected) connection.reconnect = false;
 }
 
-/** We have ended the connection ourselves, by force: writes were under way as in an accident. */
+/** We have disconnected by force ourselves, so writes were in flight as in a network failure. */
 const isLeftInDoubt = ({ devices }: StateChange): boolean =>
   devices.some((node) => node.old.disk === DiskState.UpToDate && node.new.disk === DiskState.Consistent);
 
-/** Somebody to compare with what we got of the lost Primary's writes (engine.md 5.13). */
+/** Another peer is connected, with which we can compare our position in the lost Primary's writes (engine.md 5.13). */
 const hasOtherPeer = (change: StateChange, link: LinkChange): boolean =>
   change.links.some((other) => other !== link && other.new.cstate === ConnectionState.Connected);
 
-/** A node without which a Primary keeps writing is Outdated. */
+/** The peers that lost the Primary before we did: they are Outdated, since it kept writing without them. */
 function leftBehindNodes(change: StateChange, link: LinkChange): NodeMask {
   let nodes = NO_NODES;
   for (const other of change.links) {

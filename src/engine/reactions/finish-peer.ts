@@ -66,7 +66,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   reviewPostponedResyncs(node, peer);
 }
 
-/** `primary --force` there, with no UpToDate disk: the peer creates a new current UUID and compares, and so must we. */
+/** `primary --force` on the peer, with no UpToDate disk: it creates a new current UUID and compares UUIDs, and so must we. */
 const isForcedBesideUs = (node: DeviceChange, { old, new: next, link }: PeerDeviceChange): boolean =>
   needsForce(node.old.disk) &&
   needsForce(old.pdsk) &&

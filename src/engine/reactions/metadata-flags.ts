@@ -11,8 +11,8 @@ const withFlag = (flags: number, flag: number, on: boolean): number =>
   (on ? flags | flag : flags & ~flag) >>> 0;
 
 /**
- * The disk is detached while its node stays and votes: the others may keep writing, and after a restart this disk would
- * not know. So its meta-data do not say that it may have quorum alone (stricter than engine.md 2.6 step 6 and 11.1).
+ * The disk is detached while its node stays and votes: the others may keep writing, and after a restart this disk would not know that. So
+ * its meta-data must not allow it quorum alone (stricter than engine.md 2.6 step 6 and 11.1).
  */
 const leavesCluster = ({ device: { resource }, new: { disk } }: DeviceChange): boolean =>
   (disk === DiskState.Detaching || disk === DiskState.Failed) &&
@@ -45,7 +45,7 @@ export function updateMetadataFlags(change: StateChange): void {
   }
 }
 
-/** Without quorum nobody knows what becomes of who is away (sanitize.ts). */
+/** Without quorum we cannot know that an absent peer stays Outdated (sanitize.ts). */
 const isForgotten = ({ device, new: { disk, haveQuorum } }: DeviceChange, peer: PeerDeviceChange): boolean =>
   !haveQuorum &&
   disk > DiskState.Negotiating &&
@@ -65,7 +65,7 @@ function deviceFlags(change: StateChange, node: DeviceChange, old: number): numb
   }
   if (hasPrimary(change)) flags = withFlag(flags, DeviceFlag.PRIMARY_IND, true);
   else if (graceful || disk >= DiskState.Inconsistent) flags = withFlag(flags, DeviceFlag.PRIMARY_IND, false);
-  // A disk that was given up does not get better by the demotion that follows.
+  // A disk that failed or was detached by force keeps CRASHED_PRIMARY through the demotion that follows.
   const wasGivenUp = disk < DiskState.Negotiating && !graceful && (old & DeviceFlag.CRASHED_PRIMARY) !== 0;
   const crashedPrimary =
     device.crashedPrimary || wasGivenUp || (change.new.role === Role.Primary && !graceful);
@@ -82,7 +82,7 @@ const hasPrimary = (change: StateChange): boolean =>
 function slotFlags(peer: PeerDeviceChange, old: number): number {
   const { pdsk, repl } = peer.new;
   const { device, peerNodeId } = peer.peerDevice;
-  // A node that may have taken our UUID as the last connection broke may still have it after another restart.
+  // A node that may have taken our UUID as the last connection broke keeps CONNECTED, so that the doubt survives another restart.
   const stillMay = hasNode(device.known.mayBeOnCurrent, peerNodeId);
   let flags = withFlag(old, PeerFlag.CONNECTED, repl > ReplicationState.Off || stillMay);
   const outdated = pdsk === DiskState.Inconsistent || pdsk === DiskState.Outdated;

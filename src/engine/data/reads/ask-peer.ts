@@ -11,7 +11,7 @@ import { watchRequests } from '../writes/request-timer';
 export const knowsBadBlocks = (peerDevice: PeerDevice): boolean =>
   peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.KNOWS_BAD_BLOCKS);
 
-/** Undefined: DRBD's own request will do. A read that was refused asks why: a diskless node sends no flags, so only its request can show what it understands. */
+/** Undefined: a plain DRBD request. A refused read retries as P_COPY_REQUEST: only so can a diskless node show that it knows bad blocks. */
 function copyWanted({ wanted, refusedSince }: ReadRequest, peerDevice: PeerDevice): number | undefined {
   if (wanted === 'target-copy') return COPY.TARGET_DATA;
   if (wanted === 'next-data') return COPY.NEXT_DATA;

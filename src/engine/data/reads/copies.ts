@@ -1,6 +1,6 @@
 /**
- * What each disk holds in a range, for the repair of read errors and for the scrub. Nothing is locked: a `RangeWatch` tells
- * afterwards where the copies should have been equal.
+ * Reads each disk's copy of a range, for the repair of read errors and for the scrub. Nothing is locked: a `RangeWatch` tells afterwards
+ * where the copies should have been equal.
  */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
@@ -18,7 +18,7 @@ import { handleDiskError } from '../disk/disk-errors';
 import { writeLocally } from '../disk/local-write';
 import { askPeer, knowsBadBlocks } from './ask-peer';
 
-/** Undefined: it could not be read. */
+/** `bytes` is undefined if the copy could not be read. */
 type CopyDone = (bytes: Uint8Array | undefined) => void;
 
 export const upToDateBacking = ({ now, backing }: Device): BackingDevice | undefined =>
@@ -32,7 +32,7 @@ export const upToDatePeers = ({ peerDevices }: Device): PeerDevice[] =>
       (repl === ReplicationState.Established || isVerify(repl)),
   );
 
-/** Our sync target has the range as we should: it is in sync there, or only its crash as Primary has set the bits. */
+/** Our sync target has a valid copy of the range: it is in sync there, or the bits come only from its crash as Primary. */
 function targetHasCopy(peer: PeerDevice, range: SectorRange | undefined): boolean {
   const { now, bitmapSlot, device, peerNodeId } = peer;
   const { backing } = device;
@@ -45,7 +45,7 @@ function targetHasCopy(peer: PeerDevice, range: SectorRange | undefined): boolea
     backing.differing.count(peerNodeId) === 0
   );
 }
-/** Those that our disk can be repaired from. Without a range: in some block. */
+/** The peers that our disk can be repaired from: in `range`, or else in some block. */
 export function peersWithCopy(device: Device, range?: SectorRange): PeerDevice[] {
   const upToDate = upToDatePeers(device);
   return [...upToDate, ...device.peerDevices.filter((peer) => targetHasCopy(peer, range))];
@@ -80,8 +80,8 @@ export function findPeerData(peer: PeerDevice, sector: number, done: (offset: nu
 }
 
 /**
- * The data of these peers. A Primary is asked last: its reply follows, in one stream, every write that
- * another peer may have shown, so the watch has seen these.
+ * Reads the range from these peers. A Primary is asked last: its reply follows, in one stream, every write that another peer's copy may
+ * include, so the watch has seen those writes.
  */
 export function readPeerCopies(
   device: Device,
@@ -105,7 +105,7 @@ export function readPeerCopies(
 
 const WRITES = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite;
 
-/** Where in a range the UpToDate disks may differ for a reason, at any time since this object was made. */
+/** Records where in a range the UpToDate disks may legitimately differ, at any time since the watch was created. */
 export class RangeWatch implements Interval {
   readonly intervalKind = IntervalKind.Watch;
   serial = 0;
@@ -129,13 +129,13 @@ export class RangeWatch implements Interval {
     this.device.io.intervals.remove(this);
     this.waiter.remove();
   }
-  /** As of this input: is a part of the range one in which no disk has changed, and all should be equal? */
+  /** Returns a test, valid for this input, of whether a part of the range has not changed on any disk, so that all should be equal. */
   quietness(): (part: SectorRange) => boolean {
     const busy = [...this.overwritten, ...this.unsettled()];
     return (part) => !busy.some((other) => overlap(other, part));
   }
 
-  /** Writes of which it is not known yet that every disk has them, and out-of-sync bits. */
+  /** Writes that are not yet known to be on every disk, and ranges with out-of-sync bits. */
   private unsettled(): SectorRange[] {
     const { device, sector, sectors } = this;
     const { resource, backing, io } = device;
@@ -153,7 +153,7 @@ export class RangeWatch implements Interval {
   }
 }
 
-/** Puts what the other disks hold on ours, where a watch has been quiet up to this input. Other writes wait for it. */
+/** Writes the peers' data to our disk. A watch must have seen no change there up to this input. Other writes wait for this one. */
 export function rewriteOwnCopy(
   device: Device,
   backing: BackingDevice,

@@ -1,7 +1,7 @@
 /**
- * Reads on behalf of a peer: for its application (P_DATA_REQUEST), its resync, its verify (wire-protocol.md 9, 10, 14).
- * No read may miss a write that came before it in the peer's stream: it waits for overlapping writes (under protocol A
- * the peer's application takes them for done), and for the dagtag that the request names.
+ * Reads on behalf of a peer: for its application (P_DATA_REQUEST), its resync, its verify (wire-protocol.md 9, 10, 14). No read may miss a
+ * write that preceded it in the peer's stream: it waits for overlapping writes (under protocol A the peer's application has already seen
+ * them complete), and for the dagtag that the request names.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { LIMIT } from '../../../wire/features';
@@ -41,7 +41,7 @@ export interface RequestedBlock {
   /** The newest write of a Primary that the requester has seen; 0 = no dependency. */
   readonly dagtag: number;
   readonly dagtagNodeId: number;
-  /** Of the requester's data (checksum-based resync). */
+  /** The digest of the requester's data (checksum-based resync). */
   readonly digest: Uint8Array | undefined;
   /** The requester accepts a reply without data for a block of zeros. */
   readonly thin: boolean;
@@ -57,9 +57,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private data: Uint8Array = new Uint8Array(0);
   private backing: BackingDevice | undefined;
   private readonly life: number;
-  /** As of the request: a scrub asks for digests, too, and they are not owed to a verify that begins meanwhile. */
+  /** The verify that ran when the request came: a scrub requests digests too, and those must not count for a later verify. */
   private readonly verify: VerifyTarget | undefined;
-  /** Undefined: the block has data. Else it is zeros, and so many blocks behind it are a hole. */
+  /** Undefined: the block has data. Otherwise it is zeros, followed by a hole of this many blocks. */
   private holeBehind: number | undefined;
 
   constructor(
@@ -77,7 +77,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (this.waitsForDagtag() || this.waitsForOldNews()) return;
     this.begin();
   }
-  /** That a block is the same elsewhere, said before we got another one ourselves, must not come after that one. */
+  /** Pings first, so that a P_PEERS_IN_SYNC sent before our blocks were replaced cannot arrive after the new data. */
   private waitsForOldNews(): boolean {
     const { connection } = this.peerDevice;
     const { replacements, readUpTo } = connection.io;
@@ -91,7 +91,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private waitsForDagtag(): boolean {
     const { dagtag, dagtagNodeId } = this.block;
     const { resource, device, peerNodeId } = this.peerDevice;
-    // The writes of the one who asks came before its request. An Outdated or Consistent disk is sent none.
+    // The requester's own writes arrived before its request. An Outdated or Consistent disk gets no writes to wait for.
     if (dagtag === 0 || dagtagNodeId === resource.nodeId || dagtagNodeId === peerNodeId) return false;
     if (device.now.disk === DiskState.Outdated || device.now.disk === DiskState.Consistent) return false;
     const primary = resource.connectionTo(dagtagNodeId);
@@ -127,11 +127,11 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   retryAfterConflict(): void {
     const { device, connection } = this.peerDevice;
     const { backing } = this;
-    // Nobody waits for the answer any more; the write ahead may itself wait until this connection is wound up.
+    // The connection is gone, so do not wait: the write ahead may itself wait for this connection's cleanup.
     if (this.life !== connection.io.life) return this.conclude(true);
     if (device.io.intervals.mustWait(this, CONFLICTING)) return void device.io.conflicts.push(this);
     if (backing === undefined) return;
-    // The disk went while this waited for a write.
+    // The disk was detached while this read waited for a write.
     if (device.backing !== backing || backing.closed) return this.conclude(true);
     backing.hold();
     if (this.isForHole) this.lookForHole(backing);
@@ -177,8 +177,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     connection.io.endDiskIo();
   }
   /**
-   * The range may be written again: at once, or, if its data was sent, when the target has said that it is there. What
-   * is written, and told as out of sync, before that would count as in sync when the answer comes.
+   * Unlocks the range for writes: at once or, if resync data were sent, when the target has acknowledged them. Otherwise the ack would
+   * clear the bit of a write that was made in between and only reported as out of sync.
    */
   release(): void {
     const { device } = this.peerDevice;
@@ -207,7 +207,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
       sendAck(peerDevice, block, 'P_RS_CANCEL');
     else sendAck(peerDevice, block, 'P_NEG_RS_DREPLY');
   }
-  /** A resync asks again block by block. The answer for one block stands for its data, and is acknowledged like them. */
+  /** A resync then asks again block by block. The reply for a single block replaces its data, and is acknowledged like data. */
   private replyBad(): void {
     const { connection, device, io } = this.peerDevice;
     const { purpose, sector, sectors, idHigh, idLow } = this.block;
@@ -237,7 +237,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
         this.sendDigest();
         return;
       case 'resync':
-        // It has been written to since the hint: the target asks again, in pieces.
+        // The hole has been written to since the hint: the target asks again, in smaller pieces.
         if (this.isForHole && this.holeBehind === undefined) return sendAck(peerDevice, block, 'P_RS_CANCEL');
         if (this.isInSync()) {
           clearHeldByTarget(peerDevice, block);
@@ -252,7 +252,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
         else sendDataPacket(peerDevice, 'P_RS_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
     }
   }
-  /** The target may gather thousands of these before it acknowledges one: they keep no memory. */
+  /** The target may collect thousands of these replies before it acknowledges one, so their buffers are released now. */
   private replyZeros(holeBehind: number): void {
     giveBack(this.data);
     this.data = new Uint8Array(0);
@@ -336,7 +336,7 @@ export function dagtagReached(waiters: PeerRead[], dagtag: number): void {
   }
 }
 
-/** Nobody waits for the answers any more. */
+/** Ends the waiting reads of a lost connection. */
 export function forgetReadsFor(lost: Connection, waiters: PeerRead[]): void {
   for (const read of waiters.splice(0)) {
     if (read.peerDevice.connection === lost) read.begin();

@@ -1,7 +1,7 @@
 /**
- * Blocks that our disk cannot read are fetched from the peers and written back, which makes a drive replace the sectors. A
- * block that no peer has becomes a bad block (bitmap/bad-blocks.ts). The policy on-io-error (engine.md 9.3) applies only
- * to a disk that keeps failing while another one has the data, or beside a kernel module, which applies it at once.
+ * Blocks that our disk cannot read are fetched from the peers and written back, which makes a drive remap the sectors. A block that no peer
+ * has becomes a bad block (bitmap/bad-blocks.ts). The policy on-io-error (engine.md 9.3) applies only to a disk that keeps failing while
+ * another one has the data, or beside a kernel module, which applies it at once.
  */
 import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
@@ -24,13 +24,13 @@ import {
 } from './copies';
 
 const BLOCK_SECTORS = 8;
-/** More errors than this within so many milliseconds are those of a dying disk. */
+/** A disk with more errors than this within this many milliseconds counts as dying. */
 const [MOST_ERRORS, ERRORS_COUNT_FOR] = [64, 600_000];
-/** While a block is being written; milliseconds between them. */
+/** How often a repair is tried while the block is being written, and the milliseconds between two tries. */
 const [TRIES, PAUSE] = [50, 100];
-/** Before a block counts as bad: so many more reads, within so many milliseconds. */
+/** Before a block counts as bad, it is read again this often, for at most this many milliseconds. */
 const [REREADS, REREADS_TAKE] = [12, 5000];
-/** Milliseconds for each node id: two disks that fail together must not both rely on the other one. */
+/** Delay of a detach, in milliseconds per node id: two disks that fail together must not both rely on the other one. */
 const DETACH_IN_TURN = 1000;
 const PLACE = 'drbd_endio_read_sec_final';
 
@@ -44,14 +44,14 @@ function repairsOf(device: Device, backing: BackingDevice): Repairs {
   return known;
 }
 
-/** Of a read for a peer. That looks for no copy of a known bad block: two nodes would ask each other for ever. */
+/** A read for a peer has failed. No copy of a known bad block is sought then: two nodes would ask each other forever. */
 export const handleServedReadError = (
   device: Device,
   backing: BackingDevice,
   range: SectorRange,
 ): ReadErrorOutcome => repairsOf(device, backing).add(range, PLACE);
 
-/** Of a read for this node. `place`: who has noticed it, for the log. */
+/** A read for this node has failed. `place`: where it was noticed, for the log. */
 export function handleReadError(
   device: Device,
   backing: BackingDevice,
@@ -69,18 +69,18 @@ export function watchBadBlocks(device: Device, backing: BackingDevice): void {
   repairsOf(device, backing);
 }
 
-/** Whole blocks. */
+/** A range of whole blocks in which a read has failed. */
 interface Suspect extends SectorRange {
   readonly place: string;
-  /** Blocks of it that were looked at again, and could not be read. */
+  /** The number of its blocks that failed again when read singly. */
   failures: number;
 }
 
-/** One block after the other, because a disk does not say which part of a request it cannot read. */
+/** Repairs block by block, because a disk does not say which part of a request it cannot read. */
 class Repairs {
   /** The first one is being worked on. */
   private suspects: Suspect[] = [];
-  /** Scheduler times. */
+  /** Scheduler times of the recent errors, and of the recent log lines. */
   private errors: number[] = [];
   private logged: number[] = [];
 
@@ -106,7 +106,7 @@ class Repairs {
     this.giveUp([{ sector: range.sector, sectors: range.sectors, place }, ...this.suspects]);
     return 'failed';
   }
-  /** `begun`: so many suspects do not count, since they may be past that range already. */
+  /** The first `begun` suspects do not count as covering the range, since their repair may be past it already. */
   enqueue({ sector, sectors }: SectorRange, place: string, begun: number): void {
     const first = sector - (sector % BLOCK_SECTORS);
     const end = Math.min(this.device.size, Math.ceil((sector + sectors) / BLOCK_SECTORS) * BLOCK_SECTORS);
@@ -119,7 +119,7 @@ class Repairs {
     const { device, backing } = this;
     return device.backing === backing && !backing.aborted && device.now.disk >= DiskState.Inconsistent;
   }
-  /** Or beside a release without bad blocks. */
+  /** A connected disk belongs to a kernel module, or to a udrbd release that does not know bad blocks. */
   private get isBesideKernel(): boolean {
     return this.device.peerDevices.some(
       (peer) =>
@@ -134,7 +134,7 @@ class Repairs {
       handleDiskError(device, place, 'data');
     }
   }
-  /** The last UpToDate disk stays. */
+  /** Applies on-io-error after this node's delay, unless ours is the last UpToDate disk by then. */
   private giveUpInTurn(block: SectorRange, reason: string): void {
     const { resource } = this.device;
     const onTimer = (): void => {
@@ -166,7 +166,7 @@ class Repairs {
     const goOn = (): void => this.look(suspect, sector + block.sectors, TRIES);
     const tryAgain = (): void => this.look(suspect, sector, tries - 1);
     this.isReadable(block, goOn, () => {
-      // One that has gone for a moment may have lost its cache, and would accept the next flush.
+      // A disk that vanished for a moment may have lost its cache, and would still accept the next flush.
       if (suspect.failures++ === 0)
         this.probe(
           () => undefined,
@@ -180,7 +180,7 @@ class Repairs {
     if (!this.isUsable) return this.giveUp();
     readOwnCopy(this.backing, sector, new Uint8Array(sectors * 512), (bytes) => (bytes ? yes() : no()));
   }
-  /** Peers that differ give nothing: a copy of the wrong one would make it the majority. */
+  /** No copy is taken if the peers differ: copying the wrong one would make it the majority. */
   private fetch(block: SectorRange, goOn: () => void, tryAgain: () => void): void {
     const { device } = this;
     if (upToDateBacking(device) === undefined) return this.noteBad(block, goOn);
@@ -198,7 +198,7 @@ class Repairs {
       else this.noteBad(block, goOn);
     });
   }
-  /** A peer has those that were written since the block was lost. */
+  /** Fetches single sectors: a peer has those that were written since the block was lost. */
   private fetchLostSectors({ sector, sectors }: SectorRange, goOn: () => void): void {
     if (sectors === 0) return goOn();
     const next = (): void => this.fetchLostSectors({ sector: sector + 1, sectors: sectors - 1 }, goOn);
@@ -244,13 +244,13 @@ class Repairs {
       });
     this.ifDiskReads(() => readAgain(REREADS, scheduler.now() + REREADS_TAKE));
   }
-  /** A disk that reads neither its first nor its last block has no bad blocks, but a fault that may pass: requests are repeated. */
+  /** Calls `then` unless the disk reads neither its first nor its last block: that fault may pass, so it makes no bad blocks. */
   private ifDiskReads(then: () => void): void {
     const { backing } = this;
     this.probe(then, () => {
       this.suspects = [];
       this.log('The disk fails every read, and no peer has its data.');
-      // A disk that has gone altogether fails this write too, and is detached for that.
+      // A disk that has vanished fails this write too, and is then detached.
       backing.markDirty();
       backing.syncSuperblock();
     });

@@ -1,8 +1,8 @@
 /**
- * A node that is cut off silently keeps its quorum until its own ping times out, and the others may have promoted a node by then. So a
- * read needs a lease. A peer that has received our ping keeps the connection for at least `ping-timeout`, and no node is promoted through
- * it without our vote: each answered ping binds that peer for half that time, from when it was sent. The lease holds while the nodes
- * that are not bound cannot have quorum.
+ * A node that is silently cut off keeps its quorum until its own ping times out, and the others may have promoted a node by then. So a read
+ * needs a lease. A peer that has received our ping keeps the connection for at least `ping-timeout`, and takes part in no promotion without
+ * our vote: each answered ping binds that peer for half that time, from when it was sent. The lease holds while the nodes that are not
+ * bound cannot have quorum.
  *
  * The lease has to cover the moment at which the read began, not its end. A ping that was sent later always does, however slow the link.
  */
@@ -30,7 +30,7 @@ export function awaitReadLease({ io, resource }: Device, retry: () => void): voi
   });
 }
 
-/** The state has changed: a peer that is lost is bound no more. */
+/** Called after a state change, since a lost peer is no longer bound. */
 export function forgetReadLease({ io }: Device): void {
   io.leaseReviewAt = -Infinity;
 }
@@ -56,7 +56,7 @@ const needsLease = (device: Device): boolean =>
   (device.peerDevices.length > 1 || hasRemovedMember(device)) &&
   othersMayHaveQuorum(device, []);
 
-/** It may have voted with a peer before it went. The next two-phase commit tells. */
+/** A member whose peer was deleted may have voted with another peer before that. The next two-phase commit settles it. */
 const hasRemovedMember = (device: Device): boolean =>
   nodesIn(device.resource.members).some(
     (node) => node !== device.resource.nodeId && device.peerDeviceOf(node) === undefined,
@@ -76,7 +76,7 @@ const isAsked = (peer: PeerDevice): boolean =>
   peer.now.repl > ReplicationState.Off &&
   (hasVote(peer) || isPrimary(peer) || (isTiebreaker(peer) && countVotes(peer.device) % 2 === 0));
 
-/** At worst: every absent disk still votes (facts/quorum.ts). A `quorum` below the majority excludes no second partition anyway. */
+/** Assumes the worst: every absent disk still votes (facts/quorum.ts). A `quorum` below the majority excludes no second partition anyway. */
 function othersMayHaveQuorum(device: Device, bound: readonly PeerDevice[]): boolean {
   const voters = countVotes(device);
   const { quorum } = device.resource.options;
@@ -104,8 +104,8 @@ function leaseEnd(device: Device, peers: readonly PeerDevice[]): number {
 }
 
 /**
- * With fewer peers than that, our quorum rests on a peer's report or on absent disks being Outdated. The peer may be cut off with us:
- * the two-phase commit after a loss brings its report up to date, and outdates the disks that it still reaches.
+ * With too few peers to bind, our quorum rests on a peer's report or on absent disks being Outdated. That peer may be cut off with us, so
+ * reads wait for the two-phase commit after a loss, which refreshes its report and outdates the disks that it still reaches.
  */
 const isLossOpen = ({ twopc, connections, members }: Resource): boolean =>
   twopc.asksAboutLostPeer ||

@@ -17,7 +17,7 @@ import { awaitReadLease, holdsReadLease } from './read-lease';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { copiesMayDiffer, differing, readAndSettle, readNeedsUuid } from './settle-read';
 
-/** Milliseconds between two tries, and at most until a peer that refuses reads has said what it has. */
+/** Milliseconds between two tries, and the longest wait for a peer that refuses reads to report its new state. */
 const PAUSE = 100;
 const NEWS_TAKES = 10_000;
 
@@ -83,8 +83,8 @@ function noteBadRead({ device: { io, resource, backing }, sector, sectors }: Rea
 }
 
 /**
- * By the state somebody has the data, and has refused: what became of that disk is on its way here. Then the policy decides whether this
- * read fails.
+ * A disk that counts as UpToDate has refused the read, so its new state should be on its way here. The read waits for that; then
+ * on-no-data-accessible decides whether it fails.
  */
 function isNewsAwaited(request: ReadRequest): boolean {
   const { device } = request;
@@ -107,7 +107,7 @@ function tryAgainSoon(request: ReadRequest): void {
   request.device.resource.host.ports.scheduler.after(PAUSE, { onTimer: () => startRead(request) });
 }
 
-/** Only then do our out-of-sync bits name all that the disk lacks: of the writes of a Primary that we do not see, we hear late or never. */
+/** Only with a stable source do our bits cover all that the disk lacks: we learn late or never of an unseen Primary's writes. */
 const isStableSource = (peer: PeerDevice): boolean =>
   isSyncTarget(peer.now.repl) &&
   peer.now.pdsk === DiskState.UpToDate &&
@@ -127,7 +127,7 @@ function locallyReadable(device: Device, sector: number, sectors: number): Backi
 
 const PROTOCOL_RANK = { A: 0, B: 1, C: 2 } as const;
 
-/** Peers that may serve it now, of the best protocol among them, ascending node id. */
+/** The peers that may serve the read now and have the strongest protocol among those, by ascending node id. */
 function candidates(request: ReadRequest): PeerDevice[] {
   const able = request.device.peerDevices.filter(
     ({ now, connection }) =>
@@ -191,7 +191,7 @@ export function localReadDone(request: ReadRequest, error: ErrnoCode): void {
   } else answer(request, 0);
 }
 
-/** Where they differ, one of them is damaged. The read waits for our disk, and fails if that has a bad block there. */
+/** If the peers' copies differ, one is damaged. The read then waits for our own disk, and fails if that has a bad block there. */
 function readIfPeersAgree(request: ReadRequest): void {
   const { device } = request;
   const watch = new RangeWatch(device, request);
@@ -242,7 +242,7 @@ export function loseReads(connection: Connection): void {
   for (const request of connection.resource.io.reads.all()) {
     if (request.peerDevice?.connection !== connection) continue;
     leavePeer(request);
-    // It has refused nothing, and may be back before the others are lost.
+    // The peer has not refused the read, and may be back before the others are lost.
     request.tried &= ~bitOf(connection.peerNodeId);
     if (request.wanted === 'any-disk') startRead(request);
     else answer(request, Errno.EIO);

@@ -1,7 +1,7 @@
 /**
- * What a Primary has read does not change unless it is written. After a crash, disks with one current UUID may differ in the writes that
- * were in flight, and the next read may come from another disk. So under quorum a read first leaves absent disks behind with a new
- * current UUID. While connected disks may differ it compares them, and writes what it returns to all of them.
+ * Data that a Primary has read must not change unless they are written. After a crash, disks with the same current UUID may differ in the
+ * writes that were in flight, and the next read may come from another disk. So under quorum a read first creates a new current UUID that
+ * absent disks lack. While connected disks may differ, it compares them and writes the data that it returns to all of them.
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../../wire/uuids110';
@@ -24,7 +24,7 @@ const isSolePrimary = ({ resource: { now, usesQuorum, connections } }: Device): 
   usesQuorum &&
   connections.every((peer) => peer.now.peerRole !== Role.Primary && peer.options.protocol === 'C');
 
-/** An absent disk may have other last writes than we have, and our current UUID. */
+/** An absent disk may have our current UUID, but different last writes. */
 export const readNeedsUuid = (device: Device): boolean =>
   device.newUuid.isNeeded &&
   device.hasData &&
@@ -112,7 +112,7 @@ export function readAndSettle(request: ReadRequest, again: () => void, plainly: 
   });
 }
 
-/** Our own first. */
+/** Our own copy comes first. */
 function readAllCopies(
   request: ReadRequest,
   done: (copies: readonly (Uint8Array | undefined)[]) => void,

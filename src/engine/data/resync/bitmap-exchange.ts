@@ -94,7 +94,7 @@ export function sendBitmap(peerDevice: PeerDevice): void {
 export function receiveBitmapPiece(peerDevice: PeerDevice, piece: BitmapPiece): HandlerResult {
   const { session, connection, device } = peerDevice;
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
-    // It was sent to a disk that has failed meanwhile; the peer is about to hear of that.
+    // The bitmap was meant for our disk, which has failed meanwhile; the peer is about to learn that.
     session.peerBitmap.endTransfer();
     return 'ok';
   }
@@ -133,12 +133,12 @@ function received(peerDevice: PeerDevice): void {
   }
 }
 
-/** Time for what the peer may yet hear of: that somebody else was faster, say. */
+/** Time for the peer to learn by itself that no resync is due, for example because another source was faster. */
 const PATIENCE_MILLISECONDS = 3000;
 
 /**
- * The UUIDs changed while they were on their way, and the peer waits for a bitmap that we will not send. The kernel
- * module lets it wait for ever.
+ * Reconnects if the peer keeps waiting for a bitmap that we will not send, because the UUIDs changed while they were in transit. The kernel
+ * module lets it wait forever.
  */
 function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   const { connection, resource } = peerDevice;
@@ -156,9 +156,8 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
 }
 
 /**
- * The merged bitmap is written before we reply: the source's bits must survive a crash of ours before the first block
- * is overwritten and acknowledged. So must our bits for third nodes, or one with our old UUID would take overwritten
- * blocks for its own.
+ * The merged bitmap is written before we reply: the source's bits must be able to survive our crash before the first block is overwritten
+ * and acknowledged. So must our bits for third nodes, or one with our old UUID would be treated as having the overwritten blocks.
  */
 function persistThenAnswer(peerDevice: PeerDevice): void {
   const { backing } = peerDevice.device;
@@ -193,7 +192,7 @@ export function startFullSync(peerDevice: PeerDevice): void {
   );
 }
 
-/** A reconciliation brings what a lost Primary has written: that one has it (engine.md 5.13). */
+/** A reconciliation does not count: it copies a lost Primary's writes, which that Primary has (engine.md 5.13). */
 const hasOurCurrentUuid = ({ device, uuids, reconciliation }: PeerDevice): boolean =>
   reconciliation !== 'resync' &&
   uuids !== undefined &&

@@ -1,6 +1,6 @@
 /**
- * Zeros of a thin resync wait for their neighbours, and are discarded together (engine.md 12.3): a disk gives back only whole chunks, which
- * may be larger than any request. To the rest of the resync this is a disk that takes its time: nothing is acknowledged before.
+ * Adjacent zero blocks of a thin resync are collected and discarded together (engine.md 12.3): a disk frees only whole chunks, which may be
+ * larger than any request. To the rest of the resync this looks like a slow disk: nothing is acknowledged before the discard.
  */
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
@@ -16,12 +16,12 @@ import { discardLocally } from '../disk/local-write';
 /** 128 MiB: a discard ends at a multiple of this, rounded up to whole chunks. */
 const SPAN_SECTORS = 1 << 18;
 const MOST_PIECES = 4096;
-/** Milliseconds: between two looks, and the longest wait with and without somebody who may write. */
+/** Milliseconds: the polling interval, and the longest wait with and without a Primary that may write. */
 const LOOK = 50;
 const PATIENCE_IN_USE = 5000;
 const PATIENCE = 15_000;
 
-/** Pieces without a gap. Each waiter holds a reference on `backing`. */
+/** A run of adjacent pieces. Each waiter holds a reference on `backing`. */
 interface Stretch {
   readonly backing: BackingDevice;
   readonly sector: number;
@@ -33,14 +33,14 @@ interface Stretch {
 const chunkOf = ({ backing }: Stretch): number => backing.dataDisk.discardGranularity / 512;
 const spanOf = (stretch: Stretch): number => Math.ceil(SPAN_SECTORS / chunkOf(stretch)) * chunkOf(stretch);
 
-/** The source lets no write into blocks that we have yet to acknowledge, and does not tell that one waits. */
+/** A Primary may be writing. The source blocks writes to blocks that we have not acknowledged, without telling us that one waits. */
 const mayBeWritten = ({ resource, uuids }: PeerDevice): boolean =>
   resource.now.role === Role.Primary ||
   resource.connections.some(({ now }) => now.peerRole === Role.Primary) ||
   (uuids !== undefined && (uuids.flags & UUID_FLAG.STABLE) === 0n);
 
 export class JoinedDiscards {
-  /** Several: replies do not come in the order of the requests. */
+  /** There may be several, because replies do not arrive in the order of the requests. */
   private readonly stretches = new Set<Stretch>();
   private timer: TimerHandle | undefined;
 
@@ -54,7 +54,7 @@ export class JoinedDiscards {
     this.stretches.add(piece);
     if (behind) this.join(piece, behind);
     if (before) this.join(before, piece);
-    // What waits here keeps no disk busy, and must not hold up the requests for its neighbours.
+    // A waiting piece keeps no disk busy, so it must not hold back the requests for its neighbours.
     this.run.countWriting(-sectors);
     this.timer ??= scheduler.after(LOOK, this);
   }
@@ -65,7 +65,7 @@ export class JoinedDiscards {
     this.stretches.delete(second);
   }
 
-  /** Discards what has no reason to wait any more. */
+  /** Discards the stretches that have no reason to wait any longer. */
   settle(): void {
     for (const stretch of this.stretches)
       if (this.isDue(stretch) || !this.mayGrow(stretch)) this.discard(stretch);

@@ -7,21 +7,21 @@ import { type DeviceChange, type PeerDeviceChange } from '../../model/state-chan
 import { reconcile } from '../../reconcile/reconcile';
 import { agreeOnResync } from '../../twopc/agree-on-resync';
 
-/** The better disk is the source: an Outdated one would make an UpToDate peer wait for it, and three of them could deadlock. */
+/** Whether we are the source. The Primary is, else the better disk: Outdated sources would stall UpToDate peers, and three could deadlock. */
 function leads({ device, connection, resource, now }: PeerDevice): boolean {
   const { role } = resource.now;
   const { peerRole } = connection.now;
   if (role !== peerRole) return role === Role.Primary;
   const { disk } = device.now;
   if (disk !== now.pdsk) return disk > now.pdsk;
-  // DRBD 8.4 does not ask for it.
+  // A DRBD 8.4 peer never requests this resync.
   return connection.capabilities.speaks84 || resource.nodeId < connection.peerNodeId;
 }
 const isIdle = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.Established;
 
 /**
- * The device grew with an attach: the new area is out of sync; the diskful Primary is the source. The peer has it already, perhaps, and
- * knows of nothing: it is asked to follow.
+ * Resyncs an area that the device gained with an attach; the diskful Primary is the source. The peer may already have the new size and see
+ * no reason to resync, so it is asked in a two-phase commit.
  */
 function resyncGrownArea(peerDevice: PeerDevice): void {
   if (resyncsInTurns(peerDevice.resource)) return void reconcile(peerDevice.device);
@@ -37,15 +37,15 @@ function resyncGrownArea(peerDevice: PeerDevice): void {
   );
 }
 
-/** As above, but known only since the sizes were exchanged: the source asks for it, so that any peer follows. */
+/** As above, for growth that the exchange of sizes revealed. Only the source requests the resync, so that any peer follows. */
 export function syncNewStorage(peerDevice: PeerDevice): void {
   const { device, now, resource } = peerDevice;
   if (resyncsInTurns(resource)) return void reconcile(device);
   const bothHaveDisks = device.now.disk >= DiskState.Inconsistent && now.pdsk >= DiskState.Inconsistent;
-  // A resync that runs takes the new blocks with it, they are set out of sync on both sides.
+  // A running resync includes the new blocks, since they are set out of sync on both sides.
   if (!bothHaveDisks || !isIdle(peerDevice) || !leads(peerDevice)) return;
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');
-  // Until its turn comes our disk may have become the target of another one.
+  // Before the two-phase commit runs, our disk may have become the target of another resync.
   const stillLeads = (): boolean =>
     isIdle(peerDevice) && device.now.disk > DiskState.Inconsistent && leads(peerDevice);
   agreeOnResync(peerDevice, ReplicationState.WFBitMapS, 'online-grow', () => undefined, stillLeads);
@@ -53,7 +53,7 @@ export function syncNewStorage(peerDevice: PeerDevice): void {
 
 // --- while a peer connects or a disk is being attached, nothing can be resynced
 
-/** Both had agreed on the first `known` sectors. What is beyond counts as different, on both sides. */
+/** Both sides had agreed on the first `known` sectors. Everything beyond is set out of sync, on both sides. */
 export function expectNewStorage(peerDevice: PeerDevice, known: number): void {
   const { device, bitmapSlot } = peerDevice;
   if (known === 0 || known >= device.size || bitmapSlot < 0) return;
@@ -74,7 +74,7 @@ export function syncPostponedStorage(node: DeviceChange, peer: PeerDeviceChange)
     peer.new.repl >= Established
   ) {
     peerDevice.resyncAfterNegotiation = false;
-    // A resync takes the new blocks with it.
+    // A running resync includes the new blocks.
     if (peer.new.repl === Established) resyncGrownArea(peerDevice);
   }
   if (peerDevice.session.newStorageAtConnect && peer.new.repl >= Established) {

@@ -4,7 +4,7 @@ import { isSync, isSyncTarget, isVerify } from '../../facts/derived';
 import { type Device, type HostState, type PeerDevice } from '../../model/objects';
 import { changeState } from '../../state/transaction';
 
-/** Milliseconds. That a target pauses by a limit of its own changes no state here: it has to be looked for. */
+/** Polling interval in milliseconds: a target that pauses because of its own limit causes no state change here. */
 const LOOK = 1000;
 
 /** Which resync runs first. A verify cannot be paused. */
@@ -16,7 +16,7 @@ function claimOfPeer({ now, device, session: { lastReplState } }: PeerDevice): n
     return Claim.None;
   if (now.repl === ReplicationState.SyncTarget) return Claim.Receives;
   if (isSyncTarget(now.repl)) return now.pdsk >= DiskState.Outdated ? Claim.Waits : Claim.None;
-  // Else two hosts that sync each other could each keep their turn for the resync that the other one holds back.
+  // Otherwise two hosts that resync each other could each reserve a turn for the resync that the other one has paused.
   if (lastReplState === ReplicationState.PausedSyncT || device.now.disk <= DiskState.Inconsistent)
     return Claim.None;
   return now.repl === ReplicationState.SyncSource ? Claim.Sends : Claim.Waits;
@@ -52,7 +52,7 @@ function dealTurns(host: HostState): void {
   const syncs = devices.some(({ peerDevices }) => peerDevices.some(({ now }) => isSync(now.repl)));
   host.resyncLimit.timer = undefined;
   if (most > 0 && syncs) dealTurnsAfter(host, LOOK);
-  // A resource is of use when all its volumes are in sync: one that has begun is finished first.
+  // A resource is usable only when all its volumes are in sync, so one that has begun is finished first.
   const begun = new Set(devices.filter(hasTurn).map(({ resource }) => resource));
   const rank = (device: Device): number => claimOf(device) * 2 + (begun.has(device.resource) ? 0 : 1);
   const claiming = devices.filter((device) => claimOf(device) < Claim.None);

@@ -1,8 +1,8 @@
-/** Data that came with a packet and is needed after it: where it is, if the network leaves it there, else in memory that is used again. */
+/** Keeps a packet's data after its handler returns: in the receive buffer if the network port can retain that, else in a pooled copy. */
 import { giveBack, pooledCopy } from '../../disk/buffer-pool';
 import { type Network } from '../../ports';
 
-/** Below this a copy is cheaper than to keep the memory of the network from being used. */
+/** Below this many bytes a copy is cheaper than retaining the receive buffer. */
 const LARGE = 32 * 1024;
 
 export interface ReceivedData {

@@ -1,4 +1,4 @@
-/** What the target of a resync gets for its requests, and writes (engine.md 12.3). */
+/** The sync target's handling of the replies to its requests (engine.md 12.3). */
 import { ReplicationState } from '../../../control/contract/states';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
 import { type BackingDevice } from '../../disk/backing-device';
@@ -56,7 +56,7 @@ function takeRequest(request: ResyncRequest): boolean {
   run.linkWindow?.noteAnswer(source.resource.host.ports.scheduler.now(), request.askedAt, request.weight);
   return true;
 }
-/** It does not hold up anything any more. */
+/** The request no longer counts as in flight, and blocks no other request. */
 function forgetRequest(request: ResyncRequest): void {
   const { run, source } = request;
   run.noteAnswered(request);
@@ -70,7 +70,7 @@ export function resyncZerosArrived(request: ResyncRequest, holeBehind: number): 
   if (!request.abandoned && skipsHoles(source, run.total)) {
     const from = (request.sector + request.sectors) / 8;
     if (holeBehind > 0 && from + holeBehind >= run.hole.end) run.hole = { from, end: from + holeBehind };
-    // Nothing has crossed the network.
+    // Zeros do not cross the network, so they do not count against the rate.
     shortenPace(run, request.weight);
   }
   resyncDataArrived(request, 'zeros');
@@ -98,7 +98,7 @@ export function resyncBlockEqual(request: ResyncRequest): void {
   afterAnswer(run);
 }
 
-/** P_NEG_RS_DREPLY: the source cannot read it. */
+/** P_NEG_RS_DREPLY: the source cannot read the blocks. */
 export function resyncBlockFailed(request: ResyncRequest): void {
   if (!takeRequest(request)) return;
   request.run.noteFailed(request.sectors);
@@ -113,7 +113,7 @@ export function resyncBlockBad(request: ResyncRequest): void {
   afterAnswer(request.run);
 }
 
-/** P_RS_CANCEL: asked again later. */
+/** P_RS_CANCEL: the blocks are requested again later. */
 export function resyncBlockCancelled(request: ResyncRequest): void {
   const { run } = request;
   if (!takeRequest(request)) return;
@@ -175,7 +175,7 @@ class ResyncWrite extends ResyncInterval {
     if (this.life !== this.source.connection.io.life) return this.finish(true, false);
     const kinds = ACTIVE_WRITES | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
     if (intervals.mustWait(this, kinds)) {
-      // Those writes are newer than this data, or it has them already; what the source sent before it is older.
+      // Other nodes' writes are newer than this data, or included in it; writes that the source sent earlier are older.
       intervals.forEach(sector, sectors, ACTIVE_WRITES, (write) => {
         if (!('peerDevice' in write) || write.peerDevice !== this.source)
           this.request.overwritten.push({ sector: write.sector, sectors: write.sectors });
@@ -183,7 +183,7 @@ class ResyncWrite extends ResyncInterval {
       this.device.io.conflicts.push(this);
       return;
     }
-    // The disk went while the data was on its way, or waited for a write.
+    // The disk was detached while the data were in transit, or waited for a write.
     if (this.backing.closed) return this.finish(false, false);
     const parts = without({ sector, sectors }, this.request.overwritten);
     const { data } = this;
@@ -199,7 +199,7 @@ class ResyncWrite extends ResyncInterval {
       }
     batch.started();
   }
-  /** Our old data stay on the disk, and are never read. */
+  /** Records a block that the source has lost. Our old data stay on the disk, but are never read. */
   private storeLoss(waiter: DiskWaiter): void {
     const { backing, device, sector, sectors } = this;
     logLine(this.source, 'error', `Block lost, the sync source cannot read it: sector ${sector}+${sectors}`);
@@ -268,7 +268,7 @@ export function giveUpTurn(run: TargetRun): void {
 }
 
 /**
- * When a quarter of what was under way is done the next tick need not wait for its time (pace: c-max-rate), so that neither network nor
+ * Once a quarter of the requests in flight are done, the next tick comes early, as far as c-max-rate allows, so that neither network nor
  * disks are ever idle.
  */
 function afterAnswer(run: TargetRun): void {
@@ -283,14 +283,14 @@ function afterAnswer(run: TargetRun): void {
   else tick(run);
 }
 
-/** *In commit.* Another resync is about to begin on the same connection: what the former one asked for is answered, and not used. */
+/** *In commit.* Another resync is about to begin on this connection: replies to the former one's requests will arrive, but are not used. */
 export function abandonRequests({ io, device }: PeerDevice): void {
   if (io.resync === undefined) return;
   for (const request of io.resyncRequests.all()) if (!request.abandoned) forgetRequest(request);
   wakeConflicts(device);
 }
 
-/** The connection is gone, and with it every answer. */
+/** The connection is lost, so no reply will arrive. */
 export function dropRequests({ io, device }: PeerDevice): void {
   if (io.resync === undefined) return;
   for (const request of io.resyncRequests.all()) takeRequest(request);

@@ -29,8 +29,8 @@ import { handleFlushError } from '../disk/disk-errors';
 import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './source-stability';
 
 /**
- * Nothing is left to ask for: make what was written durable, be sure that the source is there, then finish; or go on with `again`, if
- * something was set out of sync meanwhile.
+ * All blocks are requested: makes the written data durable, checks that the source is still there, then finishes. Calls `again` instead if
+ * blocks were set out of sync meanwhile.
  */
 export function passEnded(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
@@ -60,7 +60,7 @@ export function passEnded(run: TargetRun, again: () => void): void {
   );
 }
 
-/** A source that follows a Primary gives us all data only if that Primary writes to us too: it may have dropped us unnoticed. */
+/** The connections to ping. An unstable source's data are complete only if its Primary writes to us too, and has not dropped us. */
 const mustBeThere = (source: PeerDevice): readonly Connection[] =>
   source.resource.connections.filter(
     (one) =>
@@ -108,7 +108,7 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
         newDisk === DiskState.UpToDate &&
         other.next.repl === ReplicationState.PausedSyncT &&
         !hasLeftBehind(other) &&
-        // A peer with an older UUID than the source's would take us back.
+        // A resync from a peer with an older UUID than the source's would give us older data.
         (passed.includes(other) ||
           lacking.includes(other) ||
           // Bits for an Outdated peer mean that it lacks these blocks, not we.
@@ -129,7 +129,7 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
   settlePendingBases(device);
 
   afterEnd(run, clean);
-  // Their sources see the end of these as well.
+  // The sources of these paused resyncs see their end as well.
   for (const other of waiting)
     if (other.now.repl === ReplicationState.Established) syncAgain(other, ReplicationState.WFBitMapT);
 }
@@ -138,29 +138,29 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
 const hasLeftBehind = (peerDevice: PeerDevice): boolean =>
   hasNewerUuidThan(peerDevice, peerDevice.device.backing?.superblock.currentUuid);
 
-/** The source may be behind a peer that it has lost. That peer is older only if we know its UUID as a former one. */
+/** The source may have older data than a peer that it has lost. That peer is older than we are only if its UUID is one of our former ones. */
 function isFormer({ device, uuids }: PeerDevice): boolean {
   const { superblock } = device.backing ?? {};
   if (uuids === undefined || superblock === undefined) return true;
   return remembers(lineageOf(superblock), uuids.currentUuid);
 }
 
-/** What was in storage before the device grew into it is everybody's own: it is everywhere what one of them has (engine.md 9.9). */
+/** New storage holds different data on every disk, whatever the UUIDs say, until one node has resynced it to all (engine.md 9.9). */
 const differsInNewStorage = ({ device, bitmapSlot }: PeerDevice): boolean =>
   bitmapSlot >= 0 && device.backing?.bitmap.anyInNewStorage(bitmapSlot) === true;
 
-/** It crashed as Primary, or had no quorum then: it may have writes that nobody else has, although the UUIDs are equal. */
+/** The peer crashed as Primary, or lost quorum as one: it may have writes that no other node has, although the UUIDs are equal. */
 const mayHaveOwnWrites = (peerDevice: PeerDevice): boolean =>
   peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM);
 
 const hasUuidOf = (source: PeerDevice, { uuids }: PeerDevice): boolean =>
   uuids !== undefined && source.uuids !== undefined && sameUuid(uuids.currentUuid, source.uuids.currentUuid);
 
-/** It gets what is out of sync from us, who have what `source` has. */
+/** `other` may lack writes that `source`, and so we, have: we resync it instead of being resynced by it. */
 const lacksMoreThan = (source: PeerDevice, other: PeerDevice): boolean =>
   peerMayLackWrites(other) && !peerMayLackWrites(source);
 
-/** Peers with our UUID, and out-of-sync bits on either side. Ask before the source's UUIDs become ours. */
+/** Paused sources with the source's UUID, where one of the two has bits for the other. Call before we take the source's UUIDs. */
 const waitingWithOtherData = (source: PeerDevice): PeerDevice[] =>
   source.device.peerDevices.filter(
     (other) =>
@@ -181,7 +181,7 @@ function afterEnd(run: TargetRun, clean: boolean): void {
   syncAgain(peerDevice, ReplicationState.WFBitMapT);
 }
 
-/** As source: the target has said by its state that it is done. `peerDisk` is what it says of its disk. */
+/** As source: the target's state shows that it is done. `peerDisk` is the disk state that it reports. */
 export function finishResyncAsSource(peerDevice: PeerDevice, peerDisk: DiskState): void {
   const { device, io, now } = peerDevice;
   if (!isSync(now.repl) || isSyncTarget(now.repl)) return;

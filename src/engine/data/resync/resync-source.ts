@@ -1,4 +1,4 @@
-/** The source of a resync learns what has been written (wire-protocol.md 10.3). */
+/** The sync source's handling of the target's acknowledgements (wire-protocol.md 10.3). */
 import { type PeerDevice } from '../../model/objects';
 import { clearHeldByTarget } from '../../out-of-sync/clear-bits';
 import { writeBitmapLazily } from '../../out-of-sync/lazy-bitmap';

@@ -20,7 +20,7 @@ import { noteNewSource } from './source-stability';
 
 const BUSY_MILLISECONDS = 100;
 
-/** For who waits on the way into a resync: it may be given up meanwhile, and another one decided that has its own bitmaps to exchange. */
+/** Returns a test whether this resync decision still stands: it may be replaced by another, with its own bitmap exchange, during a wait. */
 export function watchDecision(peerDevice: PeerDevice): () => boolean {
   const { connection, decision } = peerDevice;
   const { life } = connection.io;
@@ -95,14 +95,14 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   if (side === 'target') device.backing?.markDirty();
   const done = peerDevice.decision?.endedAs;
   if (side === 'source' && done !== undefined) {
-    // The target was through before our helper was (engine.md 5.6 step 3), be it that this resync is paused now.
+    // The target finished before our handler returned (engine.md 5.6 step 3). That holds even if this resync is paused now.
     afterDeferred(resource, () => finishResyncAsSource(peerDevice, peerDevice.reportedDisk));
   }
 }
 
 /**
- * A resync from a third node has changed our current UUID since the handshake, whose result may now take us back. The
- * history does not always show that the peer's UUID is older (engine.md 4.8).
+ * A resync from a third node has changed our current UUID since the handshake, so this resync might give us older data. The history does
+ * not always show that the peer's UUID is older (engine.md 4.8).
  */
 function wasOvertaken({ device, uuids, io }: PeerDevice): boolean {
   const superblock = device.backing?.superblock;
@@ -131,7 +131,7 @@ function wantsChecksums(peerDevice: PeerDevice): boolean {
   return !csumsAfterCrashOnly || crashed || peerDevice.reconciliation === 'resync';
 }
 
-/** A resync was entered: said, and on the target begun. */
+/** Logs the start of a resync and, on the target, begins it. */
 export function beginResync(peerDevice: PeerDevice): void {
   const { io, now } = peerDevice;
   if (io.resync === undefined) return;
@@ -146,7 +146,7 @@ export function beginResync(peerDevice: PeerDevice): void {
   storeInconsistentFirst(io.resync);
 }
 
-/** A power cut in the middle must not leave half-resynced data that the superblock calls consistent: it is written before anything is asked for. */
+/** Stores Inconsistent before the first request: a power cut must not leave half-resynced data that the superblock calls Consistent. */
 function storeInconsistentFirst(run: TargetRun): void {
   const { backing } = run.peerDevice.device;
   if (backing === undefined) return;
@@ -154,7 +154,7 @@ function storeInconsistentFirst(run: TargetRun): void {
   backing.syncSuperblock(
     new WhenDone((error) => {
       release();
-      // A disk without meta-data is given up, and with it this resync.
+      // A disk whose meta-data cannot be written is detached, which ends this resync.
       if (error === 0) scheduleTick(run, 0);
     }),
   );

@@ -22,7 +22,7 @@ import { enableReplication, isWorthAnotherPass, lacksReplication } from './witho
 const TICK = 100;
 /** Blocks of 4 KiB in the largest request. */
 const MAX_BLOCKS = 256;
-/** Sectors between two looks from which on the disk counts as in use by others. */
+/** The disk counts as busy with other I/O if that exceeds this many sectors between two checks. */
 const OTHER_SECTORS = 64;
 const UNDER_WAY = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRequest;
 
@@ -78,7 +78,7 @@ function sectorBudget(run: TargetRun, now: number): number {
  */
 function isThrottled(run: TargetRun): boolean {
   const now = run.peerDevice.resource.host.ports.scheduler.now();
-  // What others do in a shorter time would look like nothing.
+  // Over a shorter interval, other I/O would be too little to detect.
   if (now - run.throttleTime < TICK) return run.throttled;
   run.throttleTime = now;
   run.throttled = mustGiveWay(run, now);
@@ -100,7 +100,7 @@ function mustGiveWay(run: TargetRun, now: number): boolean {
 function requestBlocks(run: TargetRun, backing: BackingDevice, budget: number): void {
   const { peerDevice } = run;
   if (run.againFrom < Infinity) {
-    // Something was refused: wait for what is under way, then begin again there.
+    // A request was refused: wait for those in flight, then continue from that block.
     if (run.isUnderWay) return;
     run.scanAgain();
   }
@@ -112,7 +112,7 @@ function requestBlocks(run: TargetRun, backing: BackingDevice, budget: number): 
     const bit = bitmap.findNext(peerDevice.bitmapSlot, run.nextBit);
     if (bit < 0) return run.scanFrom(bitmap.bits);
     if (holeBlocksAt(run, bit) > MAX_BLOCKS && requestHole(run, backing, bit)) return;
-    // The next tick begins better aligned than with the rest of this one's budget.
+    // The rest of the budget is left unused, so that the next tick starts better aligned.
     if (bit === end && left < blocks) return;
     const sector = bitmap.sectorOfBit(bit);
     const setBits = bitmap.findNextClear(peerDevice.bitmapSlot, bit) - bit;
@@ -167,7 +167,7 @@ function requestSize(bit: number, setBits: number, budget: number, thin: number)
   while (limit < MAX_BLOCKS && limit * 2 <= most && bit % (limit * 2) === 0) limit *= 2;
   return Math.max(1, Math.min(setBits, limit, thin > 0 ? thin : limit));
 }
-/** rs-discard-granularity in blocks: what is asked for so, and is zeros, is discarded here (12.3). 0: not agreed. */
+/** rs-discard-granularity in blocks: a thin request of this size that finds zeros is discarded here (12.3). 0: not agreed. */
 export function thinBlocks({ peerDevice }: TargetRun, { dataDisk }: BackingDevice): number {
   const { connection, device } = peerDevice;
   const agreed = (connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0;
@@ -212,7 +212,7 @@ function transmit(run: TargetRun, request: ResyncRequest, digest: Uint8Array | u
   else connection.link.sendData({ type: 'P_RS_DATA_REQUEST', ...common });
 }
 
-/** The digest of what is here goes with the request: equal blocks are not sent. */
+/** Sends the digest of our blocks with the request, so that the source skips equal ones. */
 function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   const { device, connection } = run.peerDevice;
   const { backing } = device;
@@ -225,9 +225,9 @@ function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   backing.readData(request.sector, data, {
     onDiskDone: (error) => {
       run.countWork(-1);
-      // Also if the resync was paused meanwhile: what counts as asked for has to be answered.
+      // Sent even if the resync was paused meanwhile: a request that counts as in flight needs a reply.
       if (life === connection.io.life && isConnected(connection)) {
-        // Only a request without a digest gets to hear of a hole.
+        // Only a request without a digest is told of a hole.
         const isEmpty = skipsHoles(run.peerDevice, run.total) && isZero(data);
         transmit(run, request, error === 0 && !isEmpty ? hash.digest(data) : undefined);
       }
@@ -236,7 +236,7 @@ function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   });
 }
 
-/** While the source runs its helper, writes of its applications only set our bits. It tells us of them before it tells that it has begun. */
+/** While the source runs its handler, its writes reach us only as P_OUT_OF_SYNC. They all arrive before it reports that it has begun. */
 const sourcePrepares = ({ session: { lastReplState } }: PeerDevice): boolean =>
   lastReplState === ReplicationState.WFBitMapS;
 
@@ -247,7 +247,7 @@ export function checkPassEnd(run: TargetRun): boolean {
   if (bitmap === undefined || bitmapSlot < 0) return false;
   if (run.isUnderWay) return false;
   const left = bitmap.count(bitmapSlot);
-  // What was refused may have been written by the application since: then not even a throttled resync has to ask.
+  // A refused block may have been written by the application since. With no bits left, even a throttled resync can end.
   if (run.againFrom < Infinity && left > 0) return false;
   if (awaitsFlush(device.resource) || sourcePrepares(run.peerDevice)) return false;
   if (bitmap.findNext(bitmapSlot, run.nextBit) >= 0) return false;
@@ -265,8 +265,8 @@ export function checkPassEnd(run: TargetRun): boolean {
 }
 
 /**
- * What was out of sync meanwhile is overwritten now, or another resync had its turn: as at the start, others have to be known to differ there
- * before that, and we must not forget it ourselves once it is acknowledged. True if that is being written; then the resync goes on by itself.
+ * Stores the bits that were set since the last pass, or during another resync's turn, before their blocks are overwritten: as at the start,
+ * they must be set for the other nodes, and survive our crash. True if they are being written; the resync then continues by itself.
  */
 function storeBitsBeforePass(run: TargetRun): boolean {
   const { peerDevice } = run;
@@ -274,7 +274,7 @@ function storeBitsBeforePass(run: TargetRun): boolean {
   if (backing === undefined) return false;
   if (!takeNewBits(peerDevice, backing.bitmap)) return false;
   const release = run.holdForMetaData();
-  // Without replication new bits come all the time: they wait, or the bitmap would never be on disk when blocks are to be requested.
+  // Without replication new bits arrive constantly. Reading pauses, or the bitmap would never be fully stored before a request.
   const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice.connection);
   backing.writeAll(
     new WhenDone((error) => {

@@ -1,7 +1,7 @@
 /**
- * A large resync between two udrbd nodes steps over the holes of the source's disk (engine.md 12.3). The source says
- * with P_RS_DEALLOCATED_ID how far the hole goes on, in the field that DRBD leaves 0. The target then asks for up to
- * 128 MiB of it at a time, and the source looks again under the usual lock: a hint is never taken for an answer.
+ * A large resync between two udrbd nodes skips the holes of the source's disk (engine.md 12.3). With P_RS_DEALLOCATED_ID the source says
+ * how far the hole extends, in the field that DRBD leaves 0. The target then requests up to 128 MiB of it at a time, and the source checks
+ * again under the usual lock: the hint alone is never trusted.
  */
 import { FEATURE } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';

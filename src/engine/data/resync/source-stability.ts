@@ -1,4 +1,4 @@
-/** Does a sync target get data that cannot be overtaken, from one source or from several (engine.md 5.11)? */
+/** Tracks whether a sync target's data come from a stable source, alone or among several sources (engine.md 5.11). */
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isSyncTarget } from '../../facts/derived';
 import { hasStableSource } from '../../facts/stable-source';
@@ -24,7 +24,7 @@ function forget(device: Device, outcome: Device['lastResync']): void {
   if (device.lastResync === outcome) device.lastResync = undefined;
 }
 
-/** A source that follows a Primary which we do not see may be overtaken while we sync (engine.md 5.11). */
+/** A source is unstable if a Primary that we do not see may write to it during the resync (engine.md 5.11). */
 export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevice(peerDevice.device)): void {
   const { uuids } = peerDevice;
   if (uuids === undefined || (uuids.flags & UUID_FLAG.STABLE) !== 0n) return;
@@ -33,15 +33,12 @@ export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevic
   if (peer && run && !hasStableSource(node, peer, 'new')) run.isSourceUnstable = true;
 }
 
-/**
- * What was said of the source when the resync was decided may be long ago, if it had to wait for its turn: it may have
- * been synced itself since.
- */
+/** Checks the source's stability again: if the resync had to wait for its turn, the source may have been resynced itself since. */
 export function checkSource(run: TargetRun): void {
   if (run.isSourceChecked) return;
   run.isSourceChecked = true;
   run.isSourceUnstable = false;
-  // What it adds to the data of a stable source has the same current UUID.
+  // A source with the same current UUID as an earlier stable source counts as stable too.
   if (!hasItFromStableSource(run.peerDevice)) noteUnstableSource(run.peerDevice);
 }
 
@@ -49,7 +46,7 @@ export function doubtSource(run: TargetRun): void {
   run.isSourceChecked = false;
 }
 
-/** A stable source has given us all that this one had (engine.md 5.11). */
+/** A stable source has already resynced us to this source's current UUID (engine.md 5.11). */
 export function hasItFromStableSource({ device, uuids }: PeerDevice): boolean {
   const current = device.backing?.superblock.currentUuid;
   return (

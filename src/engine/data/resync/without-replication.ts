@@ -12,11 +12,11 @@ import { afterDeferred, changeState } from '../../state/transaction';
 export const lacksReplication = ({ peerDevices }: Device): boolean =>
   peerDevices.some(({ now, connection }) => !now.peerReplication && isConnected(connection));
 
-/** The pass that has left so many bits has halved them. */
+/** Another pass without replication pays off if the last one has halved the bits; `left` remain. */
 export const isWorthAnotherPass = ({ failed, lastPassBits }: TargetRun, left: number): boolean =>
   failed === 0 && left > 0 && left < lastPassBits / 2;
 
-/** `goOn` is called when the peers were told, and a Primary was asked for the flush that proves that we know of all its earlier writes. */
+/** `goOn` is called once the peers are told, and the Primary is asked for the flush that proves that we know all its earlier writes. */
 export function enableReplication(run: TargetRun, goOn: () => void): void {
   const { device, resource } = run.peerDevice;
   const release = run.holdForMetaData();
