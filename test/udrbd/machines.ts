@@ -42,7 +42,8 @@ export class Machines {
 
   environment(host: string): NodeJS.ProcessEnv {
     return {
-      PATH: `${BIN}:${process.env.PATH}`,
+      // With a folder bin-HOST, that host has another release.
+      PATH: `${this.file(`bin-${host}`)}:${BIN}:${process.env.PATH}`,
       HOME: process.env.HOME,
       __DRBD_NODE__: host,
       UDRBD_RUN_DIR: this.file(`run-${host}`),

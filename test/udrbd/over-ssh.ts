@@ -3,15 +3,17 @@ import fs from 'node:fs';
 import { Machines } from './machines';
 
 /**
- * With a file HOST.off the host is off, and with HOST.cut the step that it names never arrives. Its shell is noisy.
+ * With a file HOST.off the host is off, and with HOST.cut the step that it names never arrives. Its shell is noisy,
+ * unless there is a file `quiet`.
  * If the host x has a drbd.d, each host sees its own in that place: a file names one place for the certificates of all.
  */
 const SSH = `#!/bin/sh
   [ ! -e "$2.off" ] || { echo 'No route to host' >&2; exit 255; }
   export __DRBD_NODE__=$2 UDRBD_RUN_DIR=$PWD/run-$2 UDRBD_CONFIG=$PWD/$2/drbd.conf UDRBD_DEVICE_DIR=$PWD/dev-$2
+  PATH=$PWD/bin-$2:\${PATH#*:}
   request=$(cat)
   case $request in *'"step":"'$(cat "$2.cut" 2>/dev/null)'"'*) exit 255 ;; esac
-  printf '{"format":2}\\n\\033]0;title\\007'
+  [ -e quiet ] || printf '{"format":2}\\n\\033]0;title\\007'
   if [ -d x/drbd.d ]; then
     mkdir -p $2/drbd.d
     printf %s "$request" | unshare --mount sh -c "mount --bind $2/drbd.d x/drbd.d && exec $3"

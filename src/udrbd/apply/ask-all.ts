@@ -5,8 +5,8 @@ import { sameHost } from '../../config/host-names';
 import { say } from '../../lab/say';
 import { type Cluster } from '../cluster';
 import { SetupError } from '../setup-error';
-import { type Change, type Request, type Survey } from './node-messages';
-import { askNode, type Outcome } from './reach-node';
+import { type Change, type Outcome, type Request, type Survey } from './node-messages';
+import { askNode } from './reach-node';
 
 export interface PlanOptions {
   readonly without?: readonly string[];

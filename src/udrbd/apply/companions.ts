@@ -32,7 +32,8 @@ function parsed(text: string | undefined): crypto.X509Certificate[] {
 function needsNewCertificates({ name }: Cluster, looks: readonly Look[]): boolean {
   const trusted = looks.map(({ authority }) => parsed(authority)).filter(({ length }) => length > 0);
   const isOfInit = trusted.flat().every(({ subject }) => subject === `O=udrbd\nCN=${name}`);
-  const isAccepted = ({ certificate }: Look): boolean =>
+  const isAccepted = ({ certificate, hidesCertificate }: Look): boolean =>
+    hidesCertificate === true ||
     trusted.every((authorities) =>
       authorities.some(({ publicKey }) => parsed(certificate)[0]?.verify(publicKey)),
     );

@@ -3,6 +3,8 @@ import { type Hold } from '../../control/pacemaker/cib';
 
 /** Changes when a release cannot work with the messages of another. */
 export const FORMAT = 2;
+/** Still spoken and answered, so that `apply` works during a rolling upgrade (earlier-release.ts). */
+export const FIRST_FORMAT = 1;
 
 export const UPGRADE =
   "Upgrade udrbd on all nodes first, one by one ('apt install ./udrbd_*.deb'): the resources go on meanwhile. " +
@@ -56,7 +58,7 @@ export interface Request {
 export interface NodeRequest extends Request {
   readonly format: number;
   /** Tells the node's output from whatever its login shell prints. */
-  readonly id: string;
+  readonly id?: string;
 }
 
 export interface Look {
@@ -67,6 +69,7 @@ export interface Look {
   /** In PEM: the authorities that it trusts, and its own certificate. */
   readonly authority?: string | undefined;
   readonly certificate?: string | undefined;
+  readonly hidesCertificate?: boolean;
   /** Its corosync.conf, if that cluster was made for this resource. */
   readonly corosync?: string | undefined;
 }
@@ -115,6 +118,10 @@ export interface Survey {
       }
     | undefined;
   readonly membership?: 'none' | 'ours' | 'other' | undefined;
+  /** The node knows only the first format. */
+  readonly isEarlier?: boolean;
+  /** In the first format: as in `Look`. */
+  readonly authority?: string | undefined;
 }
 
 export interface MountedFileSystem {
@@ -132,4 +139,11 @@ export interface NodeAnswer {
   readonly error?: string;
   readonly look?: Look;
   readonly survey?: Survey;
+}
+
+export interface Outcome extends Omit<NodeAnswer, 'format'> {
+  /** ssh failed: the machine is off, or does not let us in. */
+  readonly isSilent?: boolean;
+  /** The node has done nothing, since it knows only the first format. */
+  readonly needsFirstFormat?: boolean;
 }

@@ -3,7 +3,8 @@ import { type Cluster, diskfulNodes, listed } from '../cluster';
 import { SetupError } from '../setup-error';
 import { roughSize } from '../sparse-files';
 import { type PlanLines, planText } from './ask-all';
-import { type Change, type NodeStep, type Survey } from './node-messages';
+import { LIMITS_OF_EARLIER_RELEASE } from './earlier-release';
+import { type Change, type NodeStep, type Survey, UPGRADE } from './node-messages';
 
 export interface PlannedStep {
   readonly node: string;
@@ -132,6 +133,9 @@ function checkMount({ cluster: { name, mount, manager }, members, primary }: Sit
 }
 
 function checkTls({ members, leavers }: Situation): void {
+  const earlier = members.filter(({ isEarlier }) => isEarlier);
+  if (earlier.length > 0 && members.some(switchesTls))
+    refuse(`the earlier release on ${listed(names(earlier))} cannot turn TLS on or off. ${UPGRADE}`);
   const isRebuilt = leavers.length > 0 || members.some(({ isMoved, changesDisk }) => isMoved || changesDisk);
   if (isRebuilt && members.some(switchesTls))
     refuse(
@@ -341,6 +345,9 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
     lines,
     warnings: [
       ...nodes.flatMap(({ name, warnings }) => warnings.map((text) => `${name}: ${text}`)),
+      ...nodes
+        .filter(({ isEarlier }) => isEarlier === true && lines.length > 0)
+        .map(({ name }) => `${name}: ${LIMITS_OF_EARLIER_RELEASE}`),
       ...(leader.ofManager?.warnings ?? []),
       ...grown.warnings,
     ],

@@ -9,14 +9,18 @@ import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { FORMAT, type NodeAnswer, type NodeStep, type Request, UPGRADE } from './node-messages';
+import { askEarlierRelease } from './earlier-release';
+import {
+  FIRST_FORMAT,
+  FORMAT,
+  type NodeAnswer,
+  type NodeStep,
+  type Outcome,
+  type Request,
+  UPGRADE,
+} from './node-messages';
 
 const SSH_FAILED = 255;
-
-export interface Outcome extends Omit<NodeAnswer, 'format'> {
-  /** ssh failed: the machine is off, or does not let us in. */
-  readonly isSilent?: boolean;
-}
 
 function commandFor(node: string): readonly [program: string, ...words: string[]] {
   if (sameHost(node, thisNodeName()))
@@ -30,16 +34,14 @@ const LIMITS: Partial<Record<NodeStep, number>> = {
   ...{ 'switch-tls': 10, connect: 10, resize: 30, leave: 30, unmanage: 30 },
 };
 
-/** A login shell may have printed anything before it. Another release knows no id, and refuses the request. */
-function answerIn(line: string, id: string): NodeAnswer | undefined {
+/** A login shell may have printed anything before it. The first format has no id, and a later release may refuse without one. */
+function answerIn(line: string, id: string, format: number): Outcome | undefined {
   const at = line.lastIndexOf('{"format":');
   try {
     const answer = at < 0 ? undefined : (JSON.parse(line.slice(at)) as NodeAnswer);
-    if (answer?.id === id) return answer;
+    if (answer?.id === id || (format === FIRST_FORMAT && answer?.format === format)) return answer;
     if (answer?.format === FORMAT || typeof answer?.error !== 'string') return undefined;
-    return answer.format < FORMAT
-      ? { format: FORMAT, error: `it has an earlier release of udrbd. ${UPGRADE}` }
-      : answer;
+    return answer.format === FIRST_FORMAT ? { needsFirstFormat: true } : answer;
   } catch {
     return undefined;
   }
@@ -54,7 +56,10 @@ function withoutAnswer(code: number | null, complaint: string): Outcome {
 }
 
 /** What the step prints is shown behind the name of the node. The request has secrets, so it is no argument. */
-export function startStep(request: Request): {
+export function startStep(
+  request: Request,
+  format = FORMAT,
+): {
   readonly outcome: Promise<Outcome>;
   readonly end: () => void;
 } {
@@ -65,16 +70,16 @@ export function startStep(request: Request): {
     for (const stream of [child.stdout, child.stderr]) stream.destroy();
     child.kill();
   };
-  let [complaint, hasBegun] = ['', false];
+  let [complaint, hasBegun] = ['', format === FIRST_FORMAT];
   let timer: NodeJS.Timeout | undefined;
   child.stderr
     .setEncoding('utf8')
     .on('data', (more: string) => (complaint = (complaint + more).slice(-4000)));
   // One that does not read says why by its exit code.
-  child.stdin.on('error', () => undefined).end(JSON.stringify({ format: FORMAT, id, ...request }));
+  child.stdin.on('error', () => undefined).end(JSON.stringify({ format, id, ...request }));
   const outcome = new Promise<Outcome>((resolve) => {
     readline.createInterface({ input: child.stdout }).on('line', (line) => {
-      const answer = answerIn(line, id);
+      const answer = answerIn(line, id, format);
       if (answer !== undefined) resolve(answer);
       else if (hasBegun && line !== '') say(1, `${request.node}: ${line}`);
       hasBegun = answer === undefined && (hasBegun || line.endsWith(id));
@@ -91,9 +96,18 @@ export function startStep(request: Request): {
   return { outcome: outcome.finally(() => clearTimeout(timer)), end };
 }
 
-export function askNode(request: Request): Promise<Outcome> {
-  const { outcome, end } = startStep(request);
+function ask(request: Request, format: number): Promise<Outcome> {
+  const { outcome, end } = startStep(request, format);
   return outcome.finally(end);
+}
+
+const earlierNodes = new Set<string>();
+
+export async function askNode(request: Request): Promise<Outcome> {
+  const outcome = earlierNodes.has(request.node) ? undefined : await ask(request, FORMAT);
+  if (outcome !== undefined && outcome.needsFirstFormat !== true) return outcome;
+  earlierNodes.add(request.node);
+  return askEarlierRelease(request, (one) => ask(one, FIRST_FORMAT));
 }
 
 /** `command`: the one that the user has typed. */

@@ -1,7 +1,8 @@
 /** Which nodes `remove` works on: those of the given file, and those that the nodes' own files name. */
 import { sameHost } from '../../config/host-names';
 import { checkReady } from '../apply/ask-all';
-import { askNode, type Outcome } from '../apply/reach-node';
+import { type Outcome } from '../apply/node-messages';
+import { askNode } from '../apply/reach-node';
 import { type Cluster, listed } from '../cluster';
 import { type ClusterFile, clusterOfText, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
