@@ -22,6 +22,8 @@ export interface Rehearsal {
   readonly verdict: Verdict;
   /** No single fault loses data, splits the cluster or ends service. */
   readonly survivesSingleFaults: boolean;
+  /** From a single fault to the first flushed write on another node, at most; null if none leads to that. */
+  readonly failOverSeconds: number | null;
   /** Problems first. */
   readonly groups: readonly CaseGroup[];
   /** Nodes on which the application cannot start, with DRBD's reason. */
@@ -94,6 +96,13 @@ function batchesOf(faults: readonly Step[]): Step[][] {
 const isFatal = ({ lostWrites, splitBrain, servers }: Outcome): boolean =>
   lostWrites || splitBrain || servers.length === 0;
 
+function failOverSeconds(cases: readonly Case[]): number | null {
+  const stalls = cases.flatMap(({ faults, outcome: { serves, stall } }) =>
+    faults === 1 && serves === 'after primary' ? (stall ?? []) : [],
+  );
+  return stalls.length === 0 ? null : Math.round(Math.max(...stalls) / 100) / 10;
+}
+
 export async function rehearse(
   pool: Pool,
   whole: Layout,
@@ -133,6 +142,7 @@ export async function rehearse(
       lostWrites: cases.some(({ outcome }) => outcome.lostWrites),
     },
     survivesSingleFaults: !cases.some(({ faults, outcome }) => faults === 1 && isFatal(outcome)),
+    failOverSeconds: failOverSeconds(cases),
     groups: grouped(cases),
     neverPrimary,
   };

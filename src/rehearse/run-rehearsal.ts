@@ -106,7 +106,12 @@ class Session {
     const tried =
       before === undefined
         ? null
-        : { changes, verdict: before.verdict, survivesSingleFaults: before.survivesSingleFaults };
+        : {
+            changes,
+            verdict: before.verdict,
+            survivesSingleFaults: before.survivesSingleFaults,
+            failOverSeconds: before.failOverSeconds,
+          };
     return { layout, rehearsal, advice, tried };
   }
 }

@@ -28,6 +28,7 @@ test('two nodes without quorum split when their link is cut, and the report says
   });
   // ping-int and ping-timeout.
   expect(failover?.stallSeconds).toBeCloseTo(10.5, 0);
+  expect(report.failOverSeconds).toBeCloseTo(10.5, 0);
 });
 
 test('--try shows the verdict with and without a change, and no handler is run', async () => {
@@ -37,8 +38,9 @@ test('--try shows the verdict with and without a change, and no handler is run',
     '--failures',
     '1',
     '--try',
-    'fencing resource-and-stonith',
+    'fencing resource-and-stonith; ping-int 1; ping-timeout 20',
   );
+  expect(stdout).toMatch(/Fail-over, DRBD's share: +up to [23](\.\d)? s \(before: up to 10\.\d s\)/);
   expect(stdout).toMatch(/Split brain: +no \(before: possible\)/);
   expect(exitCode).toBe(0);
   expect(fs.readdirSync(folder)).not.toContain('fenced');

@@ -56,7 +56,7 @@ function scriptFor(name: Name, history: string): string {
     },
   ];
   const verdict = { tolerates: 0, splitBrain: false, lostWrites: false };
-  const rehearsal = { verdict, groups, survivesSingleFaults: false, neverPrimary: [] };
+  const rehearsal = { verdict, groups, survivesSingleFaults: false, failOverSeconds: null, neverPrimary: [] };
   const [one] = reportOf(subject, rehearsal, { failures: faults, advice: [], tried: null }).cases;
   return one === undefined ? '' : labScript(subject, one, replay.stages, []);
 }

@@ -43,12 +43,14 @@ interface Trial {
   /** Without them. */
   readonly verdict: Verdict;
   readonly survivesSingleFaults: boolean;
+  readonly failOverSeconds: number | null;
 }
 export interface Report {
   readonly resource: string;
   readonly verdict: Verdict;
   readonly cases: readonly ReportedCase[];
   readonly survivesSingleFaults: boolean;
+  readonly failOverSeconds: number | null;
   readonly volume: number;
   readonly failures: number;
   readonly histories: number;
@@ -144,6 +146,7 @@ export function reportOf(
     verdict,
     cases: groups.map((group, index) => reportedCase(subject, group, index + 1, more.advice[index])),
     survivesSingleFaults,
+    failOverSeconds: rehearsal.failOverSeconds,
     volume: subject.volume,
     failures: more.failures,
     histories: groups.reduce((sum, { histories }) => sum + histories, 0),

@@ -1,6 +1,5 @@
 /** The wording that the text, the page and the script have in common. */
 import { type SyncAmount } from '../outcome';
-import { type Verdict } from '../rehearse';
 import { type Report, type ReportedCase } from './report';
 
 export const counted = (count: number, one: string, many = `${one}s`): string =>
@@ -32,19 +31,24 @@ export const headline = ({ survivesSingleFaults }: Pick<Report, 'survivesSingleF
     : 'A single fault can lose data, split the cluster or end service.';
 
 /** With `--try`, each value says what it was before. */
-export function verdictRows({ verdict, tried, cases }: Report): [string, string][] {
-  const row = (label: string, text: (one: Verdict) => string, fewest?: number): [string, string] => {
-    const former = tried && text(tried.verdict);
-    const before = former === null ? '' : former === text(verdict) ? ' (as before)' : ` (before: ${former})`;
+export function verdictRows(report: Report): [string, string][] {
+  const { tried, cases } = report;
+  type Found = Pick<Report, 'verdict' | 'failOverSeconds'>;
+  const row = (label: string, text: (one: Found) => string, fewest?: number): [string, string] => {
+    const former = tried && text(tried);
+    const before = former === null ? '' : former === text(report) ? ' (as before)' : ` (before: ${former})`;
     const when = fewest === undefined || fewest === Infinity ? '' : `, with ${counted(fewest, 'fault')}`;
-    return [label, `${text(verdict)}${when}${before}`];
+    return [label, `${text(report)}${when}${before}`];
   };
   const fewest = (field: 'splitBrain' | 'lostWrites'): number =>
     Math.min(...cases.filter((one) => one[field]).map(({ faults }) => faults));
   return [
-    row('Nodes that may be lost at once', ({ tolerates }) => String(tolerates)),
-    row('Split brain', ({ splitBrain }) => (splitBrain ? 'possible' : 'no'), fewest('splitBrain')),
-    row('Lost writes', ({ lostWrites }) => (lostWrites ? 'possible' : 'no'), fewest('lostWrites')),
+    row('Nodes that may be lost at once', ({ verdict }) => String(verdict.tolerates)),
+    row('Split brain', ({ verdict }) => (verdict.splitBrain ? 'possible' : 'no'), fewest('splitBrain')),
+    row('Lost writes', ({ verdict }) => (verdict.lostWrites ? 'possible' : 'no'), fewest('lostWrites')),
+    row("Fail-over, DRBD's share", ({ failOverSeconds: seconds }) =>
+      seconds === null ? 'none' : `up to ${seconds} s`,
+    ),
   ];
 }
 
