@@ -19,6 +19,9 @@ export { MAX_PEERS_OF_INIT as MAX_PEERS } from '../config/file-of-init';
 export const MANAGERS = ['pacemaker', 'reactor'] as const;
 export type Manager = (typeof MANAGERS)[number];
 
+export const TIMEOUTS = ['short', 'long'] as const;
+export type Timeouts = (typeof TIMEOUTS)[number];
+
 /** What drbd.conf has no words for. It is kept in comments of the resource file (join-notes.ts). */
 export interface JoinNotes {
   /** Counts the changes made with `init --from`. */
@@ -47,6 +50,8 @@ export interface Cluster extends JoinNotes {
   readonly secret: string | undefined;
   /** Where each node has them. */
   readonly tls: TlsFiles | undefined;
+  /** Undefined for DRBD's defaults, and for values of the user's. */
+  readonly timeouts?: Timeouts | undefined;
 }
 
 export const diskfulNodes = ({ nodes }: Cluster): readonly ClusterNode[] =>

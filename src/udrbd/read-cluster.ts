@@ -13,6 +13,7 @@ import { type Cluster, type ClusterNode, resourceFolder, type TlsFiles } from '.
 import { checkSafe, whyUnsafe } from './join/put-file';
 import { readNotes } from './join-notes';
 import { SetupError } from './setup-error';
+import { timeoutsIn } from './timeouts';
 
 export interface ClusterFile {
   readonly cluster: Cluster;
@@ -135,12 +136,14 @@ function clusterIn(
   if (files.length > 1) refuse('includes other files');
   if (!/^\w[\w.-]*$/.test(resource.name)) refuse('has a resource name with special characters');
   const text = fromBytes([...loaded.sources.values()][0] ?? read.text);
+  const notes = readNotes(text, shown);
   const cluster = {
     name: resource.name,
     nodes: resource.hosts.map((host) => nodeOf(host, refuse)),
     secret: netOption(resource, 'shared-secret'),
     tls: tlsOf(resource),
-    ...readNotes(text, shown),
+    timeouts: timeoutsIn((name) => netOption(resource, name), notes.manager),
+    ...notes,
   };
   return { cluster, text, resource };
 }

@@ -5,7 +5,7 @@ import { withCorosyncNodes } from '../../src/udrbd/corosync-nodes';
 import { fileDifferences } from '../../src/udrbd/file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../../src/udrbd/file-history';
 import { type InitArguments } from '../../src/udrbd/init/arguments';
-import { withCluster, withOption } from '../../src/udrbd/init/edit-resource-file';
+import { withCluster, withOption, withTimeouts } from '../../src/udrbd/init/edit-resource-file';
 import { changedManagerFiles, managerFiles } from '../../src/udrbd/init/manager-files';
 import { changedCluster, newCluster } from '../../src/udrbd/init/plan-cluster';
 import { resourceFile } from '../../src/udrbd/init/resource-file';
@@ -24,7 +24,9 @@ function changed(file: ClusterFile, given: Partial<InitArguments>): ClusterFile 
   const former = asRevision(file);
   const cluster = changedCluster({ ...nothing, ...given }, former.cluster);
   const options = given.option ?? [];
-  const text = options.reduce((all, one) => withOption(all, one, cluster), withCluster(former, cluster));
+  const merged = withCluster(former, cluster);
+  const timed = given.timeouts === undefined ? merged : withTimeouts(merged, cluster);
+  const text = options.reduce((all, one) => withOption(all, one, cluster), timed);
   return read(sealed(text, cluster, former));
 }
 const edited = ({ text }: ClusterFile, from: string, to: string): ClusterFile => read(text.replace(from, to));
@@ -40,6 +42,7 @@ const changes: readonly (readonly [string, Partial<InitArguments>])[] = [
   ['abc', { node: ['b=192.0.2.9'], disk: ['c=/dépôt'] }],
   ['abc', { size: '10G', scrub: true }],
   ['abc', { tls: true }],
+  ['abc', { timeouts: 'long' }],
 ];
 
 describe.each(changes)('%s with %j', (hosts, given) => {
@@ -90,6 +93,39 @@ test('--option sets, replaces and takes out, and refuses what drbdadm would', ()
   expect(() => changed(start, { option: ['max-bufers=1'] })).toThrow('not an option');
   expect(() => changed(start, { option: ['max-buffers=many'] })).toThrow('cannot be used');
   expect(() => changed(start, { option: ['shared-secret=a'] })).toThrow('cannot set');
+});
+
+describe('timeouts', () => {
+  const pings = ({ text }: ClusterFile): string => text.match(/ping-\w+ \d+/g)?.join() ?? '';
+  const managed = first('abc', { manager: 'pacemaker', mount: '/srv' });
+
+  test('are short under a manager, and else those of DRBD', () =>
+    expect([managed, first('abc', { manager: 'reactor', mount: '/srv' }), first('abc')].map(pings)).toEqual([
+      'ping-int 1,ping-timeout 30',
+      'ping-int 1,ping-timeout 20',
+      '',
+    ]));
+
+  test('stay as a file has them, until others are asked for', () => {
+    const earlier = read(sealed(resourceFile({ ...managed.cluster, timeouts: undefined }), managed.cluster));
+    const files = [managed, earlier, edited(managed, 'ping-timeout 30', 'ping-timeout 55')];
+    for (const file of files) {
+      expect(pings(changed(file, { node: [node('d')] }))).toBe(pings(file));
+      expect(pings(changed(file, { timeouts: 'long' }))).toBe('ping-int 5,ping-timeout 100');
+      expect(pings(changed(file, { timeouts: 'short' }))).toBe(pings(managed));
+    }
+  });
+
+  test.each([
+    ['', undefined, ''],
+    ['    token: 4000\n', undefined, 'token: 4000'],
+    ['', 'short', 'token: 2000,token_coefficient: 0'],
+    ['    token: 4000\n', 'long', 'token: 7000,token_coefficient: 0'],
+  ] as const)('of Corosync with %j and --timeouts %s', (own, asked, expected) => {
+    const text = managerFiles(managed.cluster)['.corosync.conf']?.replace(/( +token.*\n)+/, own);
+    const next = changedManagerFiles(managed.cluster, () => text, asked)['.corosync.conf'];
+    expect(next?.match(/token.*/g)?.join() ?? '').toBe(expected);
+  });
 });
 
 test('a file replaces only what it was made from', () => {

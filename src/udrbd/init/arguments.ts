@@ -3,7 +3,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { canonicalHost } from '../../control/contract/host-address';
 import { parseSize } from '../../lab/size-text';
-import { type Manager } from '../cluster';
+import { type Manager, type Timeouts } from '../cluster';
 import { PLAIN_FOLDER } from '../join-notes';
 import { SetupError } from '../setup-error';
 
@@ -18,6 +18,7 @@ export interface InitArguments {
   readonly size?: string | undefined;
   readonly mount?: string | undefined;
   readonly manager?: Manager;
+  readonly timeouts?: Timeouts | undefined;
   readonly minor?: string;
   readonly port?: string;
   readonly tls?: boolean;

@@ -3,9 +3,10 @@ import { optionStatement } from '../../lab/lab-configuration';
 import { fromBytes, toBytes } from '../../language/characters';
 import { type Cluster } from '../cluster';
 import { hasHistory, isHandEdited } from '../file-history';
-import { type ClusterFile } from '../read-cluster';
+import { type ClusterFile, clusterOfText } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { keyOf, resourceIn, type Statement } from '../statements';
+import { pingOptions } from '../timeouts';
 import { resourceFile, TWO_NODES } from './resource-file';
 
 interface Edit {
@@ -115,6 +116,16 @@ export function withCluster(former: ClusterFile, cluster: Cluster): string {
 function withComments(mine: Placed, written: Placed): Placed {
   return resourceOf(
     mine.source.replace(/\n *#.*/g, (comment) => (written.source.includes(comment) ? comment : '')),
+  );
+}
+
+/** `--timeouts` also replaces values of the user's, which `withCluster` keeps. */
+export function withTimeouts(text: string, cluster: Cluster): string {
+  const { name, timeouts, manager } = cluster;
+  if (timeouts === undefined || clusterOfText(text, name).cluster.timeouts === timeouts) return text;
+  return Object.entries(pingOptions(timeouts, manager)).reduce(
+    (all, [option, value]) => withOption(all, `net.${option}=${value}`, cluster),
+    text,
   );
 }
 

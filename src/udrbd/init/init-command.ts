@@ -6,7 +6,7 @@ import { sameHost } from '../../config/host-names';
 import { shellWord } from '../../control/program/shell';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
-import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder } from '../cluster';
+import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder, TIMEOUTS } from '../cluster';
 import { fileDifferences } from '../file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../file-history';
 import { checkSafe, putFile, readIfThere, withCopies } from '../join/put-file';
@@ -25,7 +25,7 @@ import { sparseWarning } from '../sparse-files';
 import { type InitArguments } from './arguments';
 import { askMissing } from './ask-missing';
 import { AUTHORITY_KEY, certificates } from './certificates';
-import { withCluster, withOption } from './edit-resource-file';
+import { withCluster, withOption, withTimeouts } from './edit-resource-file';
 import { freeNumbers } from './free-numbers';
 import { changedManagerFiles } from './manager-files';
 import { changedCluster, newCluster, onSameNodes } from './plan-cluster';
@@ -128,6 +128,7 @@ function tellNextSteps(cluster: Cluster, output: string, files: readonly string[
 /** Refuses what drbdadm would, and a file whose edits keep the change from having its effect. */
 function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | undefined): string {
   let text = former === undefined ? resourceFile(cluster) : withCluster(former, cluster);
+  if (given.timeouts !== undefined) text = withTimeouts(text, cluster);
   for (const option of given.option ?? []) text = withOption(text, option, cluster);
   text = sealed(text, cluster, former);
   const found = clusterOfText(text, `the new file of ${cluster.name}`).cluster;
@@ -159,7 +160,7 @@ async function init(typed: InitArguments): Promise<void> {
   const formerCompanion = (suffix: string): string | undefined =>
     isChange && from !== '-' ? readIfThere(besides(from, suffix))?.toString() : undefined;
   const others = {
-    ...changedManagerFiles(cluster, formerCompanion),
+    ...changedManagerFiles(cluster, formerCompanion, given.timeouts),
     ...(cluster.tls && certificates(cluster, authority)),
   };
   if (output === '-') {
@@ -195,6 +196,12 @@ export function initCommand(): Command {
       new Option('--manager <name>', 'the cluster manager that fails over when a node is lost').choices(
         MANAGERS,
       ),
+    )
+    .addOption(
+      new Option(
+        '--timeouts <length>',
+        'a silent node is given up after 3 to 4 seconds (the default with --manager), or after 15 for a bad network',
+      ).choices(TIMEOUTS),
     )
     .addOption(repeated('--service <unit>', 'a systemd service that runs on the Primary'))
     .addOption(

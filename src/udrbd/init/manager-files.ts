@@ -1,8 +1,9 @@
 /** What drbd-reactor or Pacemaker needs to move the file system and its services; by the suffix of each file. */
 import net from 'node:net';
-import { type Cluster, diskfulNodes } from '../cluster';
+import { type Cluster, diskfulNodes, type Timeouts } from '../cluster';
 import { corosyncEntry, withCorosyncNodes } from '../corosync-nodes';
 import { mountUnit } from '../systemd-names';
+import { tokenLines, withTokenLines } from '../timeouts';
 
 const lines = (...text: readonly string[]): string => `${text.join('\n')}\n`;
 const device = ({ nodes }: Cluster): string => `/dev/drbd${nodes[0]?.minor}`;
@@ -98,10 +99,11 @@ function pacemakerResources(cluster: Cluster, mount: string): string {
   );
 }
 
-function corosync({ name, nodes }: Cluster): string {
+function corosync({ name, nodes, timeouts }: Cluster): string {
   return lines(
     "# 'udrbd join' installs this unless the node is in a cluster already. The key is derived from the shared-secret.",
     'totem {',
+    ...(timeouts === undefined ? [] : tokenLines(timeouts).map((line) => `    ${line}`)),
     '    version: 2',
     `    cluster_name: udrbd-${name}`,
     '    transport: knet',
@@ -129,15 +131,17 @@ export function managerFiles(cluster: Cluster): Readonly<Record<string, string>>
     : { '.crm': pacemakerResources(cluster, mount), '.corosync.conf': corosync(cluster) };
 }
 
-/** What `managerFiles` writes, where `former` has no file to keep the edits of. */
+/** What `managerFiles` writes, where `former` has no file to keep the edits of. Its timeouts stay, unless others are `asked` for. */
 export function changedManagerFiles(
   cluster: Cluster,
   former: (suffix: string) => string | undefined,
+  asked?: Timeouts,
 ): Readonly<Record<string, string>> {
   const kept = ([suffix, fresh]: [string, string]): [string, string] => {
     const text = former(suffix) ?? fresh;
-    if (suffix === '.corosync.conf') return [suffix, withCorosyncNodes(text, cluster, cluster.name + suffix)];
-    return [suffix, suffix === '.crm' ? withNodeRules(text, cluster) : text];
+    if (suffix !== '.corosync.conf') return [suffix, suffix === '.crm' ? withNodeRules(text, cluster) : text];
+    const timed = asked === undefined ? text : withTokenLines(text, tokenLines(asked));
+    return [suffix, withCorosyncNodes(timed, cluster, cluster.name + suffix)];
   };
   return Object.fromEntries(Object.entries(managerFiles(cluster)).map(kept));
 }

@@ -143,6 +143,7 @@ function changed(
     mount: given.mount === undefined ? before.mount : mountPoint(given.mount),
     services: [...new Set([...before.services, ...given.service.map(serviceUnit)])],
     manager: given.manager ?? before.manager,
+    timeouts: given.timeouts ?? before.timeouts,
     scrub: given.scrub ?? before.scrub,
     backup:
       typeof given.backup === 'string'
@@ -167,6 +168,7 @@ export function newCluster(
     // 60 characters; DRBD takes 63.
     secret: randomBytes(30).toString('hex'),
     tls: given.tls === true ? tlsFiles(folder, name) : undefined,
+    timeouts: given.manager === undefined ? undefined : 'short',
     ...{
       nodes: [],
       revision: 0,
@@ -196,6 +198,7 @@ export function onSameNodes(given: InitArguments, model: Cluster): InitArguments
     ...(manager !== undefined && { manager }),
     ...(given.scrub === undefined && model.scrub === true && { scrub: true }),
     ...(given.backup === undefined && typeof model.backup === 'string' && { backup: model.backup }),
+    timeouts: given.timeouts ?? model.timeouts,
     node: [...texts(true), ...given.node],
     tiebreaker: [...texts(false), ...given.tiebreaker],
     tls: given.tls === true || model.tls !== undefined,

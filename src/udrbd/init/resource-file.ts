@@ -3,6 +3,7 @@ import net from 'node:net';
 import { type Cluster, type ClusterNode, diskfulNodes, endpoint } from '../cluster';
 import { sealed } from '../file-history';
 import { noteLines } from '../join-notes';
+import { pingOptions } from '../timeouts';
 
 export const TWO_NODES = [
   'With two nodes and no tiebreaker, neither can tell a dead peer from a cut link, so there is no quorum.',
@@ -58,7 +59,19 @@ function activityLog({ size = Infinity }: Cluster): string[] {
   ];
 }
 
-function netOptions({ nodes, secret = '', tls }: Cluster): string[] {
+function pings({ timeouts, manager }: Cluster): string[] {
+  if (timeouts === undefined) return [];
+  const { 'ping-int': interval, 'ping-timeout': patience } = pingOptions(timeouts, manager);
+  return [
+    '# A peer that has been silent for so many seconds is pinged.',
+    `ping-int ${interval};`,
+    "# It is lost if it does not answer in so many tenths of a second. See 'udrbd init --timeouts'.",
+    `ping-timeout ${patience};`,
+  ];
+}
+
+function netOptions(cluster: Cluster): string[] {
+  const { nodes, secret = '', tls } = cluster;
   return [
     '# A write is complete when every connected disk has it.',
     'protocol C;',
@@ -69,6 +82,7 @@ function netOptions({ nodes, secret = '', tls }: Cluster): string[] {
     'verify-alg sha256;',
     '# Connecting takes 0.1 seconds, not 0.5: I/O pauses that long when drbdd is restarted.',
     'socket-check-timeout 1;',
+    ...pings(cluster),
     ...(nodes.length < 3
       ? []
       : [

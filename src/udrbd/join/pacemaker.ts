@@ -8,6 +8,7 @@ import { besides, type Cluster, listed } from '../cluster';
 import { valuesOf, withCorosyncNodes, withoutMovedNodes } from '../corosync-nodes';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { tokenLinesIn, withTokenLines } from '../timeouts';
 import { type Action, actionIf } from './action';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
@@ -104,7 +105,7 @@ function updateCorosync(present: string, wanted: string): void {
   if (isRunning) run('corosync-cfgtool', '-R');
 }
 
-/** Of the running file only the nodes are changed, unless the file of `init` was edited since it was last applied. */
+/** Of the running file only the nodes and timeouts are changed, unless the file of `init` was otherwise edited since it was last applied. */
 function corosyncActions(joining: Joining, { isStarting }: Stage): Action[] {
   const { cluster } = joining;
   const kept = besides(installedFile(cluster.name), '.corosync.conf');
@@ -115,12 +116,17 @@ function corosyncActions(joining: Joining, { isStarting }: Stage): Action[] {
   if (member === 'none')
     return [enterCluster(cluster, withCorosyncNodes(joining.corosync ?? given, cluster, shown)), ...keep];
   const present = readIfThere(COROSYNC)?.toString() ?? '';
-  const settings = (text: string): string => text.replace(/\bnode\s*\{[^}]*\}|#.*|\s/g, '');
-  const isEdited = settings(lastApplied(kept)?.toString() ?? given) !== settings(given);
-  const wanted = withCorosyncNodes(isEdited ? given : present, cluster, isEdited ? shown : COROSYNC);
+  const applied = lastApplied(kept)?.toString() ?? given;
+  const settings = (text: string): string =>
+    withTokenLines(text, []).replace(/\bnode\s*\{[^}]*\}|#.*|\s/g, '');
+  const isEdited = settings(applied) !== settings(given);
+  const token = tokenLinesIn(given);
+  const timed = tokenLinesIn(applied).join() === token.join() ? present : withTokenLines(present, token);
+  const wanted = withCorosyncNodes(isEdited ? given : timed, cluster, isEdited ? shown : COROSYNC);
+  const ofToken = timed === present ? '' : `, with ${listed(token) || 'the default token'}`;
   const what = isEdited
     ? `replace ${COROSYNC}`
-    : `set the nodes in ${COROSYNC} to ${listed(valuesOf('name', wanted))}`;
+    : `set the nodes in ${COROSYNC} to ${listed(valuesOf('name', wanted))}${ofToken}`;
   // Also if the file is the same: an earlier run may have ended before the reload.
   const update = actionIf(wanted !== present || isStarting, `${what}, and reload Corosync`, () =>
     updateCorosync(present, wanted),
