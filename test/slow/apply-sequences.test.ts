@@ -284,10 +284,14 @@ class Cluster {
     const after = await this.observe();
     counts.rivals++;
     for (const { status, output } of runs) if (status !== 0) expect(output).toMatch(NOTHING);
-    // Both only if the second was made from the first.
-    const winner = files.findLast((_, index) => runs[index]?.status === 0);
+    const revisionOf = (text: string): number => Number(/udrbd: revision (\d+)/.exec(text)?.[1]);
+    const [winner, earlier] = files
+      .flatMap((file, index) => (runs[index]?.status === 0 ? (this.read(file) ?? '') : []))
+      .sort((one, other) => revisionOf(other) - revisionOf(one));
     if (winner === undefined) return expect(after).toEqual(before);
-    await this.expectAsFileSays(this.read(winner) ?? '', after);
+    await this.expectAsFileSays(winner, after);
+    // Both only if one has all of the other: it was made from it, or from a file with the same change.
+    if (earlier !== undefined) expect(winner).toContain(/udrbd-history: (\S+)/.exec(earlier)?.[1]);
   }
 
   private async editOnNode(): Promise<void> {
