@@ -14,13 +14,9 @@ onMachine('several administrators', () => {
   let site: Site;
   const three = ['n1', 'n2', 'n3'];
 
-  async function install(node: string): Promise<void> {
-    await site.powerOn(node);
-    await site.type(node, 'apt install -y ./udrbd_*.deb; systemctl disable --now postgresql');
-  }
+  const install = (node: string): Promise<void> => site.install(node);
   const type = (node: string, script: string): Promise<string> => site.type(node, script);
-  const refusal = (node: string, command: string): Promise<string> =>
-    type(node, `if ${command}; then echo 'It was not refused.'; exit 1; fi`);
+  const refusal = (node: string, command: string): Promise<string> => site.refusal(node, command);
   const configuration = (): Promise<string> => site.type('n1', 'cibadmin --query --scope=configuration');
   const runsOn = (group: string, node: string): Promise<void> =>
     site.becomes(node, `crm_resource --resource ${group} --locate --quiet | grep -x ${node}`);
@@ -54,9 +50,47 @@ onMachine('several administrators', () => {
       ).toBe('');
   });
 
+  test("a stranger's file gets no secret, and a refusal names the command that helps", async () => {
+    await type(
+      'n1',
+      'mkdir -m 1777 /tmp/open; cp db.* /tmp/open; install -o nobody /dev/null /tmp/open/db.res.old',
+    );
+    expect(await refusal('n1', 'cd /tmp/open; udrbd init --from db.res --scrub')).toContain(
+      'db.res.old is not safe',
+    );
+    await type('n1', 'test ! -s /tmp/open/db.res.old; rm /tmp/open/*.old; chown nobody /tmp/open/db.crm');
+    expect(await refusal('n1', 'udrbd apply /tmp/open/db.res')).toContain('db.crm is not safe');
+    expect(await refusal('n1', 'udrbd init db --node n1=10.0.0.1 --node n2=10.0.0.2 --disk /d')).toContain(
+      'udrbd init --from',
+    );
+  });
+
+  test("an edit of Pacemaker's file is loaded, with what it drops in the plan, or refused", async () => {
+    await type('n1', 'crm resource meta services-db set resource-stickiness 30000');
+    const before = await configuration();
+    for (const [edit, why] of [
+      ['sed -i 10,99d db.crm', 'db.crm is cut off'],
+      ["sed -i '/^order/d; $a# mine' db.crm; echo '# mine' >>db.crm", 'crm configure delete after-db'],
+      ['sed -i 20,99d db.corosync.conf', 'db.corosync.conf is cut off'],
+      ["sed -i 's,mount /var/lib/postgresql,mount /srv,' db.res", 'Pacemaker goes by db.crm'],
+    ])
+      expect(
+        await refusal('n1', `rm -rf copy; mkdir copy; cp db.* copy; cd copy; ${edit}; udrbd apply db.res`),
+      ).toContain(why);
+    expect(await configuration()).toBe(before);
+    // In the installed file of the node that loads it.
+    expect(
+      await type(
+        'n1',
+        "sed -i 's/failure-timeout=60s/failure-timeout=70s/' /etc/drbd.d/db.crm; udrbd apply db",
+      ),
+    ).toMatch(/replace services-db .* drops .*resource-stickiness=30000/);
+    expect(await configuration()).toContain('value="70s"');
+  });
+
   test("Pacemaker's settings and a hand edit of Corosync's survive a change", async () => {
     for (const node of three)
-      await type(node, "sed -i '/^totem/a\\    token: 4000' /etc/corosync/corosync.conf");
+      await type(node, "sed -i 's/token: 2000/token: 4000/' /etc/corosync/corosync.conf");
     await type(
       'n1',
       `crm --wait resource stop services-db
@@ -109,11 +143,13 @@ onMachine('several administrators', () => {
     );
     expect(await refusal('n1', 'udrbd apply db')).toContain("run 'udrbd apply db' on n3");
     await type('n3', 'udrbd apply db');
+    await type('n1', 'udrbd init --from db --option ko-count=9; udrbd apply db.res');
     expect(await type('n1', 'cat /etc/drbd.d/db.res')).toContain('9000; # for the new disks');
   });
 
   test('of two runs that add a node, one is carried out and the other refused', async () => {
     await install('n4');
+    await type('n3', 'udrbd init --from db --size 300M');
     await type('n1', 'udrbd init --from db --node n4=10.0.0.4');
     await type('n2', 'udrbd init --from db --node n4=10.0.0.4 --scrub');
     const runs = await Promise.all(
@@ -126,7 +162,23 @@ onMachine('several administrators', () => {
     expect(await type('n4', 'udrbd apply db; cat /etc/corosync/corosync.conf')).toMatch(
       /nothing to change[^]*token: 4000/,
     );
-    await type('n1', 'udrbd init --from db --remove n4; udrbd apply db.res; systemctl is-active load');
+  });
+
+  test('a file that has never heard of a node does not cut it off', async () => {
+    expect(await refusal('n3', 'udrbd apply db.res')).toMatch(
+      /It would drop the node n4[^]*udrbd init --from db/,
+    );
+    expect(await type('n1', 'drbdadm status db')).toMatch(/n4 role:Secondary/);
+  });
+
+  test('a program that hangs ends the run, and the next run finishes the change', async () => {
+    const shadow = '/usr/local/sbin/corosync-cfgtool';
+    await type('n2', `printf '#!/bin/sh\\nexec sleep 999\\n' >${shadow}; chmod 755 ${shadow}`);
+    expect(await refusal('n1', 'udrbd init --from db --remove n4; udrbd apply db.res')).toContain(
+      'did not end within 60 seconds',
+    );
+    await type('n2', `rm ${shadow}`);
+    expect(await type('n1', 'udrbd apply db.res; systemctl is-active load')).toMatch(/n4 +take db down/);
     await site.powerOff('n4');
   });
 
@@ -172,6 +224,28 @@ onMachine('several administrators', () => {
     await runsOn('services-web', 'n3');
   });
 
+  test('after a fail-over, why says who serves, and warns of no split brain', async () => {
+    await type('n1', 'crm --wait resource clear services-web');
+    await site.powerOff('n3');
+    await site.becomes('n1', 'mountpoint /srv/web || ssh n2 mountpoint /srv/web');
+    const isOnN1 = (await site.hosts.ask('n1', 'mountpoint /srv/web')).status === 0;
+    const [primary, other] = isOnN1 ? (['n1', 'n2'] as const) : (['n2', 'n1'] as const);
+    await type(primary, 'touch /srv/web/file; sync /srv/web');
+    const said = (await type(other, 'drbdadm why web || :')).replace(/\s+/g, ' ');
+    expect(said).toMatch(new RegExp(`${primary} (is Primary|serves)`));
+    expect(said).not.toMatch(/may have newer data|risks a split brain/);
+    await site.powerOn('n3');
+    await site.becomes('n3', 'drbdadm dstate web | grep ^UpToDate && drbdadm dstate db | grep ^UpToDate');
+  });
+
+  test('remove refuses in maintenance mode', async () => {
+    await type('n1', 'crm configure property maintenance-mode=true');
+    const [, command = ''] =
+      /maintenance mode.*First run: (.*)/.exec(await refusal('n1', 'udrbd remove web')) ?? [];
+    expect(command).toContain('crm_attribute');
+    await type('n1', `${command}; drbdadm status web; crm_resource --wait`);
+  });
+
   test('remove names what depends on the resource', async () => {
     const said = await type(
       'n1',
@@ -185,11 +259,22 @@ onMachine('several administrators', () => {
 
   test('without crmsh, as on RHEL, a resource is added, changed and removed', async () => {
     for (const node of three) await type(node, 'mv "$(command -v crm)" /root/crm');
+    // Their names give one id, and that of the file system.
+    const units = ['app@1', 'app_1', 'fs'];
+    for (const node of three)
+      await type(
+        node,
+        `for unit in ${units.join(' ')}; do printf '[Service]\\nExecStart=sleep infinity\\n' >/etc/systemd/system/$unit.service; done`,
+      );
     await type(
       'n1',
-      'udrbd init mail --from db --disk /var/lib/mail.img --size 64M --mount /srv/mail; udrbd apply mail.res',
+      `udrbd init mail --from db --disk /var/lib/mail.img --size 64M --mount /srv/mail --service ${units.join(' --service ')}
+      udrbd apply mail.res`,
     );
-    await site.becomes('n1', 'for n in n1 n2 n3; do ssh $n mountpoint /srv/mail && exit; done; false');
+    await site.becomes(
+      'n1',
+      'for n in n1 n2 n3; do ssh $n "mountpoint /srv/mail && systemctl is-active fs" && exit; done; false',
+    );
     expect(
       await type('n1', "sed -i 's/interval=20s/interval=30s/' mail.crm; udrbd apply mail.res"),
     ).toContain('replace fs-mail');

@@ -36,10 +36,7 @@ onMachine('under load', () => {
   beforeAll(async () => {
     site = new Site();
     await site.prepare();
-    for (const node of ['n1', 'n2', 'n3', 'n4']) {
-      await site.powerOn(node);
-      await site.type(node, 'apt install -y ./udrbd_*.deb; systemctl disable --now postgresql');
-    }
+    for (const node of ['n1', 'n2', 'n3', 'n4']) await site.install(node);
     const nodes = ['n1', 'n2', 'n3'].map((n) => `--node ${n}=10.0.0.${n[1]} --disk ${n}=${newDisk(n, 320)}`);
     await site.type(
       'n1',

@@ -84,9 +84,23 @@ export class DebianHosts {
   async kill(name: string): Promise<void> {
     await this.hosts('kill', name);
   }
+  /** Its cable: `cut` drops all packets silently, and `bad` is as bad-link.py says. */
+  async link(name: string, state: 'cut' | 'bad' | 'good'): Promise<void> {
+    await this.hosts('link', name, state);
+  }
+  /** A file of a host that runs, without starting a program there. */
+  read(host: string, file: string): string {
+    const pid = fs.readFileSync(path.join(this.base, host, 'init'), 'utf8').trim();
+    return fs.readFileSync(`/proc/${pid}/root${file}`, 'utf8');
+  }
   /** A host that is off loses all that was ever written on it. */
   async wipe(name: string): Promise<void> {
     await this.hosts('wipe', name);
+  }
+  /** Onto a host that runs. */
+  copyTo(host: string, file: string, place: string): void {
+    const words = [path.join(__dirname, 'hosts.sh'), this.base, 'in', host, 'sh', '-c', 'cat >"$0"', place];
+    execFileSync('sh', words, { input: fs.readFileSync(file) });
   }
   async ask(host: string, script: string): Promise<Answer> {
     try {
@@ -103,9 +117,11 @@ export class DebianHosts {
     return output;
   }
 
-  async destroy(): Promise<void> {
+  /** `whenOff`: undoes what the test has made in `folder`. */
+  async destroy(whenOff?: () => void): Promise<void> {
     try {
       if (this.opened !== undefined) await this.hosts('close');
+      whenOff?.();
     } finally {
       spawnSync('umount', ['-l', this.folder]);
       fs.rmdirSync(this.folder);

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Hosts with systemd, each made of the root file system ROOT with its own changes, names, processes, /dev, /run and address
 # in a network of their own.
-# usage: hosts.sh BASE open | boot ROOT NAME ADDRESS | in NAME COMMAND... | kill NAME | wipe NAME | close
+# usage: hosts.sh BASE open | boot ROOT NAME ADDRESS | in NAME COMMAND... | link NAME cut|bad|good | kill NAME | wipe NAME | close
 set -e
 base=$1 command=$2
 id=$(basename "$base")
@@ -17,6 +17,12 @@ cut_power() {
     # A Secondary's read-only flag would stay for the next user of the loop device.
     blockdev --setrw "/dev/loop$((0x$minor))" && losetup -d "/dev/loop$((0x$minor))" || :
   done
+}
+end_relay() {
+  [ -e "$base/relay" ] || return 0
+  kill "$(cat "$base/relay")" || :
+  rm "$base/relay"
+  ip -n "$id" link delete br1
 }
 cgroups=$(awk '$4 == "/" && / - cgroup2 / { print $5; exit }' /proc/self/mountinfo)
 case $command in
@@ -89,12 +95,32 @@ in)
   exec nsenter -t "$pid" -m -u -i -n -p -C \
     env -i -C / PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C HOME=/root "$@"
   ;;
+link)
+  case $2 in
+  cut) ip -n "$id" link set "$1" nomaster ;;
+  bad)
+    nsenter "--net=/run/netns/$id" python3 "${0%/*}/bad-link.py" </dev/null >/dev/null 2>&1 &
+    echo $! >"$base/relay"
+    until ip -n "$id" link show far >/dev/null 2>&1; do
+      kill -0 $!
+      sleep 0.1
+    done
+    printf 'link %s\n' 'add br1 up type bridge' 'set near master br1 up' 'set far master br0 up' "set $1 master br1" |
+      ip -n "$id" -batch -
+    ;;
+  good)
+    ip -n "$id" link set "$1" master br0
+    end_relay
+    ;;
+  esac
+  ;;
 kill) cut_power "$1" ;;
 wipe)
   rm -rf "${base:?}/${1:?}/upper" "${base:?}/${1:?}/work"
   mkdir "$base/$1/upper" "$base/$1/work"
   ;;
 close)
+  end_relay || :
   for init in "$base"/*/init; do
     [ ! -e "$init" ] || cut_power "$(basename "${init%/init}")"
   done

@@ -1,6 +1,7 @@
 /** Debian hosts n1 to n4 with sshd and PostgreSQL, at which a user types. */
+import { type Manager } from '../../src/udrbd/cluster';
 import { until } from '../until';
-import { DebianHosts } from './debian-hosts';
+import { DebianHosts, whatIsMissingForHosts } from './debian-hosts';
 
 /**
  * What the reader brings: machines that know each other's names and keys. They have no way out, so Debian's packages are
@@ -24,6 +25,18 @@ esac
 END
   chmod +x /usr/bin/ipmitool`;
 
+/** Debian has no package of drbd-reactor: this names the program, 1.11 or newer. */
+const { UDRBD_REACTOR: reactor = '' } = process.env;
+const REACTOR = `systemctl disable --now pacemaker corosync
+  chmod +x /usr/sbin/drbd-reactor; mkdir /etc/drbd-reactor.d
+  printf 'snippets = "/etc/drbd-reactor.d"\\n[[log]]\\n' >/etc/drbd-reactor.toml
+  printf '%s\\n' [Service] Type=notify ExecStart=/usr/sbin/drbd-reactor 'ExecReload=sh -c "kill -HUP $MAINPID"' \\
+    [Install] WantedBy=multi-user.target >/etc/systemd/system/drbd-reactor.service`;
+
+export const whatIsMissingFor = (manager: Manager): string | undefined =>
+  whatIsMissingForHosts() ??
+  (manager === 'reactor' && reactor === '' ? 'UDRBD_REACTOR is not set' : undefined);
+
 /** Commits one transaction after the other in one session, which ends at the first error. */
 const LOAD = `while echo 'insert into load values (1);'; do sleep 0.1; done | psql -q -v ON_ERROR_STOP=1`;
 
@@ -45,6 +58,14 @@ export class Site {
     await this.hosts.ask(node, 'systemctl is-system-running --wait');
     this.running.add(node);
   }
+  /** A new machine gets our package. */
+  async install(node: string, manager: Manager = 'pacemaker'): Promise<void> {
+    await this.powerOn(node);
+    await this.type(node, 'apt install -y ./udrbd_*.deb; systemctl disable --now postgresql');
+    if (manager !== 'reactor') return;
+    this.hosts.copyTo(node, reactor, '/usr/sbin/drbd-reactor');
+    await this.type(node, REACTOR);
+  }
   async powerOff(node: string): Promise<void> {
     this.running.delete(node);
     await this.hosts.kill(node);
@@ -65,6 +86,10 @@ export class Site {
     if (status !== 0)
       throw new Error(`${node}: exit code ${status}\n${script}\n${output}\n${await this.whatTheNodesSay()}`);
     return output;
+  }
+  /** What is said by a script whose last command must fail. */
+  refusal(node: string, script: string): Promise<string> {
+    return this.type(node, `if ${script}; then echo 'It was not refused.'; exit 1; fi`);
   }
   becomes(node: string, script: string): Promise<void> {
     return until(
