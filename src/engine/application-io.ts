@@ -21,9 +21,9 @@ export interface OpenerIdentity {
   readonly command: string;
   readonly pid: number;
 }
-/** Workers of udev: up to systemd 251, from 252 on, and without systemd. */
+/** The process names of udev's workers: up to systemd 251, from 252 on, and without systemd. */
 const UDEV = ['systemd-udevd', '(udev-worker)', 'udevd'];
-/** udev looks into every device that changes. */
+/** udev probes every device that changes. */
 export const isUdev = (command: string): boolean => UDEV.includes(command);
 export interface Extent {
   readonly length: number;
@@ -65,7 +65,7 @@ export interface ExportedDevice {
 /** Told by the engine; the daemon keeps its exports in step. */
 export interface ExportListener {
   onDeviceAppeared(device: ExportedDevice): void;
-  /** Its size or its block size may be another one. */
+  /** The device's size or block size may have changed. */
   onDeviceResized(device: ExportedDevice): void;
   /** All openers are gone. */
   onDeviceGone(device: ExportedDevice): void;

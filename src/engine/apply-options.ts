@@ -1,6 +1,6 @@
 /**
- * Between the options of requests and snapshots (drbdsetup's names, absent = not given) and the engine's effective ones.
- * These are `given` over `base` (the present options, or none: the defaults).
+ * Converts between the options of requests and snapshots (drbdsetup's names; absent = not given) and the engine's effective ones. The
+ * effective options are `given` over `base`: the present options or, without them, the defaults.
  */
 import {
   deviceDefaults,

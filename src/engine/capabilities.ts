@@ -6,7 +6,7 @@ const SINCE = {
   verifies: 88,
   /** Checksum-based resync, and P_SYNC_PARAM89. */
   comparesChecksums: 89,
-  /** A handshake makes good a missed start or end of a resync. */
+  /** A handshake repairs a missed start or end of a resync. */
   correctsUuids: 91,
   /** `connect --tentative`. */
   connectsTentatively: 92,
@@ -36,7 +36,7 @@ const SINCE = {
   hasBlockIds: 122,
   /** P_FLUSH_REQUESTS before the end of a resync. */
   flushesRequests: 123,
-  /** A missed end of a resync can be made good with nothing left to resync. */
+  /** A missed end of a resync can be repaired even if no bits are left. */
   repairsMissedEnd: 124,
 } as const;
 
@@ -60,7 +60,7 @@ export function capabilitiesOf(agreed: number): Capabilities {
   ]) as Capabilities);
 }
 
-/** What this engine speaks: every flag named here works. */
+/** The protocol range and features that this engine offers; every flag named here is implemented. */
 export const OFFER = {
   protocolMin: 86,
   protocolMax: 124,

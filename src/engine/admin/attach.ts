@@ -52,7 +52,7 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
   openBackingFor(device, request, {
     onAttachFailed: (failure) => fail(device, failure, answer),
     onBackingOpened: (backing) => {
-      // What is under way without this disk is to be known to the peers when they compare.
+      // Writes in flight without this disk must have reached the peers before the UUIDs are compared.
       const goOn = drainWrites(device, () =>
         takeOver(device, backing, (reply) => {
           goOn();
@@ -75,7 +75,7 @@ function abandon(device: Device, backing: BackingDevice, refusal: Refusal, answe
   changeState(device.resource, { hard: true }, () => {
     device.next.disk = DiskState.Diskless;
   });
-  // The loss of a peer may be on its way to the meta-data.
+  // A meta-data write, as after the loss of a peer, may be in flight.
   backing.whenIdle(
     new WhenDone(() =>
       backing.close(() => {
@@ -89,7 +89,7 @@ function abandon(device: Device, backing: BackingDevice, refusal: Refusal, answe
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
   const giveUp = (code: number, info?: string): void => abandon(device, backing, { code, info }, answer);
-  // We have agreed to that size without this disk.
+  // We have agreed to a resize while this disk was not attached.
   if (resource.twopc.remote?.resize?.volume === device.vnr || backing.maxSectors < device.size)
     return giveUp(StateCode.InTransientState, 'The device is being resized: attach again.');
   const code = changeState(resource, { tag: 'attach', verbose: true }, () => {
@@ -131,8 +131,8 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
 }
 
 /**
- * Only the Primary's lost disk has its data, so that disk takes the UUID that was created meanwhile. Peers that have
- * that UUID too will miss the next writes.
+ * Only the Primary's lost disk has its data, so that disk takes the UUID that was created meanwhile. A further new UUID is needed, since
+ * peers that also have this one will miss the next writes.
  */
 function takeBackCurrentDisk(device: Device, { superblock }: BackingDevice): void {
   const { resource, exposedUuid } = device;
@@ -142,7 +142,7 @@ function takeBackCurrentDisk(device: Device, { superblock }: BackingDevice): voi
   const former = superblock.currentUuid;
   if (exposedUuid !== 0n && !sameUuid(exposedUuid, former)) {
     setCurrentUuid(device, exposedUuid);
-    // A peer that was lost meanwhile has the one between.
+    // A peer that was lost meanwhile may have the UUID in between.
     for (const uuid of new Set([former, device.known.exposedUuidPredecessor || former]))
       pushHistory(device, uuid);
     noteRelabelled(device, former);
@@ -196,7 +196,7 @@ function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefi
   if (slots !== undefined) return slots;
   followRole(superblock, resource.now.role === Role.Primary);
   if (resource.members !== nodeBit(resource.nodeId)) {
-    // Nodes that joined while the disk was away are not in its meta-data.
+    // Nodes that joined while the disk was detached are not in its meta-data.
     superblock.members = resource.members;
     superblock.peers.forEach((slot, node) => {
       if (hasNode(resource.members, node)) slot.flags &= ~PeerFlag.OUTDATED;
@@ -213,8 +213,8 @@ function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefi
 }
 
 /**
- * A peer that was connected when this disk was last used, or has met this node since, may have been synced, and have quorum: it is a voter
- * again (stricter than engine.md 3.1). One that had left before is not.
+ * A peer that was connected when this disk was last used, or has connected to this node since, may have been resynced and have quorum, so
+ * it is a voter again (stricter than engine.md 3.1). One that had left before is not.
  */
 function doubtAbsentPeers({ vote }: Device, superblock: Superblock09): void {
   for (const slot of superblock.peers)
@@ -223,9 +223,8 @@ function doubtAbsentPeers({ vote }: Device, superblock: Superblock09): void {
 }
 
 /**
- * A connected peer with our current UUID served all reads and writes while this disk was away. Blocks in doubt, above
- * all those of the activity log, are resynced from there: the UUIDs alone would start no resync, and the bits would
- * stay.
+ * A connected peer with our current UUID served all reads and writes while this disk was detached. Blocks in doubt, above all those of the
+ * activity log, are resynced from that peer: the UUIDs alone would start no resync, and the bits would stay.
  */
 function doubtUnsyncedBlocks(device: Device, backing: BackingDevice): void {
   const { superblock } = backing;
@@ -236,13 +235,13 @@ function doubtUnsyncedBlocks(device: Device, backing: BackingDevice): void {
       sameUuid(peer.uuids.currentUuid, superblock.currentUuid) &&
       outOfSyncBits(peer) > 0,
   );
-  // A crashed Primary may be the only node that has them.
+  // A crashed Primary may be the only node that has the last writes to these blocks.
   backing.blocksInDoubt = isHeld && !device.crashedPrimary;
 }
 
 /**
- * What a crash or a set flag demands before the disk may be used (engine.md 9.1). The demand for a full sync leaves the
- * meta-data only when the bits that it stands for are there.
+ * Sets the bits that a crash or a FULL_SYNC flag requires before the disk may be used (engine.md 9.1). The flag is cleared in the meta-data
+ * only after those bits are stored.
  */
 function afterRecovery(device: Device, backing: BackingDevice, next: (failed: boolean) => void): void {
   const { superblock } = backing;

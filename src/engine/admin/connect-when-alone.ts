@@ -1,4 +1,4 @@
-/** `connect` after a `disconnect` that has returned but is not over: a handler or a peer may take its time. */
+/** `connect` after a `disconnect` that has returned but not reached StandAlone: a handler or a peer may be slow. */
 import { type Connect } from '../../control/contract/requests';
 import { ConnectionState } from '../../control/contract/states';
 import { type Connection } from '../model/objects';
@@ -7,7 +7,7 @@ import { type Answer, OK } from './answer';
 import { forgetWish, rememberWish } from './connect-wishes';
 import { connect } from './peer-requests';
 
-/** Milliseconds that the request itself waits; the connection is made in any case. Tools have five seconds. */
+/** Milliseconds after which the request is answered; the connection is made in any case. The tools wait five seconds. */
 const PATIENCE = 2000;
 
 export function connectWhenAlone(connection: Connection, request: Connect, answer: Answer): void {

@@ -14,7 +14,7 @@ import { changeClusterWide } from '../twopc/coordinator';
 
 export interface DetachOptions {
   readonly force: boolean;
-  /** Become an intentional client. */
+  /** The device becomes intentionally diskless. */
   readonly diskless: boolean;
   readonly tag: string;
 }

@@ -20,7 +20,7 @@ export interface DisconnectOptions {
 }
 /** Milliseconds that a successful disconnect waits for StandAlone. */
 const STAND_ALONE_PATIENCE = 1000;
-/** The same where the connection is to be deleted: that cannot be done before. */
+/** The same for `del-peer`, which cannot delete the connection before it is StandAlone. */
 const DELETION_PATIENCE = 60_000;
 const MAX_ROUNDS = 16;
 
@@ -41,7 +41,7 @@ function setDisconnecting(connection: Connection, tag: string): number {
   });
 }
 
-/** Whose disk becomes Outdated: that of the Secondary side, if anybody counts on it (engine.md 6.2). */
+/** Whose disk becomes Outdated: the Secondary's, if fencing, quorum or a reload relies on that (engine.md 6.2). */
 function outdated(
   connection: Connection,
   { forReload = false }: DisconnectOptions,
@@ -78,7 +78,7 @@ function tryDisconnect(
         if (phase === 'prepare') who = outdated(connection, options);
         connection.next.cstate = ConnectionState.Disconnecting;
         if (connection.now.cstate !== ConnectionState.Connected) return;
-        // A node that leaves a Primary will have old data. Quorum keeps one that has no data from going on without this disk.
+        // A node that leaves a Primary will have old data, unless that Primary has no data and quorum keeps it from writing.
         const hasQuorum = resource.usesQuorum;
         if (outcome !== undefined && who !== 'peer')
           noteLeftOut(resource, [connection], outcome.targetReachable);

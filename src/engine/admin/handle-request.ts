@@ -46,7 +46,7 @@ export function handleRequest(host: HostState, request: ControlRequest, answer: 
   });
 }
 
-/** Not new-peer: whether that node has a vote is told by the peer-device-options that follow. */
+/** Commands that change inputs of quorum. Not new-peer: only the peer-device-options that follow say whether that node has a vote. */
 const CHANGES_INPUTS: ReadonlySet<ControlRequest['command']> = new Set([
   'del-peer',
   'forget-peer',

@@ -40,7 +40,7 @@ export function changePeerDeviceOptions(
   if (refusal !== undefined) return answer(refuseWith(refusal));
   peerDevice.options = options;
 
-  // DRBD 8.4 takes the rates over.
+  // A DRBD 8.4 peer adopts our rates.
   if (
     peerDevice.connection.capabilities.speaks84 &&
     peerDevice.now.repl > ReplicationState.Off &&
@@ -50,7 +50,7 @@ export function changePeerDeviceOptions(
   answer(OK);
 }
 
-/** A peer becomes, or no longer is, one that is meant to have no disk: it gives up or gets a slot (engine.md 9.7). */
+/** A peer becomes intentionally diskless, or stops being so: it gives up or gets a bitmap slot (engine.md 9.7). */
 function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): Refusal | undefined {
   const { device, now } = peerDevice;
   const { backing } = device;

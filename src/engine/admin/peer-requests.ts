@@ -193,7 +193,7 @@ export function connect(connection: Connection, request: Connect, answer: Answer
     return answer(refuse(ErrorCode.DiscardImpossible));
   }
   for (const peerDevice of connection.peerDevices) {
-    // Peers that came after the disk have no slot yet.
+    // Peers that were added after the attach have no slot yet.
     const failure = allocateBitmapSlots(peerDevice.device, peerDevice);
     if (failure !== undefined) return answer(refuseWith(failure));
   }
@@ -212,7 +212,7 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
     if (slot === undefined || (slot.bitmapIndex < 0 && slot.flags === 0)) continue;
-    // A diskless node has no bitmap slot, and a vote all the same.
+    // A diskless node has no bitmap slot, but still a vote that has to be forgotten.
     if (slot.bitmapIndex >= 0) freeSlot(device, slot);
     slot.flags = 0;
     writeBitmap(device);

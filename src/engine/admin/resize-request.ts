@@ -1,4 +1,4 @@
-/** resize (engine.md 9.9): agreed by everybody who is there. Sizes in sectors. */
+/** resize (engine.md 9.9): agreed by all reachable nodes. Sizes in sectors. */
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { type ControlReply, type Resize } from '../../control/contract/requests';
 import { type ActivityLogGeometry } from '../../metadata/layout';
@@ -26,7 +26,7 @@ import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { type Answer, OK, refuse } from './answer';
 
-/** Of the area of an activity log, in KiB. */
+/** Limits for the size of the activity log's area, in KiB. */
 const LARGEST_LOG = 16 * 1024 * 1024;
 const SMALLEST_LOG = 32;
 
@@ -77,7 +77,7 @@ function refusal(followed: DisksFollowed): ControlReply | undefined {
   }
 }
 
-/** The disks are as they are now: what size is it to be? */
+/** Agrees on the new size, after the size of our disks has been read again. */
 function agree(device: Device, request: Resize, answer: Answer): void {
   const { resource } = device;
   const userSize = request.size ?? 0;
@@ -141,7 +141,7 @@ function noteSmallMetaDisk(device: Device): string[] {
   return [`${limit}, and the disk has ${sizeText(possible)}. See 'drbdadm why ${resource.name}'.`];
 }
 
-/** The device has not grown to the size of its disk: the kernel module says nothing of that. */
+/** Explains why the device has not grown to the size of its disk; the kernel module does not. */
 function explainLimit(device: Device, before: number): ControlReply {
   const { backing, size, resource } = device;
   if (backing === undefined) return OK;
@@ -156,8 +156,8 @@ function explainLimit(device: Device, before: number): ControlReply {
 }
 
 /**
- * No peer is connected: grows as far as the known peers' sizes, or `--assume-peer-has-space`, allow. False: it would
- * shrink, unasked.
+ * No peer is connected: grows as far as the known peers' sizes, or `--assume-peer-has-space`, allow. False: the device would shrink without
+ * `--size`.
  */
 function resizeAlone(device: Device, userSize: number, ddsFlags: number): boolean {
   const { diskOptions, resource } = device;

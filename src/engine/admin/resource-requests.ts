@@ -31,7 +31,7 @@ export function newResource(host: HostState, request: NewResource, answer: Answe
     answer(refuse(ErrorCode.InvalidRequest, 'node id out of range'));
     return;
   }
-  // Callers rely on it: one that exists is as good as new (drbdsetup.md 12).
+  // Creating a resource that exists succeeds, and callers rely on that (drbdsetup.md 12).
   if (!host.resources.has(name)) createResource(host, name, nodeId, resourceOptions(request.options));
   answer(OK);
 }
@@ -96,7 +96,7 @@ function giveUpDown(resource: Resource, code: number, infoTexts: readonly string
   resource.downInProgress = false;
   answer(refuse(code, ...infoTexts, ...openerTexts(resource, code)));
 }
-/** It is asked first whether it can do without us: its quorum ends with that of the other disks. */
+/** A diskless Primary is disconnected first, so that it can refuse: it loses quorum when the other disks do. */
 const isPrimaryWithoutDisk = ({ now, peerDevices }: Connection): boolean =>
   now.peerRole === Role.Primary && peerDevices.some((peer) => isDetached(peer.now.pdsk));
 

@@ -10,7 +10,7 @@ import { type DiskWaiter } from '../ports';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, refuse } from './answer';
 
-/** Milliseconds between looks whether I/O has drained. */
+/** Milliseconds between two checks whether I/O has drained. */
 const DRAIN_LOOK = 5;
 
 export function suspendIo(device: Device, request: SuspendIo, answer: Answer): void {
@@ -33,7 +33,7 @@ function whenDrained(resource: Resource, isBusy: (resource: Resource) => boolean
   resource.host.ports.scheduler.after(DRAIN_LOOK, { onTimer: () => whenDrained(resource, isBusy, done) });
 }
 
-/** Whatever disk-flushes and md-flushes say: they speak of the disk's own cache, and a snapshot is taken below the page cache. */
+/** Flushes even with `disk-flushes no` or `md-flushes no`: those concern the disk's cache, but a snapshot also misses the page cache. */
 export function flushDisks(device: Device, waiter: DiskWaiter): void {
   const { backing } = device;
   if (backing === undefined || device.now.disk < DiskState.Inconsistent) return waiter.onDiskDone(0);

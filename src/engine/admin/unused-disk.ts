@@ -1,4 +1,4 @@
-/** A meta-disk without room for the bitmap of its whole disk: the device is smaller than both suggest. */
+/** Warns of a meta-disk that is too small for the bitmap of the whole disk, and so limits the size of the device. */
 import { isSuccess } from '../../control/contract/codes';
 import { SECTOR } from '../../metadata/layout';
 import { type BackingDevice } from '../disk/backing-device';
@@ -23,7 +23,7 @@ function warning({ dataDisk, maxSectors, superblock }: BackingDevice): string | 
   );
 }
 
-/** Tells the log, and who attaches the disk. */
+/** Logs the warning, and adds it to the reply to `attach`. */
 export function tellUnusedDisk(device: Device, backing: BackingDevice, answer: Answer): Answer {
   const text = warning(backing);
   if (text === undefined) return answer;

@@ -9,14 +9,14 @@ import { type LostRange, MOST_LOST_RANGES, MOST_LOST_SECTORS } from '../../metad
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceBitmap } from './device-bitmap';
 
-/** A disk that reads nothing has any number of them. */
+/** Limits the list, since a disk that fails every read has any number of bad blocks. */
 const MOST_LISTED = 1024;
 
 const endOf = ({ sector, sectors }: LostRange): number => sector + sectors;
 const between = (sector: number, end: number): LostRange[] =>
   sector < end ? [{ sector, sectors: end - sector }] : [];
 
-/** Ascending, and none touches the next. */
+/** Sorts the ranges, and merges those that touch. */
 function joined(ranges: readonly LostRange[]): LostRange[] {
   const result: LostRange[] = [];
   for (const next of ranges.toSorted((one, two) => one.sector - two.sector)) {
@@ -46,7 +46,7 @@ export class BadBlocks {
       this.findLost(sector, sectors) !== undefined || this.unreadable?.anyInRange(0, sector, sectors) === true
     );
   }
-  /** Of both kinds, ascending. */
+  /** The unreadable and the lost ranges, ascending. */
   ranges(): LostRange[] {
     const { unreadable, sectors } = this;
     const all = [...(this.superblock.lostSectors ?? [])];
@@ -66,7 +66,7 @@ export class BadBlocks {
     this.unreadable?.clearRange(0, sector, sectors);
   }
 
-  /** Into the superblock in memory. False: it has no room for them. */
+  /** Adds the ranges to the superblock in memory. False: it has no room for them. */
   addLost(ranges: readonly LostRange[]): boolean {
     const before = this.superblock.lostSectors ?? [];
     const lost = joined([...before, ...ranges]);

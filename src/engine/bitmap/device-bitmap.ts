@@ -22,7 +22,7 @@ export interface BitRange {
   readonly end: number;
 }
 
-/** What all words are, if they are the same; there are a multiple of 1024 of them. */
+/** The value of all words if they are equal, else undefined. Their number is a multiple of 1024. */
 function sameWord(words: Uint32Array): number | undefined {
   const first = words[0] ?? 0;
   let differ = 0;
@@ -44,14 +44,14 @@ export class DeviceBitmap {
   private readonly dirty: DirtyPages;
   /** Words of the last page that belong to no block: written as they were read. */
   private readonly surplus: Uint32Array;
-  /** Slots of which bits were cleared: by a resync that may have been interrupted. */
+  /** Slots in which bits were cleared, by a resync that may have been interrupted. */
   private readonly partial: boolean[];
   /** First sector that was added since the attach: disks with equal UUIDs may differ from there on. */
   private grownFrom = Infinity;
   /** Slots of nodes that were in sync with us when a resync between equal UUIDs replaced blocks of ours. */
   private readonly replaced: boolean[];
   private readonly shared: SharedParts | undefined;
-  /** Kept only in shared memory. */
+  /** The blocks of writes in flight; kept only if there is shared memory. */
   private readonly inFlight: WrittenBlocks | undefined;
 
   constructor(
@@ -123,7 +123,7 @@ export class DeviceBitmap {
   loaded(): void {
     this.dirty.cleanEverything();
     for (let slot = 0; slot < this.slots; slot++) {
-      // What happened before nobody knows any more.
+      // The slot's history before the attach is unknown, so assume the worst.
       this.partial[slot] = this.count(slot) < this.bits;
       this.replaced[slot] = this.count(slot) > 0;
     }
@@ -172,7 +172,7 @@ export class DeviceBitmap {
   clearRange(slot: number, sector: number, sectors: number): number {
     return this.clearBits(slot, this.coveredFrom(sector), this.coveredTo(sector, sectors));
   }
-  /** The same, but what is out of sync in slot `guard` as well stays. */
+  /** The same, but bits that are also set in slot `guard` stay set. */
   clearRangeWhereClear(slot: number, guard: number, sector: number, sectors: number): number {
     const guarded = guard >= 0 && guard !== slot && this.count(guard) > 0;
     const [from, to] = [this.coveredFrom(sector), this.coveredTo(sector, sectors)];
@@ -184,7 +184,7 @@ export class DeviceBitmap {
     return bits !== undefined && bits.findSet(this.bitOfSector(sector), this.endBit(sector, sectors)) >= 0;
   }
 
-  /** Is any block of storage out of sync that came with a larger size? */
+  /** Is any block out of sync that the device has gained by growing? */
   anyInNewStorage(slot: number): boolean {
     return (
       this.grownFrom < this.sectors && this.anyInRange(slot, this.grownFrom, this.sectors - this.grownFrom)
@@ -270,14 +270,14 @@ export class DeviceBitmap {
 
   // --- for the next daemon (shared-bitmap.ts)
 
-  /** Whether it has all that the bitmap and the activity log on disk stand for. */
+  /** Sets whether the shared memory covers all that the bitmap and the activity log on disk record. */
   setComplete(isComplete: boolean): void {
     this.shared?.setComplete(isComplete);
   }
   writeBegins(sector: number, sectors: number): void {
     this.inFlight?.add(this.bitOfSector(sector), this.endBit(sector, sectors));
   }
-  /** Whatever the writes to this extent of the activity log have left out of sync is in the slots. */
+  /** The writes to this activity log extent have ended, and have set their bits in the slots. */
   writesEnded(extent: number): void {
     this.inFlight?.clearExtent(extent);
   }
@@ -302,14 +302,14 @@ export class DeviceBitmap {
   nextDirtyPage(from: number): number {
     return this.dirty.next(from);
   }
-  /** The page's bytes as they are now, and the page clean. */
+  /** Copies the page's present bytes, and marks it clean. */
   takePage(page: number, into: Uint8Array): void {
     const words = new Uint32Array(into.buffer, into.byteOffset, PAGE_WORDS).fill(0);
     for (const bits of this.slotBits) bits.putIntoPage(page, words);
     if (page === this.pages - 1) words.set(this.surplus, PAGE_WORDS - this.surplus.length);
     this.dirty.clean(page);
   }
-  /** After a failed write. */
+  /** Marks a page dirty again after a failed write. */
   markPage(page: number): void {
     this.dirty.mark(page, PAGE_SET | PAGE_CLEARED);
   }

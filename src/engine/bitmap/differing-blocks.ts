@@ -17,7 +17,7 @@ function* runsOf(bitmap: DeviceBitmap | undefined, slot = 0): Generator<BitRange
 }
 
 export class DifferingBlocks {
-  /** Of one slot each, and only for nodes that have differed. */
+  /** A bitmap with one slot for each node that has differed. */
   private readonly byNode = new Map<number, DeviceBitmap>();
 
   constructor(
@@ -37,7 +37,7 @@ export class DifferingBlocks {
     this.byNode.set(node, bitmap);
     bitmap.setBits(0, from, Math.min(end, bitmap.bits));
   }
-  /** True if any of them had differed. */
+  /** True if any of the blocks had differed. */
   remove(node: number, { from, end }: BitRange): boolean {
     const bitmap = this.byNode.get(node);
     return bitmap !== undefined && bitmap.clearBits(0, from, Math.min(end, bitmap.bits)) > 0;
@@ -58,12 +58,12 @@ export class DifferingBlocks {
       ([other, bitmap]) => other !== node && this.within(node, bitmap, 0).next().done !== true,
     );
   }
-  /** The next resync with `node` copies them. */
+  /** Sets the blocks in the bitmap, so that the next resync with `node` copies them. */
   copyTo(bitmap: DeviceBitmap, slot: number, node: number): void {
     for (const { from, end } of runsOf(this.byNode.get(node))) bitmap.setBits(slot, from, end);
   }
 
-  /** Into the superblock in memory; false if nothing differs or differed. Where there is no room, a node's last range covers all the rest. */
+  /** Updates the superblock in memory; false if it had and has no findings. Without room, a node's last range covers all the rest. */
   store(): boolean {
     const nodes = [...this.byNode.keys()].filter((node) => this.count(node) > 0);
     if (nodes.length === 0 && this.superblock.verifyFindings === undefined) return false;

@@ -13,7 +13,7 @@ const FORMAT = 1;
 /** Any other entry is the place of the part's words, in units of PART_WORDS. */
 const [ALL_CLEAR, ALL_SET] = [0, 0xffffffff];
 
-/** So many zero words; undefined if there is no such memory. */
+/** Allocates this many zeroed words of shared memory; undefined if there is none. */
 export type Share = (words: number) => Uint32Array | undefined;
 
 export class SharedParts extends PartMemory {
@@ -58,9 +58,9 @@ interface BitTarget {
   orSlotWord(slot: number, index: number, value: number): void;
 }
 
-/** What a daemon that crashed has left. */
+/** The shared bitmap that a crashed daemon has left. */
 export class FormerBitmap {
-  /** Undefined unless it is complete. It is so for one daemon only: whatever that one does with the disk is not in here. */
+  /** Undefined unless the bitmap is complete. It is valid only once, since it does not record what the daemon that takes it writes. */
   static take(words: Uint32Array): FormerBitmap | undefined {
     if (words[Header.FORMAT] !== FORMAT) return undefined;
     words[Header.FORMAT] = 0;

@@ -23,7 +23,7 @@ export function maskOf(word: number, from: number, end: number): number {
   return (upTo & ~((1 << first) - 1)) >>> 0;
 }
 
-/** Memory for parts, used again: in a resync one part after the other is mixed for a moment. */
+/** A pool of memory for parts: in a resync, each part in turn is briefly neither all set nor all clear. */
 export class PartMemory {
   private readonly free: Uint32Array[] = [];
   private made = 0;

@@ -4,7 +4,7 @@ import { type Device, type PeerDevice } from '../model/objects';
 import { type ResyncRequest } from '../model/resync-run';
 import { type SectorRange } from '../model/sector-range';
 
-/** An interval is gone: whoever waited looks again, in a task of its own. */
+/** An interval was removed: the waiting requests check again, in a task of their own. */
 export function wakeConflicts(device: Device): void {
   const { io } = device;
   if (io.conflicts.length === 0) return;
@@ -22,9 +22,9 @@ const isResyncRequest = (interval: Interval): interval is ResyncRequest =>
 
 const NOTED = IntervalKind.ResyncRequest | IntervalKind.Verify | IntervalKind.Watch;
 /**
- * A write is going to disk where a resync request is on its way: the reply may be older than the write and must not
- * overwrite it. What the source itself sends is in the order of its own writes: a reply that comes after one of `sender`'s has that,
- * and what was only set out of sync since then.
+ * A write goes to disk where a resync request is in flight: the reply may be older than the write, and must not overwrite it. Not so if
+ * `sender` is the source: its replies follow its writes in order, so they include this write, and later ones that were only set out of
+ * sync.
  */
 export function noteOverwritten(device: Device, { sector, sectors }: SectorRange, sender?: PeerDevice): void {
   // Nearly every write finds none.

@@ -25,7 +25,7 @@ import { awaitsLossOfDisk } from '../facts/unflushed-writes';
 const RETRY_MILLISECONDS = 100;
 const MAX_OPENERS_REMEMBERED = 100;
 
-/** One that excludes other users of the device. */
+/** A peer is Primary without allow-two-primaries, which excludes other users of the device. */
 const hasPrimaryPeer = ({ connections }: Resource): boolean =>
   connections.some(({ now, options }) => now.peerRole === Role.Primary && !options.allowTwoPrimaries);
 const mayImproveSoon = ({ connections }: Resource): boolean =>
@@ -41,7 +41,7 @@ const awaitsCopy = ({ resource, peerDevices }: Device): boolean =>
   resource.now.suspQuorum &&
   peerDevices.some(({ now }) => now.repl > ReplicationState.Off && isCatchingUp(now.pdsk));
 
-/** May it be read as things are? 0 or an errno. */
+/** May the device be read in its present state? 0 or an errno. */
 function readOnlyCondition(device: Device): ErrnoCode {
   const { resource } = device;
   if (!device.now.haveQuorum) return awaitsCopy(device) ? 0 : Errno.ENODATA;
@@ -102,7 +102,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     if (resource.now.failIo) return refuse(Errno.ENOTRECOVERABLE);
     if (resource.downInProgress || device.unregistered) return refuse(Errno.EAGAIN);
     if (resource.demotions > 0) {
-      // Peers may have agreed to the demotion, which a writer would make fail here. The kernel's lock is open_release.
+      // Waits for the demotion: peers may have agreed to it, and a writer would make it fail here (the kernel's open_release lock).
       return whenState(
         resource,
         () => resource.demotions === 0,
@@ -126,7 +126,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     });
   }
 
-  /** The counters are raised before the decision; the result takes that back. */
+  /** Counts the opener before the decision; the returned function undoes that. */
   private count(file: OpenFile, write: boolean, already: boolean): () => void {
     const { device } = this;
     const wasWritable = device.writable;
@@ -189,7 +189,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     waitForState(resource, resource.options.autoPromoteTimeout * 100, condition, done);
   }
 
-  /** The last one to close a device that was written to waits for what was written; who opened it does not matter. */
+  /** The last close of a device that was open for writing waits for all writes, whichever opener made them. */
   closed(file: OpenFile): void {
     const { device } = this;
     const { openFiles } = device.io;

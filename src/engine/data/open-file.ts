@@ -170,7 +170,7 @@ class AppIo implements IoWaiter, Task {
     if (this.waitingFor === 1) this.fail(0);
     else this.waitingFor--;
   }
-  /** Answers, in a task of its own. */
+  /** Completes the operation with this result, in a task of its own. */
   fail(error: ErrnoCode): void {
     this.error = error;
     this.device.resource.host.ports.scheduler.soon(this);

@@ -59,7 +59,7 @@ const badNumber = (on: PeerDevice, name: PacketName): PeerFault =>
 
 // --- data with a digest before it
 
-/** The data without its digest, or that the digest is wrong or missing. `sector` is for the log, which names none for a read. */
+/** The data without their digest, or a fault if the digest is wrong or missing. `sector` is for the log; a read has none. */
 function checkedData(peerDevice: PeerDevice, tail: Uint8Array, sector?: number): Uint8Array | PeerFault {
   const hash = integrityDigest(peerDevice.connection);
   if (hash === undefined) return tail;
@@ -95,7 +95,7 @@ const handleZeroes = onVolume('P_ZEROES', (peerDevice, packet) =>
   receiveWrite(peerDevice, { ...packet, operation: 'zero-out', sectors: packet.size / 512, data: NO_DATA }),
 );
 
-/** One block for a whole range. We announce that we cannot do that, but DRBD 8.4 forgets it when its disk options change. */
+/** One block repeated over a range. We announce that we cannot do that, but DRBD 8.4 forgets it when its disk options change. */
 const handleWriteSame = onVolume('P_WSAME', (peerDevice, packet) => {
   const { sector, size } = packet;
   const block = checkedData(peerDevice, packet.data, sector);
@@ -144,7 +144,7 @@ function serve(
     size % 512 === 0 &&
     size <= (thin && knowsHoles(peerDevice) ? MOST_HOLE_BLOCKS * 4096 : 1 << 20);
   const isBeyond = sector + size / 512 > device.size;
-  // The peer has heard of the new size before us: it asks again.
+  // The peer has committed a resize before us; it will ask again.
   if (isValid && isBeyond && purpose === 'resync' && resource.twopc.remote !== undefined) {
     sendBlockAck(peerDevice, 'P_RS_CANCEL', sector, idHigh, idLow, size);
     return 'ok';
@@ -354,7 +354,7 @@ const volumeRows: readonly VolumeRow[] = [
   }),
 ];
 
-/** Every few writes: decoded by hand. */
+/** These arrive every few writes, so they are decoded by hand. */
 const hotConnectionRows: readonly ConnectionRow[] = [
   [
     'P_BARRIER',

@@ -33,7 +33,7 @@ import { noteVerifyAlgorithm } from '../state/peer-reports';
 
 const DEFAULTS = peerDeviceOptions({});
 
-/** Without a disk nobody syncs: the defaults. */
+/** A diskless node does not resync, so it sends the defaults. */
 export function sendSyncParameters(peerDevice: PeerDevice): void {
   const { connection, device } = peerDevice;
   const options = device.backing === undefined ? DEFAULTS : peerDevice.options;
@@ -50,12 +50,12 @@ export function sendSyncParameters(peerDevice: PeerDevice): void {
       maxRate: options.cMaxRate,
     },
   });
-  // A connected peer takes over what it is told, and says nothing.
+  // A connected peer adopts these settings without a reply.
   if (peerDevice.now.repl > ReplicationState.Off)
     noteVerifyAlgorithm(connection, connection.options.verifyAlg);
 }
 
-/** `room`: sectors, where other hosts allow less than our disk does. */
+/** `room`: the sectors to report in place of our disk's size, where other nodes allow less. */
 export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: number): void {
   peerDevice.connection.link.sendData(sizesPacket(peerDevice, ddsFlags, room));
 }
@@ -90,7 +90,7 @@ export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number, room?: num
   };
 }
 
-/** Flags that hold by themselves; `extra` says why this packet is sent (engine.md 4.10). */
+/** The UUID flags that follow from our state, plus `extra`, which says why this packet is sent (engine.md 4.10). */
 export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigint): bigint {
   const { device, connection } = peerDevice;
   let flags = extra | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES | UUID_FLAG.KNOWS_BAD_BLOCKS;
@@ -106,9 +106,9 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   // Nodes that reconnect with equal UUIDs count as in sync; what only we have must be resynced.
   const unsent = peerDevice.inHandshake && hasUnsharedBlocks(peerDevice);
   const unshared = unsent || (device.primaryLostQuorum && lacksOurWrites(peerDevice));
-  // A peer that connected while we were diskless after a crash has settled nothing about the last writes before it.
+  // A connection made while we were diskless after a crash has settled nothing about the last writes before that crash.
   if (connection.reconnect && !unshared && !device.crashedPrimary) flags |= UUID_FLAG.RECONNECT;
-  // Quorum is back, and the bit is kept for another peer.
+  // Quorum is back and this peer lacks nothing: the flag is still set only for another peer's sake.
   const kept = device.now.haveQuorum && outOfSyncBits(peerDevice) === 0;
   if (unsent || (device.primaryLostQuorum && !kept)) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (syncTarget) flags |= UUID_FLAG.SYNC_TARGET;
@@ -117,26 +117,26 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   return flags;
 }
 
-/** One of both has something that the other one lacks, whatever their UUIDs say. */
+/** One of the two disks has blocks that the other lacks, whatever their UUIDs say. */
 const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
   hasUnsent(peerDevice) ||
   peerDevice.data.wantsPeersBits ||
   chosenAtConnect(peerDevice) !== undefined ||
   hasMoreThanUuidsSay(peerDevice);
 
-/** Under quorum a udrbd Primary compares what it reads from disks with bits between them, until it hears that these are gone. */
+/** Under quorum a udrbd Primary compares the copies that it reads from disks with bits between them, until told that the bits are gone. */
 const comparesReads = (peer: PeerDevice): boolean =>
   peer.connection.now.peerRole === Role.Primary && peer.resource.usesQuorum && peerSays(peer, OWN_UUID_FLAGS);
 
 /**
- * A connected third node that has our current UUID, and blocks that are yet to be resynced to it or from it. Others
- * would read "no bitmap UUID" as "in sync", and clear their bits for it.
+ * A third node that has our current UUID, but blocks that are yet to be resynced to it or from it. Other peers would read "no bitmap UUID"
+ * as "in sync", and clear their bits for it.
  */
 function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): boolean {
   const { device, peerNodeId } = peer;
-  // A crashed Primary is known to have last writes of its own.
+  // Peers already know from its flag that a crashed Primary has last writes of its own.
   if (node === peerNodeId || device.crashedPrimary || device.now.disk < DiskState.Outdated) return false;
-  // Which of the last writes a node that is away has got is for those to settle who meet it: so recorded kernels.
+  // Which last writes an absent node got is left to the nodes that connect to it, as in the recorded kernel module.
   const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
   const isNews =
     !hasNode(device.announcedOutOfSync, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
@@ -145,8 +145,8 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
 }
 
 /**
- * A connected third node was to take our current UUID, has dropped out, and still reports a former one: that, or 0. Others would take it for
- * in sync, and give it a full sync later. One that is UpToDate is about to confirm.
+ * The former UUID that a connected third node still reports after it missed our current one; otherwise 0. Other peers would treat that node
+ * as in sync, and give it a full sync later. An UpToDate node is left out: it is about to confirm.
  */
 function uuidKeptBy({ now, reportedUuid: { uuid } }: PeerDevice, superblock: Superblock09): bigint {
   const hasDisk = now.repl >= ReplicationState.Established && now.pdsk >= DiskState.Inconsistent;
@@ -224,7 +224,7 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   });
 }
 
-/** The peer judges a state or a bitmap by the UUIDs that it has last received, so these wait behind UUIDs that are not stored yet. */
+/** Sends the UUIDs once they are stored. States and bitmaps queue behind them, since the peer reads those by our latest UUIDs. */
 function sendWhenStored(peerDevice: PeerDevice, sendUuidsNow: () => void): void {
   const { session } = peerDevice;
   const held = (session.behindUuids ??= []);
@@ -277,7 +277,7 @@ export function sendState(peerDevice: PeerDevice): void {
     noteAnnounced(peerDevice, { disk: device.now.disk });
   });
 }
-/** After a demotion. */
+/** Sends our role after a demotion. */
 export function sendRole(connection: Connection): void {
   if (connection.capabilities.speaks84) return connection.peerDevices.forEach(sendState);
   const state = packState({ role: connection.resource.now.role });
@@ -307,7 +307,7 @@ export function noteInitialStateSent({ session }: PeerDevice): void {
 export function noteAnnouncedOutOfSync(device: Device, node: number): void {
   device.announcedOutOfSync |= nodeBit(node);
 }
-/** The last bit for a node is cleared, so others may take it for in sync with us again. */
+/** Sends our UUIDs again when the last bit for a node is cleared, so that the peers may treat it as in sync with us. */
 export function announceClearedSlots(device: Device): void {
   const { backing, announcedOutOfSync } = device;
   if (backing === undefined || announcedOutOfSync === NO_NODES) return;

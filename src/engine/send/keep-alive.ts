@@ -17,7 +17,7 @@ export function startKeepAlive(connection: Connection): void {
   arm(connection);
 }
 
-/** Something came on the control stream: the peer lives. */
+/** A packet arrived on the control stream, so the peer is alive. */
 export function controlActivity(connection: Connection): void {
   const { link } = connection;
   const wait = link.pingWaiters.length > 0 ? pingPatience(connection) : pingInterval(connection);
@@ -34,7 +34,7 @@ export function requestPing(connection: Connection, done: () => void): void {
   if (link.pingWaiters.push(done) === 1) sendPing(connection);
 }
 
-/** A ping without a timeout of its own, for the read lease: a busy peer must not be lost because somebody reads. */
+/** A ping without a timeout of its own, for the read lease: reads must not cause a busy peer to be dropped. */
 export function probePeer(connection: Connection): void {
   if (connection.link.phase === 'running') transmit(connection, true);
 }
@@ -49,13 +49,13 @@ export function onPingAck(connection: Connection): void {
   if (ping !== undefined) link.answeredPingSentAt = ping.sentAt;
   if (connection.peerDevices.some(({ device }) => device.io.leaseWaiters.length > 0))
     wakeStateWaiters(connection.resource);
-  // A caller that asked for a ping behind a probe relies on one that follows what it has sent.
+  // Pings again: a caller that asked during a probe needs a ping that follows the packets it has sent.
   if (ping?.isProbe === true && link.pingWaiters.length > 0) return sendPing(connection);
   link.controlDeadline = now(connection) + pingInterval(connection);
   arm(connection);
   releasePingWaiters(connection);
 }
-/** The connection is going down: whoever waits for an answer must not wait for ever. */
+/** The connection is going down: callers that wait for a ping's answer must not wait forever. */
 export function releasePingWaiters(connection: Connection): void {
   const { link } = connection;
   const { scheduler } = connection.resource.host.ports;
@@ -109,6 +109,6 @@ export function checkPeers({ connections, host }: Resource, done: () => void): v
   host.ports.scheduler.soon({ run: answered });
 }
 
-/** Its answer would come over a congested link, and only quorum depends on it. */
+/** An Ahead peer is not pinged: its answer would come over a congested link, and matters only under quorum. */
 const isCongested = ({ resource, peerDevices }: Connection): boolean =>
   !resource.usesQuorum && peerDevices.some(({ now }) => now.repl === ReplicationState.Ahead);

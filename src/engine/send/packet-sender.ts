@@ -17,7 +17,7 @@ import { type Digest } from '../ports';
 
 const scratch = new Uint8Array(HOT_PACKET_ROOM);
 const view = new DataView(scratch.buffer);
-/** By length: the views are made once. */
+/** Prefixes of the scratch buffer by length, so that each view is made only once. */
 const beginnings = Array.from({ length: HOT_PACKET_ROOM + 1 }, (_, length) => scratch.subarray(0, length));
 const encoded = (end: number): Uint8Array => beginnings[end] ?? scratch.subarray(0, end);
 
@@ -101,7 +101,7 @@ export function sendDataPacket(
   peerDevice.io.countSent(data.length / 512);
 }
 
-/** The predecessor's dagtag, unless the peer computes it itself. */
+/** Sends P_DAGTAG, the position before the next write, unless the peer can compute it. */
 export function sendDagtagIfNeeded(connection: Connection, dagtag: number): void {
   if (connection.io.sentDagtag === dagtag || !connection.capabilities.knowsThirdNodes) return;
   connection.io.sentDagtag = dagtag;

@@ -13,7 +13,7 @@ import { bitOf } from '../node-mask';
 import { type TimerWaiter } from '../ports';
 import { announceDagtag, sendBarrier, sendPeerAck } from './packet-sender';
 
-/** Milliseconds that a barrier waits for a write to go with. */
+/** Milliseconds that a barrier waits for a write that it can be sent with. */
 const BARRIER_DELAY = 2;
 
 export function appendToLog(resource: Resource, request: WriteRequest): void {
@@ -35,7 +35,7 @@ export function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
   if (newest <= resource.dagtag) return;
   resource.dagtag = Number(newest);
   if (resource.now.role !== Role.Primary) return;
-  // What we ask for depends on it, and no other write may come and tell.
+  // Our resync requests name this position, and there may be no later write to tell it to the peers.
   for (const connection of resource.connections)
     if (connection.peerDevices.some(({ now }) => now.repl >= ReplicationState.Established))
       announceDagtag(connection);
@@ -47,8 +47,8 @@ export function startNewEpoch(resource: Resource): void {
   sendPendingBarriers(resource);
 }
 /**
- * The same, but the barrier may leave together with the next write: one packet and one wake-up less for whoever writes
- * one block after the other. Without a next write it follows by itself.
+ * The same, but the barrier may be sent together with the next write, which saves a packet and a wake-up when an application writes one
+ * block after the other. Without a next write a timer sends it.
  */
 export function startNewEpochSoon(resource: Resource): void {
   const { io } = resource;
@@ -64,7 +64,7 @@ function advanceEpoch(io: ResourceIo): void {
   io.epoch = (io.epoch + 1) >>> 0;
   io.epochWrites = 0;
 }
-/** Barriers of epochs that are over. */
+/** Sends the barriers of epochs that have ended. */
 export function sendPendingBarriers(resource: Resource): void {
   for (const connection of resource.connections) closeEpochBefore(connection, resource.io.epoch);
 }
@@ -88,19 +88,19 @@ export function closeEpochBefore(connection: Connection, epoch: number): void {
   sendBarrier(connection, io.sentWrites.openEpoch);
 }
 
-/** Peers flush at barriers, so those of completed writes have to be on their way. */
+/** Peers flush at barriers, so a flush first sends the barriers of completed writes. */
 export function sendBarriersForFlush(resource: Resource): void {
   const { io } = resource;
   io.flushesEach = io.sinceFlush === 1;
   io.sinceFlush = 0;
   sendPendingBarriers(resource);
 }
-/** One write, one flush, as last time: the barrier that the flush is going to wait for leaves with the data. */
+/** The application has been flushing after each write, so the barrier that the next flush will wait for is sent with the data. */
 export const precedesFlush = ({ io }: Resource): boolean => io.sinceFlush === 1 && io.flushesEach;
 
 // --- the end of requests, in order of the log
 
-/** What becomes of the bits and the extents of a write that is done: complete-write.ts. */
+/** Handles the bits and the extents of a write that is done: complete-write.ts. */
 export type FinishWrite = (request: WriteRequest) => void;
 
 /** Takes finished requests off the head of the log. */
@@ -118,7 +118,7 @@ export function retireRequests(resource: Resource, finish: FinishWrite): void {
 
 // --- peer acks
 
-/** A write is done: the nodes of `mask` have it. Acks of writes with the same outcome are joined. */
+/** Queues the peer ack of a write that is done. Acks of writes that the same nodes have are joined. */
 export function notePeerAck(request: WriteRequest): void {
   const { resource } = request.device;
   const { io } = resource;
@@ -136,7 +136,7 @@ export function notePeerAck(request: WriteRequest): void {
   }
   const { scheduler } = resource.host.ports;
   io.ackDue = scheduler.now() + resource.options.peerAckDelay;
-  // A timer that runs is not begun afresh for every write: it looks at `ackDue` when it expires.
+  // A running timer is not restarted for every write: it checks `ackDue` when it expires.
   io.ackTimer ??= scheduler.after(resource.options.peerAckDelay, new PeerAckTimer(resource));
 }
 
@@ -156,7 +156,7 @@ class PeerAckTimer implements TimerWaiter {
   }
 }
 
-/** Sends the peer ack that has been put off. */
+/** Sends the pending peer ack. */
 export function flushPeerAck(resource: Resource): void {
   const { io } = resource;
   io.ackTimer?.cancel();
@@ -172,7 +172,7 @@ export function flushPeerAck(resource: Resource): void {
   }
 }
 
-/** The nodes of `mask` have this write of `writer`. Between two nodes there is nobody to say anything of a third one. */
+/** Records that only the nodes of `mask` have this write of `writer`. With two nodes there are no third-node reports to check against it. */
 export function noteRecentWrite(
   device: Device,
   writer: number,
@@ -188,7 +188,7 @@ export function noteRecentWrite(
     io.recentWrites.note(writer, { sector, sectors, dagtag, mask });
 }
 
-/** P_OUT_OF_SYNC of a Primary: what a third node has said of that Primary there is out of date. */
+/** A Primary's P_OUT_OF_SYNC: a third node's earlier report that the Primary is in sync there is out of date. */
 export function noteWriteWithoutUs(
   { device, connection, peerNodeId }: PeerDevice,
   sector: number,

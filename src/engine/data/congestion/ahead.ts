@@ -13,10 +13,10 @@ import { runBeforeResyncHelper } from '../resync/resync-start';
 import { holdRequests } from '../writes/drain-writes';
 import { isTimeToCatchUp, LOOK_INTERVAL } from './catch-up-policy';
 
-/** Congestion within so many milliseconds of leaving Ahead is a relapse, unless that resync has ended and the writer had paused. */
+/** Congestion within this many milliseconds of leaving Ahead is a relapse, unless that resync has ended and the writer had paused. */
 const RELAPSE_WITHIN = 60_000;
 
-/** All volumes of a connection go Ahead together, so that the peer keeps one point in time of them all. */
+/** All volumes of a connection go Ahead together, so that the peer keeps them all at one point in time. */
 export function pullAhead(connection: Connection, volumes: readonly PeerDevice[], edit: () => void): void {
   const { resource, io } = connection;
   const { scheduler } = resource.host.ports;
@@ -32,7 +32,7 @@ export function pullAhead(connection: Connection, volumes: readonly PeerDevice[]
   new AheadWatch(connection, volumes).lookLater();
 }
 
-/** Writes wait until the peer has been sent the new state: it has to know what they mean. */
+/** Writes wait until the peer has been sent the new state, which it needs to interpret them. */
 function changeInOrder(resource: Resource, tag: string, edit: () => void): void {
   const releases = resource.devices.map(holdRequests);
   changeState(resource, { hard: true, verbose: true, tag }, edit);
@@ -41,7 +41,7 @@ function changeInOrder(resource: Resource, tag: string, edit: () => void): void 
 
 const isAhead = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.Ahead;
 
-/** Runs on a timer. The kernel module looks only when a write is done, and stays Ahead if the writer stops before the queue has drained. */
+/** Polls whether to leave Ahead. The kernel module checks only when a write ends, and stays Ahead if the writer stops too early. */
 class AheadWatch implements TimerWaiter {
   private readonly since: number;
   /** Position in the stream of writes, and the sectors that the peer had yet to confirm there. */
@@ -87,12 +87,12 @@ function isReady(peerDevice: PeerDevice): boolean {
   const { io, now, device, connection, resource } = peerDevice;
   if (io.repliesOut.size > 0 || io.unacked > 0 || !hasFollowed(peerDevice)) return false;
   if (isCommitting(resource) || device.newUuid.isBeingCreated) return false;
-  // A paused resync would make the peer Inconsistent for nothing. One that was promoted waits for it with its I/O.
+  // A paused resync would make the peer Inconsistent needlessly. But a peer that was promoted has its I/O waiting for the resync.
   const wouldPause = resyncSuspended(now, device.now) || exceedsResyncLimit(device);
   return !wouldPause || connection.now.peerRole === Role.Primary;
 }
 
-/** What it said before it was Behind has all arrived. A kernel module that was Inconsistent already does not tell. */
+/** The peer has reported Behind, so its earlier packets have arrived. A kernel module that was already Inconsistent does not report it. */
 const hasFollowed = (peerDevice: PeerDevice): boolean =>
   peerDevice.session.lastReplState === ReplicationState.Behind ||
   !peerSays(peerDevice, UUID_FLAG.KNOWS_HOLES);
@@ -100,7 +100,7 @@ const hasFollowed = (peerDevice: PeerDevice): boolean =>
 /** No bitmaps are exchanged: the peer has been told of every block. */
 function catchUp(peerDevice: PeerDevice, isIdle: boolean): void {
   const { connection, device, resource } = peerDevice;
-  // The watch lets go of it while the handler runs.
+  // Makes the watch ignore this volume while the handler runs.
   renewDecision(peerDevice);
   runBeforeResyncHelper(peerDevice, 'source', () => {
     if (!isAhead(peerDevice)) return;

@@ -1,4 +1,4 @@
-/** on-congestion: a link that does not keep up with the writer is left behind or dropped (engine.md 10.9). */
+/** on-congestion: when a link cannot keep up with the writer, the node goes Ahead or disconnects (engine.md 10.9). */
 import { StateCode } from '../../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
 import { isConnected, isSyncSource, isVerify, shouldReplicate } from '../../facts/derived';
@@ -10,7 +10,7 @@ import { noteRefusal } from '../../model/refusals';
 import { changeState } from '../../state/transaction';
 import { isCommitting, pullAhead } from './ahead';
 
-/** A write was sent to this peer, or has to wait for room. The state changes in a task, since a commit may be what let the write go on. */
+/** Called when a write was sent to this peer, or waits for buffer space. The state changes in a task, since this may run in a commit. */
 export function watchCongestion({ connection, device }: PeerDevice): void {
   const { io, options, resource } = connection;
   if (!connection.capabilities.pullsAhead) return;
@@ -64,6 +64,6 @@ function mayGoAhead(peerDevice: PeerDevice): boolean {
   return repl === ReplicationState.Established || isSyncSource(repl) || isVerify(repl);
 }
 
-/** All that the target lacks is on its way. One more round trip gives it a consistent disk, so that is waited for. */
+/** All blocks that the target lacks are in flight. One more round trip makes its disk consistent, so going Ahead waits for that. */
 const isAboutToFinish = (peerDevice: PeerDevice): boolean =>
   outOfSyncBits(peerDevice) * 8 <= peerDevice.connection.resyncInFlight;

@@ -52,7 +52,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
   };
   device.io.diskWatch = openBacking(resource.host.ports.disks, owner, where, {
     onBackingOpened: (backing) => {
-      // A slow disk can take longer to open than its minor lives.
+      // The minor may have been deleted while a slow disk was being opened.
       if (device.unregistered)
         return backing.close(() => waiter.onAttachFailed({ code: ErrorCode.MinorInvalid }));
       backing.activityLog.updatesDisabled = !options.alUpdates;
@@ -66,7 +66,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
   });
 }
 
-/** Writes wait for extents that finished writes still hold: hurry what would let go of them. */
+/** Writes wait for extents that finished writes still hold: sends the barriers and peer acks that release them. */
 function relieveActivityLog(device: Device): void {
   const { resource } = device;
   startNewEpoch(resource);
@@ -74,7 +74,7 @@ function relieveActivityLog(device: Device): void {
   for (const connection of resource.connections) releaseWrittenExtents(connection);
 }
 
-/** Failed or Detaching was committed: when nobody uses the disk any more it is detached. */
+/** Failed or Detaching was committed: detaches the disk as soon as no request uses it. */
 export function goDiskless(device: Device): void {
   const { backing } = device;
   if (backing === undefined || backing.leaving) return;
@@ -98,7 +98,7 @@ function writeLastState(device: Device, backing: BackingDevice): void {
 function closeDisk(device: Device, backing: BackingDevice): void {
   const { resource } = device;
   if (!backing.isQuiet) {
-    // A flush for a barrier, or another late comer, began while the last state was written.
+    // A flush for a barrier, or another late request, began while the last state was being written.
     backing.whenIdle(new WhenDone(() => closeDisk(device, backing)));
     return;
   }
@@ -117,7 +117,7 @@ function closeDisk(device: Device, backing: BackingDevice): void {
 
 // --- activity log updates, engine.md 11.5
 
-/** All bits of all slots are set and nobody listens: the log says nothing that the bitmap does not. */
+/** Suspends activity log updates if all bits of all slots are set and no peer is connected: the log then adds nothing to the bitmap. */
 export function trySuspendActivityLog(device: Device): void {
   const { backing } = device;
   if (backing === undefined || backing.alSuspended || backing.bitmap.bits === 0) return;
@@ -131,7 +131,7 @@ export function resumeActivityLog(device: Device): void {
   device.backing.alSuspended = false;
   logLine(device, 'info', 'Resumed AL updates');
 }
-/** The disk option al-updates. The log itself goes on being written while it is on, whatever AL_SUSPENDED says. */
+/** Applies the disk option al-updates. While it is on, the log keeps being written, whatever AL_SUSPENDED says. */
 export function reconsiderActivityLog(device: Device): void {
   const { backing, diskOptions } = device;
   if (backing === undefined || diskOptions === undefined) return;

@@ -16,7 +16,7 @@ function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
   };
 }
 
-/** `data`: a read or write of data, which the policy pass_on lets live; meta-data errors always detach. */
+/** `data`: a read or write of data, after which the policy pass_on keeps the disk; meta-data errors always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
   const policy = device.diskOptions?.onIoError ?? 'detach';
   if (device.now.disk <= DiskState.Failed) return;
@@ -35,14 +35,14 @@ export const flushUnsupported = (error: ErrnoCode): boolean =>
   error === Errno.EOPNOTSUPP || error === Errno.EINVAL;
 
 /**
- * A flush that fails may have dropped what was cached, and the next one would not say so: unlike the kernel, which
- * goes on, we give the disk up, whatever the policy (docs/differences.md).
+ * A failed flush may have dropped the cache, and the next flush would not report that. So we detach whatever the policy, unlike the kernel
+ * module, which continues (docs/differences.md).
  */
 export function handleFlushError(device: Device, error: ErrnoCode): void {
   if (error !== 0 && !flushUnsupported(error)) handleDiskError(device, 'one_flush_endio', 'meta-data');
 }
 
-/** Milliseconds that a request may keep a forced detach waiting, or `down`. Giving up costs what a crash would. */
+/** Milliseconds that a disk request may delay a forced detach, or `down`. Abandoning it has the cost of a crash. */
 const PATIENCE_OF_FORCE = 2000;
 const PATIENCE_OF_DOWN = 8000;
 
@@ -65,7 +65,7 @@ export function giveUpHangingDisk(device: Device, patience: number): void {
   noteDiskRefusal(device, { kind: 'disk-timeout', milliseconds: patience });
 }
 
-/** Disk errors may be noticed inside a transaction: the change is a task of its own if so. */
+/** A disk error may be noticed inside a transaction; the state change then runs as a task of its own. */
 function changeLater(device: Device, disk: DiskState): void {
   const change = (): void => {
     if (device.now.disk <= disk) return;

@@ -43,7 +43,7 @@ export function writePartially(backing: BackingDevice, write: PartialWrite): voi
   queue.add(write);
 }
 
-/** A refused write is repeated alone, or its zeros could replace what another one puts into the same block. */
+/** A write that the disk refused is repeated with no other in flight, or its zeros could overwrite another write to the same block. */
 class PartialWrites {
   private running = 0;
   /** The first one is being repeated, once none is running. */
@@ -79,7 +79,7 @@ class PartialWrites {
     const first = part.sector - (part.sector % BLOCK_SECTORS);
     const lastBlock = (Math.floor(this.backing.dataDisk.size / 4096) - 1) * BLOCK_SECTORS;
     const replace = (): void => this.replace(first, write, part, next);
-    // A disk that reads nothing has no bad block, but a fault that may pass.
+    // A disk that fails every read has no bad block, but a fault that may pass.
     this.readAny(Array<number>(READS).fill(first), plainly, () =>
       this.readAny([lastBlock, 0], replace, () => done(Errno.EIO)),
     );

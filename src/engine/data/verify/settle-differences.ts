@@ -1,4 +1,4 @@
-/** A resync ends what a verify has found in the blocks that it covers. */
+/** A resync clears a verify's findings in the blocks that it covers. */
 import { ReplicationState } from '../../../control/contract/states';
 import { isSyncTarget } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
@@ -6,8 +6,8 @@ import { MOST_SECTORS } from '../../out-of-sync/set-bits';
 import { sendOutOfSync } from '../../send/packet-sender';
 
 /**
- * The resync with this peer begins. A target's blocks are replaced, so what other peers have found there is out of date, too: they
- * set out-of-sync bits instead, which the source clears by P_PEERS_IN_SYNC.
+ * Called when the resync with this peer begins. A target's blocks are replaced, so other peers' findings there are out of date too: those
+ * peers set out-of-sync bits instead, which the source clears by P_PEERS_IN_SYNC.
  */
 export function settleDifferences(peerDevice: PeerDevice): void {
   const { device, bitmapSlot, now } = peerDevice;

@@ -1,4 +1,4 @@
-/** The digests that we have asked a peer for. They outlast a verify: its numbers are not given again while answers are on their way. */
+/** The digests that we have requested from a peer. They outlast a verify, so that no block id is reused while its reply is in flight. */
 import { type Interval, IntervalKind } from '../../model/interval-set';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { RequestTable } from '../../model/request-lists';
@@ -10,7 +10,7 @@ export class VerifyBlock implements Interval {
   idHigh = 0;
   /** A write overlapped: the digests prove nothing. */
   skipped = false;
-  /** The verify was stopped before the answer came: it may come yet, and is of no interest. */
+  /** The verify was stopped before the reply came; a late reply is ignored. */
   abandoned = false;
   constructor(
     readonly sector: number,

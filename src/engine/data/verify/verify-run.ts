@@ -32,14 +32,14 @@ export function initialiseVerify(peerDevice: PeerDevice): void {
   runs.set(peerDevice, new Run(peerDevice));
 }
 
-/** The connection is gone, and with it every answer. */
+/** The connection is lost, so no reply will arrive. */
 export function forgetVerify(peerDevice: PeerDevice): void {
   verifyOf(peerDevice)?.cancel();
   const requests = verifyRequestsOf(peerDevice);
   for (const block of requests.all()) requests.remove(block);
 }
 
-/** Without `start` it goes on where the last one has ended. */
+/** Without `start` the verify continues where the last one ended. */
 export function setVerifyRange({ io }: PeerDevice, start = io.verifyPosition, stop = Infinity): void {
   [io.verifyPosition, io.verifyStop] = [start, stop];
 }
@@ -70,7 +70,7 @@ export function verifyEnded(peerDevice: PeerDevice): void {
   io.verifyStop = Infinity;
   if (peerDevice.now.repl === ReplicationState.VerifyS)
     io.verifyPosition = run.position >= device.size ? 0 : run.position;
-  // Results need not come in order: the last one does not tell that all were there.
+  // Results may arrive out of order, so the position of the last one does not show that the verify was complete.
   else if (run.left === 0) io.verifyPosition = 0;
   if (run.left > 0 && io.verifyPosition > 0)
     logLine(peerDevice, 'info', `Online Verify reached sector ${io.verifyPosition}`);

@@ -1,6 +1,6 @@
 /**
- * The VerifyS side asks for digests and compares (engine.md 12.9). A kernel module is asked block by block. Our own hosts compare
- * pieces of many blocks, and look closer only where those differ or were written meanwhile.
+ * The VerifyS side requests digests and compares them (engine.md 12.9). A kernel module is asked block by block. udrbd peers compare pieces
+ * of many blocks, and go block by block only where a piece differs or was written meanwhile.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
@@ -21,7 +21,7 @@ import { handleReadError } from '../reads/read-errors';
 import { VerifyBlock, verifyRequestsOf } from './verify-requests';
 import { BLOCK_SECTORS, isPiece, type VerifyResult, VerifyTally } from './verify-tally';
 
-/** 64 KiB: larger ones are read by a thread of their own, which takes longer, and hold up writes. */
+/** 64 KiB: larger pieces are read in a separate thread, which takes longer, and they hold up writes. */
 const PIECE_SECTORS = 128;
 const TICK = 100;
 
@@ -35,7 +35,7 @@ const formerResultOf: Readonly<Record<VerifyResult, number>> = {
   skip: OV_RESULT_ID.SKIP,
   same: OV_RESULT_ID.IN_SYNC,
   different: OV_RESULT_ID.OUT_OF_SYNC,
-  // Only who is asked for blocks alone gets these.
+  // Never sent: a peer without block ids is only asked for single blocks.
   closer: OV_RESULT_ID.SKIP,
 };
 const takesPieces = (peerDevice: PeerDevice): boolean =>
@@ -53,7 +53,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   private arrived = 0;
   private plan: RatePlan = emptyPlan(rateSettings(this.peerDevice));
   private lastTick = this.startTime;
-  /** When what was asked for last has taken as long as it should. */
+  /** Scheduler time until which the last requests use up the allowed rate. */
   private paceEnd = 0;
   /** Sectors under way after the last tick. */
   private window = 0;
@@ -70,7 +70,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.timer?.cancel();
     this.timer = this.peerDevice.resource.host.ports.scheduler.after(delay, this);
   }
-  /** Stops; answers that are still on their way are recognised. */
+  /** Stops the verify; replies that are still in flight will be recognised and ignored. */
   cancel(): void {
     this.ended = true;
     this.timer?.cancel();
@@ -172,7 +172,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     const hash = device.resource.host.ports.digests.hash(connection.options.verifyAlg);
     if (backing === undefined || hash === undefined || device.now.disk < DiskState.Inconsistent)
       return this.result(block, 'skip');
-    // The peer may have read what a write brings that has arrived here and waits for its turn.
+    // The peer's digest may include a write that has arrived here but is not on our disk yet.
     if (hasWriteUnderWay(device, block)) block.skipped = true;
     const data = pooledMemory(block.sectors * 512);
     this.working++;
@@ -192,7 +192,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
       },
     });
   }
-  /** P_RS_CANCEL: the peer could not tell. */
+  /** P_RS_CANCEL: the peer could not read the block. */
   refused(block: VerifyBlock): void {
     this.take(block);
     this.conclude(block, this.closerLook(block, 'skip'));
@@ -210,7 +210,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
       this.closer.push({ sector, sectors: Math.min(BLOCK_SECTORS, end - sector) });
     return 'closer';
   }
-  /** An eighth of what was under way is back: time for more, so that the peer is at work while we are. */
+  /** Requests more once an eighth of the requests in flight is answered, so that both disks stay busy. */
   private conclude(block: SectorRange, verdict: VerifyResult): void {
     this.count(block, verdict);
     if (this.checkEnd() || this.inFlight * 8 > this.window * 7) return;
