@@ -28,7 +28,7 @@ export interface ResourceOptions {
   readonly quorumMinimumRedundancy: QuorumSetting;
   readonly onSuspendedPrimaryOutdated: 'disconnect' | 'force-secondary';
   readonly drbd8ApiCompatibility: boolean;
-  /** What was set, while these options stand in for it (restart/await-peer.ts). */
+  /** The configured options, while these replace them temporarily (restart/await-peer.ts). */
   readonly configured?: ResourceOptions;
 }
 

@@ -36,7 +36,7 @@ export const Errno = {
   EOPNOTSUPP: 95,
 } as const;
 
-// --- time and chance
+// --- time and randomness
 
 export interface TimerWaiter {
   onTimer(): void;
@@ -88,19 +88,19 @@ export interface Disk {
   readonly discardZeroes: boolean;
   /** True if the disk passes discards on at all. */
   readonly canDiscard: boolean;
-  /** A thin volume on which only a discard gives space back, and `zeroOut` takes it. */
+  /** A thin volume on which only a discard frees space, while `zeroOut` allocates it. */
   readonly zeroingFillsPool?: boolean;
-  /** Bytes; of a discard, only whole multiples of it that start at one are certain to be given back. */
+  /** Bytes. Only the aligned, whole multiples of this within a discard are certain to be freed. */
   readonly discardGranularity: number;
   /**
-   * A device behind the page cache. It is flushed also with `disk-flushes no` and `md-flushes no`: these say that its own cache has a battery,
-   * and without a flush a write has not even come so far.
+   * A device behind the page cache. It is flushed even with `disk-flushes no` and `md-flushes no`: these say that the device's own cache
+   * has a battery, but without a flush a write does not even reach that cache.
    */
   readonly needsWriteBack?: boolean;
   read(offset: number, into: Uint8Array, waiter: DiskWaiter): void;
   /**
-   * With `fua` the bytes are on stable storage when the waiter is called. ENODATA: it covers 4 KiB only in part, and the old
-   * data could not be read; nothing else is wrong with the disk. So also for `discard` and `zeroOut`.
+   * With `fua` the bytes are on stable storage when the waiter is called. ENODATA: the write covers only part of a 4 KiB block whose old
+   * data could not be read; nothing else is wrong with the disk. The same holds for `discard` and `zeroOut`.
    */
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void;
   flush(waiter: DiskWaiter): void;
@@ -111,11 +111,11 @@ export interface Disk {
   refreshSize(waiter: DiskWaiter): void;
   /** Finds where the next data or the next hole begins, or the size. A hole reads as zeros; a disk that cannot tell has none. */
   seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void;
-  /** Later reads come from the medium. Only a disk behind the page cache has this to do. */
+  /** Makes later reads come from the medium. Only a disk behind the page cache needs this. */
   dropCache?(): void;
   /**
-   * The disk hangs, and only `close` will follow. The waiter is called, without waiting for the disk, when the buffers of
-   * the operations in flight are not used any more. These may yet take effect, so the disk stays claimed until they end.
+   * The disk hangs, and only `close` will follow. The waiter is called, without waiting for the disk, when the buffers of the operations in
+   * flight are no longer used. Those operations may still take effect, so the disk stays claimed until they end.
    */
   abandon(waiter: DiskWaiter): void;
   /** Nothing may be in flight, unless the disk was abandoned. */
@@ -141,11 +141,11 @@ export interface Disks {
 
 /** As on the command line: numeric host without brackets. */
 export type Endpoint = SocketAddress;
-/** What a receiver says of the bytes it was given, so that the port can use their memory again. */
+/** Tells the port which received bytes are still needed, so that it can reuse the memory of the others. */
 export interface ReceiveWindow {
-  /** Bytes at the end of what was given that are still needed; nobody looks at those before them any more. */
+  /** The number of bytes at the end of the received data that are still needed; earlier ones are no longer read. */
   readonly kept: number;
-  /** Bytes that the unit under way lacks; 0 if that is not known. */
+  /** Bytes still missing from the packet that is being received; 0 if that is not known. */
   readonly missing: number;
   /** The kept bytes are at `bytes` now: what follows will be put behind them. */
   moveTo(bytes: Uint8Array): void;
@@ -168,7 +168,7 @@ export interface SocketOptions {
   /** Under A no write waits for the peer, so the local disk may start first. */
   readonly protocol?: 'A' | 'B' | 'C';
 }
-/** One TCP connection. Writes of one turn leave together. */
+/** One TCP connection. The writes of one event-loop iteration are sent together. */
 export interface ByteStream {
   readonly local: Endpoint;
   readonly remote: Endpoint;
@@ -188,7 +188,7 @@ export interface ByteStream {
   end(): void;
   /** Closes at once; `onClosed` is not called any more. */
   destroy(): void;
-  /** As `destroy`, and the network does not deliver later what it has not yet. Not every kind of stream can do that. */
+  /** As `destroy`, and data that the network has not delivered yet are discarded. Not every kind of stream can do that. */
   reset?(): void;
   /** Applies the options from now on. Returns a warning for each one that it cannot apply. */
   tune?(options: SocketOptions): readonly string[];
@@ -213,7 +213,7 @@ export interface ConnectAttempt {
 export interface Retained {
   release(): void;
 }
-/** Who a stream is encrypted for, and with what: names of PEM files. */
+/** The TLS settings of a stream. Authorities, certificate and key are names of PEM files. */
 export interface Encryption {
   readonly isServer: boolean;
   /** The certificate of the peer has to name it; empty: any name will do. */
@@ -236,7 +236,7 @@ export interface Network {
   retain?(bytes: Uint8Array): Retained | undefined;
   /** Why encryption with these files is not possible. */
   whyNotEncrypted?(files: Pick<Encryption, 'authorities' | 'certificate' | 'privateKey'>): string | undefined;
-  /** Agrees on keys with the peer. `early`: what has come of that already. Absent: there is no encryption here. */
+  /** Runs the TLS handshake. `early`: its bytes that have already arrived. Absent if this port has no encryption. */
   encrypt?(
     stream: ByteStream,
     early: readonly Uint8Array[],
@@ -287,11 +287,11 @@ export interface Log {
   write(level: LogLevel, line: string): void;
 }
 
-/** Memory that survives a crash of the daemon, and not one of its machine. */
+/** Memory that survives a crash of the daemon, but not of its machine. */
 export interface SharedMemory {
-  /** Zero words that take the place of the minor's former ones; undefined if so many cannot be had. */
+  /** Zeroed words that replace the minor's former ones; undefined if that many are not available. */
   allocate(minor: number, words: number): Uint32Array | undefined;
-  /** No daemon will need them. They stay usable. */
+  /** No later daemon will need the minor's words. They stay usable. */
   release(minor: number): void;
 }
 

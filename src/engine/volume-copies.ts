@@ -38,7 +38,7 @@ export type Copies = ReadonlyMap<string, Uint8Array | undefined>;
 type CopyDone = (bytes: Uint8Array | undefined) => void;
 
 export interface CopyWatch {
-  /** As of this input: is this a part in which no disk has changed since the watch began, and all should be equal? */
+  /** Returns a test, valid for this input, of whether a part has not changed on any disk since the watch began. */
   quietness(): (part: Range) => boolean;
   close(): void;
 }
@@ -49,11 +49,11 @@ const inSectors = ({ offset, length }: Range): SectorRange => ({
 });
 const nameOf = ({ connection }: PeerDevice): string => connection.name || `node ${connection.peerNodeId}`;
 
-/** Else a kernel module, or our first release. */
+/** False for a kernel module, and for udrbd's first release. */
 const takesPieces = (peer: PeerDevice): boolean =>
   peer.connection.capabilities.hasBlockIds && peerSays(peer, UUID_FLAG.VERIFIES_PIECES);
 
-/** The algorithm of the digests that it can send in place of data; empty: none. */
+/** The algorithm of the digests that the peer can send in place of data; empty: none. */
 function digestOf(peer: PeerDevice): string {
   const { options, link } = peer.connection;
   return takesPieces(peer) && link.peerVerifyAlg === options.verifyAlg ? options.verifyAlg : '';
@@ -87,12 +87,12 @@ export class VolumeCopies {
       512 * resource.connections.reduce((sum, one) => sum + one.lastDagtag, resource.dagtag + io.readSectors)
     );
   }
-  /** Those whose copies are read, ascending. */
+  /** The hosts whose copies are read, sorted by name. */
   get upToDate(): string[] {
     const own = upToDateBacking(this.device) === undefined ? [] : [this.ownName];
     return [...own, ...upToDatePeers(this.device).map(nameOf)].sort();
   }
-  /** All that are meant to have a disk. */
+  /** The hosts that are meant to have a disk. */
   get diskful(): string[] {
     const { options, peerDevices } = this.device;
     const own = options.intentionalDiskless ? [] : [this.ownName];
@@ -107,7 +107,7 @@ export class VolumeCopies {
       .filter(({ bitmapSlot }) => bitmapSlot >= 0 && backing?.bitmap.anyInRange(bitmapSlot, sector, sectors))
       .map(nameOf);
   }
-  /** `mayReorder`: its reply to a read may overtake the writes in its transfer log. */
+  /** `mayReorder`: that Primary's reply to a read may overtake the writes in its transfer log. */
   get otherPrimaries(): { readonly name: string; readonly mayReorder: boolean }[] {
     return this.device.peerDevices
       .filter(({ connection }) => connection.now.peerRole === Role.Primary)
@@ -205,7 +205,7 @@ export class VolumeCopies {
       done(bytes);
     });
   }
-  /** Where the hole ends that all UpToDate disks have from `offset` on. `done` is called at once if a peer cannot be asked. */
+  /** The end of the hole that all UpToDate disks have from `offset` on. `done` is called at once if a peer cannot be asked. */
   findData(offset: number, done: (found: number) => void): void {
     const [peers, backing] = [upToDatePeers(this.device), upToDateBacking(this.device)];
     if (peers.length === 0 || !peers.every(knowsBadBlocks)) return done(offset);
@@ -220,7 +220,7 @@ export class VolumeCopies {
       backing.release();
     });
   }
-  /** Writes our disk alone, where a watch has been quiet up to this input. */
+  /** Writes to our disk alone. A watch must have seen no change there up to this input. */
   rewriteOwn(offset: number, data: Uint8Array, done: (error: ErrnoCode) => void): void {
     const backing = upToDateBacking(this.device);
     if (backing === undefined) done(Errno.EAGAIN);

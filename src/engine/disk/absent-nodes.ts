@@ -2,7 +2,7 @@ import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 
-/** Those without which this superblock lets its node have quorum after a restart. */
+/** The nodes that this superblock does not require for quorum after a restart. */
 export function absentNodes({ peers, members, nodeId, flags }: Superblock09): NodeMask {
   if ((flags & DeviceFlag.HAVE_QUORUM) !== 0 && members === nodeBit(nodeId)) return complement(members);
   const isOutdated = (slotFlags: number): boolean =>

@@ -32,11 +32,11 @@ import { AL_EXTENT_SECTORS, extentOfSector, IdleSlots, pagesOfExtents, Slot } fr
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
 import { MetaDataWriter } from './meta-data-writer';
 
-/** An extent is dropped when it has been idle for so many ticks of so many milliseconds, unless the log has only `FEW`. */
+/** An extent is dropped after IDLE_TICKS idle ticks of TICK milliseconds each, unless the log holds only FEW extents. */
 const [IDLE_TICKS, TICK, FEW] = [10, 60_000, 256];
 
 export interface ExtentWaiter {
-  /** The extents are in the log on stable storage and referenced; or, with an error, none of that. */
+  /** The extents are in the log on stable storage, and referenced; with an error they are neither. */
   onExtentsActive(error: ErrnoCode): void;
 }
 
@@ -66,9 +66,9 @@ export class ActivityLog extends MetaDataWriter {
   writes = 0;
   /** Without log writes every extent counts as active (disk option al-updates, engine.md 11.5). */
   updatesDisabled = false;
-  /** Called when requests wait and every slot is referenced: those who can should release some. */
+  /** Called when requests wait and every slot is referenced, so that the owner releases some. */
   onStarving: () => void = () => undefined;
-  /** Called when the last write of an extent has let go of it. */
+  /** Called when the last write to an extent has released it. */
   onExtentIdle: (extent: number) => void = () => undefined;
 
   /** The option al-extents. */
@@ -92,7 +92,7 @@ export class ActivityLog extends MetaDataWriter {
   private contextStart = 0;
   private nextTransaction: number;
   private place: ActivityLogPlace;
-  /** What the transactions so far have put into each slot; undefined: to be found out again. */
+  /** The extent that the written transactions have put into each slot; undefined: to be recomputed. */
   private written: Uint32Array | undefined;
   private tick = 0;
   private ticker: TimerHandle | 'stopped' | undefined;
@@ -148,7 +148,7 @@ export class ActivityLog extends MetaDataWriter {
     this.keepTicking();
     if (this.hasWork) this.schedule();
   }
-  /** The disk is being detached: it is not written to for the sake of idle extents. */
+  /** The disk is being detached: no more transactions are written just to drop idle extents. */
   stop(): void {
     if (this.ticker !== 'stopped') this.ticker?.cancel();
     this.ticker = 'stopped';
@@ -189,7 +189,7 @@ export class ActivityLog extends MetaDataWriter {
   mayReference(count: number): boolean {
     return (this.referenced + AL_UPDATES_PER_TRANSACTION + count) * 2 <= this.limit;
   }
-  /** The extents from `first` to before `end`: as a write of nothing, which ends at once. */
+  /** Activates the extents from `first` to before `end`, like an empty write that ends at once. */
   activate(first: number, end: number): void {
     const sector = first * AL_EXTENT_SECTORS;
     const sectors = Math.min(end * AL_EXTENT_SECTORS, this.bitmap().sectors) - sector;
@@ -242,7 +242,7 @@ export class ActivityLog extends MetaDataWriter {
   }
   /** Calls every waiting request back with an error (forced detach). */
   abort(error: ErrnoCode): void {
-    // The disk is being detached: it need not be written to for the sake of a smaller log.
+    // The disk is being detached: no transaction is needed just to shrink the log.
     this.limit = this.capacity;
     this.stop();
     const waiting = this.queue;
@@ -292,13 +292,13 @@ export class ActivityLog extends MetaDataWriter {
     this.resume();
     this.resize(this.wanted);
   }
-  /** A new ring that says what the log says now; transactions go on behind it. To be called while held. */
+  /** A new ring with the log's present contents; later transactions continue after it. Call only while the writer is held. */
   copyRing(geometry: ActivityLogGeometry): Uint8Array {
     const ring = initializedActivityLog(geometry);
     const blocks = alBlocks(geometry);
     if (this.capacity > this.slotCount) this.renumber();
     const extents = this.extents();
-    // From the beginning of the ring: only there a torn first transaction is recognised (metadata.md 6.4).
+    // Starts at the beginning of the ring: only there is a torn first transaction recognised (metadata.md 6.4).
     this.nextTransaction = (Math.ceil(this.nextTransaction / blocks) * blocks) >>> 0;
     this.contextStart = 0;
     if (this.byExtent.size === 0) return ring;
@@ -419,7 +419,7 @@ export class ActivityLog extends MetaDataWriter {
   }
   private writeEvictedPages(evicted: readonly number[], done: (error: ErrnoCode) => void): void {
     const pages = pagesOfExtents(this.bitmap(), evicted);
-    // A job in flight may hold versions of these pages: then an empty job waits behind it.
+    // A job in flight may hold versions of these pages, so even an empty job is queued behind it.
     if (pages.length === 0 && this.bitmapWriter.idle) done(0);
     else this.bitmapWriter.writePages(pages, new WhenDone(done));
   }

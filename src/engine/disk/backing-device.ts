@@ -30,7 +30,7 @@ export interface BackingOwner extends DiskWatchOwner {
   onDirtyTimer(): void;
   readonly share?: Share;
   readonly unshare?: () => void;
-  /** For an attach after a restart of the daemon, before which nobody has applied the activity log. */
+  /** Set for an attach after a restart of the daemon, when no `apply-al` has run before. */
   readonly recovery?: Recovery | undefined;
 }
 
@@ -59,7 +59,7 @@ export class BackingDevice implements MetaDataTarget {
   readonly activityLog: ActivityLog;
   readonly bitmapWriter: BitmapWriter;
   readonly superblockWriter: SuperblockWriter;
-  /** Looks at the disks that wait for their turn (follow-disks.ts); undefined: nobody looks. */
+  /** Queued checks of the disks' sizes (follow-disks.ts); undefined: no check is running. */
   looks: Task[] | undefined;
   /** Sectors that become the effective size when the bitmap is written (persist-size.ts). */
   sizeToPersist: number | undefined;
@@ -67,7 +67,7 @@ export class BackingDevice implements MetaDataTarget {
   bitmap: DeviceBitmap;
   /** What a verify has found. Each change is followed by `storeDiffering()`. */
   differing: DifferingBlocks;
-  /** Data are read by `readData`, and written with `healing`, which heed them. */
+  /** `readData` and `healing` take the bad blocks into account, so all data I/O goes through them. */
   bad: BadBlocks;
   /** Asks the peers for a block that cannot be read. False: on-io-error was applied instead. */
   seekCopy: (block: { readonly sector: number; readonly sectors: number }) => boolean = () => true;
@@ -133,14 +133,14 @@ export class BackingDevice implements MetaDataTarget {
     );
   }
   /**
-   * The superblock says on disk that there is a Primary, if there is one: without that flag apply-al ignores the log
-   * after a crash (metadata.md 6.4).
+   * If there is a Primary, the stored superblock has PRIMARY_IND. Without that flag apply-al ignores the log after a crash (metadata.md
+   * 6.4).
    */
   isPrimaryFlagStored(): boolean {
     const inMemory = this.superblock.flags & DeviceFlag.PRIMARY_IND;
     return inMemory === 0 || this.superblockWriter.hasPrimaryFlag;
   }
-  /** A Primary's resent writes may come before the commit of the connect, which names its role. */
+  /** A Primary's resent writes may arrive before the commit of the connect, which tells us its role. */
   setPrimaryFlag(): void {
     this.superblock.flags = (this.superblock.flags | DeviceFlag.PRIMARY_IND) >>> 0;
   }
@@ -158,7 +158,7 @@ export class BackingDevice implements MetaDataTarget {
   get maxSectors(): number {
     return this.maxSectorsWith(this.layout);
   }
-  /** The same, if the meta-data were there. */
+  /** The same, with the meta-data at `layout`. */
   maxSectorsWith(layout: Layout): number {
     const { bmBytesPerBit, bmMaxPeers } = this.superblock;
     const capacity = attachCapacitySectors(layout, this.metaIndex, bmBytesPerBit, bmMaxPeers);
@@ -270,7 +270,7 @@ export class BackingDevice implements MetaDataTarget {
       },
     });
   }
-  /** The waiter for a write. One that replaces lost sectors completes when the superblock on disk no longer lists them. */
+  /** Wraps the waiter of a write. A write that replaces lost sectors completes only when the stored superblock no longer lists them. */
   healing(sector: number, sectors: number, waiter: DiskWaiter): DiskWaiter {
     if (!this.bad.overlaps(sector, sectors)) return waiter;
     return new WhenDone((error) => {
@@ -282,7 +282,7 @@ export class BackingDevice implements MetaDataTarget {
 
   // --- references
 
-  /** Every I/O on the data disk holds one. */
+  /** Every I/O on the data disk holds a reference. */
   hold(): void {
     this.references++;
   }

@@ -1,6 +1,6 @@
 /**
- * Memory for the data of writes that are received and of reads. It is used again and again: clearing fresh memory and mapping its pages
- * takes several times as long as copying the data.
+ * A pool of buffers for the data of received writes and of reads. Clearing fresh memory and mapping its pages takes several times as long
+ * as copying the data.
  */
 
 /** Sizes are powers of two from 4 KiB to 1 MiB. */
@@ -12,7 +12,7 @@ const MOST_KEPT = 12 << 20;
 const classes: Uint8Array[][] = Array.from({ length: LARGEST + 1 }, () => []);
 const classOf = (length: number): number => Math.max(SMALLEST, 32 - Math.clz32(length - 1));
 
-/** `length` bytes of any content, to be given back. */
+/** `length` bytes of arbitrary content, to be returned with `giveBack`. */
 export function pooledMemory(length: number): Uint8Array {
   const index = length > 1 ? classOf(length) : SMALLEST;
   if (index > LARGEST) return new Uint8Array(length);
@@ -26,7 +26,7 @@ export function pooledCopy(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Nobody uses `bytes`, the result of one of these, any more. */
+/** Returns a buffer of `pooledMemory` or `pooledCopy` that is no longer used. */
 export function giveBack(bytes: Uint8Array): void {
   const { byteLength } = bytes.buffer;
   const index = 31 - Math.clz32(byteLength);

@@ -1,6 +1,6 @@
 /**
- * Every request to the disks of one device is watched here, so that none can hold up the device for good (engine.md
- * 10.12). When the oldest has waited too long the disks are abandoned: all requests fail with EIO, now and from then on.
+ * Watches every request to the disks of one device, so that none can block the device forever (engine.md 10.12). When the oldest has waited
+ * too long, the disks are abandoned: all present and later requests fail with EIO.
  */
 import {
   type Disk,
@@ -15,26 +15,26 @@ import {
 } from '../ports';
 import { DiskBatch } from './disk-batch';
 
-/** Milliseconds between two looks while requests are under way: the patience can change at any time. */
+/** Milliseconds between two checks while requests are in flight: the limits can change at any time. */
 const LOOK = 500;
 
 /** Milliseconds; Infinity: no limit. */
 export interface Patience {
-  /** With one request. */
+  /** The longest wait for one request. */
   readonly age: number;
-  /** With disks that complete no request at all. */
+  /** The longest time in which the disks complete no request at all. */
   readonly silence: number;
 }
 
 export interface DiskWatchOwner {
   readonly scheduler: Scheduler;
-  /** As things are now. */
+  /** The limits that apply now. */
   patience(): Patience;
   /** Called before the requests fail, with the limit that was exceeded. */
   onDiskHangs(limit: number): void;
 }
 
-/** In the list of requests under way, which is in the order of their age. */
+/** An entry in the list of requests in flight, which is ordered by age. */
 class Watched implements DiskWaiter {
   older: Watched | undefined;
   newer: Watched | undefined;
@@ -51,9 +51,9 @@ class Watched implements DiskWaiter {
 
 export class DiskWatch {
   gaveUp = false;
-  /** Of the request that failed last. */
+  /** The error of the request that failed last. */
   lastError: ErrnoCode = 0;
-  /** A write or a flush has failed. What the disk has dropped from its cache then, no later flush brings back. */
+  /** A write or a flush has failed, so the disk may have dropped cached data that no later flush restores. */
   mayHaveDroppedCache = false;
   private readonly disks = new Set<Disk>();
   private oldest: Watched | undefined;
@@ -90,7 +90,7 @@ export class DiskWatch {
     disk.close(this.begin(waiter) ?? { onDiskDone: () => undefined });
   }
 
-  /** The waiter to give to the disk. Undefined: the disk is not to be asked, and `waiter` gets an error. */
+  /** Returns the waiter to give to the disk. Undefined: the disks were abandoned, and `waiter` gets an error. */
   begin(waiter: DiskWaiter, changesData = false): DiskWaiter | undefined {
     const { scheduler } = this.owner;
     if (this.gaveUp) {

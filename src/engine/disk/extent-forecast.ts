@@ -2,23 +2,23 @@
 import { AL_EXTENT_SECTORS, extentOfSector } from './extents';
 import { type MetaDataTarget } from './meta-data-target';
 
-/** Extents that are activated at once ahead of a writer that has written as many in a row, and the fewest for that. */
+/** The most extents that are activated ahead of a sequential writer, and the fewest that it must have written in a row. */
 const [MOST_AHEAD, LEAST_AHEAD] = [16, 2];
-/** Writes are scattered when so many have had to wait for the log within so many milliseconds. */
+/** Writes count as scattered when SCATTERED of them have waited for the log within SCATTERED_WITHIN milliseconds. */
 const [SCATTERED, SCATTERED_WITHIN] = [64, 10_000];
-/** Such a write activates its whole group of so many extents, if so many of them are in the log already. */
+/** A scattered write activates its whole group of GROUP extents, if USED_OF_GROUP of them are in the log already. */
 const [GROUP, USED_OF_GROUP] = [32, 2];
 
 interface Log {
   has(extent: number): boolean;
-  /** Without an eviction, if each waiting write took so many extents. */
+  /** There is room without an eviction, even if each waiting write takes `count` extents. */
   hasRoomFor(count: number): boolean;
   mayReference(count: number): boolean;
   activate(first: number, end: number): void;
 }
 
 export class ExtentForecast {
-  /** Sectors that the last writes have covered, one behind the other. */
+  /** The sectors that the latest run of sequential writes has covered. */
   private runStart = 0;
   private runEnd = 0;
   /** The extent up to which that run was activated ahead. */
@@ -32,7 +32,7 @@ export class ExtentForecast {
     private readonly scheduler: MetaDataTarget['scheduler'],
   ) {}
 
-  /** `isActive`: it has not had to wait for the log. */
+  /** `isActive`: the write did not have to wait for the log. */
   noteWrite(sector: number, sectors: number, isActive: boolean): void {
     if (sector !== this.runEnd) {
       this.runStart = sector;
@@ -42,7 +42,7 @@ export class ExtentForecast {
     this.runEnd = sector + sectors;
     if (sector - this.runStart >= LEAST_AHEAD * AL_EXTENT_SECTORS) this.activateAhead();
   }
-  /** It begins while the writer still has half of the last ones to go. */
+  /** Activates the next extents while half of the previous batch is still ahead of the writer. */
   private activateAhead(): void {
     const next = extentOfSector(this.runEnd - 1) + 1;
     const count = Math.min(MOST_AHEAD, extentOfSector(this.runEnd - this.runStart));
@@ -51,7 +51,7 @@ export class ExtentForecast {
     this.aheadUpTo = next + count;
     this.log.activate(first, this.aheadUpTo);
   }
-  /** A log that starts empty would cost a transaction for each of its extents. Nothing is evicted for a guess. */
+  /** Otherwise a log that starts empty would cost a transaction for each of its extents. Nothing is evicted for a guess. */
   private activateAround(extent: number): void {
     if (this.log.has(extent)) return;
     const now = this.scheduler.now();

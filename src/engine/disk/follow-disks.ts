@@ -1,4 +1,4 @@
-/** Disks of an attached device that have another size now: their meta-data follow (engine.md 9.9). */
+/** Moves the meta-data of an attached device whose disks have changed their size (engine.md 9.9). */
 import { alMaxExtents } from '../../metadata/activity-log';
 import {
   type ActivityLogGeometry,
@@ -17,7 +17,7 @@ import { type MetaDataPlace, moveMetaData } from './move-meta-data';
 export type DisksFollowed =
   | { readonly kind: 'unchanged' }
   | { readonly kind: 'moved' }
-  /** With the meta-data there, the device would not have room. */
+  /** With the meta-data at the new place, the device would not fit. */
   | { readonly kind: 'too-small'; readonly maxSectors: number }
   /** The activity log in use does not fit into the new geometry, or none can be chosen for this place. */
   | { readonly kind: 'log-does-not-fit' }
@@ -30,7 +30,7 @@ export interface FollowRequest {
   readonly geometry?: ActivityLogGeometry;
 }
 
-/** Asks both disks for their size, and moves the meta-data if they belong elsewhere. One after the other. */
+/** Asks both disks for their size, and moves the meta-data if they belong elsewhere. Calls run one after the other. */
 export function followDisks(
   backing: BackingDevice,
   request: FollowRequest,
@@ -55,7 +55,7 @@ export function followDisks(
 /** A disk that does not tell its size keeps the one it had. */
 function refresh(backing: BackingDevice, done: () => void): void {
   const { dataDisk, metaDisk } = backing;
-  // While this look waited for another one the disk may have been given up.
+  // The disk may have been closed while this check waited for another one.
   if (backing.closed) return done();
   backing.hold();
   const batch = new DiskBatch(() => {
@@ -96,7 +96,7 @@ function layoutNow(backing: BackingDevice, geometry: ActivityLogGeometry): Layou
   };
   if (metaIndex === INDEX_INTERNAL || metaIndex === INDEX_FLEX_EXTERNAL) {
     const next = computeLayout(request);
-    // Meta-data that were made with more room than needed stay as they are while their disk does.
+    // Meta-data that were created larger than needed stay as they are, as long as their disk keeps its size.
     const stays = next.superblockByte === layout.superblockByte && next.alBytes === layout.alBytes;
     const same = metaIndex === INDEX_INTERNAL || next.mdSizeSect === superblock.mdSizeSect;
     return stays && same && sameGeometry(superblock, geometry) ? layout : next;

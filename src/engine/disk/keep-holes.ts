@@ -4,7 +4,7 @@ import { DiskBatch } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
 
 const BLOCK = 4096;
-/** Fewer zeros between data are written: holes so small would only fragment the file. */
+/** Shorter runs of zeros between data are written: such small holes would only fragment the file. */
 const LEAST_HOLE = 32 * 1024;
 
 /** Received data lie at any offset, which a DataView can read. */
@@ -18,7 +18,7 @@ const viewOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
 /** `bytes` is whole sectors. */
 export const isZero = (bytes: Uint8Array): boolean => isZeroIn(viewOf(bytes), 0, bytes.length);
 
-/** From and to of the parts that have to be written into a hole. */
+/** The start and end of each part that has to be written into a hole. */
 function dataRuns(bytes: Uint8Array): [number, number][] {
   const view = viewOf(bytes);
   const runs: [number, number][] = [];

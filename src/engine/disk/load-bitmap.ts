@@ -1,4 +1,4 @@
-/** Reads the bitmap of a device: a few pieces at a time, each looked at as it comes, so that a large one holds up nobody. */
+/** Reads a device's bitmap a few pieces at a time, and processes each on arrival, so that a large one does not block other work. */
 import { BITMAP_PAGE_BYTES, type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type DiskWaiter, type ErrnoCode } from '../ports';
 import { type WatchedDisk } from './disk-watch';

@@ -14,9 +14,9 @@ export interface MetaDataTarget {
   mdFlushes(): boolean;
   /** The disks are closed, or about to be: nothing may be written any more. */
   readonly closed: boolean;
-  /** False while the superblock on disk does not say what makes apply-al look at the log. */
+  /** False while the stored superblock lacks PRIMARY_IND, without which apply-al ignores the log. */
   isPrimaryFlagStored(): boolean;
-  /** The waiter is called when it does, or with an error. */
+  /** The waiter is called when the flag is stored, or with an error. */
   storePrimaryFlag(waiter: DiskWaiter): void;
   /** The caller's last operation ended and none is queued: a detach may wait for that. */
   writerPaused(): void;

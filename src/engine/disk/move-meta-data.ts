@@ -31,7 +31,7 @@ const areaOf = ({ superblockByte, alByte, alBytes, bitmapByte, bitmapAreaBytes }
   end: Math.max(superblockByte + SUPERBLOCK_BYTES, alByte + alBytes, bitmapByte + bitmapAreaBytes),
 });
 
-/** `done` when the new place counts and the old one is wiped, or with the error that will detach the disk. */
+/** `done` is called when the new place is in force and the old one is wiped, or with the error that will detach the disk. */
 export function moveMetaData(
   backing: BackingDevice,
   to: MetaDataPlace,
@@ -84,7 +84,7 @@ class Move {
     const { backing } = this;
     const { layout, superblock } = backing;
     if (error !== 0) {
-      // What was there is gone, and what should be there may be half written.
+      // The old meta-data are overwritten, and the new ones may be half written.
       if (this.overlap) backing.superblockWriter.loseContents();
       backing.bitmapWriter.writeAllAgain();
       backing.onMetaDataError('drbd_md_write', error);
@@ -117,12 +117,12 @@ class Move {
     backing.layout = to.layout;
     next(0);
   };
-  /** What is there now must not look like a superblock while it is half written. */
+  /** Zeroes the new superblock's place first, so that a half-written block cannot look like a superblock. */
   private readonly clearPlace: Step = (next) => {
     const zeros = new Uint8Array(SUPERBLOCK_BYTES);
     this.writeBlock(zeros, next);
   };
-  /** Nothing is trusted; the log need not be looked at. */
+  /** Writes a superblock that demands a full sync, so that bitmap and log are not needed. */
   private readonly writeCautious: Step = (next) => {
     const image = this.backing.superblockWriter.imageWithPrimaryFlag();
     this.writeBlock(encodeSuperblock09(distrustful(image)), next);
@@ -136,7 +136,7 @@ class Move {
       next(error);
     };
     if (this.overlap) return this.writeBlock(bytes, finish);
-    // The sector with the magic comes last: a torn superblock is none.
+    // The sector with the magic is written last, so a torn superblock is not recognised as one.
     const headless = bytes.slice();
     headless.fill(0, 0, SECTOR);
     this.writeBlock(headless, (error) => {
@@ -151,7 +151,7 @@ class Move {
       backing.metaDisk.write(backing.layout.superblockByte, bytes, backing.mdFlushes(), new WhenDone(next));
     });
   }
-  /** What was meta-data and is room for data now reads as zeros. A disk that cannot do that keeps it. */
+  /** Zeroes the old meta-data where they now lie in the data area. On a disk that cannot do that, they stay. */
   private readonly wipeOld: Step = (next) => {
     const { start, end } = areaOf(this.from);
     const wiped = Math.min(end, areaOf(this.to.layout).start);

@@ -16,7 +16,7 @@ import { AL_EXTENT_SECTORS } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
 
 export interface Recovery {
-  /** Without it, all extents of the activity log count as out of sync. */
+  /** The crashed daemon's shared bitmap. Without it, all extents of the activity log count as out of sync. */
   readonly former: FormerBitmap | undefined;
 }
 interface Recovered extends MetaDataTarget {

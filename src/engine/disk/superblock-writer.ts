@@ -26,10 +26,7 @@ export interface PrimaryFlagGuard {
   writeBitmap(waiter: DiskWaiter): void;
 }
 
-/**
- * What the meta-data say while bitmap and activity log cannot be trusted: everything is out of sync, and the log need not
- * be looked at.
- */
+/** The superblock to store while bitmap and activity log cannot be trusted: everything is out of sync, and the log is to be ignored. */
 export function distrustful(superblock: Superblock09): Superblock09 {
   const flags = ((superblock.flags & ~DeviceFlag.PRIMARY_IND) | DeviceFlag.AL_DISABLED) >>> 0;
   const peers = superblock.peers.map((peer) => ({
@@ -44,7 +41,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private timer: TimerHandle | undefined;
   /** What is on stable storage. */
   durable: ReturnType<typeof summaryOf>;
-  /** A write without the flag is on its way: the flag on stable storage can no longer be relied on. */
+  /** A superblock without PRIMARY_IND is being written, so the stored flag can no longer be relied on. */
   private clearingPrimaryFlag = false;
   /** Waiting for the write that starts next. */
   private waiters: DiskWaiter[] = [];
@@ -79,7 +76,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.dirty = true;
     this.timer ??= this.target.scheduler.after(DIRTY_MILLISECONDS, this);
   }
-  /** Bits were set so that a slot covers an older UUID: the next superblock, which may say so, must not overtake them. */
+  /** Makes the next superblock wait for the bitmap: it may claim that a slot covers an older UUID, which needs the new bits. */
   followBitmap(): void {
     this.waitsForBitmap = true;
   }
@@ -107,7 +104,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.superblockByte = superblockByte;
     this.resume();
   }
-  /** Bitmap and log are not where the superblock says: as long as this disk is attached it demands a full sync. */
+  /** Bitmap and log are not where the superblock says, so it demands a full sync for as long as this disk is attached. */
   loseContents(): void {
     this.contentsLost = true;
     this.markDirty();
@@ -118,7 +115,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const superblock = withBases(this.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | primaryFlag }) };
   }
-  /** The writer, or whoever holds it, has written this. */
+  /** Records that this image is on stable storage, written by this writer or by a move that holds it. */
   wrote(image: Superblock09): void {
     this.durable = summaryOf(image);
   }

@@ -25,7 +25,7 @@ const KNOWN_FLAGS =
   UUID_FLAG.INCONSISTENT |
   UUID_FLAG.SKIP_INITIAL_SYNC;
 
-/** Two of our 32 fit. The peer's current UUID comes first, or else the one by which it would recognise a lost P_SYNC_UUID. */
+/** Only two of our 32 history UUIDs fit. First come the peer's current UUID, and the one by which it detects a lost P_SYNC_UUID. */
 function historyFor(peerDevice: PeerDevice, bitmap: bigint): readonly bigint[] {
   const superblock = superblockOf(peerDevice.device);
   const beforeSync = BigInt.asUintN(64, bitmap - SYNC_UUID_STEP);
@@ -38,15 +38,15 @@ function historyFor(peerDevice: PeerDevice, bitmap: bigint): readonly bigint[] {
 }
 
 /**
- * `asSource`: a resync is wanted even if the current UUIDs are equal. DRBD 8.4 has no flag for that, but it becomes the target of a peer
- * that alone has a bitmap UUID, and a Secondary does of a crashed Primary.
+ * `asSource`: a resync is wanted even if the current UUIDs are equal. DRBD 8.4 has no flag for that, but it becomes the target if only its
+ * peer has a bitmap UUID, or if it is Secondary and its peer is a crashed Primary.
  */
 function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): UuidSet {
   const { device, resource, connection, inHandshake } = peerDevice;
   const superblock = superblockOf(device);
   const { bitmapUuid } = slotOf(superblock, peerDevice.peerNodeId);
   const flags = announcedFlags(peerDevice, false, extra);
-  // The peer reads this flag only beside the disk state Negotiating.
+  // The peer reads the INCONSISTENT flag only if our disk state is Negotiating.
   const known =
     device.now.disk === DiskState.Negotiating ? KNOWN_FLAGS : KNOWN_FLAGS & ~UUID_FLAG.INCONSISTENT;
   const hasMore =
@@ -83,14 +83,14 @@ export function sendUuids(peerDevice: PeerDevice, extra = 0n, asSource = false):
     uuidFlags: told.flags,
     dirtyBits: told.dirtyBits,
   });
-  // A diskless peer exposes whatever it is told, without an answer.
+  // A diskless peer exposes whatever UUID it is sent, without a reply.
   if (uuids !== undefined && now.pdsk <= DiskState.Failed) uuids.currentUuid = told.current;
 }
 
-/** The engine tells its UUIDs at many occasions that only concern third nodes. */
+/** Filters the engine's UUID announcements, many of which concern only third nodes. */
 export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   const { device, now, uuids } = peerDevice;
-  // It is announced when it is stored.
+  // A new UUID is announced once it is stored.
   if (device.newUuid.isBeingStored) return;
   const current = currentUuidOf(device);
   const isKnown =
@@ -102,7 +102,7 @@ export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   if (skips) noteSkippedSync(peerDevice);
 }
 
-/** Each side knows without a state that the other one is UpToDate now. */
+/** After a skipped initial sync, each side knows without a P_STATE that the other is UpToDate. */
 export function noteSkippedSync(peerDevice: PeerDevice): void {
   const volume = volumeOf(peerDevice);
   volume.stateWord = packState({ ...unpackState(volume.stateWord ?? 0), disk: DiskState.UpToDate });
@@ -122,8 +122,8 @@ export function sendState(peerDevice: PeerDevice, asTarget = false): void {
 }
 
 /**
- * Steps into and within a resync are not told: DRBD 8.4 infers them, and takes a disk that is reported as Outdated for UpToDate, or stops
- * replicating to it.
+ * State changes into and within a resync are not sent. DRBD 8.4 infers them, and would treat a disk that is reported as Outdated as
+ * UpToDate, or stop replicating to it.
  */
 export function sendStateIfNews(peerDevice: PeerDevice): void {
   const volume = volumeOf(peerDevice);
@@ -141,7 +141,7 @@ export function sendStateIfNews(peerDevice: PeerDevice): void {
 /** Milliseconds. DRBD 8.4 itself never waits. */
 const FOR_PEERS_UUIDS = 500;
 
-/** Where the peer is behind, what it has to be told of our history depends on its UUIDs: we wait for them. */
+/** If the peer has older data, the history UUIDs that we must send depend on its UUIDs, so we wait for those. */
 export function sendInitialParameters(peerDevice: PeerDevice): void {
   const { connection, device, resource, peerNodeId, inHandshake } = peerDevice;
   sendSyncParameters(peerDevice);
@@ -165,7 +165,7 @@ function introduce(peerDevice: PeerDevice): void {
   const { mayHaveReached } = peerDevice.data;
   const { heard } = volumeOf(peerDevice);
   const current = device.backing?.superblock.currentUuid;
-  // It ended our last resync unheard, and our bitmap covers all that it lacks since.
+  // The peer finished our last resync without our hearing of it, and our bitmap covers all that it has missed since.
   const hasReached = heard !== undefined && mayHaveReached !== 0n && sameUuid(heard.current, mayHaveReached);
   if (hasReached && current !== undefined && !sameUuid(current, mayHaveReached))
     setBitmapUuidWithHistory(device, peerNodeId, mayHaveReached);

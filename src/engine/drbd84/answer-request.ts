@@ -79,7 +79,7 @@ function makeChange(connection: Connection, volumes: readonly PeerDevice[], word
   });
   for (const { peerDevice, pdsk, role: former } of before) {
     if (!isSuccess(code)) notePeerRole(peerDevice, former);
-    // `primary --force` there: its new UUIDs and its state follow.
+    // `primary --force` on the peer: its new UUIDs and its state follow.
     else if (pdsk === DiskState.Inconsistent && peerDevice.now.pdsk === DiskState.UpToDate)
       compareAtNextState(peerDevice);
   }
@@ -104,7 +104,7 @@ function refusalOf(peerDevice: PeerDevice, word: ChangeWord): number | undefined
   if (disk !== undefined && disk !== DiskState.Outdated) return StateCode.NotSupported;
   if (conn !== undefined)
     return MAY_BE_REQUESTED.includes(conn) ? whyUnsafe(peerDevice, conn)?.code : StateCode.NotSupported;
-  // A diskless peer takes our Outdated disk for UpToDate.
+  // A diskless peer treats our Outdated disk as UpToDate.
   const hasData =
     device.now.disk === DiskState.UpToDate ||
     (changedField(word, 'peerDisk') ?? now.pdsk) === DiskState.UpToDate;

@@ -79,7 +79,7 @@ function compareEqual(comparison: Comparison84): Decision84 {
   const hasCrashed = ({ flags }: UuidSet): boolean => (flags & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
   if (!hasCrashed(self) && !hasCrashed(peer)) return decide(40, NO_SYNC);
   if (self.isPrimary || peer.isPrimary) {
-    // The feature flag came with the release that has this rule.
+    // The WSAME feature flag came with the same release as this rule.
     if ((features & FEATURE.WSAME) === 0) return decide(41, { kind: 'requires-proto', protocol: 101 });
     if (self.isPrimary && peer.isPrimary) return decide(41, { kind: 'split-brain-disconnect' });
     return decide(41, self.isPrimary ? SOURCE : TARGET);
@@ -112,7 +112,7 @@ function compareDifferent(comparison: Comparison84): Decision84 {
   return decide(100, { kind: isRelated ? 'split-brain-disconnect' : 'unrelated-data' });
 }
 
-/** Where one disk alone is Inconsistent, it is the target whatever the UUIDs say. */
+/** If only one disk is Inconsistent, it is the target whatever the UUIDs say. */
 export function byDiskStates({ self, peer }: Comparison84, strategy: Strategy): Strategy {
   const isFinal = strategy.kind === 'unrelated-data' || strategy.kind === 'requires-proto';
   if (isFinal || self.isInconsistent === peer.isInconsistent) return strategy;

@@ -24,10 +24,10 @@ import { createUuidForDisklessPrimary } from './diskless-primary';
 import { resyncLeftoverBits } from './offer-resync';
 import { beginSession, connectAgain, pauseUntilTask, peerRoleOf } from './session';
 
-/** Milliseconds between two looks at whether a new current UUID has been stored. */
+/** Milliseconds between two checks whether a new current UUID has been stored. */
 const LOOK_AGAIN = 5;
 
-/** Authenticated, and P_PROTOCOL is out. */
+/** Called after authentication, when P_PROTOCOL has been sent. */
 export function beginConnecting(connection: Connection): void {
   const { resource, link } = connection;
   const { generation } = link;
@@ -80,13 +80,13 @@ export function applyVolume(peerDevice: PeerDevice, { repl, pdsk, resyncSuspPeer
   next.repl = repl;
   next.pdsk = pdsk;
   next.resyncSuspPeer = resyncSuspPeer;
-  // There is no third disk that could be newer, and the peer counts on ours from now on.
+  // No third disk could be newer, and the peer treats ours as UpToDate from now on.
   const isDoubted = device.next.disk === DiskState.Outdated || device.next.disk === DiskState.Consistent;
   const isTarget = isOrBecomesSyncTarget(repl) || repl === ReplicationState.WFSyncUUID;
   if (isDoubted && !isTarget && pdsk >= DiskState.Inconsistent) raiseDisk(device, 'equal-peer');
 }
 
-/** A diskless Primary sends no UUID. It only stays connected if it works on ours. */
+/** A diskless Primary sends no UUID. It stays connected only if it exposes ours. */
 export function noteAcceptedByDisklessPrimary(peerDevice: PeerDevice): void {
   notePeerUuids(peerDevice, uuidsOfCurrent(peerDevice.announced.currentUuid, 0n));
 }

@@ -22,7 +22,7 @@ const QUORUM: Limit = {
 export const quorumLimit = ({ quorum }: ResourceOptions): Limit | undefined =>
   quorum === 'off' ? undefined : QUORUM;
 
-/** The protocol version has just been agreed. */
+/** Checks the limits once the protocol version has been agreed. */
 export function limitOnConnect({
   resource,
   capabilities,
@@ -38,6 +38,6 @@ export function limitOnConnect({
   return quorumLimit(resource.options);
 }
 
-/** Its streams are up, and the version is agreed. */
+/** The connection to a DRBD 8.4 peer, if its streams are up and the version is agreed. */
 export const peerWith84 = ({ connections }: Resource): Connection | undefined =>
   connections.find(({ capabilities, link }) => capabilities.speaks84 && link.up && link.phase !== 'features');

@@ -31,8 +31,8 @@ export function offerResync(peerDevice: PeerDevice, repl: ReplicationState): num
 }
 
 /**
- * The handshake has found equal UUIDs, and blocks are out of sync all the same: a Primary was demoted before it noticed that its peer was
- * gone or Behind. DRBD 8.4 would leave it at that. `wasOutdated`: our disk, before the handshake.
+ * The handshake has found equal UUIDs, but blocks are out of sync: a Primary was demoted before it noticed that its peer was gone or
+ * Behind. DRBD 8.4 would not resync them. `wasOutdated`: our disk was Outdated before the handshake.
  */
 export function resyncLeftoverBits(peerDevice: PeerDevice, wasOutdated: boolean): void {
   const { device, resource, connection, now, uuids, reportedDisk, announced } = peerDevice;
@@ -85,7 +85,7 @@ export function awaitAttachAnswer(peerDevice: PeerDevice): void {
   });
 }
 
-/** By the UUIDs that the peer sent last. */
+/** Predicts the peer's decision from the UUIDs that it sent last. */
 function isLikelyRefused(peerDevice: PeerDevice): boolean {
   const comparison = comparisonWith(peerDevice, peerDevice.now.pdsk);
   if (comparison === undefined) return false;

@@ -41,7 +41,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     return refuseClientWithDisk(peerDevice, state.disk);
   if (connection.now.cstate < ConnectionState.Connected) {
     if (stagedState(peerDevice.session) === undefined) return firstState(peerDevice, state);
-    // A second state of a volume comes after the first of all that the peer has.
+    // A second state for one volume means that the peer has sent the first state of all its volumes.
     const result = commitConnect(connection);
     return result === 'ok' ? 'again' : result;
   }
@@ -87,7 +87,7 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   const compares = isAttaching ? volume.attachAnswered : wantsComparison(peerDevice, state);
   const answers = peerAttaches || (compares && !isAttaching && state.conn <= Established);
   if (answers) sendUuids(peerDevice);
-  // From now on its disk's UUID counts, not the one that it has exposed.
+  // From now on the UUID of the peer's disk counts, not the one that it has exposed.
   if (
     compares &&
     now.pdsk <= DiskState.Failed &&
@@ -100,7 +100,7 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   noteStateCompared(peerDevice);
   if (typeof outcome === 'string') return refused(peerDevice, outcome, peerAttaches);
   const result = apply(peerDevice, isAttaching && compares ? negotiated(peerDevice, outcome) : outcome);
-  // Before the bitmap, which is a deferred action.
+  // Sent before the bitmap, which is a deferred action.
   if (result === 'ok' && answers) sendState(peerDevice);
   return result;
 }
@@ -139,13 +139,13 @@ function decide(peerDevice: PeerDevice, state: PeerState, compares: boolean): St
 
 function peerDiskState({ now }: PeerDevice, disk: DiskState): DiskState {
   if (disk < DiskState.Inconsistent) return disk;
-  // What the target said before it got P_SYNC_UUID may come late.
+  // A state that the target sent before it got P_SYNC_UUID may arrive late.
   if (isSyncSource(now.repl)) return DiskState.Inconsistent;
-  // A connected DRBD 8.4 makes such a disk UpToDate, unless it is a target, and does not say so.
+  // Once connected, DRBD 8.4 makes an Outdated or Consistent disk UpToDate without reporting it, unless it is a sync target.
   return disk === DiskState.Inconsistent ? disk : DiskState.UpToDate;
 }
 
-/** A Secondary takes whatever the only other disk holds. */
+/** A diskless Secondary accepts whatever data the only other disk holds. */
 function trustWithoutDisk(peerDevice: PeerDevice): DiskState | 'retry' | 'disconnect' {
   const { resource, device, uuids } = peerDevice;
   if (resource.now.role === Role.Primary) return disklessHandshake(peerDevice, DiskState.UpToDate);

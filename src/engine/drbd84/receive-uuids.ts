@@ -29,7 +29,7 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   uuids.bitmapUuids[resource.nodeId] = packet.bitmap;
   uuids.historyUuids.splice(0, 2, packet.history0, packet.history1);
   uuids.dirtyBits = packet.dirtyBits;
-  // No third node can write to its disk.
+  // No third node can write to the peer's disk, so it is always stable.
   uuids.flags = (packet.flags & 0xfn) | UUID_FLAG.STABLE;
   notePeerUuids(peerDevice, uuids);
   if (hasFinishedUnnoticed(peerDevice, packet.bitmap)) {
@@ -58,7 +58,7 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
 const isSuccessorOfExposed = ({ now, exposedUuid }: Device, bitmap: bigint): boolean =>
   isDetached(now.disk) && bitmap !== 0n && sameUuid(bitmap, exposedUuid);
 
-/** We lost our disk before we believed the end of its resync (sync-uuid.ts). Only an UpToDate disk creates a UUID that follows ours. */
+/** We lost our disk before we accepted the end of the peer's resync (sync-uuid.ts). Only an UpToDate disk creates a successor UUID. */
 const hasFinishedUnnoticed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>
   isSuccessorOfExposed(device, bitmap) &&
   now.repl === ReplicationState.Established &&

@@ -61,7 +61,7 @@ export function requestChange(
   });
 }
 
-/** None for what DRBD 8.4 is only told of afterwards: a demotion, an attach. */
+/** No request is sent for a demotion or an attach: DRBD 8.4 is only told of those afterwards. */
 function requestsFor(connection: Connection, change: ClusterChange, word: ChangeWord): Request[] {
   if (change.kind === 'disconnect') return [{ peerDevice: undefined, word }];
   const known = connection.peerDevices.filter(({ now }) => now.repl > ReplicationState.Off);
@@ -131,7 +131,7 @@ export function receiveReply(connection: Connection, code: number): HandlerResul
   return 'ok';
 }
 
-/** The peer has made what it granted. A state corrects a role or a disk; a resync or verify cannot be called off. */
+/** The peer has already made the changes that it granted. A P_STATE undoes a role or a disk state; a resync or verify needs a reconnect. */
 function takeBack(connection: Connection, granted: readonly Request[]): void {
   if (connection.now.cstate !== ConnectionState.Connected) return;
   if (granted.some(({ word }) => changedField(word, 'conn') !== undefined))

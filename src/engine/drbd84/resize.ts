@@ -1,6 +1,6 @@
 /**
- * Resizing without a two-phase commit (wire-protocol.md 7.5). Whoever gets P_SIZES looks at its disk again, takes the smaller of both, and
- * answers if the sender's size differs from that. Both then start the resync of the new storage by themselves.
+ * Resizing without a two-phase commit (wire-protocol.md 7.5). A node that gets P_SIZES checks its disk's size again, takes the smaller of
+ * both, and answers if the sender's size differs from that. Both then start the resync of the new storage by themselves.
  */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
@@ -79,7 +79,7 @@ function followSizes(
   const volume = volumeOf(peerDevice);
   const room = device.backing?.maxSectors;
   if (room === undefined) return volume.onSizes?.();
-  // A diskless peer has the size that it has taken from us, or that of the disk which it is going to attach again.
+  // A diskless peer has the size that it took from us, or that of the disk which it will attach again.
   const possible = Math.min(room, diskSize || sizes.maxSize || room);
   const size = userSize > 0 && userSize <= possible ? userSize : possible;
   if (size < device.size && size !== userSize) {

@@ -57,13 +57,13 @@ export function sendSyncUuid(peerDevice: PeerDevice): void {
   connection.link.sendData({ type: 'P_SYNC_UUID', volume: device.vnr, uuid });
 }
 
-/** Milliseconds between two looks at the bitmap, and how many looks may find nothing new. */
+/** Milliseconds between two checks of the bitmap, and how many checks in a row may find no progress. */
 const LOOK_AGAIN = 50;
 const IDLE_LOOKS = 100;
 
 /**
- * The target reports no start of a resync, so its state may be from before this one. It is believed once our bitmap agrees. The last bits
- * may wait for a barrier ack.
+ * The target does not report the start of a resync, so its state may be from before this one. The end is accepted once our bitmap agrees;
+ * the last bits may wait for a barrier ack.
  */
 export function targetReportedEnd(peerDevice: PeerDevice, disk: DiskState): void {
   const { io, resource, connection } = peerDevice;
@@ -125,7 +125,7 @@ export function receiveSyncUuid(peerDevice: PeerDevice, { uuid }: PacketOf<'P_SY
   return 'ok';
 }
 
-/** In the same write of the superblock that calls the disk Inconsistent. */
+/** Stored by the same superblock write that makes the disk Inconsistent. */
 function adoptSyncUuid(peerDevice: PeerDevice, uuid: bigint): void {
   const { device, peerNodeId, resource, uuids } = peerDevice;
   const { exposedUuid } = device;

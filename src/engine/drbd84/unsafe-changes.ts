@@ -1,6 +1,6 @@
 /**
- * Resyncs and verifies that must not begin with a DRBD 8.4 peer. It assumes that their source, and both disks of a verify, are UpToDate,
- * and makes them so without a look at the data.
+ * Resyncs and verifies that must not begin with a DRBD 8.4 peer. That peer assumes that a sync source, and both disks of a verify, are
+ * UpToDate, and makes them so without checking the data.
  */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';

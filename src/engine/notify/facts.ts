@@ -1,4 +1,4 @@
-/** What `drbdadm why` asks beyond the status: the reasons that still hold, and the slots of the meta-data. */
+/** What `drbdadm why` needs beyond the status: the refusals that still apply, and the slots of the meta-data. */
 import {
   type ConnectAttemptFacts,
   type ConnectionRefusal,

@@ -212,7 +212,7 @@ const peerDeviceGone = (peerDevice: PeerDevice): Draft => ({
   action: 'destroy',
 });
 
-// --- what of a state change is told (engine.md 1.6)
+// --- which state changes cause an event (engine.md 1.6)
 
 const fencing = (change: StateChange, side: Side): boolean =>
   change.links.some((node) => node[side].suspFencing);

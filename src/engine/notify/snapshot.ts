@@ -177,8 +177,8 @@ const deviceSnapshot = (device: Device): DeviceSnapshot => ({
   statistics: deviceStatistics(device),
 });
 /**
- * With the options of what the engine does not do: reported as never set, so that tools do not call them unknown.
- * The engine's own come first: two spreads in a row cost ten times as much, which a dump of many resources shows.
+ * Adds the options that the engine does not implement, as never set, so that tools do not call them unknown. The engine's own come first:
+ * two spreads in a row cost ten times as much, which shows in a dump of many resources.
  */
 const shownNetOptions = (connection: Connection): ConnectionSnapshot['options'] => ({
   ...givenNetOptions(connection.options),

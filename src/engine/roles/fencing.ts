@@ -19,12 +19,12 @@ export function evaluateFencing(connection: Connection): void {
   const { resource, options } = connection;
   if (options.fencing === 'dont-care' || resource.now.role !== Role.Primary) return;
   if (highestPeerDisk(connection) < DiskState.DUnknown) return;
-  // A reload has outdated the peer, and has lost quorum by that, without which nobody counts as Outdated.
+  // A reload has outdated the peer, but lost quorum by leaving it, and without quorum no absent peer counts as Outdated.
   if (connection.leftInOrder && resource.devices.some(({ now }) => !now.haveQuorum)) return;
   fencePeer(connection, 'outdate-async', () => undefined);
 }
 
-/** Before a promotion (engine.md 8.1): the peers that stand in its way, one after the other. */
+/** Before a promotion (engine.md 8.1): fences the absent peers that are not known to be Outdated, one after the other. */
 export function fenceAll(resource: Resource, tag: string, done: (all: boolean) => void): void {
   const waiting = resource.connections.filter(
     (connection) =>

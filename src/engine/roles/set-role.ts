@@ -26,7 +26,7 @@ export interface RoleOptions {
   /** A promotion that has no data waits for peers that are just connecting. An open has its own way to wait. */
   readonly awaitsPeers?: boolean;
 }
-/** Against a refusal; each is tried once. The first three need `--force`. */
+/** Ways to overcome a refusal; each is tried once. The first three need `--force`. */
 type Remedy = 'trust-own-disk' | 'outdate-peers' | 'ignore-openers' | 'fence' | 'wait-for-primary';
 const MAX_ATTEMPTS = 4;
 
@@ -50,7 +50,7 @@ export function setRole(
   createUuidIfNeeded(resource, () => demotion.attempt());
 }
 
-/** A Primary by command stays one at the last close. */
+/** A node that was promoted by command stays Primary at the last close. */
 export function noteWhyPrimary(resource: Resource, reason: 'command' | 'openers'): void {
   resource.explicitPrimary = reason === 'command';
 }
@@ -66,7 +66,7 @@ class RoleChange {
     private readonly done: ChangeDone,
   ) {}
 
-  /** Nothing pending that may still give us, or take from us, UpToDate data; or out of patience. */
+  /** Waits until nothing is pending that could give or cost us UpToDate data, or until a timeout, then makes the attempt. */
   whenSettled(): void {
     const { resource } = this;
     const isReady = (): boolean =>
@@ -161,7 +161,7 @@ class RoleChange {
       if (remedies.has('outdate-peers'))
         logLine(resource, 'warning', 'Forced to consider peers as Outdated!');
       if (code !== StateCode.NothingToDo) {
-        // First what the change itself entails, then what the command does (engine.md 8.1).
+        // The change's own deferred actions run first, then the command's follow-up (engine.md 8.1).
         afterDeferred(resource, () =>
           afterPromotion(resource, remedies.has('trust-own-disk'), () => this.finish(code, infoTexts)),
         );
@@ -198,7 +198,7 @@ function isSettled(resource: Resource): boolean {
       ),
   );
 }
-/** A volume has no UpToDate disk, and a peer that may have one has answered: connecting takes half a second from there. */
+/** A volume has no UpToDate disk, and a peer that may have one has responded: from there, connecting takes half a second. */
 const expectsData = ({ devices, connections }: Resource): boolean =>
   connections.some(({ now, link }) => now.cstate === ConnectionState.Connecting && link.hasReachedPeer) &&
   devices.some(

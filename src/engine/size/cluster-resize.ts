@@ -10,7 +10,7 @@ import { changeState } from '../state/transaction';
 import { persistSize, setSize } from './persist-size';
 import { sameUuid } from '../model/lineage';
 
-/** What a node without a disk says: 1 PiB. */
+/** The maximum size that a diskless node reports: 1 PiB. */
 const NO_LIMIT = 2 ** 41;
 
 export interface AgreedSize {
@@ -33,8 +33,8 @@ export const isDiskfulPrimary = (device: Device): boolean =>
   device.resource.now.role === Role.Primary && device.now.disk > DiskState.Diskless;
 
 /**
- * New storage is synced from a Primary, or from who asks, and all that is out of sync comes with it. A kernel module knows no other direction: where
- * that one would bring older data the resize is refused.
+ * New storage is resynced from a Primary, or else from the node that asks, together with all other out-of-sync blocks. A kernel module
+ * knows no other direction, so the resize is refused if that source has older data.
  */
 export function agreesToResize(device: Device, ddsFlags: number, askedBy: readonly Connection[]): boolean {
   if (!mayBeResized(device)) return false;

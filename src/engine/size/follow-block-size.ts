@@ -9,7 +9,7 @@ import { type Device } from '../model/objects';
 import { type DeviceChange } from '../model/state-change';
 import { sendSizes } from '../send/announce';
 
-/** Exports hear of it when a disk with large sectors comes or goes. */
+/** Tells the exports when a disk with large sectors is attached or detached. */
 export function followBlockSize({ device, old, new: now, peers }: DeviceChange): void {
   agreeOnBlockSize(device);
   const attached = old.disk === DiskState.Attaching && now.disk > DiskState.Attaching;
@@ -21,7 +21,7 @@ export function followBlockSize({ device, old, new: now, peers }: DeviceChange):
   if (mayDiffer) device.resource.host.deviceResized(device);
 }
 
-/** A device takes over the larger sectors of a peer while it has no data: a file system made for small ones could not be mounted afterwards. */
+/** A device adopts a peer's larger sectors only while it has no data: a file system made for small ones could not be mounted. */
 function agreeOnBlockSize(device: Device): void {
   const { backing, io, resource } = device;
   const bytes = largestOfPeers(device);

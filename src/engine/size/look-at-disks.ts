@@ -20,7 +20,7 @@ export function followDeviceDisks(
   });
 }
 
-/** Before a handshake. Where a resync runs nothing is looked at, as `resize` is refused then. */
+/** Checks the disks' sizes before a handshake, except where a resync runs: `resize` is refused then, too. */
 export function lookAtAllDisks({ devices }: Resource, done: () => void): void {
   const idle = devices.filter(
     ({ backing, now, peerDevices }) =>

@@ -5,8 +5,8 @@ import { logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 
 /**
- * A bitmap is only looked at as far as the effective size reaches: the bits of new storage have to be on disk before it.
- * Otherwise a power cut in between would declare that storage in sync.
+ * The bitmap is only read up to the effective size, so the bits of new storage have to be on disk before that size. Otherwise a power cut
+ * in between would declare that storage in sync.
  */
 export function persistSize(device: Device): void {
   const { backing, size } = device;
@@ -26,10 +26,10 @@ export function persistSize(device: Device): void {
   );
 }
 
-/** False: it has that size already. */
+/** False: the device has that size already. */
 export function setSize(device: Device, size: number): boolean {
   if (device.size === size) return false;
-  // It grows only when all disks have room: what peers have told us may be from before that.
+  // A device grows only when all disks have room, so the peers' last reported sizes may be out of date.
   if (device.size > 0)
     for (const { sizes } of device.peerDevices)
       if (sizes.maxSize > 0) sizes.maxSize = Math.max(sizes.maxSize, size);

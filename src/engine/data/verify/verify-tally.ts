@@ -26,7 +26,7 @@ class Finding {
     if (this.start < 0) this.start = sector;
     this.end = sector + sectors;
   }
-  /** Something else was found at `sector`, which may be far behind unless findings come `inOrder`. */
+  /** Another result came for `sector`. That ends the run if it is adjacent, or if results come `inOrder`. */
   endBefore(sector: number, inOrder: boolean): void {
     if (inOrder || sector === this.end) this.flush();
   }
@@ -82,7 +82,7 @@ export abstract class VerifyTally {
     }
     this.left -= blocksOf(block);
     if (!isPiece(block) && this.closerLeft > 0) this.closerLeft--;
-    // Until then the pieces behind are found equal before the blocks here are known.
+    // While a piece is compared block by block, later pieces may be reported first.
     const inOrder = this.closerLeft === 0;
     if (verdict === 'different') {
       this.found++;
@@ -101,7 +101,7 @@ export abstract class VerifyTally {
     if (this.samples.advance(ports.scheduler.now(), this.left)) notices.peerDeviceChanged(this.peerDevice);
   }
 
-  /** What was found, in words; and the helper is told. */
+  /** Logs the result, and calls the out-of-sync handler if blocks differ. */
   protected report(): void {
     const { peerDevice } = this;
     const { resource } = peerDevice;

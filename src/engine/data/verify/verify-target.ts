@@ -6,9 +6,9 @@ import { type VerifyResult, VerifyTally } from './verify-tally';
 
 export class VerifyTarget extends VerifyTally {
   readonly side = 'target';
-  /** `closing`: the peer's state says that it is done; what it found last may still be on its way, in the other stream. */
+  /** `closing`: the peer's state says that it is done, but its last results may still be in transit on the other stream. */
   private stage: 'running' | 'closing' | 'ended' = 'running';
-  /** Findings that the peer has not told us yet. */
+  /** The number of results that the peer has yet to send. */
   private owed = 0;
 
   cancel(): void {
