@@ -1,6 +1,6 @@
 /**
- * Watches every request to the disks of one device, so that none can block the device forever (engine.md 10.12). When the oldest has waited
- * too long, the disks are abandoned: all present and later requests fail with EIO.
+ * Watches every request to a device's disks, so that none can block the device forever (engine.md 10.12). When the oldest has waited too
+ * long, the disks are abandoned: all present and later requests fail with EIO.
  */
 import {
   type Disk,
