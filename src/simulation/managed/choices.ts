@@ -37,6 +37,7 @@ export const canBeAdded = ({ absence, cluster }: ManagedNode): boolean =>
   cluster.nodes.every(
     (node) =>
       node.pending === 0 &&
+      !node.machine.isFrozen &&
       node.peers.every((peer) => peer.alive && node.isEstablished(peer) && !cluster.isCut(node, peer)),
   );
 

@@ -74,7 +74,10 @@ class Drawing {
     if (random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
     for (let left = 10 * (faults + operations + 4); left > 0; left--) {
       const repairs = possibleRepairs(cluster);
-      if (repairs.length > 0 && (faults + operations === 0 || random.chance(0.35)))
+      const hanging = cluster.nodes.find((node) => node.disk.medium.hanging && node.diskIsUpToDate);
+      // What an operator does who does not wait for `disk-timeout`.
+      if (hanging !== undefined && random.chance(0.2)) this.step(`force-detach ${hanging.letter}`);
+      else if (repairs.length > 0 && (faults + operations === 0 || random.chance(0.35)))
         this.repair(printStep(random.pick(repairs)));
       else if (faults + operations === 0) return;
       else if (random.below(faults + operations) < faults) faults -= this.faultsOfOneKind(faults);
