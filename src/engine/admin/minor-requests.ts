@@ -17,7 +17,7 @@ import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeOptionsOfDisk } from '../model/device-disk';
-import { setAllSlots } from '../model/meta-data';
+import { markDirty, setAllSlots, syncMetadata } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { forgetViolation } from '../model/violation';
 import { afterDeferred, changeState } from '../state/transaction';
@@ -136,6 +136,10 @@ function invalidateAlone(device: Device, answer: Answer): void {
   const code = changeState(resource, { tag: 'invalidate', verbose: true }, () => {
     device.next.disk = DiskState.Inconsistent;
   });
-  if (isSuccess(code)) setAllSlots(device);
-  afterDeferred(resource, () => answer(refuse(code)));
+  if (!isSuccess(code)) return afterDeferred(resource, () => answer(refuse(code)));
+  setAllSlots(device);
+  markDirty(device);
+  afterDeferred(resource, () =>
+    syncMetadata(device, (error) => answer(refuse(error === 0 ? code : ErrorCode.NoDisk))),
+  );
 }

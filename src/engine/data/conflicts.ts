@@ -1,7 +1,7 @@
 /** Work that waits for overlapping work of the same device (engine.md 10.13). */
-import { type Interval, IntervalKind } from '../model/interval-set';
+import { IntervalKind } from '../model/interval-set';
 import { type Device, type PeerDevice } from '../model/objects';
-import { type ResyncRequest } from '../model/resync-run';
+import { ResyncInterval } from '../model/resync-run';
 import { type SectorRange } from '../model/sector-range';
 
 /** An interval was removed: the waiting requests check again, in a task of their own. */
@@ -17,10 +17,8 @@ export function wakeConflicts(device: Device): void {
   });
 }
 
-const isResyncRequest = (interval: Interval): interval is ResyncRequest =>
-  interval.intervalKind === IntervalKind.ResyncRequest;
-
-const NOTED = IntervalKind.ResyncRequest | IntervalKind.Verify | IntervalKind.Watch;
+const OF_RESYNC = IntervalKind.ResyncRequest | IntervalKind.ResyncWrite;
+const NOTED = OF_RESYNC | IntervalKind.Verify | IntervalKind.Watch;
 /**
  * A write goes to disk where a resync request is in flight: the reply may be older than the write, and must not overwrite it. Not so if
  * `sender` is the source: its replies follow its writes in order, so they include this write, and later ones that were only set out of
@@ -29,8 +27,8 @@ const NOTED = IntervalKind.ResyncRequest | IntervalKind.Verify | IntervalKind.Wa
 export function noteOverwritten(device: Device, { sector, sectors }: SectorRange, sender?: PeerDevice): void {
   // Nearly every write finds none.
   if (device.io.intervals.find(sector, sectors, NOTED) === undefined) return;
-  device.io.intervals.forEach(sector, sectors, IntervalKind.ResyncRequest, (interval) => {
-    if (isResyncRequest(interval) && interval.source !== sender)
+  device.io.intervals.forEach(sector, sectors, OF_RESYNC, (interval) => {
+    if (interval instanceof ResyncInterval && interval.source !== sender)
       interval.overwritten.push({ sector, sectors });
   });
   device.io.intervals.forEach(sector, sectors, IntervalKind.Verify, (interval) => {

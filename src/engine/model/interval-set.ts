@@ -8,26 +8,30 @@
  * every list, have one of their own.
  */
 export const IntervalKind = {
-  /** An application write that the local disk does not have yet. */
+  /** An application write that the local disk is working on. */
   AppWrite: 1,
   PeerWrite: 2,
   /** A resync request sent, its reply not here yet. */
   ResyncRequest: 4,
-  /** A resync reply that is being written. */
+  /** A resync reply that is to be written. */
   ResyncWrite: 8,
+  /** A `ResyncWrite` that the local disk is working on. */
+  ResyncWriteOnDisk: 264,
   /** A read for a peer's resync. */
   ResyncRead: 16,
   /** A block of an online verify. */
   Verify: 32,
-  /** An application write that is done on the local disk, or has none, and waits for peers. */
-  AppWriteAtPeers: 64,
+  /** An application write that waits for its turn, or for peers. A peer may hold it until a resync reply is written, so none waits for it. */
+  AppWriteWaiting: 64,
   /** Copies are being compared (data/reads/copies.ts). No request waits for this kind. */
   Watch: 128,
 } as const;
 export type IntervalKind = (typeof IntervalKind)[keyof typeof IntervalKind];
 
 /** Application writes from their admission to their completion. */
-export const APP_WRITES = IntervalKind.AppWrite | IntervalKind.AppWriteAtPeers;
+export const APP_WRITES = IntervalKind.AppWrite | IntervalKind.AppWriteWaiting;
+
+export const RESYNC_ON_DISK = IntervalKind.ResyncWriteOnDisk & ~IntervalKind.ResyncWrite;
 
 export interface Interval {
   readonly sector: number;

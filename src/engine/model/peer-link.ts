@@ -75,8 +75,8 @@ export class PeerLink {
   peerVerifyAlg = '';
 
   // keep-alive, engine.md 6.3
-  /** The one ping in flight: a kernel may answer two with one P_PING_ACK. */
-  pingInFlight: { readonly sentAt: number; readonly isProbe: boolean } | undefined;
+  /** The one ping in flight: a kernel may answer two with one P_PING_ACK. It answers the first so many `pingWaiters`. */
+  pingInFlight: { readonly sentAt: number; readonly waiters: number } | undefined;
   /** Scheduler time at which the last answered ping was sent. The peer still had this connection then. */
   answeredPingSentAt = -Infinity;
 

@@ -19,6 +19,7 @@ export abstract class ResyncInterval implements Interval {
   abstract readonly sectors: number;
   /** Set out of sync again since they were requested: written, but not in sync. */
   abstract readonly setAgain: SectorRange[];
+  abstract readonly overwritten: SectorRange[];
 }
 
 /** A request of a target on its way to the source. */

@@ -28,7 +28,7 @@ export interface WriteFlow {
 }
 
 export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, ExtentWaiter, Task {
-  intervalKind: IntervalKind = IntervalKind.AppWrite;
+  intervalKind: IntervalKind = IntervalKind.AppWriteWaiting;
   serial = 0;
   stage: WriteStage = 'open';
 

@@ -24,7 +24,7 @@ export function controlActivity(connection: Connection): void {
   link.controlDeadline = now(connection) + wait;
 }
 
-/** Pings now; `done` when the answer came or the connection is lost. */
+/** `done` when a ping that was sent after this call has been answered, or the connection is lost. */
 export function requestPing(connection: Connection, done: () => void): void {
   const { link } = connection;
   if (!link.up || link.phase !== 'running') {
@@ -36,7 +36,7 @@ export function requestPing(connection: Connection, done: () => void): void {
 
 /** A ping without a timeout of its own, for the read lease: reads must not cause a busy peer to be dropped. */
 export function probePeer(connection: Connection): void {
-  if (connection.link.phase === 'running') transmit(connection, true);
+  if (connection.link.phase === 'running') transmit(connection);
 }
 
 export function onPing(connection: Connection): void {
@@ -49,31 +49,30 @@ export function onPingAck(connection: Connection): void {
   if (ping !== undefined) link.answeredPingSentAt = ping.sentAt;
   if (connection.peerDevices.some(({ device }) => device.io.leaseWaiters.length > 0))
     wakeStateWaiters(connection.resource);
-  // Pings again: a caller that asked during a probe needs a ping that follows the packets it has sent.
-  if (ping?.isProbe === true && link.pingWaiters.length > 0) return sendPing(connection);
+  releasePingWaiters(connection, ping?.waiters ?? 0);
+  if (link.pingWaiters.length > 0) return sendPing(connection);
   link.controlDeadline = now(connection) + pingInterval(connection);
   arm(connection);
-  releasePingWaiters(connection);
 }
-/** The connection is going down: callers that wait for a ping's answer must not wait forever. */
-export function releasePingWaiters(connection: Connection): void {
+/** The first `count` of them, or all when the connection is going down. */
+export function releasePingWaiters(connection: Connection, count = Infinity): void {
   const { link } = connection;
   const { scheduler } = connection.resource.host.ports;
-  for (const run of link.pingWaiters.splice(0)) scheduler.soon({ run });
+  for (const run of link.pingWaiters.splice(0, count)) scheduler.soon({ run });
 }
 
 const now = (connection: Connection): number => connection.resource.host.ports.scheduler.now();
 
 function sendPing(connection: Connection): void {
   const { link } = connection;
-  transmit(connection, false);
+  transmit(connection);
   link.controlDeadline = now(connection) + pingPatience(connection);
   arm(connection);
 }
-function transmit(connection: Connection, isProbe: boolean): void {
+function transmit(connection: Connection): void {
   const { link } = connection;
   if (link.pingInFlight !== undefined) return;
-  link.pingInFlight = { sentAt: now(connection), isProbe };
+  link.pingInFlight = { sentAt: now(connection), waiters: link.pingWaiters.length };
   link.balanced?.beforePing();
   link.sendControl({ type: 'P_PING', volume: NO_VOLUME });
 }

@@ -82,3 +82,24 @@ describe.each(['has gone on', 'was restarted'])('from a source that %s', (how) =
     },
   );
 });
+
+test('an invalidate before the disk connects outlasts a power cut', () => {
+  const cluster = new QuorumCluster({ disks: 3 });
+  const [a, b, c] = cluster.named;
+  cluster.promote(a);
+  cluster.write(a, 0, 1);
+  const restore = snapshotOf(b);
+  cluster.write(a, FAR_BLOCK, 2);
+  cluster.demote(a);
+  for (const host of [a, b, c]) host.must({ command: 'down', resource: 'r0' });
+  restore();
+  applyActivityLog(placeOf(b));
+  cluster.kill(b);
+  cluster.start(b);
+  b.must({ command: 'invalidate', minor: 0 });
+  cluster.powerOff(b);
+  for (const host of [a, c]) cluster.kill(host);
+  for (const host of [a, b, c]) cluster.start(host);
+  cluster.until(() => b.disk === DiskState.UpToDate && a.inSyncWith(b));
+  expect(Buffer.compare(a.contents(), b.contents())).toBe(0);
+});

@@ -189,6 +189,11 @@ test.each([
     'three-disks-linstor',
     'load seed=477 writers=8 burst=40 later=2 think=1 eager=1 flushes=0.15 fua=0.6 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=40 scatter=0 scattered=1; slow-disk a 0.54,; lag a b 2.3 data,; lag a c 0.66 data,; slow-disk b 0.39,; lag b a 6.7 control,; lag b c 3,; slow-disk c 0.19,; lag c a 8.6 data,; lag c b 2.2,; jitter c b 7.6,; crash a, until change 2; freeze a,; write,; freeze c, until change 2; crash b, until packet 1; thaw a, until a: quorum(; thaw c, until completion 3; fail c flushes 0.1, until change 4; freeze c, until change 22; down b, until change 4; slow-disk c 0.54,',
   ],
+  ['three-disks-linstor', 'remove c, 0.05 ms; freeze b,; freeze a; add c'],
+  [
+    'three-disks',
+    'luck 48190; load seed=55 writers=2 burst=16 later=6 think=10 eager=1 flushes=0.15 fua=0.1 zeros=0.2 reads=0.4 overlaps=1 blocks=4 sectors=0 scatter=0 scattered=1; reset a c; reset b a; replace a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -74,8 +74,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
 
   start(): void {
     this.peerDevice.io.countUnacked(1);
-    if (this.waitsForDagtag() || this.waitsForOldNews()) return;
-    this.begin();
+    if (!this.waitsForDagtag()) this.begin();
   }
   /** Pings first, so that a P_PEERS_IN_SYNC sent before our blocks were replaced cannot arrive after the new data. */
   private waitsForOldNews(): boolean {
@@ -84,7 +83,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (this.block.purpose !== 'resync' || readUpTo === replacements) return false;
     requestPing(connection, () => {
       connection.io.readUpTo = Math.max(connection.io.readUpTo, replacements);
-      this.begin();
+      this.read();
     });
     return true;
   }
@@ -104,6 +103,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
   /** The dagtag has been reached, or nobody will ever reach it. */
   begin(): void {
+    if (!this.waitsForOldNews()) this.read();
+  }
+  private read(): void {
     const { device, connection } = this.peerDevice;
     if (this.life !== connection.io.life) return this.end();
     const { backing } = device;

@@ -135,7 +135,7 @@ function acknowledge(peerDevice: PeerDevice, request: ResyncRequest, ok: boolean
 }
 
 class ResyncWrite extends ResyncInterval {
-  readonly intervalKind = IntervalKind.ResyncWrite;
+  intervalKind: IntervalKind = IntervalKind.ResyncWrite;
   serial = 0;
   readonly sector: number;
   readonly sectors: number;
@@ -164,6 +164,9 @@ class ResyncWrite extends ResyncInterval {
   get setAgain(): SectorRange[] {
     return this.request.setAgain;
   }
+  get overwritten(): SectorRange[] {
+    return this.request.overwritten;
+  }
   start(): void {
     this.source.connection.io.beginDiskIo();
     this.device.io.intervals.insert(this);
@@ -185,6 +188,7 @@ class ResyncWrite extends ResyncInterval {
     }
     // The disk was detached while the data were in transit, or waited for a write.
     if (this.backing.closed) return this.finish(false, false);
+    this.intervalKind = IntervalKind.ResyncWriteOnDisk;
     const parts = without({ sector, sectors }, this.request.overwritten);
     const { data } = this;
     if (data === 'lost' && !this.backing.bad.addLost(parts)) return this.finish(false, false);

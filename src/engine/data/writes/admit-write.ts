@@ -1,7 +1,7 @@
 /** The steps of an application write before its submission: admission, conflicts, activity log (engine.md 10.1, 10.2). */
 import { DiskState, Role } from '../../../control/contract/states';
 import { isBlocked, isSendBufferFull, takesRequests, writableBacking } from '../../facts/may-write';
-import { APP_WRITES, IntervalKind } from '../../model/interval-set';
+import { APP_WRITES, IntervalKind, RESYNC_ON_DISK } from '../../model/interval-set';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { type WriteFlow, type WriteRequest } from '../../model/write-request';
@@ -78,14 +78,23 @@ function takeExtents(request: WriteRequest): void {
   const backing = writableBacking(request.device);
   request.backing = backing;
   if (backing === undefined || backing.activityLog.begin(request.sector, request.sectors, request))
-    submit(request);
+    submitInTurn(request);
 }
 
 function extentsActive(request: WriteRequest, error: ErrnoCode): void {
   // The disk is going away: the peers may still take the write.
   if (error !== 0) request.backing = undefined;
+  goOnAfterWait(request);
+}
+function goOnAfterWait(request: WriteRequest): void {
   if (isToStartAgain(request)) startAgain(request);
-  else submit(request);
+  else submitInTurn(request);
+}
+/** A resync reply may have overtaken the write while it waited. */
+function submitInTurn(request: WriteRequest): void {
+  const { intervals, conflicts } = request.device.io;
+  if (!intervals.find(request.sector, request.sectors, RESYNC_ON_DISK)) return submit(request);
+  conflicts.push({ retryAfterConflict: () => goOnAfterWait(request) });
 }
 const isToStartAgain = ({ device, repeats }: WriteRequest): boolean =>
   (repeats ? !takesRequests(device) : isBlocked(device)) ||

@@ -60,10 +60,11 @@ export function submit(request: WriteRequest): void {
   const { backing } = request;
   if (backing && device.now.disk >= DiskState.Inconsistent) {
     request.onOwnDisk = 'pending';
+    request.intervalKind = IntervalKind.AppWrite;
     device.io.countWritten(request.sectors);
     backing.hold();
     writeLocally(device, backing, request, request);
-  } else request.intervalKind = IntervalKind.AppWriteAtPeers;
+  }
   watchRequests(resource);
   const full = resource.io.epochWrites >= smallestEpochSize(resource);
   if (precedesFlush(resource) || full || isWithheld(device)) startNewEpoch(resource);
@@ -118,7 +119,7 @@ function hasOurBits({ now: { repl }, io, device, resource }: PeerDevice): boolea
 function settleLocally(request: WriteRequest): void {
   settle(request);
   if (request.completed) return;
-  request.intervalKind = IntervalKind.AppWriteAtPeers;
+  request.intervalKind = IntervalKind.AppWriteWaiting;
   wakeConflicts(request.device);
 }
 
