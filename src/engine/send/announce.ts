@@ -192,7 +192,7 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     return;
   }
   const confirms =
-    connection.now.peerRole === Role.Primary && peerDevice.now.repl === ReplicationState.Established;
+    connection.now.peerRole === Role.Primary && peerDevice.now.repl >= ReplicationState.Established;
   if (
     hasUnstoredUuid(device) ||
     (confirms && device.now.disk === DiskState.UpToDate && device.vote.isStoring)

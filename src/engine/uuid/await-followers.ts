@@ -4,7 +4,9 @@
  * The exception is a peer that lags under protocol A, which may lose the last writes anyway.
  */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
+import { isVerify, peerSays } from '../facts/derived';
 import { follows } from '../facts/node-data';
 import { sameUuid } from '../model/lineage';
 import { logLine } from '../model/object-log';
@@ -22,11 +24,14 @@ const isOverdue = ({ options: { koCount, timeout } }: Connection, milliseconds: 
   koCount > 0 && milliseconds >= koCount * timeout * 100;
 
 /** The target of a third node's resync may still count as UpToDate here (engine.md 5.6 step 6). It takes the UUID when that resync ends. */
-const isFollower = ({ now, reportedDisk, connection }: PeerDevice): boolean =>
-  connection.capabilities.followsNewUuids &&
-  now.repl === ReplicationState.Established &&
-  now.pdsk === DiskState.UpToDate &&
-  reportedDisk !== DiskState.Inconsistent;
+const isFollower = (peer: PeerDevice): boolean =>
+  peer.connection.capabilities.followsNewUuids &&
+  (peer.now.repl === ReplicationState.Established || confirmsInVerify(peer)) &&
+  peer.now.pdsk === DiskState.UpToDate &&
+  peer.reportedDisk !== DiskState.Inconsistent;
+/** The kernel module and releases without bad blocks do not. */
+const confirmsInVerify = (peer: PeerDevice): boolean =>
+  isVerify(peer.now.repl) && peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS);
 /** The peer was to take the new UUID, but left while we stored it: no bitmap UUID records which UUID it has. */
 const hasLeftMeanwhile = (peer: PeerDevice): boolean =>
   !follows(peer) &&

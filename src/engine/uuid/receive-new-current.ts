@@ -2,7 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
-import { isSyncSource, isSyncTarget } from '../facts/derived';
+import { isSyncSource, isSyncTarget, isVerify } from '../facts/derived';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
@@ -86,6 +86,7 @@ function announce(from: PeerDevice, got: NodeMask): void {
       const follows =
         repl === ReplicationState.Established ||
         repl === ReplicationState.WFBitMapS ||
+        isVerify(repl) ||
         isSyncSource(repl) ||
         (repl > ReplicationState.Off && pdsk === DiskState.Diskless);
       const gotSlot = repl > ReplicationState.Off && hasNode(got, peerDevice.peerNodeId);

@@ -194,6 +194,14 @@ test.each([
     'three-disks',
     'luck 48190; load seed=55 writers=2 burst=16 later=6 think=10 eager=1 flushes=0.15 fua=0.1 zeros=0.2 reads=0.4 overlaps=1 blocks=4 sectors=0 scatter=0 scattered=1; reset a c; reset b a; replace a',
   ],
+  [
+    'two-disks-client-io-error',
+    'load seed=521 writers=4 burst=16 later=2 think=100 eager=0.2 flushes=0.03 fua=0 zeros=0.2 reads=0.1 overlaps=0 blocks=32 sectors=40 scatter=0.3 scattered=1; wait, 4.2 ms; half-reset c a; verify a b',
+  ],
+  [
+    'three-disks',
+    'lag a b 20,; slow-disk b 30,; verify a b, 100 ms; cut a c,; cut b c, until completion 1; power-off b,; power-off a; up b; up c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
