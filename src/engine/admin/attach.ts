@@ -21,7 +21,7 @@ import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { committedDevice } from '../model/state-change';
-import { whenState } from '../model/waiters';
+import { wakeStateWaiters, whenState } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
 import { forgetFormerConnections } from '../reactions/finish-link';
 import { adoptDagtag } from '../send/transfer-log';
@@ -65,6 +65,7 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
 
 function fail(device: Device, refusal: Refusal, answer: Answer): void {
   endAttach(device, 'failed');
+  wakeStateWaiters(device.resource);
   answer(refuseWith(refusal));
 }
 
@@ -89,6 +90,7 @@ function abandon(device: Device, backing: BackingDevice, refusal: Refusal, answe
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
   const giveUp = (code: number, info?: string): void => abandon(device, backing, { code, info }, answer);
+  if (device.forceDetach) return giveUp(StateCode.IsDiskless, 'The disk was detached by force meanwhile.');
   // We have agreed to a resize while this disk was not attached.
   if (resource.twopc.remote?.resize?.volume === device.vnr || backing.maxSectors < device.size)
     return giveUp(StateCode.InTransientState, 'The device is being resized: attach again.');

@@ -1,6 +1,6 @@
 /** The entry point of control requests: one function per command. */
 import { type ControlRequest } from '../../control/contract/requests';
-import { type HostState } from '../model/objects';
+import { type Device, type HostState } from '../model/objects';
 import { refreshDerivedState } from '../state/transaction';
 import { type Answer, onMinor, onPeer, onPeerDevice, onResource } from './answer';
 import { attach } from './attach';
@@ -32,6 +32,7 @@ import {
   renameResource,
   setRoleRequest,
 } from './resource-requests';
+import { afterAttach, whenStored } from './stored-result';
 import { suspendIo } from './suspend-io';
 
 /** `answer` is called exactly once, possibly much later. */
@@ -53,6 +54,11 @@ const CHANGES_INPUTS: ReadonlySet<ControlRequest['command']> = new Set([
   'net-options',
   'peer-device-options',
 ]);
+
+const storing =
+  <R>(handle: (device: Device, request: R, answer: Answer) => void): typeof handle =>
+  (device, request, answer) =>
+    afterAttach(device, () => handle(device, request, whenStored([device], answer)));
 
 function dispatch(host: HostState, request: ControlRequest, answer: Answer): void {
   switch (request.command) {
@@ -80,17 +86,17 @@ function dispatch(host: HostState, request: ControlRequest, answer: Answer): voi
     case 'detach':
       return onMinor(host, request, answer, detachMinor);
     case 'resize':
-      return onMinor(host, request, answer, resize);
+      return onMinor(host, request, answer, storing(resize));
     case 'new-current-uuid':
-      return onMinor(host, request, answer, newCurrentUuidRequest);
+      return onMinor(host, request, answer, storing(newCurrentUuidRequest));
     case 'invalidate':
-      return onMinor(host, request, answer, invalidate);
+      return onMinor(host, request, answer, storing(invalidate));
     case 'suspend-io':
       return onMinor(host, request, answer, suspendIo);
     case 'resume-io':
       return onMinor(host, request, answer, resumeIo);
     case 'outdate':
-      return onMinor(host, request, answer, outdate);
+      return onMinor(host, request, answer, storing(outdate));
     case 'new-peer':
       return onResource(host, request, answer, newPeer);
     case 'net-options':

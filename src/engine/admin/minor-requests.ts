@@ -15,10 +15,11 @@ import { deviceOptions, diskOptions } from '../apply-options';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
+import { isConnected } from '../facts/derived';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeOptionsOfDisk } from '../model/device-disk';
-import { markDirty, setAllSlots, syncMetadata } from '../model/meta-data';
-import { type Device, type PeerDevice, type Resource } from '../model/objects';
+import { setAllSlots } from '../model/meta-data';
+import { type Device, type Resource } from '../model/objects';
 import { forgetViolation } from '../model/violation';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
@@ -27,6 +28,7 @@ import { type Answer, OK, refuse } from './answer';
 import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
+import { NOT_STORED } from './stored-result';
 
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
@@ -80,10 +82,12 @@ export function changeDiskOptions(device: Device, request: ChangeDiskOptions, an
   changeOptionsOfDisk(device, options);
   device.backing.activityLog.resize(options.alExtents);
   recomputeWriteOrdering(device.resource);
-  reconsiderActivityLog(device);
   reconsiderResyncAfter(device);
-  if (getsBitmap) beginBitmap(device, answer);
-  else answer(OK);
+  reconsiderActivityLog(device, (error) => {
+    if (error !== 0) answer(NOT_STORED);
+    else if (getsBitmap) beginBitmap(device, answer);
+    else answer(OK);
+  });
 }
 
 export function outdate(device: Device, _request: Outdate, answer: Answer): void {
@@ -111,35 +115,28 @@ export function resumeIo(device: Device, _request: ResumeIo, answer: Answer): vo
 export function invalidate(device: Device, request: Invalidate, answer: Answer): void {
   if (device.backing === undefined) return answer(refuse(ErrorCode.NoDisk));
   const wanted = request.syncFromPeerNodeId ?? -1;
-  const candidates = device.resource.connections
-    .filter((connection) => wanted < 0 || connection.peerNodeId === wanted)
-    .map((connection) => connection.peerDevice(device.vnr))
-    .filter((peerDevice) => peerDevice !== undefined);
-  tryInvalidate(device, candidates, request.resetBitmap !== false, answer);
+  const candidates = device.peerDevices.filter(({ peerNodeId }) => wanted < 0 || peerNodeId === wanted);
+  const resetBitmap = request.resetBitmap !== false;
+  const tryNext = (refusal: number): void => {
+    const peerDevice = candidates.pop();
+    if (peerDevice === undefined) return invalidateAlone(device, refusal, answer);
+    const repl = resetBitmap ? ReplicationState.StartingSyncT : ReplicationState.WFBitMapT;
+    agreeOnResync(peerDevice, repl, 'invalidate', (code, infoTexts) => {
+      if (isSuccess(code) && !resetBitmap) resyncDifferingBlocks(peerDevice);
+      if (code === StateCode.NeedConnection) tryNext(refusal);
+      else if (code === StateCode.NoRemoteDisk) tryNext(code);
+      else answer(refuse(code, ...infoTexts));
+    });
+  };
+  tryNext(StateCode.NeedConnection);
 }
-function tryInvalidate(
-  device: Device,
-  [peerDevice, ...others]: readonly PeerDevice[],
-  resetBitmap: boolean,
-  answer: Answer,
-): void {
-  if (peerDevice === undefined) return invalidateAlone(device, answer);
-  const repl = resetBitmap ? ReplicationState.StartingSyncT : ReplicationState.WFBitMapT;
-  agreeOnResync(peerDevice, repl, 'invalidate', (code, infoTexts) => {
-    if (isSuccess(code) && !resetBitmap) resyncDifferingBlocks(peerDevice);
-    if (code === StateCode.NeedConnection) return tryInvalidate(device, others, resetBitmap, answer);
-    answer(refuse(code, ...infoTexts));
-  });
-}
-function invalidateAlone(device: Device, answer: Answer): void {
+/** Not beside a connected peer, which would have no say: this may be a diskless Primary's only disk. */
+function invalidateAlone(device: Device, refusal: number, answer: Answer): void {
   const { resource } = device;
+  if (resource.connections.some(isConnected)) return answer(refuse(refusal));
   const code = changeState(resource, { tag: 'invalidate', verbose: true }, () => {
     device.next.disk = DiskState.Inconsistent;
   });
-  if (!isSuccess(code)) return afterDeferred(resource, () => answer(refuse(code)));
-  setAllSlots(device);
-  markDirty(device);
-  afterDeferred(resource, () =>
-    syncMetadata(device, (error) => answer(refuse(error === 0 ? code : ErrorCode.NoDisk))),
-  );
+  if (isSuccess(code)) setAllSlots(device);
+  afterDeferred(resource, () => answer(refuse(code)));
 }

@@ -4,19 +4,20 @@ import { type NewCurrentUuid } from '../../control/contract/requests';
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { syncMetadata, writeBitmap } from '../model/meta-data';
+import { writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { forgetBasis } from '../out-of-sync/bitmap-basis';
 import { clearAllSlots } from '../out-of-sync/clear-bits';
 import { sendState, sendUuids } from '../send/announce';
 import { raiseDisk } from '../state/raise-disk';
-import { afterDeferred, changeState } from '../state/transaction';
+import { changeState } from '../state/transaction';
 import { compareAtNextState } from '../twopc/exchange';
 import { newCurrentUuidByAdmin } from '../uuid/new-current-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { type Answer, OK, refuse } from './answer';
+import { NOT_STORED } from './stored-result';
 
 export function newCurrentUuidRequest(device: Device, request: NewCurrentUuid, answer: Answer): void {
   const { superblock } = device.backing ?? {};
@@ -34,7 +35,9 @@ export function newCurrentUuidRequest(device: Device, request: NewCurrentUuid, a
     forgetBasis(device, node);
     if (node !== device.resource.nodeId && slot.bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
   });
-  newCurrentUuidByAdmin(device, () => afterRotation(device, request, fresh, diskful, answer));
+  newCurrentUuidByAdmin(device, (isStored) =>
+    isStored ? afterRotation(device, request, fresh, diskful, answer) : answer(NOT_STORED),
+  );
 }
 
 /** Established peers, while our disk is just created: they can be told to take our new UUID. */
@@ -81,5 +84,5 @@ function afterRotation(
       });
     }
   }
-  syncMetadata(device, () => afterDeferred(resource, () => answer(OK)));
+  answer(OK);
 }

@@ -28,6 +28,7 @@ import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
 import { type Answer, OK, type Refusal, refuse, refuseWith } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
+import { whenStored } from './stored-result';
 
 export function changePeerDeviceOptions(
   peerDevice: PeerDevice,
@@ -36,6 +37,7 @@ export function changePeerDeviceOptions(
 ): void {
   const base = request.setDefaults ? undefined : peerDevice.options;
   const options = peerDeviceOptions(request.options, base);
+  const changesSlot = options.bitmap !== peerDevice.options.bitmap;
   const refusal = changeBitmap(peerDevice, options);
   if (refusal !== undefined) return answer(refuseWith(refusal));
   peerDevice.options = options;
@@ -47,7 +49,7 @@ export function changePeerDeviceOptions(
     peerDevice.device.backing
   )
     sendSyncParameters(peerDevice);
-  answer(OK);
+  whenStored(changesSlot ? [peerDevice.device] : [], answer)(OK);
 }
 
 /** A peer becomes intentionally diskless, or stops being so: it gives up or gets a bitmap slot (engine.md 9.7). */
@@ -94,7 +96,7 @@ export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemo
       if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
       trySuspendActivityLog(device);
     }
-    afterDeferred(resource, () => answer(refuse(alone)));
+    whenStored([device], answer)(refuse(alone));
   });
 }
 

@@ -19,7 +19,7 @@ import { tuneStreams } from '../connection/tune-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
 import { isRunningSync, isVerify } from '../facts/derived';
 import { takeConnectOptions } from '../model/connect-options';
-import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
+import { markDirty } from '../model/meta-data';
 import { type Connection, type HostState, type Resource } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';
 import { MAX_NODES } from '../node-mask';
@@ -32,6 +32,7 @@ import { goesWithoutBitmap } from './bitmap-option';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { disconnect } from './disconnect';
 import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
+import { whenStored } from './stored-result';
 
 function checkName(resource: Resource, name: string): Refusal | undefined {
   const invalid = connectionNameRefusal(name);
@@ -215,9 +216,7 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
     // A diskless node has no bitmap slot, but still a vote that has to be forgotten.
     if (slot.bitmapIndex >= 0) freeSlot(device, slot);
     slot.flags = 0;
-    writeBitmap(device);
     markDirty(device);
-    syncMetadata(device);
   }
-  answer(OK);
+  whenStored(resource.devices, answer)(OK);
 }

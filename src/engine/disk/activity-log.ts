@@ -85,6 +85,7 @@ export class ActivityLog extends MetaDataWriter {
   private readonly idleSlots = new IdleSlots();
   private readonly forecast: ExtentForecast;
   private queue: Waiting[] = [];
+  private unlogged: Slot[] = [];
   /** A transaction could not be written: the disk is being given up, and no extent can be relied on. */
   private broken: ErrnoCode = 0;
   /** The latest `idleSince` of the evicted extents. */
@@ -161,6 +162,16 @@ export class ActivityLog extends MetaDataWriter {
     while (this.capacity < this.limit) this.spare.push(this.capacity++);
     this.written = undefined;
     if (this.hasWork) this.schedule();
+  }
+  /** `done` when the extents that became active without log writes are in the ring too. */
+  enableUpdates(done: (error: ErrnoCode) => void): void {
+    if (this.updatesDisabled) this.unlogged = [...this.byExtent.values()];
+    this.updatesDisabled = false;
+    if (this.unlogged.length === 0 && this.idle) return done(0);
+    const onExtentsActive = (error: ErrnoCode): void =>
+      error === 0 && this.unlogged.length > 0 ? this.enableUpdates(done) : done(error);
+    this.queue.push({ sector: 0, sectors: 0, first: 0, last: -1, waiter: { onExtentsActive } });
+    this.schedule();
   }
   /** Some extent of the range is referenced by a write. */
   inUse(sector: number, sectors: number): boolean {
@@ -346,6 +357,8 @@ export class ActivityLog extends MetaDataWriter {
       this.spare.push(index);
       updates.push({ slot: index, extent: AL_FREE });
     }
+    for (const slot of this.unlogged.splice(0, AL_UPDATES_PER_TRANSACTION - updates.length))
+      if (this.byExtent.get(slot.extent) === slot) updates.push({ slot: slot.index, extent: slot.extent });
     if (granted.length === 0 && updates.length === 0) {
       this.starving = this.queue.length > 0;
       if (this.starving) this.onStarving();
@@ -458,6 +471,6 @@ export class ActivityLog extends MetaDataWriter {
     this.schedule();
   }
   private dropReferences({ first, last }: Waiting): void {
-    this.end(first * AL_EXTENT_SECTORS, (last - first + 1) * AL_EXTENT_SECTORS);
+    if (last >= first) this.end(first * AL_EXTENT_SECTORS, (last - first + 1) * AL_EXTENT_SECTORS);
   }
 }

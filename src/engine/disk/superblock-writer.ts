@@ -134,14 +134,16 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const clearsPrimaryFlag =
       (this.durable.flags & ~this.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
       !this.guard.logIsNeeded();
-    const isBitmapFirst = clearsPrimaryFlag || this.waitsForBitmap;
+    const awaitedBitmap = this.waitsForBitmap;
+    const isBitmapFirst = clearsPrimaryFlag || awaitedBitmap;
     this.waitsForBitmap = false;
     if (!isBitmapFirst) this.write(waiters);
     else
       this.guard.writeBitmap(
         new WhenDone((error) => {
-          if (error !== 0) this.finish(waiters, error);
-          else this.write(waiters);
+          if (error === 0) return this.write(waiters);
+          this.waitsForBitmap ||= awaitedBitmap;
+          this.finish(waiters, error);
         }),
       );
   }

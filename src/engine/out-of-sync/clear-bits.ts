@@ -81,5 +81,6 @@ export function clearAllSlots({ backing }: Device): void {
 }
 /** The node of slot `to` lacks exactly the blocks that the node of slot `from` lacks. */
 export function copySlot({ backing }: Device, from: number, to: number): void {
+  backing?.superblockWriter.followBitmap();
   backing?.bitmap.copySlot(from, to);
 }

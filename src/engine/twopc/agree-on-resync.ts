@@ -1,7 +1,7 @@
 /** A resync that no handshake has decided on: `invalidate`, new storage, out-of-sync bits between two UpToDate disks. */
-import { isSuccess } from '../../control/contract/codes';
-import { ReplicationState } from '../../control/contract/states';
-import { isStartingSync } from '../facts/derived';
+import { isSuccess, StateCode } from '../../control/contract/codes';
+import { DiskState, ReplicationState } from '../../control/contract/states';
+import { isConnected, isStartingSync } from '../facts/derived';
 import { changeWord } from '../model/change-words';
 import { type PeerDevice } from '../model/objects';
 import { whenState } from '../model/waiters';
@@ -19,6 +19,9 @@ export function agreeOnResync(
   stillWanted?: () => boolean,
 ): void {
   const { resource, device, connection } = peerDevice;
+  // Without a disk on the other side the change would be empty, and succeed.
+  const lacksDisk = (): boolean => isConnected(connection) && peerDevice.now.pdsk < DiskState.Inconsistent;
+  if (lacksDisk()) return done(StateCode.NoRemoteDisk, []);
   changeClusterWide(
     resource,
     {
@@ -38,7 +41,7 @@ export function agreeOnResync(
       whenState(
         resource,
         () => peerDevice.now.repl !== repl || !isStartingSync(repl),
-        () => done(code, infoTexts),
+        () => done(lacksDisk() ? StateCode.NoRemoteDisk : code, infoTexts),
       );
     },
   );

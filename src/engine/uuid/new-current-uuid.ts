@@ -66,11 +66,11 @@ function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void 
 }
 
 /** `new-current-uuid` (engine.md 4.11): works in any disk state, and is not announced to the peers. */
-export function newCurrentUuidByAdmin(device: Device, done: Done): void {
+export function newCurrentUuidByAdmin(device: Device, done: Settled): void {
   const mayGoOn = (): boolean => device.now.disk >= DiskState.Negotiating;
   rotateOnDisk(device, mayGoOn, (outcome) => {
     if (outcome === 'rotated') logNewCurrent(device);
-    done();
+    done(outcome !== 'failed');
   });
 }
 

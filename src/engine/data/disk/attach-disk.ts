@@ -13,7 +13,7 @@ import { type Device } from '../../model/objects';
 import { wakeStateWaiters } from '../../model/waiters';
 import { cancelLazyWrite } from '../../out-of-sync/lazy-bitmap';
 import { announceDue } from '../../out-of-sync/peers-in-sync';
-import { Errno } from '../../ports';
+import { Errno, type ErrnoCode } from '../../ports';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 import { changeState } from '../../state/transaction';
 import { noteDetached } from '../../uuid/note-node-data';
@@ -131,16 +131,38 @@ export function resumeActivityLog(device: Device): void {
   device.backing.alSuspended = false;
   logLine(device, 'info', 'Resumed AL updates');
 }
-/** Applies the disk option al-updates. While it is on, the log keeps being written, whatever AL_SUSPENDED says. */
-export function reconsiderActivityLog(device: Device): void {
-  const { backing, diskOptions } = device;
-  if (backing === undefined || diskOptions === undefined) return;
-  const disabled = !diskOptions.alUpdates;
-  const { superblock } = backing;
-  const was = (superblock.flags & DeviceFlag.AL_DISABLED) !== 0;
-  backing.activityLog.updatesDisabled = disabled;
-  if (was === disabled) return;
-  superblock.flags ^= DeviceFlag.AL_DISABLED;
-  backing.markDirty();
+/**
+ * Applies the disk option al-updates. At every moment either the log is complete, or AL_DISABLED is stored, which makes a crash cost a full
+ * sync. While the option is on, the log keeps being written, whatever AL_SUSPENDED says.
+ */
+export function reconsiderActivityLog(
+  device: Device,
+  done: (error: ErrnoCode) => void = () => undefined,
+): void {
+  const { backing } = device;
+  if (backing === undefined) return done(0);
+  const { superblock, activityLog } = backing;
+  const isOff = (): boolean => device.diskOptions?.alUpdates === false;
+  const disabled = isOff();
+  if (
+    disabled === activityLog.updatesDisabled &&
+    disabled === ((superblock.flags & DeviceFlag.AL_DISABLED) !== 0)
+  )
+    return done(0);
   logLine(device, 'info', disabled ? 'Disabling local AL-updates (config)' : 'Enabling local AL-updates');
+  const storeFlag = (): void => {
+    if (disabled !== isOff()) return done(0);
+    superblock.flags =
+      ((superblock.flags & ~DeviceFlag.AL_DISABLED) | (disabled ? DeviceFlag.AL_DISABLED : 0)) >>> 0;
+    backing.superblockWriter.followBitmap();
+    backing.markDirty();
+    backing.syncSuperblock(
+      new WhenDone((error) => {
+        if (disabled && isOff() && error === 0) activityLog.updatesDisabled = true;
+        done(error);
+      }),
+    );
+  };
+  if (disabled) storeFlag();
+  else activityLog.enableUpdates((error) => (error === 0 ? storeFlag() : done(error)));
 }

@@ -1,0 +1,44 @@
+/** Commands that change meta-data. Their exit code says that the change outlasts a power cut. */
+import { ErrorCode, isSuccess } from '../../control/contract/codes';
+import { DiskState } from '../../control/contract/states';
+import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
+import { type Device } from '../model/objects';
+import { whenState } from '../model/waiters';
+import { afterDeferred } from '../state/transaction';
+import { whenAll } from '../when-all';
+import { type Answer, refuse } from './answer';
+
+export const NOT_STORED = refuse(ErrorCode.MetaIo);
+
+const hasDisk = ({ now }: Device): boolean => now.disk >= DiskState.Negotiating;
+
+/** A new size is put into the superblock only when the bitmap is written, and only writing the superblock flushes the bitmap. */
+function storeMetadata(device: Device, done: (isStored: boolean) => void): void {
+  writeBitmap(device, (error) => {
+    if (error !== 0 || !hasDisk(device)) return done(false);
+    markDirty(device);
+    syncMetadata(device, (later) => done(later === 0));
+  });
+}
+
+/** Passes a success on when the bitmap and the superblock of each device are stored. */
+export function whenStored(devices: readonly Device[], answer: Answer): Answer {
+  const attached = devices.filter(hasDisk);
+  return (reply) => {
+    if (!isSuccess(reply.code)) return answer(reply);
+    let hasFailed = false;
+    const store = (device: Device, ended: () => void): void =>
+      storeMetadata(device, (isStored) => {
+        hasFailed ||= !isStored;
+        afterDeferred(device.resource, ended);
+      });
+    whenAll(attached, store, () => answer(hasFailed ? NOT_STORED : reply));
+  };
+}
+
+/** An attach that is under way would replace the state and the bits that the command sets. */
+export function afterAttach(device: Device, run: () => void): void {
+  const isOver = (): boolean =>
+    !device.attaching && device.now.disk !== DiskState.Attaching && device.now.disk !== DiskState.Negotiating;
+  whenState(device.resource, isOver, run);
+}
