@@ -3,7 +3,7 @@
  * history does not matter. Peers offer a resync when they become stable (engine.md 5.11), but only once, and never with equal UUIDs.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf, hasNewerUuidThan, hasReconcileHold, mayReturnToUpToDate } from '../facts/data-trust';
 import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { whoLacksWrites } from '../facts/equal-uuids';
@@ -27,7 +27,9 @@ export interface DueResync {
     /** Our disk is Inconsistent, or behind a diskless Primary: the best of the UpToDate peers is asked. */
     | 'find-source'
     /** No disk is UpToDate, and a diskless Primary exposes our UUID: a new handshake makes our disk UpToDate, if it lacks nothing. */
-    | 'reconnect';
+    | 'reconnect'
+    /** We are the source of a resync that the peer has never begun: a new handshake settles it. */
+    | 'one-sided';
   /** Milliseconds for which the resync must stay due, since other nodes may make it needless. Infinity: something else has to end first. */
   readonly patience: number;
 }
@@ -47,7 +49,17 @@ const TURN = 3000;
 export const dueResyncs = (device: Device): DueResync[] => [
   ...device.peerDevices.flatMap(dueByBits),
   ...dueByDisks(device),
+  ...device.peerDevices
+    .filter(isOneSided)
+    .map((peer) => ({ peer, kind: 'one-sided' as const, patience: PATIENCE_OF_CONSISTENT })),
 ];
+
+/** Under the other protocols the peer's state may wait in a buffer for minutes, and a kernel module does not report every state. */
+const isOneSided = (peer: PeerDevice): boolean =>
+  peer.now.repl === ReplicationState.SyncSource &&
+  peer.session.lastReplState === ReplicationState.Established &&
+  peer.connection.options.protocol === 'C' &&
+  peerSays(peer, OWN_UUID_FLAGS);
 
 // --- out-of-sync bits between two disks with the same current UUID
 

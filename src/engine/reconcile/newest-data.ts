@@ -4,6 +4,7 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
+import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
@@ -18,10 +19,15 @@ export function raiseNewestData(device: Device): void {
 /** All nodes are connected, and all disks are equal. */
 function hasNewestData(device: Device): boolean {
   const { now, resource, peerDevices, known } = device;
-  if (now.disk !== DiskState.Outdated || resource.now.role !== Role.Secondary) return false;
-  if (!resource.usesQuorum || !peerDevices.every(agrees)) return false;
+  if (now.disk !== DiskState.Outdated || !resource.usesQuorum || !peerDevices.every(agrees)) return false;
   // A blank disk may have replaced the only one with newer data. Then only the UUID that a diskless Primary remembers is evidence.
   const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
+  if (resource.now.role === Role.Primary)
+    return (
+      !hasFilledDisk &&
+      sameUuid(device.exposedUuid, currentUuidOf(device)) &&
+      !peerDevices.some(mayLackAcknowledged)
+    );
   const hasSeenIt = [known.lastDiskUuid, known.followedUuid].some((uuid) =>
     sameUuid(uuid, currentUuidOf(device)),
   );

@@ -70,8 +70,10 @@ function start(due: DueResync, done: () => void): void {
     tryToGetResync(peer.device);
     return done();
   }
-  if (kind === 'reconnect') {
-    logLine(peer, 'info', 'The Primary waits for our data, connecting again.');
+  if (kind === 'reconnect' || kind === 'one-sided') {
+    const reason =
+      kind === 'reconnect' ? 'The Primary waits for our data' : 'The peer has not begun this resync';
+    logLine(peer, 'info', `${reason}, connecting again.`);
     peer.resource.host.actions.failConnection(peer.connection, ConnectionState.NetworkFailure);
     return done();
   }

@@ -202,6 +202,14 @@ test.each([
     'three-disks',
     'lag a b 20,; slow-disk b 30,; verify a b, 100 ms; cut a c,; cut b c, until completion 1; power-off b,; power-off a; up b; up c',
   ],
+  [
+    'tiebreaker-linstor',
+    'volumes 2; load seed=788 writers=8 burst=2 later=6 think=0 eager=0.2 flushes=0.03 fua=0.1 zeros=0 reads=0.4 overlaps=1 blocks=32 sectors=0 scatter=0 scattered=1024; slow-disk a 25,; wait, 3.7 ms; fail a volume 1, until completion 2; mend a,; resize-clean b, until completion 4; heal b c,; slow-disk b 40,; fail b flushes',
+  ],
+  [
+    'four-disks-client-io-error',
+    'lag a b 0.1 control,; lag a c 0.11,; lag a d 0.25,; lag a e 0.33 control,; lag b a 1.9 data,; lag b c 0.19,; jitter b c 0.37,; lag b d 1.8 data,; lag b e 0.12 data,; lossy b e 0.03,; lag c a 1.5 control,; lag c b 1.8,; lag c d 1.7 control,; lag c e 0.26 control,; reload c, until c: Began resync; reset b a, until change 27; write,; kill e,; resize a, 200 ms',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
