@@ -185,7 +185,7 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
     bitmap: new DeviceBitmap(65536, 3, 4096),
     differing: new DifferingBlocks(superblock, 0),
     dataDisk: { blockSize: 512, path: '/disk', dropCache: noop },
-    activityLog: { abort: noop, inUse: () => false },
+    activityLog: { abort: noop, inUse: () => false, updatesDisabled: false },
     bitmapWriter: { writeDirty: recorded('writeBitmap') },
     superblockWriter: {
       followBitmap: noop,
