@@ -11,6 +11,10 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { forgetWish } from './connect-wishes';
 import { noteLeftOut } from '../twopc/keep-votes';
+import { isConnected } from '../facts/derived';
+import { needsUuidBeforePeerLeaves } from '../facts/left-in-order';
+import { createNeededUuid } from '../uuid/create-needed-uuid';
+import { whenAll } from '../when-all';
 
 export interface DisconnectOptions {
   readonly force: boolean;
@@ -32,7 +36,8 @@ export function disconnect(connection: Connection, options: DisconnectOptions, d
     finish(connection, options, code, [], done);
     return;
   }
-  tryDisconnect(connection, options, 0, done);
+  const inNeed = isConnected(connection) ? connection.resource.devices.filter(needsUuidBeforePeerLeaves) : [];
+  whenAll(inNeed, createNeededUuid, () => tryDisconnect(connection, options, 0, done));
 }
 
 function setDisconnecting(connection: Connection, tag: string): number {

@@ -11,6 +11,8 @@ import { refreshDerivedState } from '../state/transaction';
 import { receiveCurrentUuid } from '../uuid/receive-new-current';
 import { receiveUuids } from '../uuid/receive-uuids';
 import { adoptPostponedSizes } from './receive-sizes';
+import { sendBehindUuids } from '../send/announce';
+import { UUID_FLAG } from '../../wire/uuids110';
 
 export function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>): HandlerResult {
   const mask = packet.bitmapUuidsMask;
@@ -19,7 +21,10 @@ export function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>):
   const sized = adoptPostponedSizes(peerDevice, packet.current);
   if (sized !== 'ok') return sized;
   const next = receiveUuids(peerDevice, uuidsOfPacket(packet));
-  if (next !== 'nothing') resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
+  const compare = (): void => resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
+  // Where we ask the peer to compare, it does so with UUIDs of ours that may still wait to be stored.
+  if (next !== 'nothing' && (packet.flags & UUID_FLAG.RESYNC) === 0n) sendBehindUuids(peerDevice, compare);
+  else if (next !== 'nothing') compare();
   refreshDerivedState(peerDevice.resource, 'receive-uuids');
   reconcile(peerDevice.device);
   return 'ok';

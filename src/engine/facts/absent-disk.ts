@@ -10,7 +10,7 @@ import { hasNode } from '../node-mask';
 
 export const mayHaveBecomeUpToDate = (peer: PeerDeviceChange): boolean =>
   mayHaveEndedResync(peer) ||
-  (peer.new.repl === ReplicationState.Off && (mayNotHaveBegunResync(peer) || mayBeRaisedByPrimary(peer)));
+  (peer.new.repl === ReplicationState.Off && (mayNotHaveBegunResync(peer) || mayBeRaisedByOthers(peer)));
 
 /** The peer still reported better than Outdated: only we set its disk Inconsistent, and that may not have reached it. */
 const mayNotHaveBegunResync = ({ peerDevice, old }: PeerDeviceChange): boolean =>
@@ -18,21 +18,11 @@ const mayNotHaveBegunResync = ({ peerDevice, old }: PeerDeviceChange): boolean =
   old.pdsk === DiskState.Inconsistent &&
   peerDevice.reportedDisk > DiskState.Outdated;
 
-/**
- * A diskless Primary makes every disk with its UUID UpToDate, and needs no other disk for that. Such a Primary may be our neighbour, or it
- * may have disconnected and left both disks Outdated.
- */
-function mayBeRaisedByPrimary({ peerDevice: { device, resource, peerNodeId } }: PeerDeviceChange): boolean {
-  if (!resource.usesQuorum || resource.now.role === Role.Primary) return false;
-  if (!hasNode(resource.members, peerNodeId)) return false;
-  return (
-    device.now.disk === DiskState.Outdated ||
-    device.peerDevices.some((other) => isDisklessPrimary(other, 'now') || isDisklessPrimary(other, 'next'))
-  );
-}
-
-const isDisklessPrimary = (peer: PeerDevice, when: 'now' | 'next'): boolean =>
-  peer.connection[when].peerRole === Role.Primary && peer[when].pdsk === DiskState.Diskless;
+/** Our neighbours reach that disk. Unless we are the Primary, they or a diskless Primary can make it UpToDate without us. */
+const mayBeRaisedByOthers = ({ peerDevice: { resource, peerNodeId } }: PeerDeviceChange): boolean =>
+  resource.usesQuorum &&
+  (resource.now.role !== Role.Primary || resource.next.role !== Role.Primary) &&
+  hasNode(resource.members, peerNodeId);
 
 /** A sync target disconnects, or its disk fails, at a point where it may already have received all blocks. */
 export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceChange): boolean {

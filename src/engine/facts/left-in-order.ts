@@ -7,6 +7,7 @@ import { slotOf, superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode } from '../node-mask';
 import { votesNeeded } from '../../options/quorum-setting';
+import { isKnownToBeOlder } from './node-data';
 import { predecessorOfUnused } from './unused-uuid';
 
 const hasBitmapUuid = ({ device, peerNodeId }: PeerDevice): boolean =>
@@ -31,6 +32,17 @@ export const isAboutToLeaveBehind = (device: Device): boolean =>
   device.peerDevices.some(
     (peer) => hasLeftInOrder(peer) && (!hasBitmapUuid(peer) || device.newUuid.isBeingCreated),
   );
+
+/**
+ * An absent node may still be a diskless Primary on our current UUID. It would make every disk UpToDate that leaves us as Outdated with that
+ * UUID, so the next one has to come first.
+ */
+export function needsUuidBeforePeerLeaves({ resource, now, hasData, newUuid, peerDevices }: Device): boolean {
+  if (!resource.usesQuorum || resource.now.role !== Role.Primary) return false;
+  if (!now.haveQuorum || !hasData || !newUuid.isNeeded) return false;
+  const mayHaveIt = (peer: PeerDevice): boolean => newUuid.isBeingCreated || !isKnownToBeOlder(peer);
+  return peerDevices.some((peer) => peer.now.pdsk === DiskState.DUnknown && mayHaveIt(peer));
+}
 
 function isLeftBehind(peer: PeerDevice): boolean {
   const { device, resource, peerNodeId } = peer;

@@ -1,12 +1,14 @@
 /** Gathers what the quorum decision needs from the objects (engine.md 3.1). */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { wantsBitmap } from '../model/objects';
+import { sameUuid } from '../model/lineage';
+import { type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
 import { hasNewerUuidThan } from './data-trust';
 import { mayHaveBecomeUpToDate } from './absent-disk';
 import { decideQuorum, type QuorumDecision, type QuorumPeer } from './quorum';
+import { equivalentUuids } from './unused-uuid';
 
 const KNOWN_NODE = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -65,9 +67,17 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
  */
 function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: PeerDeviceChange): QuorumPeer {
   const { uuids } = peerDevice;
+  if (seen.pdsk !== DiskState.UpToDate && hasOvertakenPrimary(peerDevice))
+    return { ...seen, connected: false, pdsk: DiskState.DUnknown };
   const isBehind = node.peers.some((other) => hasNewerUuidThan(other.peerDevice, uuids?.currentUuid));
   return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
 }
+
+/** The peer's disk has a later UUID than this Primary has ever exposed: its vote is for the nodes that went on. */
+const hasOvertakenPrimary = (peer: PeerDevice): boolean =>
+  peer.resource.now.role === Role.Primary &&
+  hasNewerUuidThan(peer, peer.device.exposedUuid) &&
+  !equivalentUuids(peer.device).some((uuid) => sameUuid(uuid, peer.uuids?.currentUuid ?? 0n));
 
 const YIELDED: QuorumDecision = {
   have: false,

@@ -37,7 +37,9 @@ const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;
   if (hasOwnData(device))
-    return now.haveQuorum && !hasUnstoredUuid(device) ? currentUuidOf(device) : vote.uuid;
+    return (now.haveQuorum || peerDevices.some(isWorkingPrimary)) && !hasUnstoredUuid(device)
+      ? currentUuidOf(device)
+      : vote.uuid;
   if (resource.now.role === Role.Primary)
     return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
   const primary = peerDevices.find(isWorkingPrimary);

@@ -101,7 +101,12 @@ export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskSta
 /** A Primary without any data meets a disk with a newer current UUID. That disk cannot become UpToDate while we are Primary. */
 export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, uuids } = peerDevice;
-  if (resource.now.role !== Role.Primary || !isDetached(device.now.disk) || device.hasData) return false;
+  if (
+    resource.now.role !== Role.Primary ||
+    !isDetached(device.now.disk) ||
+    (device.hasData && device.now.haveQuorum)
+  )
+    return false;
   if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
   const ours = equivalentUuids(device);
   return (

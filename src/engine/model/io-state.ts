@@ -77,6 +77,8 @@ export class ConnectionIo {
   readonly epochs: ReceiveEpoch[] = [];
   /** Writes received and not peer-acked, oldest first. */
   readonly unacked = new Fifo<PeerWrite>();
+  /** The position of the last of them that has set its bits before its peer ack, since the activity log was full. */
+  releasedUpTo = 0;
   /** Data of received writes that are not on the disk yet, and the pause of the data stream while they exceed max-buffers. */
   bufferedBytes = 0;
   bufferPause: { readonly generation: number; timer: TimerHandle } | undefined;

@@ -5,7 +5,7 @@
  */
 import { ReplicationState } from '../../control/contract/states';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
-import { type Device, type PeerDevice } from '../model/objects';
+import { type Connection, type Device, type PeerDevice } from '../model/objects';
 import { type ResyncRequest, sourceRunOf } from '../model/resync-run';
 import { type SectorRange, without } from '../model/sector-range';
 import { noteCaughtUp } from './bitmap-basis';
@@ -57,10 +57,20 @@ export function clearByReport(
   bitmap: DeviceBitmap,
   slot: number,
   reporter: PeerDevice,
-  { sector, sectors }: SectorRange,
+  range: SectorRange,
 ): number {
-  return bitmap.clearRangeWhereClear(slot, reporter.bitmapSlot, sector, sectors);
+  const clear = ({ sector, sectors }: SectorRange): number =>
+    bitmap.clearRangeWhereClear(slot, reporter.bitmapSlot, sector, sectors);
+  const { device, resource } = reporter;
+  if (!resource.connections.some(hasReleasedWrites)) return clear(range);
+  const released = resource.connections.flatMap(({ io }) =>
+    io.unacked.all().filter((write) => write.peerDevice.device === device && !write.holdsExtents),
+  );
+  return without(range, released).reduce((cleared, part) => cleared + clear(part), 0);
 }
+/** Until their peer ack only their bits say that a node may lack them: their extents have left the activity log. */
+const hasReleasedWrites = ({ io }: Connection): boolean =>
+  (io.unacked.first()?.dagtag ?? Infinity) <= io.releasedUpTo;
 
 /** `reporter` has our current UUID, and no bitmap UUID for that node. */
 export function clearByUuids(reporter: PeerDevice, node: number): void {

@@ -9,7 +9,7 @@ import { logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { noteResyncRefused } from '../out-of-sync/peer-data';
 import { type TimerHandle } from '../ports';
-import { announceClearedSlots, sendUuids } from '../send/announce';
+import { announceClearedSlots, sendBehindUuids, sendUuids } from '../send/announce';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { type DueResync, dueResyncs } from './due-resyncs';
 import { raiseNewestData } from './newest-data';
@@ -79,7 +79,7 @@ function start(due: DueResync, done: () => void): void {
   }
   if (kind === 'compare') {
     sendUuids(peer, UUID_FLAG.RESYNC);
-    resyncAfterUnstable(peer, false);
+    sendBehindUuids(peer, () => resyncAfterUnstable(peer, false));
     return done();
   }
   const isDue = (): boolean =>

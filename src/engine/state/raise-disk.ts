@@ -29,8 +29,8 @@ function suffices(evidence: Evidence, node: DeviceChange): boolean {
       return true;
     case 'resync':
     case 'attach':
-    case 'diskless-primary':
       return !missesOnePrimary(node.device.resource);
+    case 'diskless-primary':
     case 'equal-peer':
     case 'cluster':
     case 'restart':

@@ -195,7 +195,7 @@ function forgetOutdated(node: OpenDeviceChange): void {
   const { disk } = node.new;
   if (disk === DiskState.Attaching || node.device.resource.options.quorum === 'all') return;
   for (const { new: state } of node.peers)
-    if (state.repl === ReplicationState.Off && state.pdsk === DiskState.Outdated)
+    if (state.repl === ReplicationState.Off && state.pdsk <= DiskState.Outdated)
       state.pdsk = DiskState.DUnknown;
 }
 

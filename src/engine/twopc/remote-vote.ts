@@ -1,11 +1,11 @@
 /** A participant's own vote. */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { isAboutToLeaveBehind } from '../facts/left-in-order';
+import { isAboutToLeaveBehind, needsUuidBeforePeerLeaves } from '../facts/left-in-order';
 import { openersInShort } from '../facts/opener-texts';
 import { changedField } from '../model/change-words';
 import { logLine } from '../model/object-log';
-import { type Resource } from '../model/objects';
+import { type Device, type Resource } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { yieldToNewerData } from '../state/force-secondary';
@@ -26,12 +26,13 @@ export function validate(remote: RemoteTransaction): Vote {
     return 'no';
   if (isOfferBeforeOurEnd(remote)) return 'retry';
   if (takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
+  if (createsUuidFirst(remote, needsUuidBeforePeerLeaves)) return 'retry';
   const code = changeState(
     resource,
     { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
     () => editRemoteChange(remote.edit, 'prepare', undefined),
   );
-  if (code === StateCode.NoQuorum && createsUuidFirst(remote)) return 'retry';
+  if (code === StateCode.NoQuorum && createsUuidFirst(remote, isAboutToLeaveBehind)) return 'retry';
   if (code === StateCode.NoQuorum && affected === undefined && waitsForResyncOfPeers(remote.edit))
     return 'yes';
   if (!remote.isConnect || affected === undefined) return vote(remote, code);
@@ -48,9 +49,12 @@ export function validate(remote: RemoteTransaction): Vote {
 }
 
 /** A Primary that has not written yet can let a peer leave once that peer has a newer UUID than the disks that left earlier. */
-function createsUuidFirst({ resource, affected, edit }: RemoteTransaction): boolean {
+function createsUuidFirst(
+  { resource, affected, edit }: RemoteTransaction,
+  isDue: (device: Device) => boolean,
+): boolean {
   if (affected === undefined || changedField(edit.word, 'conn') !== ConnectionState.TearDown) return false;
-  const devices = resource.devices.filter(isAboutToLeaveBehind);
+  const devices = resource.devices.filter(isDue);
   for (const device of devices) resource.host.actions.createNeededUuid(device);
   return devices.length > 0;
 }

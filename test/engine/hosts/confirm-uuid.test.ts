@@ -3,6 +3,7 @@ import { packetSpec } from '../../../src/wire/packet-table';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';
+import { peerOf } from './inside';
 import { TestHost } from './two-hosts';
 import { Errno } from '../../../src/engine/ports';
 
@@ -104,6 +105,10 @@ test('with on-no-quorum io-error, too, no write completes before the UUID is con
   b.machine.stop('power-lost');
   world.run(30_000);
   holdBarrierAcks(a);
+  // Its UUIDs would confirm the new one too.
+  const { link } = peerOf(a, c).connection;
+  const send = link.sendData.bind(link);
+  link.sendData = (packet) => (packet.type === 'P_UUIDS110' ? undefined : send(packet));
   expect(c.write(file, 4096, bytes)).toBe(Errno.EIO);
   expect(c.kernelLog()).not.toContain('confirmed durable');
 });

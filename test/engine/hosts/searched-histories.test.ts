@@ -210,6 +210,12 @@ test.each([
     'four-disks-client-io-error',
     'lag a b 0.1 control,; lag a c 0.11,; lag a d 0.25,; lag a e 0.33 control,; lag b a 1.9 data,; lag b c 0.19,; jitter b c 0.37,; lag b d 1.8 data,; lag b e 0.12 data,; lossy b e 0.03,; lag c a 1.5 control,; lag c b 1.8,; lag c d 1.7 control,; lag c e 0.26 control,; reload c, until c: Began resync; reset b a, until change 27; write,; kill e,; resize a, 200 ms',
   ],
+  ['three-disks-client-linstor', 'isolate b d; fail c; power-off a; heal c d; mend c'],
+  [
+    'three-disks-client-linstor',
+    'unplug a b; power-off c; power-off a,; power-off b,; power-off d; fail b; up b; up c',
+  ],
+  ['three-disks-client-linstor', 'isolate b d; fail c; power-off a; cut b d; heal b c; heal b d'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

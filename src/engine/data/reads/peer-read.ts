@@ -26,6 +26,7 @@ import { verifyTargetOf } from '../verify/verify-run';
 import { type VerifyTarget } from '../verify/verify-target';
 import { knowsBadBlocks } from './ask-peer';
 import { handleServedReadError, type ReadErrorOutcome } from './read-errors';
+import { type DeviceChange } from '../../model/state-change';
 
 /** `copy` and `target-copy`: P_COPY_REQUEST. */
 export type ReadPurpose = 'application' | 'copy' | 'target-copy' | 'resync' | 'verify';
@@ -90,9 +91,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private waitsForDagtag(): boolean {
     const { dagtag, dagtagNodeId } = this.block;
     const { resource, device, peerNodeId } = this.peerDevice;
-    // The requester's own writes arrived before its request. An Outdated or Consistent disk gets no writes to wait for.
+    // The requester's own writes arrived before its request.
     if (dagtag === 0 || dagtagNodeId === resource.nodeId || dagtagNodeId === peerNodeId) return false;
-    if (device.now.disk === DiskState.Outdated || device.now.disk === DiskState.Consistent) return false;
+    if (!getsWrites(device.now.disk)) return false;
     const primary = resource.connectionTo(dagtagNodeId);
     if (primary === undefined || !isConnected(primary) || primary.lastDagtag >= dagtag) return false;
     primary.io.dagtagWaiters.push(this);
@@ -336,6 +337,19 @@ export function dagtagReached(waiters: PeerRead[], dagtag: number): void {
     if (read.awaitedDagtag <= dagtag) read.begin();
     else waiters.push(read);
   }
+}
+
+const getsWrites = (disk: DiskState): boolean =>
+  disk === DiskState.UpToDate || disk === DiskState.Inconsistent;
+
+/** A disk that gets no writes any more will never reach the position that its reads wait for. */
+export function stopWaitingForWrites({ device, new: { disk } }: DeviceChange): void {
+  if (getsWrites(disk)) return;
+  for (const { io } of device.resource.connections)
+    for (const read of io.dagtagWaiters.splice(0)) {
+      if (read.peerDevice.device === device) read.begin();
+      else io.dagtagWaiters.push(read);
+    }
 }
 
 /** Ends the waiting reads of a lost connection. */

@@ -172,20 +172,23 @@ class ResyncWrite extends ResyncInterval {
     this.device.io.intervals.insert(this);
     this.retryAfterConflict();
   }
-  retryAfterConflict(): void {
+  /** Not for another node's write that waits itself, perhaps for the acknowledgement of this reply. */
+  private mustWait(): boolean {
     const { intervals } = this.device.io;
+    let waits = intervals.mustWait(this, IntervalKind.ResyncWrite | IntervalKind.ResyncRead);
+    intervals.forEach(this.sector, this.sectors, ACTIVE_WRITES, (write) => {
+      // Writes that the source sent earlier are older than this data. Those of other nodes are newer, or included in it.
+      const isOfSource = 'peerDevice' in write && write.peerDevice === this.source;
+      if (!isOfSource && 'isWaiting' in write && write.isWaiting === true) return;
+      if (!isOfSource) this.overwritten.push({ sector: write.sector, sectors: write.sectors });
+      waits ||= write.serial < this.serial;
+    });
+    return waits;
+  }
+  retryAfterConflict(): void {
     const { sector, sectors } = this;
     if (this.life !== this.source.connection.io.life) return this.finish(true, false);
-    const kinds = ACTIVE_WRITES | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
-    if (intervals.mustWait(this, kinds)) {
-      // Other nodes' writes are newer than this data, or included in it; writes that the source sent earlier are older.
-      intervals.forEach(sector, sectors, ACTIVE_WRITES, (write) => {
-        if (!('peerDevice' in write) || write.peerDevice !== this.source)
-          this.request.overwritten.push({ sector: write.sector, sectors: write.sectors });
-      });
-      this.device.io.conflicts.push(this);
-      return;
-    }
+    if (this.mustWait()) return void this.device.io.conflicts.push(this);
     // The disk was detached while the data were in transit, or waited for a write.
     if (this.backing.closed) return this.finish(false, false);
     this.intervalKind = IntervalKind.ResyncWriteOnDisk;

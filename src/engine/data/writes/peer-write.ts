@@ -8,7 +8,7 @@ import { DP } from '../../../wire/packets';
 import { type ExtentWaiter } from '../../disk/activity-log';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledCopy } from '../../disk/buffer-pool';
-import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
+import { APP_WRITES, type Interval, IntervalKind, RESYNC_ON_DISK } from '../../model/interval-set';
 import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { NO_DATA, type WriteOperation } from '../../model/write-request';
@@ -61,7 +61,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   /** Position in the stream of the connection's node. */
   dagtag = 0;
   holdsExtents = false;
-  private stage: 'under-way' | 'written' | 'failed' = 'under-way';
+  private stage: 'waiting' | 'on-disk' | 'written' | 'failed' = 'waiting';
   /** Node ids (bits) whose out-of-sync bits for this write were already set when we began to resync them. */
   private bitsSetFor = 0;
   private readonly flags: number;
@@ -102,11 +102,15 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     return (this.flags & DP.DISCARD) !== 0;
   }
   get finished(): boolean {
-    return this.stage !== 'under-way';
+    return this.stage === 'written' || this.stage === 'failed';
+  }
+  get isWaiting(): boolean {
+    return this.stage === 'waiting';
   }
 
   start(): void {
     const { io } = this.peerDevice.connection;
+    if (io.unacked.first() === this) io.releasedUpTo = 0;
     io.beginDiskIo();
     takeBuffer(this.peerDevice.connection, this.data.length);
     this.peerDevice.io.countUnacked(1);
@@ -150,7 +154,10 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   retryAfterConflict(): void {
     const { device } = this.peerDevice;
     if (!this.alive) return this.cancel();
-    if (device.io.intervals.mustWait(this, CONFLICTING)) return void device.io.conflicts.push(this);
+    const { intervals, conflicts } = device.io;
+    if (intervals.mustWait(this, CONFLICTING) || intervals.find(this.sector, this.sectors, RESYNC_ON_DISK))
+      return void conflicts.push(this);
+    this.stage = 'on-disk';
     noteOverwritten(device, this, this.peerDevice);
     this.rememberForDisklessSender();
     device.io.countWritten(this.sectors);
@@ -297,8 +304,7 @@ function tellSyncTarget(write: PeerWrite, nodeId: number): void {
 
 /** We will never learn which other nodes have the write: every slot but the lost Primary's is set (engine.md 6.1 step 8). */
 export function abandonPeerWrite(write: PeerWrite): void {
-  if (!write.holdsExtents) return;
-  write.applyPeerAck(0);
+  releaseEarly(write);
   for (const other of write.peerDevice.device.peerDevices)
     if (other !== write.peerDevice) noteWritesInDoubt(other);
 }
@@ -316,6 +322,11 @@ export function setUnackedBits(connection: Connection): void {
 
 /** The activity log is full of writes that await their peer ack: sets the bits of the finished ones and releases their extents. */
 export function releaseWrittenExtents(connection: Connection): void {
-  for (const write of connection.io.unacked.all())
-    if (write.finished && write.holdsExtents) write.applyPeerAck(0);
+  for (const write of connection.io.unacked.all()) if (write.finished) releaseEarly(write);
+}
+function releaseEarly(write: PeerWrite): void {
+  if (!write.holdsExtents) return;
+  const { io } = write.peerDevice.connection;
+  io.releasedUpTo = Math.max(io.releasedUpTo, write.dagtag);
+  write.applyPeerAck(0);
 }

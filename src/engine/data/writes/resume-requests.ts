@@ -7,6 +7,7 @@ import { ReadRequest } from '../../model/read-request';
 import { Fifo } from '../../model/request-lists';
 import { type LinkChange, type StateChange } from '../../model/state-change';
 import { noteHandshakeUuid } from '../../uuid/resync-uuids';
+import { stopWaitingForWrites } from '../reads/peer-read';
 import { forgetReadLease } from '../reads/read-lease';
 import { startRead } from '../reads/read-request';
 import { resendRetained, startWrite } from './admit-write';
@@ -27,6 +28,7 @@ export function stateCommitted(change: StateChange): void {
   const { Off, WFBitMapT } = ReplicationState;
   for (const { device } of change.devices) forgetReadLease(device);
   change.devices.forEach(followOwnCache);
+  change.devices.forEach(stopWaitingForWrites);
   if (isSuspended(change, 'old')) for (const link of change.links) settleRetainedWrites(change, link);
   if (change.resource.devices.filter(reviewHeldForUuid).length > 0) restartAllWrites(change.resource);
   reviewRetainedWrites(change.resource);
