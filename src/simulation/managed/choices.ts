@@ -14,7 +14,7 @@ const FAULTS = ['kill', 'power-off', 'fail', 'pull', 'unplug', 'isolate', 'break
   'reset',
   'half-reset',
 );
-const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw'];
+const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw', 'busy', 'start-service'];
 
 export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
 export const isRepair = ({ verb }: Step): boolean => REPAIRS.includes(verb);
@@ -65,6 +65,8 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
     ...stepsFor('up', nodes, ({ alive, absence }) => !alive && absence !== 'removed'),
     ...stepsFor('attach', nodes, ({ absence }) => absence === 'detached'),
     ...stepsFor('add', nodes, canBeAdded),
+    ...(cluster.manager.isStopped ? [stepOf('start-service')] : []),
+    ...(cluster.isIdle ? [stepOf('busy')] : []),
   ];
 }
 

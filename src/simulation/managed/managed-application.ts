@@ -145,6 +145,7 @@ export class ManagedApplication implements Requests {
   // --- its requests
 
   work(cause: 'step' | 'status'): void {
+    if (this.node.cluster.isIdle) return;
     if (this.isRunning) this.session.workload.work(cause);
   }
 

@@ -51,6 +51,8 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   requestCount = 0;
   failedRequests = 0;
   completedWrites = 0;
+  /** The application reads, and begins no writes. */
+  isIdle = false;
   private readonly upToDate = new Set<ManagedNode>();
   private readonly hashes: number[] = [];
 

@@ -103,6 +103,10 @@ export const managedSteps: Steps<ManagedCluster> = {
     const end = world.now() + patience;
     while (!nodes.some(({ application }) => application.hasUnflushed) && world.step(end));
   },
+  idle: ({ cluster }) => void (cluster.isIdle = true),
+  busy: ({ cluster }) => void (cluster.isIdle = false),
+  'stop-service': ({ cluster }) => cluster.manager.setStopped(true),
+  'start-service': ({ cluster }) => cluster.manager.setStopped(false),
   'expect-no-errors': ({ cluster: { failedRequests } }) => {
     if (failedRequests > 0) throw new Violation(`expected no I/O error, found ${failedRequests}`);
   },

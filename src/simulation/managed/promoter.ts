@@ -27,6 +27,8 @@ function mayPromote({ device, layout }: ManagedNode): boolean {
 export class Promoter {
   /** False while an operator has taken over. */
   isOn = false;
+  /** The service is to run nowhere. */
+  isStopped = false;
   /** Lives of a daemon for which a look is scheduled. */
   private readonly due = new Set<object>();
 
@@ -44,6 +46,10 @@ export class Promoter {
       else this.act(node);
     });
   }
+  setStopped(isStopped: boolean): void {
+    this.isStopped = isStopped;
+    for (const node of this.cluster.nodes) this.lookAt(node);
+  }
   /** The first Primary is preferred, then nodes with a disk. */
   private delayOf({ index, layout }: ManagedNode): number {
     const { firstPrimary, nodes } = this.cluster.layout;
@@ -52,8 +58,10 @@ export class Promoter {
   private act(node: ManagedNode): void {
     const { application } = node;
     if (node.isPrimary || application.isOpen) {
-      if (application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
-    } else if (this.waitsForPeers(node) || this.waitsForRestart(node)) this.lookAt(node, 10 * TURN);
+      if (this.isStopped) this.cluster.availability.release(node);
+      if (this.isStopped || application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
+    } else if (this.isStopped) return;
+    else if (this.waitsForPeers(node) || this.waitsForRestart(node)) this.lookAt(node, 10 * TURN);
     else if (mayPromote(node) && !this.cluster.fenceAgent.bans.has(node)) this.promote(node);
   }
   /** Without quorum a node that has booted waits for its peers first, as `drbdadm wait-connect` with a timeout does. */

@@ -55,6 +55,8 @@ class Drawing {
   /** How often a step does not wait for the cluster to settle. */
   private readonly hurry: number;
   private readonly faults: readonly string[];
+  /** How often the application stops writing, or the service is stopped, before a step. */
+  private readonly calm: number;
 
   constructor(
     private readonly cluster: ManagedCluster,
@@ -64,6 +66,7 @@ class Drawing {
     const [link, disk] = [random.pick([0, 2, 10, 80]), random.pick([0, 2, 10, 100])];
     this.speeds = { link, disk, share: random.pick([0.2, 0.5, 1]) };
     this.hurry = random.pick([0.5, 0.85, 1]);
+    this.calm = random.pick([0, 0, 0.1, 0.4]);
     const some = FAULTS.filter(() => random.chance(0.35));
     this.faults = some.length > 0 ? some : FAULTS;
   }
@@ -73,6 +76,8 @@ class Drawing {
     for (const node of cluster.nodes) this.drawSpeeds(node, node.peers);
     if (random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
     for (let left = 10 * (faults + operations + 4); left > 0; left--) {
+      if (faults + operations > 0 && random.chance(this.calm))
+        this.step(random.pick(['idle', 'idle', 'stop-service']));
       const repairs = possibleRepairs(cluster);
       const hanging = cluster.nodes.find((node) => node.disk.medium.hanging && node.diskIsUpToDate);
       // What an operator does who does not wait for `disk-timeout`.
