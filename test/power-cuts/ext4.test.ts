@@ -20,7 +20,7 @@ const boot = areInstalled('dmsetup', 'mkfs.ext4', 'e2fsck', 'debugfs', 'xz')
   ? imageIfPossible(() => stockImage('6.12', [...MODULES, 'dm_log_writes']))
   : undefined;
 const it = boot === undefined ? test.skip : test;
-jest.setTimeout(PATIENCE);
+jest.setTimeout(3 * PATIENCE);
 
 const [SIZE, DATA_SIZE] = [16 * 2 ** 20, 15 * 2 ** 20];
 const ROUNDS = 12;
@@ -43,7 +43,7 @@ afterAll(() => fs.rmSync(folder, { recursive: true }));
 let logs: readonly (readonly Entry[])[] = [];
 
 async function record(image: BootImage): Promise<void> {
-  const pair = await LvmPair.boot(image);
+  const pair = await LvmPair.boot(image, { countsInstructions: true });
   try {
     await pair.configure(twoHosts((host) => [`/dev/mapper/${host}`]));
     await pair.run(`for both in alpha:vda beta:vdb; do

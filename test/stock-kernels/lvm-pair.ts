@@ -92,11 +92,11 @@ export class LvmPair {
   ) {}
 
   /** The disks are full of the letter X, as if deleted volumes had been there. */
-  static async boot(image: BootImage): Promise<LvmPair> {
+  static async boot(image: BootImage, { countsInstructions = false } = {}): Promise<LvmPair> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-lvm-'));
     const disks = HOSTS.map((host) => path.join(folder, host));
     for (const disk of disks) fs.writeFileSync(disk, Buffer.alloc(160 * 2 ** 20, 'X'));
-    const hardware = { name: 'guest', disks, forwards: [], hostFiles: true };
+    const hardware = { name: 'guest', disks, forwards: [], hostFiles: true, countsInstructions };
     return new LvmPair(await Machine.boot(image, hardware), folder, disks);
   }
 

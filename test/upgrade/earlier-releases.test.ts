@@ -10,6 +10,7 @@ import { deviceSocket } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { Cluster } from '../e2e/cluster';
 import { bin, DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
+import { buildRelease } from '../earlier-release';
 import { RecordWriter } from '../soak/mounted/record-writer';
 import { until } from '../until';
 
@@ -17,6 +18,8 @@ import { until } from '../until';
 const WITH_BACKUPS = 'b190ca9c';
 const RELOADABLE = ['80f28fd7', WITH_BACKUPS] as const;
 const RELEASES = ['a339d68', 'eb1cb5c', ...RELOADABLE];
+/** As a daemon of this build names itself in its log. */
+const PRESENT = fs.readFileSync(`${bin}/../dist/.built`, 'utf8');
 const IN_SYNC = 'lab wait --for replication=Established --for alpha.disk=UpToDate --for beta.disk=UpToDate';
 const onMachine = testWith('upgrades', ['git', 'qemu-io', 'mkfs.ext4', 'e2fsck'], oldKernel());
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-former-'));
@@ -27,9 +30,12 @@ afterAll(() => fs.rmSync(folder, { recursive: true }));
 jest.setTimeout(900_000);
 
 async function programsOf(release: string): Promise<string> {
-  const build = 'mkdir $2; cd $2; git -C "$1/.." archive $2 | tar -x; npm run -s build';
-  if (!fs.existsSync(path.join(folder, release))) await inFolder(build, bin, release);
-  return path.join(folder, release, 'bin');
+  const tree = path.join(folder, release);
+  if (!fs.existsSync(tree)) {
+    fs.mkdirSync(tree);
+    await buildRelease(release, tree);
+  }
+  return path.join(tree, 'bin');
 }
 
 onMachine.each(RELEASES)('the disks of %s come up, and the resync that it owed is made', async (release) => {
@@ -47,8 +53,7 @@ onMachine.each(RELEASES)('the disks of %s come up, and the resync that it owed i
         await cluster.run(host, ...former, ...command.split(' '));
     for (const command of ['wait-connect r0', 'new-current-uuid --clear-bitmap r0/0', 'primary r0'])
       await cluster.run(0, ...former, ...command.split(' '));
-    for (const host of [0, 1])
-      expect(fs.readFileSync(`/proc/${cluster.daemon(host)}/cmdline`, 'utf8')).toContain(release);
+    expect(cluster.logs(1000)).not.toContain(PRESENT);
     await io(0, 'write -P 1 0 8M', 'flush');
     await cluster.run(1, ...former, 'down', 'r0');
     await io(0, 'write -P 2 4M 64k', 'flush');
@@ -56,6 +61,7 @@ onMachine.each(RELEASES)('the disks of %s come up, and the resync that it owed i
     await cluster.kill(0, 1);
     for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'up', 'r0');
     await cluster.untilDisks(1, 'UpToDate/UpToDate');
+    expect(cluster.logs(1000)).toContain(PRESENT);
     await cluster.run(0, 'drbdadm', 'down', 'r0');
     await cluster.run(1, 'drbdadm', 'primary', 'r0');
     await io(1, 'read -P 1 0 4M', 'read -P 2 4M 64k', 'read -P 1 4160k 4032k');
