@@ -137,6 +137,8 @@ function afterNegotiation(handle: VolumeHandler): VolumeHandler {
     const { device, connection, resource } = peerDevice;
     const { link } = connection;
     if (device.now.disk !== DiskState.Negotiating) return handle(peerDevice, reader);
+    // It was meant for the disk that we had before, and the answer to this attach is behind it.
+    if (peerDevice.session.attachAnswer === 'awaited') return 'ok';
     const { generation } = link;
     link.pauseData();
     whenStateChanges(resource, () => {

@@ -6,7 +6,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { sameUuid } from '../model/lineage';
-import { outOfSyncBits } from '../model/meta-data';
+import { outOfSyncBits, superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
@@ -20,6 +20,7 @@ export function raiseNewestData(device: Device): void {
 function hasNewestData(device: Device): boolean {
   const { now, resource, peerDevices, known } = device;
   if (now.disk !== DiskState.Outdated || !resource.usesQuorum || !peerDevices.every(agrees)) return false;
+  if (hasUnconfiguredDisk(device)) return false;
   // A blank disk may have replaced the only one with newer data. Then only the UUID that a diskless Primary remembers is evidence.
   const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
   if (resource.now.role === Role.Primary)
@@ -31,11 +32,19 @@ function hasNewestData(device: Device): boolean {
   const hasSeenIt = [known.lastDiskUuid, known.followedUuid].some((uuid) =>
     sameUuid(uuid, currentUuidOf(device)),
   );
-  if (!hasFilledDisk && hasSeenIt) return true;
+  const isExposed = peerDevices.some((peer) => !wantsBitmap(peer) && hasOurUuid(peer));
+  if (!hasFilledDisk && (hasSeenIt || isExposed)) return true;
   return peerDevices.some(
     (peer) => hasLeftAsPrimary(peer) && (!hasFilledDisk || (!wantsBitmap(peer) && hasOurUuid(peer))),
   );
 }
+
+/** As in the middle of `up` and `down`. */
+const hasUnconfiguredDisk = (device: Device): boolean =>
+  superblockOf(device).peers.some(
+    ({ bitmapIndex }, node) =>
+      bitmapIndex >= 0 && node !== device.resource.nodeId && device.peerDeviceOf(node) === undefined,
+  );
 
 const hasLeftAsPrimary = ({ connection }: PeerDevice): boolean => connection.lastPeerRole === Role.Primary;
 

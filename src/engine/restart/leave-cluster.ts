@@ -8,7 +8,7 @@ import { DiskBatch } from '../disk/disk-batch';
 import { isDetached } from '../facts/data-trust';
 import { votesNeeded } from '../../options/quorum-setting';
 import { type Host } from '../host';
-import { type Connection, type Resource, wantsBitmap } from '../model/objects';
+import { type Connection, type Device, type Resource, wantsBitmap } from '../model/objects';
 import { noteWhyPrimary } from '../roles/set-role';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { awaitLeftPeers } from './await-peer';
@@ -16,6 +16,10 @@ import { isInUse, recordOf, type ResourceRecord } from './resource-record';
 import { connectSteps, refusalText, requestStep, runSteps } from './set-up';
 import { forgetLeftOut } from '../twopc/keep-votes';
 import { hasNode } from '../node-mask';
+import { needsUuidBeforePeerLeaves } from '../facts/left-in-order';
+import { servesData } from '../facts/node-data';
+import { hasYetToConfirmUuid } from '../facts/unflushed-writes';
+import { createNeededUuid } from '../uuid/create-needed-uuid';
 
 /** Milliseconds between two checks whether the peers have all writes. */
 const LOOK = 5;
@@ -81,7 +85,7 @@ function watchDisks({ devices }: Resource): () => string | undefined {
 }
 
 /**
- * Checks, without changing any state, that leaving would be quick: the disks respond, and the peers have all writes. `done` gets the
+ * Checks that leaving would be quick: the disks respond, and the peers have all writes. `done` gets the
  * obstacle that remains after `patience` milliseconds, if any. The caller holds back new requests.
  */
 export function drain(
@@ -99,12 +103,19 @@ export function drain(
   const look = (): void => {
     startNewEpoch(resource);
     flushPeerAck(resource);
-    if (isFlushed && resource.io.logHead === undefined) done(lostDisk());
+    for (const device of resource.devices.filter(needsUuidBeforePeerLeaves)) createNeededUuid(device);
+    if (isFlushed && resource.io.logHead === undefined && !resource.devices.some(awaitsUuid))
+      done(lostDisk());
     else if (ports.scheduler.now() < deadline) ports.scheduler.after(LOOK, { onTimer: look });
     else done(isFlushed ? 'a peer has not received all writes yet' : 'its disk does not answer');
   };
   look();
 }
+
+/** The record names the UUID that the peers are left with. */
+const awaitsUuid = (device: Device): boolean =>
+  needsUuidBeforePeerLeaves(device) ||
+  device.peerDevices.some((peer) => servesData(peer) && hasYetToConfirmUuid(peer));
 
 /** A Primary comes first: it refuses the disconnect of a node that it needs for quorum, and then nothing has changed. */
 const inOrderOfLeaving = ({ connections }: Resource): Connection[] =>

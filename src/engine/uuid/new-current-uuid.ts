@@ -1,5 +1,5 @@
 /** A new current UUID (engine.md 4.4): created when this node keeps writing without some node that has the present one. */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { copySuperblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { weakNodes } from '../facts/derived';
@@ -147,7 +147,7 @@ function announceNewCurrent(device: Device, forced: boolean): void {
 function newCurrentWithoutDisk(device: Device): boolean {
   const { resource } = device;
   const { actions, ports } = resource.host;
-  if (!device.peerDevices.some(servesData)) return false;
+  if (resource.now.role !== Role.Primary || !device.peerDevices.some(servesData)) return false;
   if (!needsNewCurrentUuid(device)) return true;
   startNewEpoch(resource);
   for (const uuid of takeUuidsToAnnounce(device)) tellOfCurrent(device, uuid);

@@ -105,7 +105,8 @@ function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: Peer
     (link) => link.old.peerRole === Role.Unknown && link.new.peerRole !== Role.Unknown,
   );
   return (
-    (joins || change.old.role !== Role.Primary) && hasNode(change.resource.members, peerDevice.peerNodeId)
+    (joins || change.old.role !== Role.Primary) &&
+    hasNode(change.resource.members | change.resource.reachedByOthers, peerDevice.peerNodeId)
   );
 }
 

@@ -216,6 +216,27 @@ test.each([
     'unplug a b; power-off c; power-off a,; power-off b,; power-off d; fail b; up b; up c',
   ],
   ['three-disks-client-linstor', 'isolate b d; fail c; power-off a; cut b d; heal b c; heal b d'],
+  [
+    'two-disks-client-linstor',
+    'lag a b 0.72 data,; lag a c 0.79 data,; lag b c 9.5 data,; jitter b c 0.55,; lag c a 1,; jitter c a 1.2,; wait, 0.24 ms; idle; freeze b, until disk-operation 4; wait, 390 ms; reload c, until a: disk(; busy; hold a c',
+  ],
+  [
+    'two-disks-client-io-error',
+    'luck 65826; load seed=745 writers=4 burst=0 later=6 think=100 eager=1 flushes=0.15 fua=0.1 zeros=0 reads=0.4 overlaps=0 blocks=32 sectors=40 scatter=0 scattered=1; adjust c; power-off a, 1.5 ms; idle; write,; power-off c; up c; stop-service, until packet 9; fail b writes 0.1; start-service; reload c, until change 13; power-off b',
+  ],
+  [
+    'tiebreaker',
+    'load seed=821 writers=4 burst=40 later=2 think=0 eager=0 flushes=0.15 fua=0 zeros=0 reads=0 overlaps=0 blocks=32 sectors=0 scatter=0 scattered=1; lag a b 14 data,; jitter a b 4.1,; lag b c 11,; lag c b 12,; wait, 3.1 ms; fail a reads,; fail b reads, until change 13; mend b,; wait, until b: -> Outdated; wait, 6.1 ms; mend a,; reload c, until change 9; cut a b, until packet 2; heal a b,; lag b a 73 data,; idle, until a: -> UpToDate; replace a, until change 4',
+  ],
+  ['tiebreaker-io-error', 'down b, until change 2; unplug c a'],
+  [
+    'tiebreaker-linstor',
+    'luck 56588; lag a b 35,; lag a c 4.4 data,; lag b c 56,; kill a, 14000 ms; reload c, until packet 26; up a, 520 ms; pull b, until packet 35; down b, until change 8; hold a c, until change 3; up b, until change 1; wait, 160 ms; mend b,',
+  ],
+  [
+    'two-disks-client',
+    'stop-service, 0.18 ms; hold a c, 0.14 ms; write,; idle, until packet 31; wait, 4.6 ms; down a, until c: disk(; wait, 0.84 ms; idle, 0.16 ms; idle, until change 1; wait, 0.015 ms; start-service, 0.52 ms; busy, 62 ms; write,; idle, until c: Resync done; wait, 0.1 ms; busy, until change 3; wait, 0.17 ms; stop-service, until change 3; wait, 0.085 ms; down c, until packet 11',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
