@@ -97,7 +97,9 @@ export function sendDataPacket(
   );
   connection.link.sendDataBytes(encoded(end));
   if (digest) connection.link.sendDataBytes(digest);
-  connection.link.sendSharedData(data);
+  // Under protocol A a write can complete at once, and the application then reuses its buffer.
+  if (name === 'P_DATA' && connection.options.protocol === 'A') connection.link.sendDataBytes(data);
+  else connection.link.sendSharedData(data);
   peerDevice.io.countSent(data.length / 512);
 }
 
