@@ -58,7 +58,7 @@ export function saveLastKnown(tool: Tool, bytes: number, deviceUuid: bigint): vo
   try {
     fs.mkdirSync(path.dirname(name), { recursive: true });
     // Renamed into place: a reader never sees half of it.
-    fs.writeFileSync(`${name}.tmp`, text, 'latin1');
+    fs.writeFileSync(`${name}.tmp`, text, { encoding: 'latin1', flush: true });
     fs.renameSync(`${name}.tmp`, name);
   } catch (error) {
     tool.io.stderr(`lk_bdev_save(${shownPath(tool)}) failed: ${errorText(error)}\n`);

@@ -16,5 +16,6 @@ export function rememberDisk(file: string, bytes: number, disk: string): void {
   // drbdmeta may have added lines of its own: an unchanged entry is left alone.
   if (fs.existsSync(file) && fs.readFileSync(file, 'utf8').startsWith(line)) return;
   fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
-  fs.writeFileSync(file, line, { mode: 0o600 });
+  fs.writeFileSync(`${file}.new`, line, { mode: 0o600, flush: true });
+  fs.renameSync(`${file}.new`, file);
 }

@@ -11,7 +11,7 @@ import { CommitPattern } from './commit-pattern';
 import { type CallWaiter, type DiskCalls } from './disk-calls';
 import { OpenedDisk, type OpenedFile } from './opened-disk';
 import { SharedFlushes } from './shared-flushes';
-import { PAGE, Transfer, type TransferOwner } from './transfer';
+import { Transfer, type TransferOwner } from './transfer';
 import { TransferQueue } from './transfer-queue';
 
 /** Milliseconds that a write stays in the page cache at most, and so until its error is known. */
@@ -49,12 +49,9 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
     if (!this.beginRange('write', offset, from.length, waiter)) return;
-    // Else the error of a page that cannot be read would look like that of a write-back.
-    const hasDurableWrites =
-      this.file.geometry.hasDurableWrites &&
-      (this.isDirect || (offset % PAGE === 0 && from.length % PAGE === 0));
-    const isDurable =
-      hasDurableWrites && (fua || (this.commits.onWrite() && this.isDirect && !this.flushes.isNeeded));
+    // Through the page cache a durable write could use up a write-back error, and a flush beside it would succeed.
+    const hasDurableWrites = this.file.geometry.hasDurableWrites && this.isDirect;
+    const isDurable = hasDurableWrites && (fua || (this.commits.onWrite() && !this.flushes.isNeeded));
     const then = fua && !isDurable ? this.flushingFor(waiter) : waiter;
     this.transfers.add(new Transfer(this, 'write', offset, from, isDurable, this.alignment, then));
   }
@@ -73,8 +70,6 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
     const { kind, fua } = transfer;
     this.transfers.ended(transfer);
     if (kind === 'write' && !fua) this.changed();
-    // Such a write also reports, and so uses up, the errors of earlier ones.
-    if (fua) this.noteFlushError(error);
     this.complete(kind, transfer.offset, error || this.lostWrites, transfer.waiter);
   }
 

@@ -8,7 +8,7 @@ import { type AlignedMemory } from '../../system/memory';
 import { giveBackAligned, takeAligned } from './aligned-pool';
 import { type CallWaiter, type DiskCalls } from './disk-calls';
 
-export const PAGE = 4096;
+const PAGE = 4096;
 /** What btrfs, a drive and dm-integrity say of a bad block. */
 const UNREADABLE: readonly ErrnoCode[] = [Errno.EIO, Errno.ENODATA, os.constants.errno.EILSEQ];
 

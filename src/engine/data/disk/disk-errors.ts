@@ -16,7 +16,7 @@ function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
   };
 }
 
-/** `data`: a read or write of data, after which the policy pass_on keeps the disk; meta-data errors always detach. */
+/** `data`: the policy pass_on keeps the disk. Errors of meta-data, flushes and FUA writes, which may hold a flush, always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
   const policy = device.diskOptions?.onIoError ?? 'detach';
   if (device.now.disk <= DiskState.Failed) return;

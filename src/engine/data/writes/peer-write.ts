@@ -180,7 +180,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
 
   onDiskDone(error: ErrnoCode): void {
     const failed = error !== 0 || this.backing.aborted;
-    if (failed) handleDiskError(this.peerDevice.device, 'drbd_endio_write_sec_final', 'data');
+    if (failed)
+      handleDiskError(this.peerDevice.device, 'drbd_endio_write_sec_final', this.fua ? 'meta-data' : 'data');
     this.finish(failed ? error || Errno.EIO : 0);
   }
   private get alive(): boolean {

@@ -129,7 +129,7 @@ export function localDone(request: WriteRequest, error: ErrnoCode): void {
   if (!request.localOk) {
     device.io.countLostWrite();
     backing?.setInAllSlots(request.sector, request.sectors);
-    handleDiskError(device, 'drbd_request_endio', 'data');
+    handleDiskError(device, 'drbd_request_endio', request.fua ? 'meta-data' : 'data');
   }
   backing?.release();
   settleLocally(request);
