@@ -3,9 +3,9 @@ import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { changeWord } from '../model/change-words';
-import { type Connection } from '../model/objects';
+import { type Connection, type Device } from '../model/objects';
 import { arePrimariesIncapable, type ChangeDone } from '../model/twopc-state';
-import { whenStateOrAfter } from '../model/waiters';
+import { wakeStateWaiters, whenStateOrAfter } from '../model/waiters';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
@@ -14,7 +14,6 @@ import { noteLeftOut } from '../twopc/keep-votes';
 import { isConnected } from '../facts/derived';
 import { needsUuidBeforePeerLeaves } from '../facts/left-in-order';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
-import { whenAll } from '../when-all';
 
 export interface DisconnectOptions {
   readonly force: boolean;
@@ -26,6 +25,8 @@ export interface DisconnectOptions {
 const STAND_ALONE_PATIENCE = 1000;
 /** The same for `del-peer`, which cannot delete the connection before it is StandAlone. */
 const DELETION_PATIENCE = 60_000;
+/** Milliseconds that a Primary waits for the UUID that it has to leave the peer with. */
+const UUID_PATIENCE = 10_000;
 const MAX_ROUNDS = 16;
 
 export function disconnect(connection: Connection, options: DisconnectOptions, done: ChangeDone): void {
@@ -36,8 +37,19 @@ export function disconnect(connection: Connection, options: DisconnectOptions, d
     finish(connection, options, code, [], done);
     return;
   }
-  const inNeed = isConnected(connection) ? connection.resource.devices.filter(needsUuidBeforePeerLeaves) : [];
-  whenAll(inNeed, createNeededUuid, () => tryDisconnect(connection, options, 0, done));
+  const { resource } = connection;
+  const inNeed = (): Device[] =>
+    isConnected(connection) ? resource.devices.filter(needsUuidBeforePeerLeaves) : [];
+  for (const device of inNeed()) createNeededUuid(device, () => wakeStateWaiters(resource));
+  whenStateOrAfter(
+    resource,
+    UUID_PATIENCE,
+    () => inNeed().length === 0,
+    () => {
+      if (inNeed().length === 0) tryDisconnect(connection, options, 0, done);
+      else done(StateCode.InTransientState, ['The new current UUID is not stored yet: does the disk hang?']);
+    },
+  );
 }
 
 function setDisconnecting(connection: Connection, tag: string): number {

@@ -58,7 +58,7 @@ const CHANGES_INPUTS: ReadonlySet<ControlRequest['command']> = new Set([
 const storing =
   <R>(handle: (device: Device, request: R, answer: Answer) => void): typeof handle =>
   (device, request, answer) =>
-    afterAttach(device, () => handle(device, request, whenStored([device], answer)));
+    afterAttach(device, answer, () => handle(device, request, whenStored([device], answer)));
 
 function dispatch(host: HostState, request: ControlRequest, answer: Answer): void {
   switch (request.command) {

@@ -117,26 +117,32 @@ export function invalidate(device: Device, request: Invalidate, answer: Answer):
   const wanted = request.syncFromPeerNodeId ?? -1;
   const candidates = device.peerDevices.filter(({ peerNodeId }) => wanted < 0 || peerNodeId === wanted);
   const resetBitmap = request.resetBitmap !== false;
-  const tryNext = (refusal: number): void => {
+  const tryNext = (): void => {
     const peerDevice = candidates.pop();
-    if (peerDevice === undefined) return invalidateAlone(device, refusal, answer);
+    if (peerDevice === undefined) return invalidateAlone(device, answer);
     const repl = resetBitmap ? ReplicationState.StartingSyncT : ReplicationState.WFBitMapT;
     agreeOnResync(peerDevice, repl, 'invalidate', (code, infoTexts) => {
       if (isSuccess(code) && !resetBitmap) resyncDifferingBlocks(peerDevice);
-      if (code === StateCode.NeedConnection) tryNext(refusal);
-      else if (code === StateCode.NoRemoteDisk) tryNext(code);
+      if (code === StateCode.NeedConnection || code === StateCode.NoRemoteDisk) tryNext();
       else answer(refuse(code, ...infoTexts));
     });
   };
-  tryNext(StateCode.NeedConnection);
+  tryNext();
 }
 /** Not beside a connected peer, which would have no say: this may be a diskless Primary's only disk. */
-function invalidateAlone(device: Device, refusal: number, answer: Answer): void {
+function invalidateAlone(device: Device, answer: Answer): void {
   const { resource } = device;
-  if (resource.connections.some(isConnected)) return answer(refuse(refusal));
+  if (resource.connections.some(isConnected))
+    return answer(
+      refuse(
+        StateCode.NoUpToDateDisk,
+        'No connected peer can be the source. Connect one with a disk, or disconnect from all.',
+      ),
+    );
   const code = changeState(resource, { tag: 'invalidate', verbose: true }, () => {
     device.next.disk = DiskState.Inconsistent;
   });
-  if (isSuccess(code)) setAllSlots(device);
-  afterDeferred(resource, () => answer(refuse(code)));
+  if (!isSuccess(code)) return afterDeferred(resource, () => answer(refuse(code)));
+  setAllSlots(device);
+  answer(refuse(StateCode.Success));
 }

@@ -12,13 +12,13 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { peerDeviceOptions } from '../apply-options';
 import { trySuspendActivityLog } from '../data/disk/attach-disk';
 import { setVerifyRange } from '../data/verify/verify-run';
-import { isPausedSync } from '../facts/derived';
+import { isConnected, isPausedSync } from '../facts/derived';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeWord } from '../model/change-words';
 import { lookUpBitmapSlot } from '../model/device-disk';
 import { setSlot } from '../model/meta-data';
 import { logLine } from '../model/object-log';
-import { type PeerDevice } from '../model/objects';
+import { type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES } from '../node-mask';
 import { type PeerDeviceOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
@@ -83,6 +83,9 @@ const invalid = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, in
 export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemote, answer: Answer): void {
   const { resource, device } = peerDevice;
   if (device.backing === undefined) return answer(refuse(ErrorCode.NoDisk));
+  // drbdadm asks for every peer in turn, and stops at the first refusal.
+  if (!wantsBitmap(peerDevice) && isConnected(peerDevice.connection))
+    return answer(refuse(StateCode.NothingToDo));
   const repl = request.resetBitmap === false ? ReplicationState.WFBitMapS : ReplicationState.StartingSyncS;
   agreeOnResync(peerDevice, repl, 'invalidate-remote', (code, infoTexts) => {
     if (isSuccess(code) && request.resetBitmap === false) resyncDifferingBlocks(peerDevice);
@@ -96,7 +99,7 @@ export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemo
       if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
       trySuspendActivityLog(device);
     }
-    whenStored([device], answer)(refuse(alone));
+    whenStored([device], answer)(refuse(isSuccess(alone) ? StateCode.Success : alone));
   });
 }
 

@@ -1,9 +1,9 @@
 /** Commands that change meta-data. Their exit code says that the change outlasts a power cut. */
-import { ErrorCode, isSuccess } from '../../control/contract/codes';
+import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
 import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
 import { type Device } from '../model/objects';
-import { whenState } from '../model/waiters';
+import { whenStateOrAfter } from '../model/waiters';
 import { afterDeferred } from '../state/transaction';
 import { whenAll } from '../when-all';
 import { type Answer, refuse } from './answer';
@@ -13,7 +13,8 @@ export const NOT_STORED = refuse(ErrorCode.MetaIo);
 const hasDisk = ({ now }: Device): boolean => now.disk >= DiskState.Negotiating;
 
 /** A new size is put into the superblock only when the bitmap is written, and only writing the superblock flushes the bitmap. */
-function storeMetadata(device: Device, done: (isStored: boolean) => void): void {
+function storeMetadata(device: Device, isUnchanged: boolean, done: (isStored: boolean) => void): void {
+  if (isUnchanged) return syncMetadata(device, (error) => done(error === 0));
   writeBitmap(device, (error) => {
     if (error !== 0 || !hasDisk(device)) return done(false);
     markDirty(device);
@@ -28,7 +29,7 @@ export function whenStored(devices: readonly Device[], answer: Answer): Answer {
     if (!isSuccess(reply.code)) return answer(reply);
     let hasFailed = false;
     const store = (device: Device, ended: () => void): void =>
-      storeMetadata(device, (isStored) => {
+      storeMetadata(device, reply.code === StateCode.NothingToDo, (isStored) => {
         hasFailed ||= !isStored;
         afterDeferred(device.resource, ended);
       });
@@ -37,8 +38,12 @@ export function whenStored(devices: readonly Device[], answer: Answer): Answer {
 }
 
 /** An attach that is under way would replace the state and the bits that the command sets. */
-export function afterAttach(device: Device, run: () => void): void {
+export function afterAttach(device: Device, answer: Answer, run: () => void): void {
   const isOver = (): boolean =>
     !device.attaching && device.now.disk !== DiskState.Attaching && device.now.disk !== DiskState.Negotiating;
-  whenState(device.resource, isOver, run);
+  whenStateOrAfter(device.resource, ATTACH_PATIENCE, isOver, () =>
+    isOver() ? run() : answer(refuse(StateCode.InTransientState, 'The disk is still being attached.')),
+  );
 }
+/** Milliseconds, less than drbdadm waits for `outdate`. */
+const ATTACH_PATIENCE = 3000;

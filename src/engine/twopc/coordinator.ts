@@ -33,6 +33,8 @@ import { noteVoteGiven } from './keep-votes';
 import { largestSize } from './largest-size';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 import { outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
+import { isConnected } from '../facts/derived';
+import { sendState } from '../send/announce';
 
 const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
@@ -384,6 +386,9 @@ class Coordinator implements LocalTransaction {
     );
     if (code < StateCode.Success && last) {
       logLine(this.resource, 'error', `FATAL: Local commit of already committed ${this.tid} failed! `);
+      // The peers have taken the change for done.
+      for (const peer of this.resource.connections.filter(isConnected))
+        for (const one of peer.peerDevices) sendState(one);
     }
     if (!last) this.sendVerdict(code < StateCode.Success ? 'P_TWOPC_ABORT' : 'P_TWOPC_COMMIT');
     this.finish(code < StateCode.Success ? code : StateCode.ClusterWideSuccess);

@@ -26,12 +26,12 @@ export function validate(remote: RemoteTransaction): Vote {
     return 'no';
   if (isOfferBeforeOurEnd(remote)) return 'retry';
   if (takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
-  if (createsUuidFirst(remote, needsUuidBeforePeerLeaves)) return 'retry';
   const code = changeState(
     resource,
     { tag: affected ? 'remote' : 'far-away', prepare: true, ignOutdFail: affected !== undefined },
     () => editRemoteChange(remote.edit, 'prepare', undefined),
   );
+  if (code >= StateCode.Success && createsUuidFirst(remote, needsUuidBeforePeerLeaves)) return 'retry';
   if (code === StateCode.NoQuorum && createsUuidFirst(remote, isAboutToLeaveBehind)) return 'retry';
   if (code === StateCode.NoQuorum && affected === undefined && waitsForResyncOfPeers(remote.edit))
     return 'yes';

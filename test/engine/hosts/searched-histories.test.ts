@@ -237,6 +237,14 @@ test.each([
     'two-disks-client',
     'stop-service, 0.18 ms; hold a c, 0.14 ms; write,; idle, until packet 31; wait, 4.6 ms; down a, until c: disk(; wait, 0.84 ms; idle, 0.16 ms; idle, until change 1; wait, 0.015 ms; start-service, 0.52 ms; busy, 62 ms; write,; idle, until c: Resync done; wait, 0.1 ms; busy, until change 3; wait, 0.17 ms; stop-service, until change 3; wait, 0.085 ms; down c, until packet 11',
   ],
+  [
+    'three-disks-io-error',
+    'luck 14534; load seed=68 writers=4 burst=40 later=2 think=10 eager=1 flushes=0.4 fua=0 zeros=0 reads=0 overlaps=0 blocks=32 sectors=40 scatter=0 scattered=1; slow-disk a 25,; slow-disk b 49,; slow-disk c 42,; resize-clean a, 0.14 ms; power-off c, 6700 ms; up c, 0.087 ms; write,; power-off a,; reload b, until change 1; up a, until change 7; kill a, 16 ms; up a',
+  ],
+  [
+    'tiebreaker-io-error',
+    'wait, 0.37 ms; wait, 10 ms; mend a,; reload c, until packet 11; replace a,; pull b; mend a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -83,7 +83,7 @@ test('invalidate passes over a peer without a disk, and invalidate-remote refuse
 test('invalidate from a node that is not connected leaves a diskless Primary its only disk', () => {
   const { a, b } = twoInSync();
   a.must(DETACH);
-  expect(b.request({ ...INVALIDATE, syncFromPeerNodeId: 5 }).code).toBe(StateCode.NeedConnection);
+  expect(b.request({ ...INVALIDATE, syncFromPeerNodeId: 5 }).code).toBe(StateCode.NoUpToDateDisk);
   expect(b.disk).toBe(DiskState.UpToDate);
 });
 
@@ -174,4 +174,12 @@ test('detach --force ends an attach that is still opening the disk', () => {
   b.must({ ...DETACH, force: true });
   world.run(10_000);
   expect([attach.reply?.code, b.disk]).toEqual([StateCode.IsDiskless, DiskState.Diskless]);
+});
+
+test('outdate of a disk that is stored as Outdated does not wait for that disk', () => {
+  const { a, b } = twoInSync();
+  b.must({ command: 'disconnect', ...to(a), force: true });
+  b.must({ command: 'outdate', minor: 0 });
+  b.machine.medium(DISK).hanging = [];
+  expect(b.request({ command: 'outdate', minor: 0 }).code).toBe(StateCode.NothingToDo);
 });

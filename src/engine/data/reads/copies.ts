@@ -93,6 +93,8 @@ export function readPeerCopies(
   const ask = (role: Role, then: () => void): void => {
     const peers = peersOf(device, range).filter(({ connection }) => connection.now.peerRole === role);
     let left = peers.length;
+    // Not in the order of the answers: two reads that overlap have to prefer the same copy.
+    for (const peer of peers) copies.set(peer, undefined);
     if (left === 0) device.resource.host.ports.scheduler.soon({ run: then });
     for (const peer of peers)
       readPeerCopy(peer, range, new Uint8Array(range.sectors * 512), (bytes) => {
