@@ -163,6 +163,9 @@ export class ActivityLog extends MetaDataWriter {
     this.written = undefined;
     if (this.hasWork) this.schedule();
   }
+  disableUpdates(): void {
+    this.updatesDisabled = true;
+  }
   /** `done` when the extents that became active without log writes are in the ring too. */
   enableUpdates(done: (error: ErrnoCode) => void): void {
     if (this.updatesDisabled) this.unlogged = [...this.byExtent.values()];

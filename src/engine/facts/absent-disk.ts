@@ -7,10 +7,18 @@ import { outOfSyncBits } from '../model/meta-data';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type PeerDeviceChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
+import { needsUuidBeforePeerLeaves } from './left-in-order';
 
 export const mayHaveBecomeUpToDate = (peer: PeerDeviceChange): boolean =>
   mayHaveEndedResync(peer) ||
-  (peer.new.repl === ReplicationState.Off && (mayNotHaveBegunResync(peer) || mayBeRaisedByOthers(peer)));
+  (peer.new.repl === ReplicationState.Off &&
+    (mayNotHaveBegunResync(peer) || mayBeRaisedByOthers(peer) || isLostBeforeUuid(peer)));
+
+/** Neither its disk nor its vote knows of this Primary, so it may join a lost diskless Primary on our UUID. */
+const isLostBeforeUuid = ({ peerDevice, old }: PeerDeviceChange): boolean =>
+  old.repl >= ReplicationState.Established &&
+  old.pdsk === DiskState.Inconsistent &&
+  needsUuidBeforePeerLeaves(peerDevice.device);
 
 /** The peer still reported better than Outdated: only we set its disk Inconsistent, and that may not have reached it. */
 const mayNotHaveBegunResync = ({ peerDevice, old }: PeerDeviceChange): boolean =>

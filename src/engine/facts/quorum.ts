@@ -107,8 +107,8 @@ function countVoters(input: QuorumInput): QuorumCounts {
     else countConnected(counts, peer, hasDisk);
   }
   // The stored vote of such a peer is compared only with disks, so it may be for one that is missing.
-  const isSilent = ({ connected, allowRemoteRead, pdsk, quorate }: QuorumPeer): boolean =>
-    connected && allowRemoteRead && pdsk > DiskState.Diskless && pdsk !== DiskState.UpToDate && !quorate;
+  const isSilent = ({ connected, allowRemoteRead, pdsk }: QuorumPeer): boolean =>
+    connected && allowRemoteRead && pdsk > DiskState.Diskless && pdsk !== DiskState.UpToDate;
   const silent = hasDisk || input.quorumNow || counts.unknown === 0 ? 0 : input.peers.filter(isSilent).length;
   return { ...counts, present: counts.present - silent, unknown: counts.unknown + silent };
 }

@@ -61,7 +61,12 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, session } = peer;
   const { now, vote, options, peerDevices } = device;
   if (!resource.usesQuorum || resource.now.role === Role.Primary) return false;
-  if (peerDisk < DiskState.Consistent || session.peerQuorate || knowsVote(peer)) return false;
+  // A diskless Primary can make an Outdated disk UpToDate, which then has our vote already.
+  const lowest = options.intentionalDiskless ? DiskState.Consistent : DiskState.Outdated;
+  // The quorum of a connected peer may rest on our own vote.
+  const isVouchedFor =
+    session.peerQuorate && (peerDisk > DiskState.Outdated || peer.now.repl === ReplicationState.Off);
+  if (peerDisk < lowest || isVouchedFor || knowsVote(peer)) return false;
   if (
     vote.uuid === 0n
       ? options.intentionalDiskless || now.disk >= DiskState.Outdated
@@ -73,6 +78,14 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
   const hasNewest = now.disk >= DiskState.Outdated && !isOlder(currentUuidOf(device));
   return !isVoteVoid(device) || (!hasNewest && isOlder(peer.uuids?.currentUuid));
 }
+
+/** The peer connected before we voted for a UUID that it lacks, and the Primary of that UUID is gone. */
+export const holdsStaleVote = (peer: PeerDevice): boolean =>
+  peer.now.repl > ReplicationState.Off &&
+  peer.now.pdsk === DiskState.Outdated &&
+  peer.device.vote.uuid !== 0n &&
+  !peer.device.peerDevices.some(isWorkingPrimary) &&
+  withholdsVote(peer, DiskState.Outdated);
 
 /** The handshake itself outdates an older disk, because our disk or our exposed UUID has the UUID of the vote. */
 const outdatesOlderDisks = (device: Device): boolean =>

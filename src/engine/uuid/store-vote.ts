@@ -1,6 +1,7 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
-import { DiskState } from '../../control/contract/states';
-import { doubtsAbsence, knowsVote, uuidToVoteFor } from '../facts/vote';
+import { ConnectionState, DiskState } from '../../control/contract/states';
+import { afterDeferred } from '../state/transaction';
+import { doubtsAbsence, holdsStaleVote, knowsVote, uuidToVoteFor } from '../facts/vote';
 import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
 
@@ -8,6 +9,11 @@ import { answerIfReady } from '../twopc/participant';
 export function storeVote(device: Device): void {
   const { resource, vote } = device;
   if (!resource.usesQuorum) return;
+  for (const peer of device.peerDevices.filter(holdsStaleVote))
+    afterDeferred(resource, () => {
+      if (holdsStaleVote(peer))
+        resource.host.actions.failConnection(peer.connection, ConnectionState.NetworkFailure);
+    });
   vote.set(uuidToVoteFor(device), doubtsAbsence(device), () => {
     if (device.unregistered) return;
     resource.host.actions.newCurrentUuidSettled(device);

@@ -125,7 +125,10 @@ export function takeBackOnDisk(device: Device): void {
   pushHistory(device, currentUuid);
   syncMetadata(device);
   for (const peer of device.peerDevices)
-    if (follows(peer) && sameUuid(peer.uuids?.currentUuid ?? 0n, currentUuid))
+    if (
+      follows(peer) &&
+      [peer.uuids?.currentUuid ?? 0n, peer.announced.currentUuid].some((uuid) => sameUuid(uuid, currentUuid))
+    )
       sendUuids(peer, UUID_FLAG.NEW_DATAGEN, weakNodes(committedDevice(device), 'new'));
 }
 

@@ -55,7 +55,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
       // The minor may have been deleted while a slow disk was being opened.
       if (device.unregistered)
         return backing.close(() => waiter.onAttachFailed({ code: ErrorCode.MinorInvalid }));
-      backing.activityLog.updatesDisabled = !options.alUpdates;
+      if (!options.alUpdates) backing.activityLog.disableUpdates();
       backing.activityLog.onStarving = () => relieveActivityLog(device);
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);
       backing.seekCopy = (block) => handleReadError(device, backing, block) !== 'failed';
@@ -158,7 +158,7 @@ export function reconsiderActivityLog(
     backing.markDirty();
     backing.syncSuperblock(
       new WhenDone((error) => {
-        if (disabled && isOff() && error === 0) activityLog.updatesDisabled = true;
+        if (disabled && isOff() && error === 0) activityLog.disableUpdates();
         done(error);
       }),
     );
