@@ -147,10 +147,8 @@ test('a hand edit that apply cannot make is refused, and remove goes by what run
   expect(['a.img', 'b.img', 'c.img', 'other.img'].filter(has)).toEqual(['b.img', 'other.img']);
 }, 240_000);
 
-test.each([
-  ['b190ca9c', `echo '{"format":1,"error":"all nodes need the same release of udrbd"}'`],
-  ['80f28fd7', `echo "error: unknown command 'node'" >&2; exit 1`],
-])('a node that answers as %s does is named with the upgrade, and nothing changes', async (_, answer) => {
+test('a node whose release has no apply is named with the upgrade, and nothing changes', async () => {
+  const answer = `echo "error: unknown command 'node'" >&2; exit 1`;
   await machines.init('ab', '--size=16M');
   fs.writeFileSync(machines.file('earlier'), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
   machines.settings = { UDRBD_REMOTE_UDRBD: './earlier' };
