@@ -104,7 +104,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
   noteDiskSeen(peerDevice, state.disk);
-  if (!connecting && announced.disk === DiskState.Negotiating && withholdsVote(peerDevice, state.disk)) {
+  if (!connecting && announced.disk === DiskState.Negotiating && withholdsVote(peerDevice, state.disk, announced.role)) {
     logLine(peerDevice, 'warning', 'Peer attaches data that may lack the last writes, connecting again.');
     return reconnect(connection);
   }
@@ -216,7 +216,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     if (hasNewerUuidThan(peerDevice, device.exposedUuid)) yieldToNewerData(peerDevice);
     return 'retry';
   }
-  if (connecting && withholdsVote(peerDevice, state.disk)) {
+  if (connecting && withholdsVote(peerDevice, state.disk, announced.role)) {
     logLine(peerDevice, 'warning', 'Peer lacks the writes of the lost Primary, connecting again later.');
     noteVolumeRefusal(peerDevice, 'behind-lost-primary');
     return 'retry';

@@ -57,15 +57,15 @@ export function uuidToVoteFor(device: Device): bigint {
  * Whether to refuse a peer that connects or attaches. A peer with quorum is accepted: an operator has forced it, or others have voted. A
  * node without data or vote may have been part of the last majority, so it waits until it has seen every disk, then takes the newest.
  */
-export function withholdsVote(peer: PeerDevice, peerDisk: DiskState): boolean {
+export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: Role): boolean {
   const { device, resource, session } = peer;
   const { now, vote, options, peerDevices } = device;
   if (!resource.usesQuorum || resource.now.role === Role.Primary) return false;
   // A diskless Primary can make an Outdated disk UpToDate, which then has our vote already.
   const lowest = options.intentionalDiskless ? DiskState.Consistent : DiskState.Outdated;
-  // The quorum of a connected peer may rest on our own vote.
+  // The quorum of such a disk may rest on our own vote, unless its node has been promoted with it.
   const isVouchedFor =
-    session.peerQuorate && (peerDisk > DiskState.Outdated || peer.now.repl === ReplicationState.Off);
+    session.peerQuorate && (peerDisk > DiskState.Outdated || peerRole === Role.Primary);
   if (peerDisk < lowest || isVouchedFor || knowsVote(peer)) return false;
   if (
     vote.uuid === 0n
@@ -85,7 +85,7 @@ export const holdsStaleVote = (peer: PeerDevice): boolean =>
   peer.now.pdsk === DiskState.Outdated &&
   peer.device.vote.uuid !== 0n &&
   !peer.device.peerDevices.some(isWorkingPrimary) &&
-  withholdsVote(peer, DiskState.Outdated);
+  withholdsVote(peer, DiskState.Outdated, peer.connection.now.peerRole);
 
 /** The handshake itself outdates an older disk, because our disk or our exposed UUID has the UUID of the vote. */
 const outdatesOlderDisks = (device: Device): boolean =>
