@@ -43,7 +43,7 @@ const RELEASE_ONLY = [
   'test/slow/proxy-surroundings',
   'test/slow/rehearsed-layouts',
   'test/stock-kernels/linux-',
-  'test/stock-kernels/volume-life',
+  'test/stock-kernels/io-sizes',
 ];
 
 function leftOut() {

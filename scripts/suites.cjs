@@ -59,7 +59,7 @@ module.exports = {
   rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'clockless', nice: 5 },
   generated: { what: "generated configurations, against Debian's drbdadm", ...tests('test/conformance/drbdadm-generated'), ci: 'clockless', nice: 5, part: 'a sample' },
   kernel: { what: "the kernel's DRBD 8.4 as the peer", ...inBand('test/kernel-peer'), ci: 'apart', part: 'the main matrix' },
-  'stock-kernels': { what: "ublk, LVM, LUKS and dm-integrity under Debian's kernels", ...tests('test/stock-kernels'), ci: 'apart', part: 'only ublk' },
+  'stock-kernels': { what: "ublk, LVM and dm-integrity under Debian's kernels", ...tests('test/stock-kernels'), ci: 'apart', part: 'only ublk' },
   nodes: { what: 'Node 22, 24 and 26', ...node('scripts/other-nodes.cjs', TESTS), ci: 'rest', part: 'only 26' },
   shutdown: { what: 'systemd units, shutdowns, the RPM', ...inBand('test/shutdown'), ci: 'rest' },
   clients: { what: '`udrbd apply`, Pacemaker and monitoring on Debian 13', ...inBand('test/clients'), ci: 'rest', part: 'getting started, up to its fail-over' },

@@ -122,14 +122,29 @@ export interface UblkLimits {
   /** 0: no discards. */
   readonly discardGranularity: number;
 }
+/** Bytes; 0 where a disk does not say. ublk takes only powers of two. */
+export interface IoSizes {
+  readonly physical: number;
+  readonly optimal: number;
+  readonly minimum: number;
+}
 /** Makes the disk, when all tags of its queue are being fetched. `largest`: as it was added. */
-export async function startUblk(id: number, limits: UblkLimits, largest: number): Promise<void> {
+export async function startUblk(
+  id: number,
+  limits: UblkLimits,
+  largest: number,
+  io?: IoSizes,
+): Promise<void> {
   const { size, blockSize, discardGranularity } = limits;
   const params = Buffer.alloc(Params.BYTES);
   params.writeUInt32LE(Params.BYTES);
   params.writeUInt32LE(BASIC_AND_DISCARD, Params.TYPES);
   params.writeUInt32LE(VOLATILE_CACHE_AND_FUA, Params.ATTRIBUTES);
-  params.fill(Math.log2(blockSize), Params.SHIFTS, Params.SHIFTS + 4);
+  const usable = (bytes = 0, least: number): number =>
+    bytes > least && Number.isInteger(Math.log2(bytes)) ? bytes : least;
+  const physical = usable(io?.physical, blockSize);
+  const minimum = usable(io?.minimum, physical);
+  params.set([blockSize, physical, usable(io?.optimal, minimum), minimum].map(Math.log2), Params.SHIFTS);
   params.writeUInt32LE(largest / 512, Params.LARGEST);
   params.writeBigUInt64LE(BigInt(size / 512), Params.SIZE);
   const discards = discardGranularity === 0 ? 0 : LARGEST_RANGE;

@@ -3,6 +3,7 @@ import { type BlockDeviceFacts, type ResourceFacts } from '../../control/contrac
 import { DiskState, Role } from '../../control/contract/states';
 import { type Host } from '../../engine/host';
 import { type Device, type Resource } from '../../engine/model/objects';
+import { ioSizesOf } from '../disk/disk-geometry';
 import { type DeviceFacts } from './served-device';
 
 const hasData = ({ now, peerDevices }: Device): boolean =>
@@ -54,6 +55,7 @@ export function factsOf(host: () => Host): DeviceFacts {
         disk === undefined || (disk.canDiscard && (kind === 'discard' || disk.zeroingFillsPool !== true))
       );
     },
+    ioSizes: (minor) => ioSizesOf(device(minor)?.backing?.dataDisk.port),
     openCount: (minor) => device(minor)?.openCount ?? 0,
     resyncedSectors: (minor) => device(minor)?.io.resyncWrittenSectors ?? 0,
     suspension: (minor) => {

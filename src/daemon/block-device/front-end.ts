@@ -1,4 +1,5 @@
 /** What makes a minor a block device of the kernel: ublk, or a loop device over a FUSE file. */
+import { type IoSizes } from '../../system/ublk';
 import { type KeptDescriptors } from '../restart/supervisor-link';
 import { type Services } from '../supervisor/services';
 import { type KernelDevice } from './kernel-device';
@@ -51,6 +52,8 @@ export interface FrontEndOwner {
   readonly minor: number;
   readonly services: Services;
   readonly kept: KeptDescriptors;
+  /** Of the backing disk, if that is a block device. */
+  ioSizes(): IoSizes | undefined;
   /** `cause` is for the log. Afterwards `rebuild` helps. */
   onLost(cause: string): void;
   /** The node is another file than before. */

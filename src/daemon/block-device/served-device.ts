@@ -4,6 +4,7 @@ import { errorMessage } from '../../control/program/system-error';
 import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { type OpenEvent, type OpenEvents } from '../../system/open-events';
+import { type IoSizes } from '../../system/ublk';
 import { type InputQueue } from '../network/input-queue';
 import { type BlockDriver } from './block-device-settings';
 import { DeviceNode } from './device-node';
@@ -24,6 +25,7 @@ export interface DeviceFacts {
   /** Path of the disk below, '' without one. */
   backing(minor: number): string;
   canDiscard(minor: number, kind: 'discard' | 'punch'): boolean;
+  ioSizes(minor: number): IoSizes | undefined;
   openCount(minor: number): number;
   /** Changes when a resync has written to the disk. */
   resyncedSectors(minor: number): number;
@@ -107,6 +109,7 @@ export class ServedDevice {
       minor,
       services: context.services,
       kept: context.kept,
+      ioSizes: () => facts.ioSizes(minor),
       onLost: (cause) => this.onLost(cause),
       onNewNode: () => this.watchNode(),
       onChanged: () => context.onChanged(minor),

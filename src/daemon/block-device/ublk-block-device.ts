@@ -95,7 +95,7 @@ export class UblkBlockDevice implements FrontEnd {
       fs.symlinkSync(path.basename(file), linkOf(file, id));
       this.serve(new UblkQueue(id, DaemonRing.of(this.inputs)));
       this.limits = this.wantedLimits;
-      await ublk.startUblk(id, this.limits, UBLK_LARGEST);
+      await ublk.startUblk(id, this.limits, UBLK_LARGEST, owner.ioSizes());
       await owner.services.tuneUblk(id, dirtyPageLimit());
       if (readOnly) await owner.services.setReadOnly(ublkName(id), true);
       this.node.create(ublkName(id));
@@ -155,7 +155,10 @@ export class UblkBlockDevice implements FrontEnd {
       limits.blockSize === wanted.blockSize && limits.discardGranularity === wanted.discardGranularity;
     if (isAlike && limits.size === wanted.size) return;
     const canResize = ((await ublk.ublkFeatures()) & resize) !== 0;
-    if (!(isAlike && canResize) && (await this.replace(id, limits.size === 0 ? undefined : isUsed))) return;
+    // The I/O sizes are only hints: they come with the first size, and a device is not made anew when they change.
+    const lacksIoSizes = limits.size === 0 && this.owner.ioSizes() !== undefined;
+    const isResized = isAlike && canResize && !lacksIoSizes;
+    if (!isResized && (await this.replace(id, limits.size === 0 ? undefined : isUsed))) return;
     if (!canResize) return;
     await ublk.resizeUblk(id, wanted.size);
     this.limits = { ...limits, size: wanted.size };

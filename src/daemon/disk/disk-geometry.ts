@@ -1,9 +1,11 @@
 /** What kind of thing an opened disk is, and what it can do. Nothing here waits on the event loop. */
 import fs from 'node:fs';
 import { BLOCK_SIZES } from '../../control/contract/option-refusals';
+import { type Disk } from '../../engine/ports';
 import { onlyTargetOf } from '../../system/device-mapper';
 import { directAlignmentOf, logicalBlockSizeOf, sizeOf } from '../../system/file-calls';
 import { checked } from '../../system/libc';
+import { type IoSizes } from '../../system/ublk';
 
 export interface Geometry {
   /** `memory`: a file on tmpfs or ramfs. */
@@ -18,12 +20,17 @@ export interface Geometry {
   readonly hasDurableWrites: boolean;
   readonly canDiscard: boolean;
   readonly discardGranularity: number;
+  /** Undefined for a file. */
+  readonly ioSizes?: IoSizes | undefined;
   /**
    * Of a thin volume of LVM. A discarded chunk reads as zeros, but a pool without zeroing (`lvcreate -Zn`) shows old data
    * around the next small write to it. A pool that cannot be asked counts as one of those.
    */
   readonly thinPool: 'zeroing' | 'not-zeroing' | undefined;
 }
+
+/** The engine has no use for them, so its port does not name them. */
+export const ioSizesOf = (disk?: Disk & Pick<Geometry, 'ioSizes'>): IoSizes | undefined => disk?.ioSizes;
 
 /** Magic numbers of statfs(2). */
 const [TMPFS, RAMFS] = [0x01021994, 0x858458f6];
@@ -85,6 +92,11 @@ async function deviceGeometry(fd: number, folder: string): Promise<Geometry> {
     hasDurableWrites: true,
     canDiscard: (await limit('discard_max_bytes')) > 0,
     discardGranularity: Math.max(logical, await limit('discard_granularity')),
+    ioSizes: {
+      physical: await limit('physical_block_size'),
+      optimal: await limit('optimal_io_size'),
+      minimum: await limit('minimum_io_size'),
+    },
     thinPool: await thinPoolBelow(folder),
   };
 }

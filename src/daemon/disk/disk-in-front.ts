@@ -1,5 +1,6 @@
 /** A disk that passes everything on to another one: for those that stand in front of it and change a little. */
 import { type Disk, type DiskWaiter, type SeekWaiter } from '../../engine/ports';
+import { type Geometry, ioSizesOf } from './disk-geometry';
 
 export class DiskInFront implements Disk {
   constructor(protected readonly disk: Disk) {}
@@ -20,6 +21,9 @@ export class DiskInFront implements Disk {
   }
   get zeroingFillsPool(): boolean {
     return this.disk.zeroingFillsPool === true;
+  }
+  get ioSizes(): Geometry['ioSizes'] {
+    return ioSizesOf(this.disk);
   }
   get canDiscard(): boolean {
     return this.disk.canDiscard;

@@ -35,6 +35,7 @@ export abstract class OpenedDisk implements Disk {
   /** A hole in a file reads as zeros; no kernel says so of a discarded block device any more. */
   readonly discardZeroes: boolean;
   readonly zeroingFillsPool: boolean;
+  readonly ioSizes: Geometry['ioSizes'];
   size: number;
   isAbandoned = false;
   /** Operations that were asked for and are not over. */
@@ -49,6 +50,7 @@ export abstract class OpenedDisk implements Disk {
     this.blockSize = geometry.blockSize;
     this.canDiscard = geometry.canDiscard;
     this.discardGranularity = geometry.discardGranularity;
+    this.ioSizes = geometry.ioSizes;
     this.discardZeroes = geometry.canDiscard && geometry.kind !== 'block-device';
     this.zeroingFillsPool = geometry.thinPool === 'not-zeroing';
   }
