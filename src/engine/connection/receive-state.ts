@@ -104,7 +104,11 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
   noteDiskSeen(peerDevice, state.disk);
-  if (!connecting && announced.disk === DiskState.Negotiating && withholdsVote(peerDevice, state.disk, announced.role)) {
+  if (
+    !connecting &&
+    announced.disk === DiskState.Negotiating &&
+    withholdsVote(peerDevice, state.disk, announced.role)
+  ) {
     logLine(peerDevice, 'warning', 'Peer attaches data that may lack the last writes, connecting again.');
     return reconnect(connection);
   }

@@ -64,8 +64,7 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   // A diskless Primary can make an Outdated disk UpToDate, which then has our vote already.
   const lowest = options.intentionalDiskless ? DiskState.Consistent : DiskState.Outdated;
   // The quorum of such a disk may rest on our own vote, unless its node has been promoted with it.
-  const isVouchedFor =
-    session.peerQuorate && (peerDisk > DiskState.Outdated || peerRole === Role.Primary);
+  const isVouchedFor = session.peerQuorate && (peerDisk > DiskState.Outdated || peerRole === Role.Primary);
   if (peerDisk < lowest || isVouchedFor || knowsVote(peer)) return false;
   if (
     vote.uuid === 0n

@@ -249,7 +249,10 @@ test.each([
     'three-disks-io-error',
     'luck 52328; load seed=625 writers=2 burst=2 later=0 think=100 eager=0 flushes=0.03 fua=0.6 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1; slow-disk a 0.76,; lag a b 26 data,; lag a c 5.7 data,; slow-disk b 2.7,; lag b a 35 data,; lag b c 26 data,; slow-disk c 2.6,; lag c a 6.6,; fail a, until completion 2; kill c, until change 4; mend a,; wait; stop-service, until change 16; up c, until change 1; start-service, 1.3 ms',
   ],
-  ['two-disks-client-io-error', 'luck 84026; lag a c 67 data,; lag c a 7.2 control,; lag c b 65 data,; reload a, 370 ms; fail b,; fail a, until packet 12; mend b,; mend a'],
+  [
+    'two-disks-client-io-error',
+    'luck 84026; lag a c 67 data,; lag c a 7.2 control,; lag c b 65 data,; reload a, 370 ms; fail b,; fail a, until packet 12; mend b,; mend a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
