@@ -104,6 +104,8 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
   noteDiskSeen(peerDevice, state.disk);
+  if (connecting && state.disk >= DiskState.Inconsistent)
+    peerDevice.session.comparedVote = peerDevice.device.vote.uuid;
   if (
     !connecting &&
     announced.disk === DiskState.Negotiating &&

@@ -83,6 +83,7 @@ export const holdsStaleVote = (peer: PeerDevice): boolean =>
   peer.now.repl > ReplicationState.Off &&
   peer.now.pdsk === DiskState.Outdated &&
   peer.device.vote.uuid !== 0n &&
+  peer.device.vote.uuid !== peer.session.comparedVote &&
   !peer.device.peerDevices.some(isWorkingPrimary) &&
   withholdsVote(peer, DiskState.Outdated, peer.connection.now.peerRole);
 

@@ -253,6 +253,7 @@ test.each([
     'two-disks-client-io-error',
     'luck 84026; lag a c 67 data,; lag c a 7.2 control,; lag c b 65 data,; reload a, 370 ms; fail b,; fail a, until packet 12; mend b,; mend a',
   ],
+  ['tiebreaker-io-error', 'hang b, 83 ms; fail a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
