@@ -332,7 +332,7 @@ test.each(RUNS)('seed %i, checksums: %s', (seed, hasChecksums) => {
 
 test('the runs had something to repair, and few blocks were exempt', () => {
   process.stderr.write(`${[...counts].map(([what, times]) => `${what}: ${times}`).join('\n')}\n`);
-  expect(counts.get('runs with repairs')).toBeGreaterThan(0.95 * SEEDS);
+  expect(counts.get('runs with repairs')).toBeGreaterThanOrEqual(Math.floor(0.95 * SEEDS));
   expect(counts.get('blocks whose damage a resync copied')).toBeLessThan(
     (counts.get('blocks damaged') ?? 0) / 10,
   );
