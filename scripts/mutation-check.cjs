@@ -61,8 +61,8 @@ const mutations = [
   {
     name: 'mark-cleared-before-the-bitmap',
     file: 'disk/superblock-writer.ts',
-    find: 'const isBitmapFirst = clearsPrimaryFlag || this.waitsForBitmap;',
-    replace: 'const isBitmapFirst = this.waitsForBitmap;',
+    find: 'const isBitmapFirst = clearsPrimaryFlag || awaitedBitmap;',
+    replace: 'const isBitmapFirst = awaitedBitmap;',
   },
   {
     name: 'stale-read-of-a-target',
