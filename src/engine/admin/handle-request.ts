@@ -88,7 +88,9 @@ function dispatch(host: HostState, request: ControlRequest, answer: Answer): voi
     case 'resize':
       return onMinor(host, request, answer, storing(resize));
     case 'new-current-uuid':
-      return onMinor(host, request, answer, storing(newCurrentUuidRequest));
+      return onMinor(host, request, answer, (device) =>
+        afterAttach(device, answer, () => newCurrentUuidRequest(device, request, answer)),
+      );
     case 'invalidate':
       return onMinor(host, request, answer, storing(invalidate));
     case 'suspend-io':

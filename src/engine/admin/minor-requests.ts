@@ -144,5 +144,6 @@ function invalidateAlone(device: Device, answer: Answer): void {
   });
   if (!isSuccess(code)) return afterDeferred(resource, () => answer(refuse(code)));
   setAllSlots(device);
+  device.backing?.superblockWriter.followBitmap();
   answer(refuse(StateCode.Success));
 }

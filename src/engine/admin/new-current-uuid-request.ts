@@ -4,14 +4,14 @@ import { type NewCurrentUuid } from '../../control/contract/requests';
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { writeBitmap } from '../model/meta-data';
+import { syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { forgetBasis } from '../out-of-sync/bitmap-basis';
 import { clearAllSlots } from '../out-of-sync/clear-bits';
 import { sendState, sendUuids } from '../send/announce';
 import { raiseDisk } from '../state/raise-disk';
-import { changeState } from '../state/transaction';
+import { afterDeferred, changeState } from '../state/transaction';
 import { compareAtNextState } from '../twopc/exchange';
 import { newCurrentUuidByAdmin } from '../uuid/new-current-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
@@ -84,5 +84,6 @@ function afterRotation(
       });
     }
   }
-  answer(OK);
+  // Not for the cleared bitmap, which takes long on a large disk: without it a power cut only costs a resync.
+  syncMetadata(device, (error) => afterDeferred(resource, () => answer(error === 0 ? OK : NOT_STORED)));
 }

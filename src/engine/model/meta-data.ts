@@ -50,7 +50,6 @@ export const isPartialSlot = ({ backing }: Device, slot: number): boolean =>
   backing?.bitmap.isPartial(slot) ?? true;
 
 export function setAllSlots({ backing }: Device): void {
-  backing?.superblockWriter.followBitmap();
   backing?.bitmap.setEverything();
 }
 
