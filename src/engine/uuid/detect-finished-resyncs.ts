@@ -1,5 +1,5 @@
 /** Infers from a peer's UUIDs which resyncs have finished without our noticing (engine.md 4.8). */
-import { ReplicationState } from '../../control/contract/states';
+import { ReplicationState, Role } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -130,6 +130,9 @@ function clearBitmapUuid(peerDevice: PeerDevice, node: number): void {
   markDirty(device);
   if (node === peerDevice.peerNodeId) {
     logOwnUuids(peerDevice, 'updated UUIDs');
+    // A third node has resynced the peer, which still gets only our out-of-sync bits.
+    if (device.resource.now.role === Role.Primary && peerDevice.now.repl === ReplicationState.WFBitMapS)
+      device.newUuid.need();
     return;
   }
   noteCalledInSync(device, node);

@@ -253,6 +253,10 @@ test.each([
     'two-disks-client-io-error',
     'luck 84026; lag a c 67 data,; lag c a 7.2 control,; lag c b 65 data,; reload a, 370 ms; fail b,; fail a, until packet 12; mend b,; mend a',
   ],
+  [
+    'three-disks',
+    'lag c b 8.9 data,; freeze c; power-off b; up b, 0.15 ms; down a, until disk-operation 5; thaw c, 0.14 ms; busy, 190 ms; up a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
