@@ -12,7 +12,7 @@ import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { outOfSyncBits } from '../../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
-import { type SectorRange, without } from '../../model/sector-range';
+import { overlap, type SectorRange, without } from '../../model/sector-range';
 import { WriteRequest } from '../../model/write-request';
 import { whenAll } from '../../when-all';
 import { startWrite, writeFlow } from '../writes/admit-write';
@@ -100,7 +100,10 @@ export function readAndSettle(request: ReadRequest, again: () => void, plainly: 
     let hasFailed = false;
     const writeBack = (part: SectorRange, done: () => void): void => {
       const bytes = data.subarray((part.sector - sector) * 512).subarray(0, part.sectors * 512);
-      const isObsolete = (): boolean => without(part, overwritten)[0]?.sectors !== part.sectors;
+      // A write that waits for the activity log is not in `overwritten` yet, and would go first.
+      const isObsolete = (): boolean =>
+        overwritten.some((write) => overlap(write, part)) ||
+        intervals.find(part.sector, part.sectors, APP_WRITES) !== undefined;
       const onIoDone = (error: number): void => ((hasFailed ||= error !== 0), done());
       const waiter = { isObsolete, onIoDone };
       startWrite(
