@@ -5,7 +5,6 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
 import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
-import { hasThirdNode } from '../facts/equal-uuids';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
 import { sameUuid } from '../model/lineage';
@@ -168,7 +167,7 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   else if (sizes.cSize < size && sizes.dSize >= size) sendSizes(peerDevice, 0);
   if (known === 0 || size <= known) return 'ok';
   // The peer was sent our old size, and may not know all other nodes as we do: both bitmaps must have the same length.
-  if (peerDevice.inHandshake && hasThirdNode(peerDevice)) sendSizes(peerDevice, 0);
+  if (peerDevice.inHandshake) sendSizes(peerDevice, 0);
   tellOthers(peerDevice, known);
   return exchangesBitmaps(peerDevice) ? connectAgain(peerDevice) : 'ok';
 }

@@ -30,15 +30,18 @@ export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
     if (pdsk !== DiskState.Diskless && !(leaving && primary))
       return primary && pdsk !== DiskState.UpToDate && isOther(node.device, session.primaryWorksOn);
     if (uuids === undefined) return false;
-    return primary ? isOther(node.device, uuids.currentUuid) : isUnknownTo(node.device, uuids.currentUuid);
+    return primary ? isOther(node.device, uuids.currentUuid) : mayBeOnMissingDisk(node, side, uuids.currentUuid);
   });
 }
 const isOther = (device: Device, uuid: bigint): boolean =>
   uuid !== 0n && !sameUuid(uuid, currentUuidOf(device));
 
 /** While diskless, this node followed a UUID that its disk does not know, and a disk that may have that UUID is missing. */
-export const hasSeenNewerData = ({ device, peers }: DeviceChange, side: Side): boolean =>
-  isUnknownTo(device, device.known.followedUuid) &&
+export const hasSeenNewerData = (node: DeviceChange, side: Side): boolean =>
+  mayBeOnMissingDisk(node, side, node.device.known.followedUuid);
+
+const mayBeOnMissingDisk = ({ device, peers }: DeviceChange, side: Side, uuid: bigint): boolean =>
+  isUnknownTo(device, uuid) &&
   peers.some(
     ({ peerDevice, [side]: { repl, pdsk } }) =>
       wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),

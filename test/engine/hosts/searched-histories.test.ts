@@ -257,6 +257,7 @@ test.each([
     'three-disks',
     'lag c b 8.9 data,; freeze c; power-off b; up b, 0.15 ms; down a, until disk-operation 5; thaw c, 0.14 ms; busy, 190 ms; up a',
   ],
+  ['three-disks-io-error', 'remove c, 1.3 ms; kill a; resize b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -4,6 +4,7 @@ import { type Extent } from '../../application-io';
 import { logicalBlockSize } from '../../facts/device-limits';
 import { type Device } from '../../model/objects';
 import { awaitReadLease, holdsReadLease } from './read-lease';
+import { copiesMayDiffer, readNeedsUuid } from './settle-read';
 
 /**
  * Up to `most` extents from `offset` on, none beyond `end`. Only an UpToDate disk of our own is asked: with quorum and
@@ -18,8 +19,10 @@ export function findExtents(
   began = device.resource.host.ports.scheduler.now(),
 ): void {
   const { backing } = device;
+  const range = { sector: Math.floor(offset / 512), sectors: Math.ceil(end / 512) - Math.floor(offset / 512) };
+  // A hole is a read of zeros, which must not change either.
   const isUsable = (): boolean =>
-    device.backing === backing && device.now.disk === DiskState.UpToDate && device.now.haveQuorum;
+    device.backing === backing && device.now.disk === DiskState.UpToDate && device.now.haveQuorum && !readNeedsUuid(device) && !copiesMayDiffer(device, range);
   const unknown = (): void => done([{ length: end - offset, isHole: false }]);
   if (backing === undefined || !isUsable())
     return device.resource.host.ports.scheduler.soon({ run: unknown });

@@ -134,8 +134,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (this.life !== connection.io.life) return this.conclude(true);
     if (device.io.intervals.mustWait(this, CONFLICTING)) return void device.io.conflicts.push(this);
     if (backing === undefined) return;
-    // The disk was detached while this read waited for a write.
-    if (device.backing !== backing || backing.closed) return this.conclude(true);
+    // The disk was detached while this read waited for a write, or that write has failed.
+    if (device.backing !== backing || backing.closed || !this.mayServe(backing)) return this.conclude(true);
     backing.hold();
     if (this.isForHole) this.lookForHole(backing);
     else {

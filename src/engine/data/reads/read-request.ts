@@ -28,7 +28,7 @@ export function startRead(request: ReadRequest): void {
   else if (device.io.flushFails !== undefined) answer(request, Errno.EIO);
   else if (!holdsReadLease(device, request.began)) waitForLease(request);
   else if (readNeedsUuid(device)) awaitNewUuid(request);
-  else if (copiesMayDiffer(request)) compareCopies(request);
+  else if (copiesMayDiffer(device, request)) compareCopies(request);
   else submitRead(request);
 }
 

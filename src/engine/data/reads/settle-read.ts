@@ -18,6 +18,7 @@ import { whenAll } from '../../when-all';
 import { startWrite, writeFlow } from '../writes/admit-write';
 import { answer } from './ask-peer';
 import { readOwnCopy, readPeerCopies, upToDateBacking } from './copies';
+import { handleReadError } from './read-errors';
 
 const isSolePrimary = ({ resource: { now, usesQuorum, connections } }: Device): boolean =>
   now.role === Role.Primary &&
@@ -56,11 +57,10 @@ function differsFromUs(peer: PeerDevice, { sector, sectors }: SectorRange): bool
   );
 }
 
-export function copiesMayDiffer(request: ReadRequest): boolean {
-  const { device } = request;
+export function copiesMayDiffer(device: Device, range: SectorRange): boolean {
   const differs = hasOwnData(device) ? differsFromUs : differsFromServers;
   return (
-    device.peerDevices.some((peer) => servesData(peer) && differs(peer, request)) && isSolePrimary(device)
+    device.peerDevices.some((peer) => servesData(peer) && differs(peer, range)) && isSolePrimary(device)
   );
 }
 
@@ -81,7 +81,7 @@ export function differing(
   return ranges;
 }
 
-/** `again`: the read starts afresh. `plainly`: a disk could not be read, and the usual read deals with that. */
+/** `again`: the read starts afresh. `plainly`: no disk could be read, and the usual read deals with that. */
 export function readAndSettle(request: ReadRequest, again: () => void, plainly: () => void): void {
   const { device, sector, sectors, into } = request;
   const { intervals } = device.io;
@@ -93,9 +93,9 @@ export function readAndSettle(request: ReadRequest, again: () => void, plainly: 
     intervals.remove(watch);
     then();
   };
-  readAllCopies(request, ([data, ...rest]) => {
+  readAllCopies(request, (copies) => {
+    const [data, ...others] = copies.filter((copy) => copy !== undefined);
     if (data === undefined) return end(plainly);
-    const others = rest.filter((copy) => copy !== undefined);
     into.set(data);
     let hasFailed = false;
     const writeBack = (part: SectorRange, done: () => void): void => {
@@ -110,8 +110,10 @@ export function readAndSettle(request: ReadRequest, again: () => void, plainly: 
         new WriteRequest(writeFlow, device, 'write', part.sector, part.sectors, waiter, bytes, false, false),
       );
     };
-    const parts = differing(request, data, others).flatMap((part) => without(part, overwritten));
-    whenAll(parts, writeBack, () => end(hasFailed ? again : () => answer(request, 0)));
+    // A disk that was lost or could not be read may differ anywhere.
+    const unequal = copies.includes(undefined) ? [{ sector, sectors }] : differing(request, data, others);
+    const parts = unequal.flatMap((part) => without(part, overwritten));
+    whenAll(parts, writeBack, () => end(hasFailed || readNeedsUuid(device) ? again : () => answer(request, 0)));
   });
 }
 
@@ -130,5 +132,9 @@ function readAllCopies(
       (copies) => done([...own, ...copies.values()]),
     );
   if (backing === undefined) withPeers();
-  else readOwnCopy(backing, sector, new Uint8Array(into.length), withPeers);
+  else
+    readOwnCopy(backing, sector, new Uint8Array(into.length), (own) => {
+      if (own === undefined) handleReadError(device, backing, request);
+      withPeers(own);
+    });
 }

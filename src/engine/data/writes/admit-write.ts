@@ -117,11 +117,21 @@ export function resendRetained(device: Device): void {
   if (resource.now.role !== Role.Primary) giveUpRetained(device);
   else if (!takesRequests(device) || !hasUpToDateDisk(device)) return;
   else if (device.newUuid.isNeeded) askForNewUuid(device);
-  else {
-    const again = io.toResend.splice(0);
-    logLine(device, 'info', `sending ${again.length} writes again that were not durable`);
-    for (const request of again) admit(request);
+  else resendInOrder(device);
+}
+/** A write stays in the list until an older one to the same sectors has completed: that one may have to be resent once more. */
+function resendInOrder(device: Device): void {
+  const { toResend, intervals, conflicts } = device.io;
+  const again = toResend.splice(0).sort((one, two) => one.firstDagtag - two.firstDagtag);
+  let sent = 0;
+  for (const request of again) {
+    if (intervals.find(request.sector, request.sectors, APP_WRITES)) break;
+    sent++;
+    admit(request);
   }
+  if (sent > 0) logLine(device, 'info', `sending ${sent} writes again that were not durable`);
+  for (const request of again.slice(sent)) toResend.push(request);
+  if (sent < again.length) conflicts.push({ retryAfterConflict: () => resendRetained(device) });
 }
 
 export const writeFlow: WriteFlow = { extentsActive, localDone };

@@ -32,6 +32,7 @@ export function retainData(request: WriteRequest): void {
   if (request.barrierMask === 0 || isOnOurDisk(request)) return dropHeldForUuid(request.device);
   request.keeps = true;
   if (request.repeats) return;
+  request.firstDagtag = request.dagtag;
   request.copyData();
   request.device.resource.io.retainedBytes += request.data.length;
 }
@@ -40,7 +41,7 @@ export function retainData(request: WriteRequest): void {
 export function becameSafe(request: WriteRequest): void {
   const { device } = request;
   if (request.keeps && request.completed && awaitsNewUuid(device)) {
-    device.io.heldForUuid.push(Object.assign(request.successor(NOBODY), { keeps: true }));
+    device.io.heldForUuid.push(retainedCopy(request));
     request.keeps = false;
   } else if (request.keeps) {
     dropHeldForUuid(device);
@@ -75,9 +76,7 @@ export function reviewHeldForUuid(device: Device): boolean {
   const { io } = device;
   if (!awaitsNewUuid(device)) dropHeldForUuid(device);
   if (io.heldForUuid.length === 0 || device.hasData) return false;
-  const later = io.toResend.splice(0);
   io.heldForUuid.splice(0).forEach(retainForResend);
-  io.toResend.push(...later);
   return true;
 }
 
@@ -100,14 +99,15 @@ export function peerLostWrite(connection: Connection, request: WriteRequest): vo
 export function retainForResend(request: WriteRequest): void {
   const { device } = request;
   if (!request.keeps || device.resource.now.role !== Role.Primary) return;
-  const again = request.successor(NOBODY);
+  const again = retainedCopy(request);
   noteRepeated(request);
   again.repeats = true;
-  again.keeps = true;
   request.repeats = request.keeps = false;
   device.io.toResend.push(again);
 }
 const NOBODY = { onIoDone: (): void => undefined };
+const retainedCopy = (request: WriteRequest): WriteRequest =>
+  Object.assign(request.successor(NOBODY), { keeps: true, firstDagtag: request.firstDagtag });
 
 /** The device was demoted before any peer came back. */
 export function giveUpRetained(device: Device): void {
