@@ -1,6 +1,7 @@
 /** Restores what a resource knew before a restart of its daemon, beyond what its meta-data hold. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { noteDroppedWrite } from '../data/writes/own-cache';
 import { servesData } from '../facts/node-data';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { sameUuid } from '../model/lineage';
@@ -14,7 +15,7 @@ import { countAsVoter } from '../state/members';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
 import { keepVote } from '../twopc/keep-votes';
-import { type ResourceRecord, volumeOf } from './resource-record';
+import { isInUse, type ResourceRecord, volumeOf } from './resource-record';
 
 /** The previous daemon outdated the peers that it left. Without that knowledge, fencing would suspend I/O for them. */
 function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): void {
@@ -64,6 +65,12 @@ export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): 
     );
 }
 
+/** The application has yet to learn that completed writes may be lost. */
+export function recallDroppedWrites({ devices }: Resource, record: ResourceRecord): void {
+  if (!isInUse(record.snapshot)) return;
+  for (const device of devices) if (volumeOf(record, device.minor)?.flushFails) noteDroppedWrite(device);
+}
+
 export function recallVotes({ connections }: Resource, { votes }: ResourceRecord): void {
   for (const connection of connections) keepVote(connection, votes?.includes(connection.peerNodeId) === true);
 }
@@ -95,7 +102,8 @@ export function recallRole(resource: Resource, record: ResourceRecord, done: () 
   );
   recallCopies(resource, record);
   changeState(resource, { tag: 'reload', verbose: true, isIoHeld: true }, () => {
-    recallOutdatedPeers(resource, record);
+    // A resource that is still Primary has had its reload refused, perhaps because a peer was lost before it was Outdated.
+    if (resource.now.role !== Role.Primary) recallOutdatedPeers(resource, record);
     resource.next.role = Role.Primary;
   });
   if (resource.now.role !== Role.Primary) return done();

@@ -4,7 +4,9 @@ import { DiskState, Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
+import { servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
+import { wasRestarted } from '../facts/unflushed-writes';
 import { type Connection, type Device, type Resource } from '../model/objects';
 import { hasNode } from '../node-mask';
 import { resourceSnapshot } from '../notify/snapshot';
@@ -20,6 +22,8 @@ export interface VolumeRecord {
   /** The current UUID on stable storage; a newer one may still be being written. Missing in the records of earlier releases. */
   readonly storedUuid?: Hex64;
   readonly disks: readonly DiskRecord[];
+  /** Completed writes may be lost, and no flush has reported that yet. */
+  readonly flushFails?: true;
 }
 export interface ResourceRecord {
   readonly snapshot: ResourceSnapshot;
@@ -38,12 +42,23 @@ function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): 
     return [{ path: dataDisk.path, size: layout.superblockByte + SUPERBLOCK_BYTES }];
   return [dataDisk, metaDisk].map(({ path, size }) => ({ path, size }));
 }
-const volumeRecord = ({ minor, exposedUuid, backing }: Device): VolumeRecord => ({
-  minor,
-  exposedUuid: toHex64(exposedUuid),
-  ...(backing && { storedUuid: toHex64(backing.superblockWriter.durable.currentUuid) }),
-  disks: backing === undefined ? [] : diskRecords(backing),
-});
+/** Completed writes are being resent, and no disk that has stayed attached has them. They would be lost with this daemon. */
+const resendsOnlyCopy = ({ io, now, peerDevices }: Device): boolean =>
+  io.repeating > 0 &&
+  now.disk !== DiskState.UpToDate &&
+  peerDevices.some(servesData) &&
+  peerDevices.filter(servesData).every(wasRestarted);
+
+function volumeRecord(device: Device): VolumeRecord {
+  const { minor, exposedUuid, backing, io } = device;
+  return {
+    minor,
+    exposedUuid: toHex64(exposedUuid),
+    ...(backing && { storedUuid: toHex64(backing.superblockWriter.durable.currentUuid) }),
+    disks: backing === undefined ? [] : diskRecords(backing),
+    ...((io.flushFails !== undefined || resendsOnlyCopy(device)) && { flushFails: true }),
+  };
+}
 
 export const isOrWasPrimary = ({ now, reconnect, lastPeerRole }: Connection): boolean =>
   (now.peerRole === Role.Unknown && reconnect ? lastPeerRole : now.peerRole) === Role.Primary;

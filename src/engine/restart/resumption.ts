@@ -7,6 +7,7 @@ import { type Connection, type Device, type Resource } from '../model/objects';
 import { type TimerHandle } from '../ports';
 import { noteWhyPrimary } from '../roles/set-role';
 import {
+  recallDroppedWrites,
   recallPrimaryPeers,
   recallRole,
   recallSharedUuids,
@@ -225,6 +226,7 @@ export class Resumption {
     this.timer?.cancel();
     this.unsubscribe();
     this.look();
+    if (failure === undefined && this.resource !== undefined) recallDroppedWrites(this.resource, this.record);
     // Peers that are still missing may be about to connect, and may be needed by then.
     for (const { peerNodeId, info } of this.record.snapshot.connections) {
       const connection = this.resource?.connectionTo(peerNodeId);

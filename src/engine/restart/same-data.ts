@@ -44,7 +44,8 @@ export class SameData {
   private seen: Resource | undefined;
   /** For each minor whose users saw the data of the local disk: that disk's UUID and write count right after the attach. */
   private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
-  private readonly seenDetached = new Set<PeerDevice>();
+  /** Peers whose disks were attached anew. A restarted peer says so only in its first handshake. */
+  private readonly attachedAnew = new Set<PeerDevice>();
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
@@ -90,7 +91,8 @@ export class SameData {
         this.doubt ??= 'a peer has different data';
     }
     for (const device of resource.devices) {
-      for (const peer of device.peerDevices) if (isDetached(peer.now.pdsk)) this.seenDetached.add(peer);
+      for (const peer of device.peerDevices)
+        if (isDetached(peer.now.pdsk) || wasRestarted(peer)) this.attachedAnew.add(peer);
       const before = this.onOwnDisk.find(({ minor }) => minor === device.minor);
       this.doubt ??= before === undefined ? this.doubtOfPeers(device) : this.doubtOfDisk(before, device);
     }
@@ -146,7 +148,7 @@ export class SameData {
 
   /** The writes that a diskless Primary retained were lost with its daemon. Only a disk that has stayed attached still has them. */
   private mayLackUnflushed({ peerDevices }: Device): boolean {
-    const isNew = (peer: PeerDevice): boolean => wasRestarted(peer) || this.seenDetached.has(peer);
+    const isNew = (peer: PeerDevice): boolean => this.attachedAnew.has(peer);
     return this.before.snapshot.info.role === Role.Primary && peerDevices.filter(servesData).every(isNew);
   }
 

@@ -2,7 +2,7 @@
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type Resource } from '../model/objects';
-import { complement, NO_NODES, type NodeMask, nodeBit } from '../node-mask';
+import { complement, hasNode, NO_NODES, type NodeMask, nodeBit } from '../node-mask';
 
 /** Of a peer that is connecting we know only what it has said in the handshake. */
 const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
@@ -19,8 +19,9 @@ export function keepVoteForLostPeer(connection: Connection): void {
 }
 
 export function keepVote({ resource, peerNodeId }: Connection, isKept: boolean): void {
-  const bit = nodeBit(peerNodeId);
-  resource.keepsVoteFor = isKept ? resource.keepsVoteFor | bit : resource.keepsVoteFor & ~bit;
+  if (isKept === hasNode(resource.keepsVoteFor, peerNodeId)) return;
+  resource.keepsVoteFor ^= nodeBit(peerNodeId);
+  resource.host.settings.onRecordChanged?.(resource.name);
 }
 
 /**
@@ -31,11 +32,9 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
   const present = resource.connections.filter(
     (connection) => connection === joining || connection.now.cstate === ConnectionState.Connected,
   );
-  const before = resource.keepsVoteFor;
-  if (before === NO_NODES || !present.some(hasGoodDisk)) return;
+  if (resource.keepsVoteFor === NO_NODES || !present.some(hasGoodDisk)) return;
   for (const connection of resource.connections)
     if (!present.includes(connection)) keepVote(connection, false);
-  if (resource.keepsVoteFor !== before) resource.host.settings.onRecordChanged?.(resource.name);
 }
 
 /** Records the nodes that a two-phase commit with these neighbours did not reach. */

@@ -1,7 +1,9 @@
 /** A reload and a crash of drbdd, after which the application goes on: the daemon's calls into engine/restart, in its order. */
 import { FormerBitmap } from '../../engine/bitmap/shared-bitmap';
+import { type Resource } from '../../engine/model/objects';
 import {
   drain,
+  hasPrimaryPeer,
   keepRole,
   leavePeers,
   rejoinPeers,
@@ -22,41 +24,65 @@ import { type ManagedNode } from './managed-node';
 /** Milliseconds: for the start of a daemon, that a reload waits for writes in flight, and that I/O waits for the next daemon. */
 const [START, DRAIN, PATIENCE] = [150, 5000, 20_000];
 
-function restart(node: ManagedNode, record: ResourceRecord, after: 'reload' | 'crash'): void {
+type After = 'reload' | 'crash';
+
+function restart(node: ManagedNode, record: ResourceRecord, after: After): void {
   const { application, sharedMemory, machine } = node;
   const former = new Map<number, FormerBitmap>();
   for (const [minor, memory] of sharedMemory) {
     const bitmap = FormerBitmap.take(memory);
     if (bitmap !== undefined) former.set(minor, bitmap);
   }
-  const obstacle = whyNotResumable(record.snapshot);
   application.hold();
   node.stop('process-killed');
   node.application = application;
   node.boot();
   node.pending++;
-  const resume = (resumption: Resumption, failure: string | undefined): void => {
+  const setUp = (): void => takeOver(node, record, after, former);
+  node.later(START, () => machine.input(setUp));
+}
+
+/** In the next daemon, or in the same one if its reload is refused when the application has let go. */
+function takeOver(node: ManagedNode, record: ResourceRecord, after: After, former = new Map<number, FormerBitmap>()): void {
+  const { application, machine, engine } = node;
+  if (engine === undefined) return;
+  const obstacle = whyNotResumable(record.snapshot);
+  const resumption = new Resumption(engine.host, obstacle === undefined ? record : withoutUsers(record), after);
+  const resume = (failure: string | undefined): void => {
     node.isResuming = false;
     node.cluster.world.trace.line(() => `${node.name} after the ${after}: ${failure ?? 'resumed'}`);
     const settle = (): void =>
       machine.input(() => resumption.settleRole(failure !== undefined, () => node.pending--));
     node.later(0, () => application.resume(failure === undefined, settle));
   };
-  const setUp = (host = node.engine?.host): void => {
-    if (host === undefined) return;
-    const resumption = new Resumption(host, obstacle === undefined ? record : withoutUsers(record), after);
-    resumption.createObjects(() =>
-      resumption.attachAndConnect(former, () => {
-        node.isResuming = true;
-        resumption.whenReady(PATIENCE, (failure) => resume(resumption, obstacle ?? failure));
-      }),
-    );
-  };
-  node.later(START, () => machine.input(setUp));
+  resumption.createObjects(() =>
+    resumption.attachAndConnect(former, () => {
+      node.isResuming = true;
+      resumption.whenReady(PATIENCE, (failure) => resume(obstacle ?? failure));
+    }),
+  );
 }
 
 export function crash(node: ManagedNode): void {
   if (node.device !== undefined) restart(node, recordOf(node.device.resource), 'crash');
+}
+
+function handOver(node: ManagedNode, resource: Resource, record: ResourceRecord): void {
+  const { application, machine } = node;
+  const takeBack = (refusal: string): void => {
+    node.cluster.world.trace.line(() => `${node.name} refuses the reload: ${refusal}`);
+    node.later(0, () => machine.input(() => takeOver(node, record, 'reload')));
+  };
+  const end = (): void =>
+    takeDown(resource.host, resource, record, (last, refusal) => {
+      if (refusal !== undefined) throw new Violation(`the reload of ${node.name} fails half way: ${refusal}`);
+      node.later(1, () => restart(node, last, 'reload'));
+    });
+  machine.input(() => keepRole(resource));
+  application.closeDevice();
+  machine.input(() =>
+    leavePeers(resource, (refusal) => (refusal ? takeBack(refusal) : node.later(0, () => machine.input(end)))),
+  );
 }
 
 /** A reload that is refused changes nothing. */
@@ -71,19 +97,14 @@ export function reload(node: ManagedNode): void {
     const goOn = (): void => node.later(0, () => (node.pending--, application.release()));
     rejoinPeers(host, resource, record.snapshot, goOn);
   };
-  const handOver = (): void => {
-    machine.input(() => keepRole(resource));
-    application.closeDevice();
-    machine.input(() =>
-      takeDown(host, resource, record, (last, refusal) => {
-        if (refusal !== undefined)
-          throw new Violation(`the reload of ${node.name} fails half way: ${refusal}`);
-        node.later(1, () => restart(node, last, 'reload'));
-      }),
-    );
+  const leave = (): void => {
+    if (hasPrimaryPeer(resource))
+      return leavePeers(resource, (refusal) => (refusal ? refuse(refusal) : node.later(0, () => handOver(node, resource, record))));
+    const drained = recordOf(resource);
+    const late = whyNotNow(drained.snapshot);
+    if (late === undefined) node.later(0, () => handOver(node, resource, drained));
+    else refuse(late);
   };
-  const leave = (): void =>
-    leavePeers(resource, (refusal) => (refusal ? refuse(refusal) : node.later(0, handOver)));
   const obstacle = whyNotResumable(record.snapshot) ?? whyNotNow(record.snapshot);
   node.pending++;
   application.hold();

@@ -258,6 +258,11 @@ test.each([
     'lag c b 8.9 data,; freeze c; power-off b; up b, 0.15 ms; down a, until disk-operation 5; thaw c, 0.14 ms; busy, 190 ms; up a',
   ],
   ['three-disks-io-error', 'remove c, 1.3 ms; kill a; resize b'],
+  ['tiebreaker', 'load flushes=0 burst=1; down b; wait, 100 ms; wait, 100 ms; pull a, 500 ms; mend a, 500 ms; reload a'],
+  ['tiebreaker', 'load flushes=0 burst=1; down b; wait, 100 ms; wait, 100 ms; pull a, 500 ms; mend a, 500 ms; crash a'],
+  ['two-disks-client', 'write,; power-off a,; power-off b,; crash c,; up a, 3000 ms; reset a c, 3000 ms; up b'],
+  ['three-disks', 'reload a, until packet 1; cut a b,; cut a c'],
+  ['two-disks-client', 'write,; power-off a,; power-off b, 10 ms; up a,; cut a b,; up b, until c: Connecting -> Connected; crash c'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

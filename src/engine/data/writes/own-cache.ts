@@ -74,10 +74,12 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
     io.flushFails = undefined;
 }
 /** The last disk that had a completed write has dropped it. */
-export function noteDroppedWrite({ io }: Device): void {
+export function noteDroppedWrite({ io, resource }: Device): void {
   io.flushFails = 'once';
+  resource.host.settings.onRecordChanged?.(resource.name);
 }
 /** The application has seen the error, so later flushes may succeed. */
-export function noteFlushFailed({ io }: Device): void {
+export function noteFlushFailed({ io, resource }: Device): void {
+  if (io.flushFails !== undefined) resource.host.settings.onRecordChanged?.(resource.name);
   io.flushFails = undefined;
 }

@@ -53,7 +53,9 @@ export function becameSafe(request: WriteRequest): void {
   }
   if (request.repeats) {
     request.repeats = false;
-    if (--device.io.repeating === 0) device.resource.host.actions.requestsMayGoOn(device);
+    if (--device.io.repeating > 0) return;
+    device.resource.host.settings.onRecordChanged?.(device.resource.name);
+    device.resource.host.actions.requestsMayGoOn(device);
   }
 }
 
