@@ -7,6 +7,7 @@ import {
   hasPrimaryPeer,
   keepRole,
   leavePeers,
+  recordAfterLeaving,
   rejoinPeers,
   takeDown,
   whyNotNow,
@@ -137,7 +138,7 @@ export class HandOver {
   /** After `prepare`. Whether or not a step is refused, what it returns sets everything up again. */
   async takeAllDown(): Promise<{ readonly former: FormerHost; readonly refusal: string | undefined }> {
     const { parts, resources } = this;
-    for (const { name } of this.left.keys()) this.records?.unpin(name);
+    for (const { name } of resources) this.records?.pin(name);
     const before = resources.map((resource) => this.left.get(resource) ?? hostRecordOf(parts, resource));
     const records = [...before];
     resources.forEach(keepRole);
@@ -146,8 +147,10 @@ export class HandOver {
     const end = async (resource: Resource, index: number): Promise<string | undefined> => {
       const above = firstOf(await ended.reached(stackedOn(resource.name, before)));
       const record = before[index];
-      const refusal = above ?? (await this.forEach([resource], leavePeers));
-      if (refusal !== undefined || record === undefined) return refusal;
+      const refusal = above ?? (await this.forEach(this.left.has(resource) ? [] : [resource], leavePeers));
+      if (record === undefined) return refusal;
+      if (above === undefined) records[index] = recordAfterLeaving(resource, record);
+      if (refusal !== undefined) return refusal;
       return this.forEach([resource], (_, done) =>
         takeDown(parts.host, resource, record, (last, refused) => {
           records[index] = { ...record, ...last };
@@ -159,6 +162,7 @@ export class HandOver {
       (resource, index) => void end(resource, index).then((refusal) => ended.reach(resource.name, refusal)),
     );
     const refusal = firstOf(await ended.reached(resources.map(({ name }) => name)));
+    for (const { name } of resources) this.records?.unpin(name);
     return { former: { ...kept, records }, refusal };
   }
 }

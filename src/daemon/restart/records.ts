@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { Role } from '../../control/contract/states';
 import { type FormerBitmap } from '../../engine/bitmap/shared-bitmap';
 import { type Resource } from '../../engine/model/objects';
+import { recordWhileLeaving } from '../../engine/restart/leave-cluster';
 import {
   isInUse,
   recordOf,
@@ -134,6 +135,9 @@ export class Records {
   }
   /** A resource that has left its peers for a reload stays recorded as connected: after a crash it would remain StandAlone. */
   pin(name: string): void {
+    const resource = this.parts.host.resources.get(name);
+    if (resource?.usesQuorum && !this.pinned.has(name))
+      this.keep(recordWhileLeaving(hostRecordOf(this.parts, resource)), this.devicesOf(resource));
     this.pinned.add(name);
   }
   unpin(name: string): void {
@@ -142,15 +146,16 @@ export class Records {
   }
   update(name: string): void {
     if (this.isFrozen(name) || this.pinned.has(name)) return;
-    const { host, blockDevices, supervisor } = this.parts;
+    const { host, supervisor } = this.parts;
     const resource = host.resources.get(name);
-    if (resource !== undefined) {
-      const devices = resource.devices.flatMap(({ minor }) => blockDevices?.survivor(minor) ?? []);
-      this.keep(hostRecordOf(this.parts, resource), devices);
-    } else if (this.orders.delete(name)) {
+    if (resource !== undefined) this.keep(hostRecordOf(this.parts, resource), this.devicesOf(resource));
+    else if (this.orders.delete(name)) {
       this.unused.delete(name);
       supervisor.drop(RESOURCE + name);
     }
+  }
+  private devicesOf({ devices }: Resource): KeptBlockDevice[] {
+    return devices.flatMap(({ minor }) => this.parts.blockDevices?.survivor(minor) ?? []);
   }
   /** Of a resource that is not back yet, too: another crash finds it as the last one left it. */
   keep(record: HostRecord, devices: readonly KeptBlockDevice[]): void {

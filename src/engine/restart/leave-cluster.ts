@@ -125,7 +125,7 @@ const inOrderOfLeaving = ({ connections }: Resource): Connection[] =>
       (one, two) => Number(two.now.peerRole === Role.Primary) - Number(one.now.peerRole === Role.Primary),
     );
 
-/** The Secondary side of each connection becomes Outdated. Stops at the first refusal; `rejoinPeers` undoes it. */
+/** The Secondary side of each connection becomes Outdated. Stops at the first refusal; `rejoinPeers` undoes it. Once per reload. */
 export function leavePeers(resource: Resource, done: (refusal: string | undefined) => void): void {
   const rivals = resource.connections
     .flatMap(({ peerDevices }) => peerDevices)
@@ -192,20 +192,34 @@ export function takeDown(
   runSteps(host, [requestStep(host, { command: 'secondary', resource: name, force: false })], ([refusal]) => {
     if (refusal !== undefined) return done(record, refusal);
     const last = recordOf(resource);
-    const devices = record.snapshot.devices.map((device, index) => {
+    const left = recordAfterLeaving(resource, record);
+    const devices = left.snapshot.devices.map((device, index) => {
       const statistics = last.snapshot.devices[index]?.statistics;
-      const info = { ...device.info, hasQuorum: device.info.hasQuorum && !hasGivenUpQuorum(resource) };
-      return { ...device, info, ...(statistics && { statistics }) };
+      return { ...device, ...(statistics && { statistics }) };
     });
     const volumes = (record.volumes ?? []).map((volume, index) => ({
       ...volume,
       exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
     }));
-    const votes = (record.votes ?? []).filter((node) => !hasNode(resource.leftOut, node));
     runSteps(host, [requestStep(host, { command: 'down', resource: name })], ([second]) =>
-      done({ ...record, volumes, votes, snapshot: { ...record.snapshot, devices } }, second),
+      done({ ...left, volumes, snapshot: { ...left.snapshot, devices } }, second),
     );
   });
+}
+
+/** `record` is from before `leavePeers`, since which the peers may have stopped counting each other. */
+export const recordAfterLeaving = <Record extends ResourceRecord>(resource: Resource, record: Record): Record =>
+  withVotes(record, (record.votes ?? []).filter((node) => !hasNode(resource.leftOut, node)), !hasGivenUpQuorum(resource));
+
+/** For a crash in the middle of `leavePeers`, when nobody knows how far it came. */
+export const recordWhileLeaving = <Record extends ResourceRecord>(record: Record): Record => withVotes(record, [], false);
+
+function withVotes<Record extends ResourceRecord>(record: Record, votes: readonly number[], keepsQuorum: boolean): Record {
+  const devices = record.snapshot.devices.map((device) => ({
+    ...device,
+    info: { ...device.info, hasQuorum: device.info.hasQuorum && keepsQuorum },
+  }));
+  return { ...record, votes, snapshot: { ...record.snapshot, devices } };
 }
 
 /** The disk that we left had lost the tiebreaker, and keeps quorum alone. The tiebreaker does not know that, and would give us its vote. */

@@ -6,6 +6,7 @@ import {
   hasPrimaryPeer,
   keepRole,
   leavePeers,
+  recordAfterLeaving,
   rejoinPeers,
   takeDown,
   whyNotNow,
@@ -67,11 +68,11 @@ export function crash(node: ManagedNode): void {
   if (node.device !== undefined) restart(node, recordOf(node.device.resource), 'crash');
 }
 
-function handOver(node: ManagedNode, resource: Resource, record: ResourceRecord): void {
+function handOver(node: ManagedNode, resource: Resource, record: ResourceRecord, hasLeft: boolean): void {
   const { application, machine } = node;
   const takeBack = (refusal: string): void => {
     node.cluster.world.trace.line(() => `${node.name} refuses the reload: ${refusal}`);
-    node.later(0, () => machine.input(() => takeOver(node, record, 'reload')));
+    node.later(0, () => machine.input(() => takeOver(node, recordAfterLeaving(resource, record), 'reload')));
   };
   const end = (): void =>
     takeDown(resource.host, resource, record, (last, refusal) => {
@@ -80,9 +81,9 @@ function handOver(node: ManagedNode, resource: Resource, record: ResourceRecord)
     });
   machine.input(() => keepRole(resource));
   application.closeDevice();
-  machine.input(() =>
-    leavePeers(resource, (refusal) => (refusal ? takeBack(refusal) : node.later(0, () => machine.input(end)))),
-  );
+  const goOn = (refusal?: string): void => (refusal ? takeBack(refusal) : node.later(0, () => machine.input(end)));
+  if (hasLeft) goOn();
+  else machine.input(() => leavePeers(resource, goOn));
 }
 
 /** A reload that is refused changes nothing. */
@@ -99,10 +100,10 @@ export function reload(node: ManagedNode): void {
   };
   const leave = (): void => {
     if (hasPrimaryPeer(resource))
-      return leavePeers(resource, (refusal) => (refusal ? refuse(refusal) : node.later(0, () => handOver(node, resource, record))));
+      return leavePeers(resource, (refusal) => (refusal ? refuse(refusal) : node.later(0, () => handOver(node, resource, record, true))));
     const drained = recordOf(resource);
     const late = whyNotNow(drained.snapshot);
-    if (late === undefined) node.later(0, () => handOver(node, resource, drained));
+    if (late === undefined) node.later(0, () => handOver(node, resource, drained, false));
     else refuse(late);
   };
   const obstacle = whyNotResumable(record.snapshot) ?? whyNotNow(record.snapshot);
