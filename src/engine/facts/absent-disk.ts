@@ -4,15 +4,32 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { outOfSyncBits } from '../model/meta-data';
-import { type Connection, type PeerDevice } from '../model/objects';
+import { type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type PeerDeviceChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
 import { needsUuidBeforePeerLeaves } from './left-in-order';
+import { hasOwnData, isKnownToBeOlder } from './node-data';
 
 export const mayHaveBecomeUpToDate = (peer: PeerDeviceChange): boolean =>
   mayHaveEndedResync(peer) ||
   (peer.new.repl === ReplicationState.Off &&
-    (mayNotHaveBegunResync(peer) || mayBeRaisedByOthers(peer) || isLostBeforeUuid(peer)));
+    (wasOutdatedBesideUs(peer) ||
+      mayNotHaveBegunResync(peer) ||
+      mayBeRaisedByOthers(peer) ||
+      isLostBeforeUuid(peer)));
+
+/** An Outdated disk becomes UpToDate beside an equal one without asking, and its report of that may be lost with the connection. */
+const wasOutdatedBesideUs = ({ peerDevice, old }: PeerDeviceChange): boolean =>
+  old.repl >= ReplicationState.Established &&
+  old.pdsk === DiskState.Outdated &&
+  peerDevice.resource.usesQuorum &&
+  (hasThirdDisk(peerDevice.device) || !isKnownToBeOlder(peerDevice));
+
+const hasThirdDisk = ({ peerDevices }: Device): boolean => peerDevices.filter(wantsBitmap).length > 1;
+
+/** A diskless Primary makes every disk UpToDate that has the UUID which it exposes, and those disks could be a majority. */
+export const mayHaveMajorityWithClient = (device: Device): boolean =>
+  device.resource.usesQuorum && hasThirdDisk(device) && !device.peerDevices.every(wantsBitmap);
 
 /** Neither its disk nor its vote knows of this Primary, so it may join a lost diskless Primary on our UUID. */
 const isLostBeforeUuid = ({ peerDevice, old }: PeerDeviceChange): boolean =>
@@ -26,11 +43,13 @@ const mayNotHaveBegunResync = ({ peerDevice, old }: PeerDeviceChange): boolean =
   old.pdsk === DiskState.Inconsistent &&
   peerDevice.reportedDisk > DiskState.Outdated;
 
-/** Our neighbours reach that disk. Unless we are the Primary, they or a diskless Primary can make it UpToDate without us. */
-const mayBeRaisedByOthers = ({ peerDevice: { resource, peerNodeId } }: PeerDeviceChange): boolean =>
-  resource.usesQuorum &&
-  (resource.now.role !== Role.Primary || resource.next.role !== Role.Primary) &&
-  hasNode(resource.members, peerNodeId);
+/** Unless we are the Primary, our neighbours that reach the disk, or a diskless Primary, can make it UpToDate without us. */
+function mayBeRaisedByOthers({ peerDevice }: PeerDeviceChange): boolean {
+  const { resource, device, peerNodeId } = peerDevice;
+  if (!resource.usesQuorum || (resource.now.role === Role.Primary && resource.next.role === Role.Primary)) return false;
+  if (hasNode(resource.members, peerNodeId)) return true;
+  return mayHaveMajorityWithClient(device) && hasOwnData(device) && !isKnownToBeOlder(peerDevice);
+}
 
 /** A sync target disconnects, or its disk fails, at a point where it may already have received all blocks. */
 export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceChange): boolean {

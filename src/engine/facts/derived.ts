@@ -148,7 +148,7 @@ export const isOrBecomesSyncTarget = (repl: ReplicationState): boolean =>
   repl === ReplicationState.Behind;
 export const isOrBecomesSyncSource = (repl: ReplicationState): boolean =>
   isSyncSource(repl) || repl === ReplicationState.WFBitMapS || repl === ReplicationState.Ahead;
-/** The peer is sent P_OUT_OF_SYNC in place of our writes, whatever its disk state is. */
+/** The peer is sent P_OUT_OF_SYNC in place of our writes, unless it has reported Inconsistent (`shouldReplicate`). */
 export const getsBitsOnly = (repl: ReplicationState): boolean =>
   repl === ReplicationState.Ahead ||
   repl === ReplicationState.WFBitMapS ||
@@ -167,14 +167,14 @@ export const isPausedSync = (repl: ReplicationState): boolean =>
 /** Timeout..TearDown: the transient reasons of a disconnect. */
 export const isDisconnectReason = (cstate: ConnectionState): boolean =>
   cstate >= ConnectionState.Timeout && cstate <= ConnectionState.TearDown;
-/** Writes are replicated to a peer in this state (engine.md 10.3). */
+/**
+ * Writes are replicated to a peer in this state (engine.md 10.3). Unlike in the kernel module, an Inconsistent peer gets them while we
+ * prepare its resync too: another source may end its own at any moment, and give it our current UUID.
+ */
 export function shouldReplicate(state: Readonly<PeerDeviceState>): boolean {
   if (state.pdsk === DiskState.UpToDate) return true;
   if (state.pdsk !== DiskState.Inconsistent || !state.replication) return false;
-  return (
-    state.repl === ReplicationState.Established ||
-    (state.repl >= ReplicationState.WFBitMapT && state.repl < ReplicationState.Ahead)
-  );
+  return state.repl >= ReplicationState.Established && state.repl < ReplicationState.Ahead;
 }
 
 export const isConnected = (connection: Connection): boolean =>

@@ -93,6 +93,16 @@ const outdatesOlderDisks = (device: Device): boolean =>
     ? sameUuid(device.exposedUuid, device.vote.uuid)
     : device.now.disk >= DiskState.Outdated && ownDiskKnowsVote(device);
 
+/** This absent disk is connecting to another node, and we have been asked to agree. A Primary would outdate it. */
+export function joinsNeighbour(peer: PeerDevice): boolean {
+  const { resource, now, peerNodeId } = peer;
+  const { remote } = resource.twopc;
+  if (!resource.usesQuorum || resource.now.role === Role.Primary || remote?.isConnect !== true) return false;
+  const ends = [remote.packet.initiatorNodeId, remote.packet.targetNodeId];
+  const isAbsent = wantsBitmap(peer) && now.repl === ReplicationState.Off;
+  return isAbsent && ends.includes(peerNodeId) && !ends.includes(resource.nodeId);
+}
+
 /** An absent disk whose link is up may become UpToDate before our disk has stored that it is a voter again, or after our disk has failed. */
 export function doubtsAbsence({ backing, now, options, peerDevices, vote }: Device): boolean {
   const disks = peerDevices.filter(wantsBitmap);
@@ -102,8 +112,10 @@ export function doubtsAbsence({ backing, now, options, peerDevices, vote }: Devi
       (vote.doubtsAbsence || disks.some(({ connection }) => connection.link.up))
     );
   return disks.some(
-    ({ connection, peerNodeId }) =>
-      hasNode(backing.superblockWriter.durable.absent, peerNodeId) &&
-      (connection.link.up || (vote.doubtsAbsence && !hasNode(absentNodes(backing.superblock), peerNodeId))),
+    (peer) =>
+      hasNode(backing.superblockWriter.durable.absent, peer.peerNodeId) &&
+      (peer.connection.link.up ||
+        joinsNeighbour(peer) ||
+        (vote.doubtsAbsence && !hasNode(absentNodes(backing.superblock), peer.peerNodeId))),
   );
 }

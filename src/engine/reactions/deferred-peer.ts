@@ -36,6 +36,7 @@ import { runHelper } from '../send/run-helper';
 import { createNeededUuid, hasRefusedWrites } from '../uuid/create-needed-uuid';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
+import { mayHaveMajorityWithClient } from '../facts/absent-disk';
 
 const { Off, Established } = ReplicationState;
 
@@ -259,7 +260,10 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
     (peer.old.pdsk === UpToDate || peer.old.pdsk === Detaching) &&
     (peer.new.pdsk === Detaching || peer.new.pdsk === Diskless) &&
     (hasWritesInLog(device.resource) || hasRefusedWrites(peer.peerDevice));
-  if (peerFailed || ownFailed || peerLeft) createNeededUuid(device);
+  // With our UUID the disk would be a voter again as soon as we are Secondary.
+  const leftOutdated =
+    peer.old.repl >= Established && peer.new.repl === ReplicationState.Off && peer.new.pdsk === DiskState.Outdated && mayHaveMajorityWithClient(device);
+  if (peerFailed || ownFailed || peerLeft || leftOutdated) createNeededUuid(device);
 }
 
 /** Step 4o. */

@@ -4,6 +4,7 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { NO_VOLUME } from '../../wire/features';
 import { commitReachableNodes, TWOPC_FLAG } from '../../wire/twopc';
 import { hasOwnData, servesData } from '../facts/node-data';
+import { joinsNeighbour } from '../facts/vote';
 import { changedField, describeChange } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../model/objects';
@@ -22,6 +23,7 @@ import {
 } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { requestPing } from '../send/keep-alive';
+import { countAsVoter } from '../state/members';
 import { changeState } from '../state/transaction';
 import { beginHandshake, endSession } from './exchange';
 import { noteLeftOut, noteVoteGiven } from './keep-votes';
@@ -221,7 +223,16 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   const text = describeChange(packet.initiatorNodeId, packet.targetNodeId, packet);
   logLine(resource, 'info', `Preparing remote state change ${packet.tid}: ${text}`);
   if (remote.isConnect && affected !== undefined) beginHandshake(affected);
+  countJoiningDisks(resource);
   voteAndForward(remote, from);
+}
+/** A disk that connects to another node is a voter before we agree: the verdict may never reach us. */
+function countJoiningDisks(resource: Resource): void {
+  const joining = resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour));
+  if (joining.length === 0) return;
+  joining.forEach(countAsVoter);
+  changeState(resource, { tag: 'far-away', hard: true, forceRecalc: true }, () => undefined);
+  resource.devices.forEach(resource.host.actions.storeVote);
 }
 /** The initiator's empty change came through a third node: it had no connection to us then, although we believe we have one to it. */
 function bypassedConnection(

@@ -15,7 +15,7 @@ import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
-import { isSyncSource } from '../facts/derived';
+import { getsBitsOnly, isSyncSource, shouldReplicate } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
 import { sameUuid } from '../model/lineage';
 
@@ -32,7 +32,8 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       mayHaveEndedResync(peer) ||
       isTargetLeftBehind(peer) ||
       mayWorkOnOurData(change, peer) ||
-      mayBeSyncedByOthers(change, peer)
+      mayBeSyncedByOthers(change, peer) ||
+      mayEndResyncUnasked(change, peer)
     )
       device.known.mayBeOnCurrent |= bit;
     if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
@@ -109,6 +110,14 @@ function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: Peer
     hasNode(change.resource.members | change.resource.reachedByOthers, peerDevice.peerNodeId)
   );
 }
+
+/** We are promoted while the peer gets no writes. A third node may have resynced it, with the report of that still on its way. */
+const mayEndResyncUnasked = (change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean =>
+  change.old.role !== Role.Primary &&
+  change.new.role === Role.Primary &&
+  peerDevice.device.peerDevices.length > 1 &&
+  getsBitsOnly(now.repl) &&
+  !shouldReplicate(now);
 
 /** A peer that was connected when the disk was last in use may have finished a resync that the meta-data do not record. */
 export function noteAttached(device: Device, superblock: Superblock09): void {

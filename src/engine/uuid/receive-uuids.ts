@@ -70,7 +70,8 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     updated = setExposedUuid(device, received.currentUuid);
     if (updated && has(UUID_FLAG.NEW_DATAGEN)) tellLeftBehind(peerDevice, received);
   }
-  if (hasExposedDataAgain(peerDevice) || (hasMovedOn && hasCaughtUp(peerDevice))) trustPeerAgain(peerDevice);
+  if (hasExposedDataAgain(peerDevice)) trustPeerAgain(peerDevice);
+  if (hasMovedOn) trustCaughtUpPeers(device);
 
   notePeerHasNoBits(peerDevice);
 
@@ -132,7 +133,7 @@ function hasCaughtUp({ device, now, uuids, reportedDisk }: PeerDevice): boolean 
   );
 }
 
-/** A peer has become UpToDate, and another one has had its UUID all along. */
+/** A peer has become UpToDate or has a new current UUID, which another one may have had all along. */
 export function trustCaughtUpPeers({ peerDevices }: Device): void {
   for (const peer of peerDevices) if (hasCaughtUp(peer)) trustPeerAgain(peer);
 }

@@ -23,7 +23,7 @@ const isPrimaryToAsk = (connection: Connection): boolean =>
 /** Replies are outstanding, so the resync cannot end yet. */
 export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
-/** Deferred (engine.md 2.7 step 6): a resync began or got replication, or a peer that had yet to reply is gone. */
+/** Deferred (engine.md 2.7 step 6): a resync began or got replication, a source was promoted, or a peer that had yet to reply is gone. */
 export function followFlushes(change: StateChange): void {
   const { resource } = change;
   cancelLost(resource);
@@ -33,8 +33,15 @@ export function followFlushes(change: StateChange): void {
       peers.every((one) => one[side].peerReplication || one[side].repl === ReplicationState.Off);
     return peers.some((peer) => !syncsWithReplication(peer, 'old') && syncsWithReplication(peer, 'new'));
   });
-  if (begins) askPrimaries(resource);
+  if (begins || change.devices.some(({ peers }) => peers.some(isWaitingSourcePromoted)))
+    askPrimaries(resource);
 }
+
+/** It may not know yet that we are Inconsistent, and so send us no writes, while another source ends its resync. */
+const isWaitingSourcePromoted = ({ link, new: { repl } }: PeerDeviceChange): boolean =>
+  link.old.peerRole !== Role.Primary &&
+  link.new.peerRole === Role.Primary &&
+  repl === ReplicationState.PausedSyncT;
 
 /** A Primary forwards the request only to the nodes connected at that moment, so the request is repeated at growing intervals. */
 const FIRST_REPEAT_MILLISECONDS = 2000;
