@@ -30,7 +30,9 @@ export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
     if (pdsk !== DiskState.Diskless && !(leaving && primary))
       return primary && pdsk !== DiskState.UpToDate && isOther(node.device, session.primaryWorksOn);
     if (uuids === undefined) return false;
-    return primary ? isOther(node.device, uuids.currentUuid) : mayBeOnMissingDisk(node, side, uuids.currentUuid);
+    return primary
+      ? isOther(node.device, uuids.currentUuid)
+      : mayBeOnMissingDisk(node, side, uuids.currentUuid);
   });
 }
 const isOther = (device: Device, uuid: bigint): boolean =>

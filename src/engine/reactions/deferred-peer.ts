@@ -262,7 +262,10 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
     (hasWritesInLog(device.resource) || hasRefusedWrites(peer.peerDevice));
   // With our UUID the disk would be a voter again as soon as we are Secondary.
   const leftOutdated =
-    peer.old.repl >= Established && peer.new.repl === ReplicationState.Off && peer.new.pdsk === DiskState.Outdated && mayHaveMajorityWithClient(device);
+    peer.old.repl >= Established &&
+    peer.new.repl === ReplicationState.Off &&
+    peer.new.pdsk === DiskState.Outdated &&
+    mayHaveMajorityWithClient(device);
   if (peerFailed || ownFailed || peerLeft || leftOutdated) createNeededUuid(device);
 }
 

@@ -208,13 +208,25 @@ export function takeDown(
 }
 
 /** `record` is from before `leavePeers`, since which the peers may have stopped counting each other. */
-export const recordAfterLeaving = <Record extends ResourceRecord>(resource: Resource, record: Record): Record =>
-  withVotes(record, (record.votes ?? []).filter((node) => !hasNode(resource.leftOut, node)), !hasGivenUpQuorum(resource));
+export const recordAfterLeaving = <Record extends ResourceRecord>(
+  resource: Resource,
+  record: Record,
+): Record =>
+  withVotes(
+    record,
+    (record.votes ?? []).filter((node) => !hasNode(resource.leftOut, node)),
+    !hasGivenUpQuorum(resource),
+  );
 
 /** For a crash in the middle of `leavePeers`, when nobody knows how far it came. */
-export const recordWhileLeaving = <Record extends ResourceRecord>(record: Record): Record => withVotes(record, [], false);
+export const recordWhileLeaving = <Record extends ResourceRecord>(record: Record): Record =>
+  withVotes(record, [], false);
 
-function withVotes<Record extends ResourceRecord>(record: Record, votes: readonly number[], keepsQuorum: boolean): Record {
+function withVotes<Record extends ResourceRecord>(
+  record: Record,
+  votes: readonly number[],
+  keepsQuorum: boolean,
+): Record {
   const devices = record.snapshot.devices.map((device) => ({
     ...device,
     info: { ...device.info, hasQuorum: device.info.hasQuorum && keepsQuorum },

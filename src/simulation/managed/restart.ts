@@ -44,11 +44,20 @@ function restart(node: ManagedNode, record: ResourceRecord, after: After): void 
 }
 
 /** In the next daemon, or in the same one if its reload is refused when the application has let go. */
-function takeOver(node: ManagedNode, record: ResourceRecord, after: After, former = new Map<number, FormerBitmap>()): void {
+function takeOver(
+  node: ManagedNode,
+  record: ResourceRecord,
+  after: After,
+  former = new Map<number, FormerBitmap>(),
+): void {
   const { application, machine, engine } = node;
   if (engine === undefined) return;
   const obstacle = whyNotResumable(record.snapshot);
-  const resumption = new Resumption(engine.host, obstacle === undefined ? record : withoutUsers(record), after);
+  const resumption = new Resumption(
+    engine.host,
+    obstacle === undefined ? record : withoutUsers(record),
+    after,
+  );
   const resume = (failure: string | undefined): void => {
     node.isResuming = false;
     node.cluster.world.trace.line(() => `${node.name} after the ${after}: ${failure ?? 'resumed'}`);
@@ -81,7 +90,8 @@ function handOver(node: ManagedNode, resource: Resource, record: ResourceRecord,
     });
   machine.input(() => keepRole(resource));
   application.closeDevice();
-  const goOn = (refusal?: string): void => (refusal ? takeBack(refusal) : node.later(0, () => machine.input(end)));
+  const goOn = (refusal?: string): void =>
+    refusal ? takeBack(refusal) : node.later(0, () => machine.input(end));
   if (hasLeft) goOn();
   else machine.input(() => leavePeers(resource, goOn));
 }
@@ -100,7 +110,9 @@ export function reload(node: ManagedNode): void {
   };
   const leave = (): void => {
     if (hasPrimaryPeer(resource))
-      return leavePeers(resource, (refusal) => (refusal ? refuse(refusal) : node.later(0, () => handOver(node, resource, record, true))));
+      return leavePeers(resource, (refusal) =>
+        refusal ? refuse(refusal) : node.later(0, () => handOver(node, resource, record, true)),
+      );
     const drained = recordOf(resource);
     const late = whyNotNow(drained.snapshot);
     if (late === undefined) node.later(0, () => handOver(node, resource, drained, false));

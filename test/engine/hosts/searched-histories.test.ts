@@ -258,17 +258,38 @@ test.each([
     'lag c b 8.9 data,; freeze c; power-off b; up b, 0.15 ms; down a, until disk-operation 5; thaw c, 0.14 ms; busy, 190 ms; up a',
   ],
   ['three-disks-io-error', 'remove c, 1.3 ms; kill a; resize b'],
-  ['tiebreaker', 'load flushes=0 burst=1; down b; wait, 100 ms; wait, 100 ms; pull a, 500 ms; mend a, 500 ms; reload a'],
-  ['tiebreaker', 'load flushes=0 burst=1; down b; wait, 100 ms; wait, 100 ms; pull a, 500 ms; mend a, 500 ms; crash a'],
-  ['two-disks-client', 'write,; power-off a,; power-off b,; crash c,; up a, 3000 ms; reset a c, 3000 ms; up b'],
+  [
+    'tiebreaker',
+    'load flushes=0 burst=1; down b; wait, 100 ms; wait, 100 ms; pull a, 500 ms; mend a, 500 ms; reload a',
+  ],
+  [
+    'tiebreaker',
+    'load flushes=0 burst=1; down b; wait, 100 ms; wait, 100 ms; pull a, 500 ms; mend a, 500 ms; crash a',
+  ],
+  [
+    'two-disks-client',
+    'write,; power-off a,; power-off b,; crash c,; up a, 3000 ms; reset a c, 3000 ms; up b',
+  ],
   ['three-disks', 'reload a, until packet 1; cut a b,; cut a c'],
-  ['two-disks-client', 'write,; power-off a,; power-off b, 10 ms; up a,; cut a b,; up b, until c: Connecting -> Connected; crash c'],
-  ['three-disks', 'down c; pause-sync b c; pause-sync a c; slow-helpers a 3000,; up c, 1500 ms; lag c a 100 data,; resume-sync b c, until c: Resync done; wait, 5 ms; write,; wait, 20 ms; power-off a'],
-  ['three-disks', 'lag a c 5.8,; half-reset a c, until completion 1; fail a, until packet 6; replace c, until packet 7; mend a'],
+  [
+    'two-disks-client',
+    'write,; power-off a,; power-off b, 10 ms; up a,; cut a b,; up b, until c: Connecting -> Connected; crash c',
+  ],
+  [
+    'three-disks',
+    'down c; pause-sync b c; pause-sync a c; slow-helpers a 3000,; up c, 1500 ms; lag c a 100 data,; resume-sync b c, until c: Resync done; wait, 5 ms; write,; wait, 20 ms; power-off a',
+  ],
+  [
+    'three-disks',
+    'lag a c 5.8,; half-reset a c, until completion 1; fail a, until packet 6; replace c, until packet 7; mend a',
+  ],
   ['tiebreaker', 'idle; down b; up b, until b: -> UpToDate; isolate a; busy'],
   ['tiebreaker-io-error', 'idle; reload b, until b: Outdated -> UpToDate; isolate a; busy'],
   ['two-disks-client-io-error', 'idle; down b; cut a b; up b, until packet 6; isolate a; busy'],
-  ['three-disks-io-error', 'lag a b 21 data,; lag a c 25 data,; slow-disk b 1.5,; lag b a 17 data,; lag b c 22 data,; jitter b c 20,; slow-disk c 0.97,; lag c a 18 data,; lag c b 4 data,; resize a'],
+  [
+    'three-disks-io-error',
+    'lag a b 21 data,; lag a c 25 data,; slow-disk b 1.5,; lag b a 17 data,; lag b c 22 data,; jitter b c 20,; slow-disk c 0.97,; lag c a 18 data,; lag c b 4 data,; resize a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

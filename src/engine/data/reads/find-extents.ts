@@ -19,10 +19,17 @@ export function findExtents(
   began = device.resource.host.ports.scheduler.now(),
 ): void {
   const { backing } = device;
-  const range = { sector: Math.floor(offset / 512), sectors: Math.ceil(end / 512) - Math.floor(offset / 512) };
+  const range = {
+    sector: Math.floor(offset / 512),
+    sectors: Math.ceil(end / 512) - Math.floor(offset / 512),
+  };
   // A hole is a read of zeros, which must not change either.
   const isUsable = (): boolean =>
-    device.backing === backing && device.now.disk === DiskState.UpToDate && device.now.haveQuorum && !readNeedsUuid(device) && !copiesMayDiffer(device, range);
+    device.backing === backing &&
+    device.now.disk === DiskState.UpToDate &&
+    device.now.haveQuorum &&
+    !readNeedsUuid(device) &&
+    !copiesMayDiffer(device, range);
   const unknown = (): void => done([{ length: end - offset, isHole: false }]);
   if (backing === undefined || !isUsable())
     return device.resource.host.ports.scheduler.soon({ run: unknown });

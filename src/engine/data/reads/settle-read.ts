@@ -59,9 +59,7 @@ function differsFromUs(peer: PeerDevice, { sector, sectors }: SectorRange): bool
 
 export function copiesMayDiffer(device: Device, range: SectorRange): boolean {
   const differs = hasOwnData(device) ? differsFromUs : differsFromServers;
-  return (
-    device.peerDevices.some((peer) => servesData(peer) && differs(peer, range)) && isSolePrimary(device)
-  );
+  return device.peerDevices.some((peer) => servesData(peer) && differs(peer, range)) && isSolePrimary(device);
 }
 
 /** The sectors in which some copy is not `data`. */
@@ -113,7 +111,9 @@ export function readAndSettle(request: ReadRequest, again: () => void, plainly: 
     // A disk that was lost or could not be read may differ anywhere.
     const unequal = copies.includes(undefined) ? [{ sector, sectors }] : differing(request, data, others);
     const parts = unequal.flatMap((part) => without(part, overwritten));
-    whenAll(parts, writeBack, () => end(hasFailed || readNeedsUuid(device) ? again : () => answer(request, 0)));
+    whenAll(parts, writeBack, () =>
+      end(hasFailed || readNeedsUuid(device) ? again : () => answer(request, 0)),
+    );
   });
 }
 
