@@ -50,14 +50,11 @@ function takeOver(
   after: After,
   former = new Map<number, FormerBitmap>(),
 ): void {
-  const { application, machine, engine } = node;
-  if (engine === undefined) return;
+  const { application, machine } = node;
+  const host = node.engine?.host;
+  if (host === undefined) return;
   const obstacle = whyNotResumable(record.snapshot);
-  const resumption = new Resumption(
-    engine.host,
-    obstacle === undefined ? record : withoutUsers(record),
-    after,
-  );
+  const resumption = new Resumption(host, obstacle === undefined ? record : withoutUsers(record), after);
   const resume = (failure: string | undefined): void => {
     node.isResuming = false;
     node.cluster.world.trace.line(() => `${node.name} after the ${after}: ${failure ?? 'resumed'}`);
@@ -79,12 +76,14 @@ export function crash(node: ManagedNode): void {
 
 function handOver(node: ManagedNode, resource: Resource, record: ResourceRecord, hasLeft: boolean): void {
   const { application, machine } = node;
+  const host = node.engine?.host;
+  if (host === undefined) return;
   const takeBack = (refusal: string): void => {
     node.cluster.world.trace.line(() => `${node.name} refuses the reload: ${refusal}`);
     node.later(0, () => machine.input(() => takeOver(node, recordAfterLeaving(resource, record), 'reload')));
   };
   const end = (): void =>
-    takeDown(resource.host, resource, record, (last, refusal) => {
+    takeDown(host, resource, record, (last, refusal) => {
       if (refusal !== undefined) throw new Violation(`the reload of ${node.name} fails half way: ${refusal}`);
       node.later(1, () => restart(node, last, 'reload'));
     });

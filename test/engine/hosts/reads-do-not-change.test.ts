@@ -75,7 +75,7 @@ test('no hole is reported where an absent disk may have data', () => {
   const cluster = differingDisks();
   const [, b] = cluster.named;
   cluster.promote(b);
-  let extents: Extent[] = [];
+  let extents: readonly Extent[] = [];
   b.machine.input(() => cluster.openerOf(b).findExtents(0, BLOCK, 4, (found) => (extents = found)));
   cluster.until(() => extents.length > 0);
   expect(extents).toEqual([{ length: BLOCK, isHole: false }]);
