@@ -12,6 +12,7 @@ import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../model/state-change';
+import { sendBehindUuids } from '../send/announce';
 import { adoptDiskState } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
 import { expectBitmap } from './expect-bitmap';
@@ -80,14 +81,15 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
 export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void {
   if (peerDevice.session.resyncAgain === 0) return;
   peerDevice.session.resyncAgain--;
-  // Deferred, so that the peer first learns of the end of this resync.
-  afterDeferred(peerDevice.resource, () => {
+  const begin = (): void => {
     if (peerDevice.now.repl !== ReplicationState.Established) return;
     changeState(peerDevice.resource, { tag: 'resync-again', verbose: true }, () => {
       peerDevice.next.repl = repl;
     });
     expectBitmap(peerDevice.connection, [peerDevice]);
-  });
+  };
+  // The peer first has to learn of the end of this resync, from a state that may wait for our UUIDs to be stored.
+  afterDeferred(peerDevice.resource, () => sendBehindUuids(peerDevice, begin));
 }
 /** Part of every commit: cancels a postponed resync when either disk is lost. */
 export function reviewPostponedResyncs(

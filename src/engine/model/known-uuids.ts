@@ -9,7 +9,7 @@ export class KnownUuids {
   lastDiskUuid = 0n;
   /** Under quorum: the UUID that this Secondary exposed before it attached a disk that does not know it. 0 once that disk is UpToDate. */
   followedUuid = 0n;
-  /** The current UUID of the UpToDate disk that a Primary has lost, until a write completes without it; 0 = none. */
+  /** The current UUID of the UpToDate disk that a Primary has lost, until a write completes without it, or may on another node; 0 = none. */
   lostDiskUuid = 0n;
   /**
    * A UUID that only our disk may have, and under which no write has completed: its superblock could not be written, or

@@ -52,6 +52,8 @@ function asksForNewUuid(change: StateChange, node: DeviceChange): boolean {
     const to = node.new.disk;
     if (from > DiskState.Failed && to === DiskState.Failed) return true;
     if (from >= DiskState.Inconsistent && to < DiskState.Inconsistent) return true;
+    // A write has failed under `on-io-error pass_on`, and we may crash before the disk has stored that it is Inconsistent.
+    if (from === DiskState.UpToDate && to === DiskState.Inconsistent) return true;
   }
   return change.old.role === Role.Secondary && change.new.role === Role.Primary;
 }

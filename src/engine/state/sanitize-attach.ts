@@ -61,7 +61,10 @@ function negotiatedDisk(
   // One refusal is enough, unlike in the kernel module: that peer has data that we lack, and may wait for a bitmap. Otherwise peers with an
   // older UUID would make this disk the current one.
   if (partners.some((peer) => resultOf(peer) === 'no-result')) return DiskState.Detaching;
-  const good = partners.filter((peer) => peer.new.pdsk === DiskState.UpToDate);
+  // A peer that is to be resynced from this disk has older data, and proves nothing about ours.
+  const good = partners.filter(
+    (peer) => peer.new.pdsk === DiskState.UpToDate && resultOf(peer) !== ReplicationState.WFBitMapS,
+  );
   if (good.length === 0) return diskStateWithoutPartner(node);
   // A split brain is ignored while a Primary writes to that peer. The peer's data are the ones in use, so our disk is Outdated.
   const hasDiverged = (peer: OpenPeerDeviceChange): boolean =>

@@ -44,7 +44,10 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
   if (now.disk === DiskState.UpToDate) device.known.followedUuid = 0n;
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.known.lostDiskUuid =
-      old.disk === DiskState.UpToDate && change.old.role === Role.Primary ? currentUuidOf(device) : 0n;
+      old.disk === DiskState.UpToDate ? currentUuidOf(device) : 0n;
+  // Another Primary's writes complete without our noticing.
+  if (change.old.role !== Role.Primary || change.links.some((link) => link.old.peerRole === Role.Primary))
+    device.known.lostDiskUuid = 0n;
 }
 
 /** The peer's disk has just been compared with ours. A handshake proves nothing about a detached disk. */

@@ -115,3 +115,24 @@ test.each([0, 0.3])('resent writes keep their order if the links break again aft
   cluster.write(c, 5, 5);
   cluster.expectHealthy(3);
 });
+
+test("a former Primary's disk is not taken for current once another Primary may have written", () => {
+  const cluster = new QuorumCluster({ disks: 2, clients: 1 });
+  const [a, b] = cluster.named;
+  cluster.promote(a);
+  cluster.write(a, 0, 1);
+  a.must({ command: 'detach', minor: 0, force: false, intentionalDiskless: false });
+  cluster.settle();
+  cluster.demote(a);
+  cluster.promote(b);
+  cluster.write(b, 0, 2);
+  cluster.demote(b);
+  cluster.promote(a);
+  cluster.cut(a, b);
+  cluster.settle();
+  expect(() => a.reattach()).toThrow(/150/);
+  cluster.heal();
+  cluster.settle();
+  a.reattach();
+  cluster.expectHealthy(2);
+});

@@ -145,7 +145,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   cancel(): void {
     const { connection } = this.peerDevice;
     notePosition(connection, Math.min(connection.lastDagtag, this.dagtag - this.sectors));
-    this.finish(Errno.EIO);
+    // Our disk has nothing that the sender lacks. A bit for it would make us the sync source after its crash.
+    this.finish(Errno.EIO, this.peerDevice.bitmapSlot);
   }
   /** Called when the previous epoch has finished. */
   release(): void {
@@ -188,7 +189,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     return this.life === this.peerDevice.connection.io.life;
   }
 
-  private finish(error: ErrnoCode): void {
+  private finish(error: ErrnoCode, slotWithoutBits = -1): void {
     const { peerDevice, sector, sectors } = this;
     const { connection, device } = peerDevice;
     this.stage = error === 0 ? 'written' : 'failed';
@@ -200,7 +201,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     device.io.intervals.remove(this);
     if (this.stage === 'failed') {
       device.io.countLostWrite();
-      this.backing.setInAllSlots(sector, sectors);
+      this.backing.setInAllSlots(sector, sectors, slotWithoutBits);
     }
     if (this.alive) {
       this.acknowledge();
