@@ -26,6 +26,16 @@ describe('the input queue', () => {
     });
     expect(seen).toEqual(['first input', 'task 1', 'task 2', 'task of a task', 'second input']);
   });
+  test('tells the present time within an input that has stood still, as the read lease needs it', () => {
+    const queue = new InputQueue(throwing);
+    let passed = 0;
+    queue.input(() => {
+      const began = queue.now();
+      stall(20);
+      passed = queue.now() - began;
+    });
+    expect(passed).toBeGreaterThan(10);
+  });
   test('hears of all streams that have closed before a timeout ends', async () => {
     const seen: string[] = [];
     const queue = new InputQueue(throwing);

@@ -222,3 +222,12 @@ describe('beside the engine', () => {
     ]);
   });
 });
+
+test('votes that a command has removed are forgotten, also when two resources are created at once', async () => {
+  const store = await started();
+  const names = ['r0', 'r1'];
+  for (const name of names) await put(store, vote(name, 4n));
+  for (const file of fs.readdirSync(folder)) fs.rmSync(path.join(folder, file));
+  await Promise.all(names.map(async (name) => store.reread(name)));
+  expect(names.map((name) => store.get(name, 0))).toEqual([undefined, undefined]);
+});

@@ -99,9 +99,9 @@ export class InputQueue implements Scheduler {
     private readonly longTurns?: LongTurns,
   ) {}
 
-  /** Within a turn, when its round began: many inputs ask. */
+  /** Not when the round began: the process may have stood still since, and the read lease must not cover a read that came meanwhile. */
   now(): number {
-    return this.running ? this.roundBegan : clock.now();
+    return clock.now();
   }
   wallClock(): number {
     return Date.now();

@@ -56,7 +56,11 @@ export function voteFolder(folder: string): VoteFolder {
   const draftOf = (name: string): string => `${fileOf(name)}.new`;
   return {
     path: folder,
-    list: async () => (await fs.readdir(folder).catch(unlessAbsent)) ?? [],
+    async list() {
+      // A daemon that was killed may have renamed a file without flushing that.
+      await flushFolder(folder).catch(() => undefined);
+      return (await fs.readdir(folder).catch(unlessAbsent)) ?? [];
+    },
     read: (name) => read(fileOf(name)).catch(unlessAbsent),
     async replace(name, text) {
       await makeFolder(folder);

@@ -42,7 +42,7 @@ export class VoteStore {
   private progressAt = 0;
   private watchdog: NodeJS.Timeout | undefined;
   private retry: NodeJS.Timeout | undefined;
-  private isReading = false;
+  private readings = 0;
   private isStuck = false;
   private folderProblem: string | undefined;
   private readonly logged = new Set<string>();
@@ -85,15 +85,15 @@ export class VoteStore {
   /** Commands remove files behind the daemon's back. Undefined if there is nothing to wait for. */
   reread(resource: string): Promise<void> | undefined {
     const volumes = this.all.filter((vote) => vote.resource === resource).map(({ volume }) => volume);
-    if (volumes.length === 0 || this.isStuck || this.isReading) return undefined;
+    if (volumes.length === 0 || this.isStuck) return undefined;
     return this.reading(async () => {
       for (const volume of volumes) await this.readFile(voteFileName(resource, volume));
     });
   }
   private async reading(work: () => Promise<void>): Promise<void> {
-    this.isReading = true;
+    this.readings++;
     const ended = work().then(() => {
-      this.isReading = false;
+      this.readings--;
       this.noteIdle();
       return true;
     });
@@ -159,7 +159,7 @@ export class VoteStore {
       await (entry.vote ? this.folder.replace(name, voteText(entry.vote)) : this.folder.remove(name));
       Object.assign(entry, { isWritten: true, problem: undefined });
       this.folderProblem = undefined;
-      if (!entry.vote && !this.isReading && this.entries.get(name) === entry) this.entries.delete(name);
+      if (!entry.vote && this.readings === 0 && this.entries.get(name) === entry) this.entries.delete(name);
     } catch (error) {
       // An old vote would admit a disk that lacks writes. A node without one admits none on its own.
       await this.folder.remove(name).catch(() => undefined);
@@ -187,7 +187,7 @@ export class VoteStore {
     this.release([...this.waiters]);
   }
   private noteIdle(): void {
-    if (this.writing.size === 0 && !this.isReading) this.isStuck = false;
+    if (this.writing.size === 0 && this.readings === 0) this.isStuck = false;
   }
   private release(waiters: readonly Waiter[]): void {
     for (const waiter of waiters) if (this.waiters.delete(waiter)) waiter.done();

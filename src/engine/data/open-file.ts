@@ -19,6 +19,7 @@ export interface OpenFileOwner {
 export class OpenFile implements Opener {
   writable = false;
   open = true;
+  flushFails = false;
   readonly since: number;
 
   constructor(
@@ -103,7 +104,7 @@ export class OpenFile implements Opener {
   }
 
   flush(waiter: IoWaiter): void {
-    new AppFlush(this.device, waiter).start();
+    new AppFlush(this.device, this, waiter).start();
   }
   findExtents(
     offset: number,

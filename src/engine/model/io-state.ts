@@ -304,4 +304,6 @@ export interface OpenedBy {
   readonly identity: OpenerIdentity;
   readonly since: number;
   readonly writable: boolean;
+  /** Completed writes were lost, and only another opener's flush has failed for that so far. */
+  flushFails: boolean;
 }

@@ -9,7 +9,7 @@ import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';
 import { isBlocked, writableBacking } from '../../facts/may-write';
 import { awaitsLossOfDisk, hasLostWrites } from '../../facts/unflushed-writes';
-import { type WaitingFlush } from '../../model/io-state';
+import { type OpenedBy, type WaitingFlush } from '../../model/io-state';
 import { wantsBitmap, type Device } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
 import { sendBarriersForFlush } from '../../send/transfer-log';
@@ -29,6 +29,7 @@ export class AppFlush implements WaitingFlush, Task {
 
   constructor(
     private readonly device: Device,
+    private readonly opener: OpenedBy,
     private readonly waiter: IoWaiter,
   ) {
     this.askedAt = device.io.completedUpTo;
@@ -54,7 +55,7 @@ export class AppFlush implements WaitingFlush, Task {
   }
   /** Runs as a task, and reports the result to the application. */
   run(): void {
-    if (this.error !== 0) noteFlushFailed(this.device);
+    if (this.error !== 0) noteFlushFailed(this.device, this.opener);
     this.waiter.onIoDone(this.error ?? Errno.EIO);
   }
 
@@ -63,7 +64,7 @@ export class AppFlush implements WaitingFlush, Task {
     const { device } = this;
     if (device.admission === 'fails') return Errno.EIO;
     if (isBlocked(device)) return undefined;
-    if (device.io.flushFails !== undefined) return Errno.EIO;
+    if (device.io.flushFails !== undefined || this.opener.flushFails) return Errno.EIO;
     const localError = this.localOutcome();
     // A Secondary has written nothing that another node could lack.
     if (localError === undefined || device.resource.now.role !== Role.Primary) return localError;

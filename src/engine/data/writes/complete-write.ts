@@ -18,7 +18,7 @@ import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from '.
 import { wakeConflicts } from '../conflicts';
 import { confirmedDevices, isWithheld, stopAwaitingConfirmation } from './confirm-uuid';
 import { completeFlushes } from './flush-requests';
-import { awaitsRoom, becameSafe, retainData, retainForResend } from './retained-data';
+import { mayNotBeRetained, becameSafe, retainData, retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 import { completionGate, type Verdict } from '../../facts/completion-gate';
 import { askForNewUuid, isPeerAttaching } from '../../uuid/create-needed-uuid';
@@ -118,7 +118,7 @@ function outcomeOf(request: WriteRequest): Verdict | undefined {
   if (verdict === 'awaits-uuid') return undefined;
   if (verdict === 'needs-uuid' && takesRequests(device) && !isPeerAttaching(device))
     return void askForNewUuid(device);
-  if (verdict === 'completes' && awaitsRoom(request)) return void startNewEpoch(device.resource);
+  if (verdict === 'completes' && mayNotBeRetained(request)) return void startNewEpoch(device.resource);
   return verdict;
 }
 

@@ -7,6 +7,7 @@ import { UUID_FLAG } from '../../../wire/uuids110';
 import { peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
+import { type OpenedBy } from '../../model/io-state';
 import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
@@ -78,8 +79,12 @@ export function noteDroppedWrite({ io, resource }: Device): void {
   io.flushFails = 'once';
   resource.host.settings.onRecordChanged?.(resource.name);
 }
-/** The application has seen the error, so later flushes may succeed. */
-export function noteFlushFailed({ io, resource }: Device): void {
-  if (io.flushFails !== undefined) resource.host.settings.onRecordChanged?.(resource.name);
+/** This opener has seen the error, so its later flushes may succeed. The lost writes may be those of any other writer. */
+export function noteFlushFailed({ io, resource }: Device, opener: OpenedBy): void {
+  if (io.flushFails !== undefined) {
+    for (const file of io.openFiles) file.flushFails ||= file.writable;
+    resource.host.settings.onRecordChanged?.(resource.name);
+  }
   io.flushFails = undefined;
+  opener.flushFails = false;
 }

@@ -18,11 +18,18 @@ const MOST_RETAINED = 32 << 20;
 const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
   localOk && device.now.disk === DiskState.UpToDate;
 
-/** The write cannot complete before it is durable, because retaining its data would exceed the limit. */
-export function awaitsRoom(request: WriteRequest): boolean {
+/**
+ * The write cannot complete before it is durable, because retaining its data would exceed the limit, or because resending it could undo a
+ * later write of another Primary.
+ */
+export function mayNotBeRetained(request: WriteRequest): boolean {
   const { barrierMask, data, repeats, device } = request;
   if (barrierMask === 0 || repeats || isOnOurDisk(request)) return false;
-  return device.resource.io.retainedBytes + data.length > MOST_RETAINED;
+  const { io, connections } = device.resource;
+  return (
+    io.retainedBytes + data.length > MOST_RETAINED ||
+    connections.some(({ now }) => now.peerRole === Role.Primary)
+  );
 }
 
 /** The write is about to complete, and the application may then reuse its buffer. */

@@ -136,3 +136,47 @@ test("a former Primary's disk is not taken for current once another Primary may 
   a.reattach();
   cluster.expectHealthy(2);
 });
+
+test.each([
+  [2, 2, 3],
+  [1, 2, 0],
+] as const)("with %i clients, Primary %i resends no write over a later one of Primary %i", (clients, first, second) => {
+  const cluster = new QuorumCluster({ disks: 2, clients, net: { 'allow-two-primaries': true } });
+  const [client, other] = [cluster.named[first], cluster.named[second]];
+  for (const host of [client, other]) cluster.promote(host);
+  for (const host of [client, other]) cluster.write(host, 1, 1);
+  const write = beginUnflushedWrite(cluster, client, 2);
+  while (write.error === undefined && cluster.world.step(cluster.world.now() + 1000));
+  for (const host of cluster.hosts) if (host !== client) cluster.cut(client, host);
+  cluster.settle();
+  cluster.write(other, 0, 3);
+  cluster.heal();
+  cluster.settle();
+  cluster.settle();
+  expect([write.error, cluster.read(other, 0)]).toEqual([0, 3]);
+});
+
+test("a writer's flush fails for its lost write, although another opener has flushed first", () => {
+  const cluster = new QuorumCluster({ disks: 2, clients: 1 });
+  const [a, b] = cluster.named;
+  cluster.promote(a);
+  const [writer, reader] = [cluster.openerOf(a), a.open(false)];
+  b.must({ command: 'down', resource: 'r0' });
+  cluster.write(a, 0, 1);
+  cluster.expectDone(beginUnflushedWrite(cluster, a, 2));
+  Object.assign(faultsOf(a), { writeError: 1, losesCache: true });
+  beginUnflushedWrite(cluster, a, 3);
+  cluster.world.run(2000);
+  faultsOf(a).writeError = 0;
+  a.reattach();
+  cluster.kill(b);
+  cluster.start(b);
+  cluster.settle();
+  const failures = [reader, writer, writer].map((opener) => {
+    const flush: Pending = {};
+    a.machine.input(() => opener.flush({ onIoDone: (error) => void (flush.error = error) }));
+    cluster.until(() => flush.error !== undefined);
+    return flush.error !== 0;
+  });
+  expect(failures).toEqual([true, true, false]);
+});
