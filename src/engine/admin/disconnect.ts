@@ -3,7 +3,7 @@ import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { changeWord } from '../model/change-words';
-import { type Connection, type Device } from '../model/objects';
+import { type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { arePrimariesIncapable, type ChangeDone } from '../model/twopc-state';
 import { wakeStateWaiters, whenStateOrAfter } from '../model/waiters';
 import { noteFarPrimaries } from '../state/note-far-primaries';
@@ -11,6 +11,7 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { forgetWish } from './connect-wishes';
 import { noteLeftOut } from '../twopc/keep-votes';
+import { isDetached } from '../facts/data-trust';
 import { isConnected } from '../facts/derived';
 import { needsUuidBeforePeerLeaves } from '../facts/left-in-order';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
@@ -68,7 +69,10 @@ function outdated(
   const self = resource.now.role === Role.Primary;
   const peer = connection.now.peerRole === Role.Primary;
   if (!matters || self === peer) return 'nobody';
-  return self ? 'peer' : 'own';
+  if (!self) return 'own';
+  // A detached disk cannot store Outdated.
+  const isGone = (one: PeerDevice): boolean => wantsBitmap(one) && isDetached(one.now.pdsk);
+  return resource.usesQuorum && connection.peerDevices.some(isGone) ? 'nobody' : 'peer';
 }
 
 /** A diskless node stays diskless. */

@@ -3,7 +3,8 @@
  * it would have our current UUID without the writes that follow, and a vote that we do not count.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { outOfSyncBits } from '../model/meta-data';
+import { isOlder } from '../model/lineage';
+import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type PeerDeviceChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
@@ -24,6 +25,13 @@ const wasOutdatedBesideUs = ({ peerDevice, old }: PeerDeviceChange): boolean =>
   old.pdsk === DiskState.Outdated &&
   peerDevice.resource.usesQuorum &&
   (hasThirdDisk(peerDevice.device) || !isKnownToBeOlder(peerDevice));
+
+/** The same holds for the initiator of a connect whose verdict we never got. */
+export const mayBeRaisedByConnect = (peer: PeerDevice): boolean =>
+  peer.resource.usesQuorum &&
+  wantsBitmap(peer) &&
+  peer.reportedDisk >= DiskState.Outdated &&
+  !isKnownToBeOlder(peer);
 
 const hasThirdDisk = ({ peerDevices }: Device): boolean => peerDevices.filter(wantsBitmap).length > 1;
 
@@ -49,7 +57,14 @@ function mayBeRaisedByOthers({ peerDevice }: PeerDeviceChange): boolean {
   if (!resource.usesQuorum || (resource.now.role === Role.Primary && resource.next.role === Role.Primary))
     return false;
   if (hasNode(resource.members, peerNodeId)) return true;
-  return mayHaveMajorityWithClient(device) && hasOwnData(device) && !isKnownToBeOlder(peerDevice);
+  return mayHaveMajorityWithClient(device) && hasOwnData(device) && !lacksOurUuid(peerDevice);
+}
+
+/** No bit need be set for it: an idle Primary has created the UUID because the disk left. */
+function lacksOurUuid({ device, peerNodeId }: PeerDevice): boolean {
+  const superblock = superblockOf(device);
+  const { bitmapUuid } = slotOf(superblock, peerNodeId);
+  return isOlder(bitmapUuid, superblock.currentUuid) && !hasNode(device.known.mayBeOnCurrent, peerNodeId);
 }
 
 /** A sync target disconnects, or its disk fails, at a point where it may already have received all blocks. */

@@ -32,7 +32,7 @@ import { beginHandshake, endSession, isComparing84 } from './exchange';
 import { noteVoteGiven } from './keep-votes';
 import { largestSize } from './largest-size';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
-import { outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
+import { cannotBeOutdated, outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
 import { isConnected } from '../facts/derived';
 import { sendState } from '../send/announce';
 
@@ -336,6 +336,7 @@ class Coordinator implements LocalTransaction {
     // A Primary was lost after it voted: a commit would outdate every disk for a Primary that may be dead.
     if (lostSincePrepare(resource, outcome.primaryNodes) !== NO_NODES) return StateCode.ConcurrentStateChange;
     if (change.kind === 'empty' && outdatesFirst(resource, outcome)) return StateCode.ConcurrentStateChange;
+    if (change.kind === 'empty' && cannotBeOutdated(resource, outcome)) return StateCode.LowerThanOutdated;
     const roleChange = changedField(this.word, 'role');
     const promoting = roleChange === Role.Primary && change.kind !== 'connect';
     const staysPrimary =

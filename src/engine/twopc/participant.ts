@@ -3,11 +3,12 @@ import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { commitReachableNodes, TWOPC_FLAG } from '../../wire/twopc';
+import { mayBeRaisedByConnect } from '../facts/absent-disk';
 import { hasOwnData, servesData } from '../facts/node-data';
 import { joinsNeighbour } from '../facts/vote';
 import { changedField, describeChange } from '../model/change-words';
 import { logLine } from '../model/object-log';
-import { type Connection, directlyConnected, ownNode, type Resource } from '../model/objects';
+import { type Connection, directlyConnected, ownNode, type PeerDevice, type Resource } from '../model/objects';
 import {
   type ClusterOutcome,
   emptyOutcome,
@@ -31,7 +32,7 @@ import { editRemoteChange } from './remote-edit';
 import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
 import { validate } from './remote-vote';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
-import { assumeOutdated, restoreUpToDate, storesOutdated } from './store-outdated';
+import { assumeOutdated, hasNoDiskToOutdate, restoreUpToDate, storesOutdated } from './store-outdated';
 import { sendSizes } from '../send/announce';
 
 const REPLY_OF: Record<Vote, ReplyType | undefined> = {
@@ -228,10 +229,14 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
 }
 /** A disk that connects to another node is a voter before we agree: the verdict may never reach us. */
 function countJoiningDisks(resource: Resource): void {
-  const joining = resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour));
-  if (joining.length === 0) return;
-  joining.forEach(countAsVoter);
-  changeState(resource, { tag: 'far-away', hard: true, forceRecalc: true }, () => undefined);
+  countAsVoters(resource, resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour)));
+}
+function countAsVoters(resource: Resource, disks: readonly PeerDevice[]): void {
+  if (disks.length === 0) return;
+  disks.forEach(countAsVoter);
+  changeState(resource, { tag: 'far-away', hard: true, forceRecalc: true }, () => {
+    for (const { next } of disks) next.pdsk = DiskState.DUnknown;
+  });
   resource.devices.forEach(resource.host.actions.storeVote);
 }
 /** The initiator's empty change came through a third node: it had no connection to us then, although we believe we have one to it. */
@@ -310,6 +315,7 @@ export function answerIfReady(remote: RemoteTransaction): void {
     remote.affected !== undefined &&
     remote.packet.type === 'P_TWOPC_PREPARE';
   if (leaves && storesOutdated(remote.resource, remote.packet, 'peerDisk', again)) return;
+  if (leaves && hasNoDiskToOutdate(remote.resource, remote.packet)) remote.own = 'retry';
   remote.answered = remote.verdict;
   if (remote.answered === 'P_TWOPC_YES') noteVoteGiven(remote.resource, remote.affected);
   for (const parent of remote.parents) {
@@ -401,8 +407,11 @@ function dropRemote(remote: RemoteTransaction): void {
     remote.resize && remote.answered === 'P_TWOPC_YES' ? remote.resource.volume(packet.volume) : undefined;
   for (const peer of grown?.peerDevices ?? [])
     if (peer.now.repl >= ReplicationState.Established) sendSizes(peer, 0);
-  if (remote.answered === 'P_TWOPC_YES' && remote.affected !== undefined)
+  if (remote.answered === 'P_TWOPC_YES' && remote.affected !== undefined) {
     assumeOutdated(remote.resource, packet);
+    // The initiator may have committed the connect, which makes its Outdated disk UpToDate beside an equal one.
+    if (remote.isConnect) countAsVoters(remote.resource, remote.affected.peerDevices.filter(mayBeRaisedByConnect));
+  }
   endRemote(remote);
   if (remote.isConnect) endSession(remote.affected);
 }

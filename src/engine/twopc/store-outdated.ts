@@ -2,8 +2,9 @@
  * A disk that leaves as Outdated stops being a voter, and the Primary may continue alone at once. So under quorum Outdated is stored before
  * the commit: otherwise the disk would be UpToDate after a power cut, and form a majority with a node that left earlier.
  */
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
+import { isDetached } from '../facts/data-trust';
 import { neighbours } from '../facts/far-primaries';
 import { changedField, type ChangeWord } from '../model/change-words';
 import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
@@ -27,6 +28,12 @@ const leavesAsOutdated = (word: ChangeWord, own: 'disk' | 'peerDisk'): boolean =
   changedField(word, 'conn') === ConnectionState.Disconnecting &&
   changedField(word, own) === DiskState.Outdated;
 
+/** The Primary has not heard yet that our disk is gone, which may return as UpToDate. */
+export const hasNoDiskToOutdate = ({ usesQuorum, devices }: Resource, word: ChangeWord): boolean =>
+  usesQuorum &&
+  leavesAsOutdated(word, 'peerDisk') &&
+  devices.some(({ now, options }) => isDetached(now.disk) && !options.intentionalDiskless);
+
 /** True: Outdated has to be stored first, and `stored` is called afterwards. */
 export function storesOutdated(
   resource: Resource,
@@ -45,8 +52,7 @@ export function storesOutdated(
  * aborted and retried, so that a hanging disk does not block other nodes' changes.
  */
 export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): boolean {
-  const isFar = (outcome.primaryNodes & complement(neighbours(resource))) !== NO_NODES;
-  if (!resource.usesQuorum || !isFar || arePrimariesIncapable(outcome)) return false;
+  if (!hasFarPrimary(resource, outcome)) return false;
   changeState(resource, { tag: 'lost-peer', verbose: true }, () =>
     noteFarPrimaries(resource, outcome.primaryNodes, false),
   );
@@ -54,6 +60,17 @@ export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): bool
     (device) => device.now.disk === DiskState.Outdated && hasStoredUpToDate(device),
   );
 }
+
+/** A detached disk cannot store Outdated, and may return as UpToDate. It stays a voter if the empty change is aborted. */
+export const cannotBeOutdated = (resource: Resource, outcome: ClusterOutcome): boolean =>
+  resource.now.role !== Role.Primary &&
+  hasFarPrimary(resource, outcome) &&
+  resource.devices.some(({ now, options }) => now.disk < DiskState.Inconsistent && !options.intentionalDiskless);
+
+const hasFarPrimary = (resource: Resource, outcome: ClusterOutcome): boolean =>
+  resource.usesQuorum &&
+  (outcome.primaryNodes & complement(neighbours(resource))) !== NO_NODES &&
+  !arePrimariesIncapable(outcome);
 
 /** We voted yes to this change and never got the verdict. The initiator may have committed it. */
 export function assumeOutdated(resource: Resource, word: ChangeWord): void {

@@ -40,9 +40,12 @@ const drawLoad = (random: RandomStream): Load => ({
   scattered: random.chance(0.1) ? 1024 : 1,
 });
 
-function drawSettings(random: RandomStream): string[] {
+function drawSettings(random: RandomStream, layout: readonly string[]): string[] {
+  // The node with the lower id begins a connect, so it matters which of the disks is Primary.
+  const primary = layout.includes('manager a') ? random.pick(['a', 'b']) : 'a';
   const load = Object.entries(drawLoad(random)).map(([name, value]) => `${name}=${value}`);
   return [
+    ...(primary === 'a' ? [] : [`manager ${primary}`]),
     ...(random.chance(0.5) ? [`luck ${random.between(1, 99_999)}`] : []),
     ...(random.chance(0.1) ? ['volumes 2'] : []),
     ...(random.chance(0.7) ? [`load ${load.join(' ')}`] : []),
@@ -205,7 +208,7 @@ export function drawHistory(
   limits: Limits,
 ): { readonly lines: readonly string[]; readonly findings: readonly Finding[] } {
   const random = RandomStream.fromSeed(seed);
-  const lines = drawSettings(random);
+  const lines = drawSettings(random, layout);
   const { managed } = parseHistory([...layout, ...lines].join(';'));
   if (managed === undefined) throw new Error('the search needs a layout with a manager');
   const upTo = (most: number): number => (random.chance(0.7) ? most : random.between(0, most));

@@ -290,6 +290,9 @@ test.each([
     'three-disks-io-error',
     'lag a b 21 data,; lag a c 25 data,; slow-disk b 1.5,; lag b a 17 data,; lag b c 22 data,; jitter b c 20,; slow-disk c 0.97,; lag c a 18 data,; lag c b 4 data,; resize a',
   ],
+  ['tiebreaker', 'manager b; idle; down a; cut a b; up a; heal, until a: -> UpToDate; isolate b; busy'],
+  ['three-disks-linstor', 'idle; cut a b,; pull b; down c; isolate a; mend b; up c; busy'],
+  ['three-disks-linstor', 'idle; lag b a 50 data; pull b,; disconnect a b; down c; isolate a; mend b; up c; busy; connect a b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
