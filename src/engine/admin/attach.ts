@@ -247,11 +247,10 @@ function doubtUnsyncedBlocks(device: Device, backing: BackingDevice): void {
  */
 function afterRecovery(device: Device, backing: BackingDevice, next: (failed: boolean) => void): void {
   const { superblock } = backing;
-  if (
-    device.crashedPrimary &&
-    (superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
-    (superblock.flags & DeviceFlag.AL_DISABLED) !== 0
-  ) {
+  const { flags, peers, nodeId } = superblock;
+  // A Secondary's bits for a third node were only in memory, too.
+  const hadBits = device.crashedPrimary || peers.filter((slot, node) => node !== nodeId && slot.flags !== 0).length > 1;
+  if (hadBits && (flags & DeviceFlag.PRIMARY_IND) !== 0 && (flags & DeviceFlag.AL_DISABLED) !== 0) {
     logLine(device, 'info', 'AL disabled at crash: all blocks out of sync (aka FullSync)');
     setAllSlots(device);
   }

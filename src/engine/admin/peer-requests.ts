@@ -210,6 +210,9 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
   if (request.peerNodeId < 0 || request.peerNodeId >= MAX_NODES)
     return answer(refuse(ErrorCode.InvalidPeerNodeId));
+  // The bitmap that is being loaded would replace the bits that a freed slot gets.
+  if (resource.devices.some(({ attaching }) => attaching))
+    return answer(refuse(StateCode.InTransientState, 'A disk is still being attached.'));
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
     if (slot === undefined || (slot.bitmapIndex < 0 && slot.flags === 0)) continue;

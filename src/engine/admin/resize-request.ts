@@ -1,5 +1,5 @@
 /** resize (engine.md 9.9): agreed by all reachable nodes. Sizes in sectors. */
-import { ErrorCode, isSuccess } from '../../control/contract/codes';
+import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { type ControlReply, type Resize } from '../../control/contract/requests';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { DDS } from '../../wire/packets';
@@ -36,6 +36,9 @@ export function resize(device: Device, request: Resize, answer: Answer): void {
   if (!mayBeResized(device)) return answer(refuse(ErrorCode.ResizeResync));
   const geometry = wantedGeometry(backing, request);
   if (typeof geometry === 'number') return answer(refuse(geometry));
+  // We may have offered the room that a larger activity log would take.
+  if (geometry !== undefined && device.resource.twopc.remote?.resize?.volume === device.vnr)
+    return answer(refuse(StateCode.InTransientState, 'The device is being resized: try again.'));
   const look = { sectors: device.size, ...(geometry !== undefined && { geometry }) };
   followDeviceDisks(device, look, (followed) => {
     const defect = backing === device.backing ? refusal(followed) : refuse(ErrorCode.NoDisk);

@@ -44,6 +44,8 @@ export class DeviceBitmap {
   private readonly dirty: DirtyPages;
   /** Words of the last page that belong to no block: written as they were read. */
   private readonly surplus: Uint32Array;
+  /** The bits of the last page that a shrink has cut off. A power cut may bring the former size back, so they stay on disk. */
+  private cutOff: Uint32Array | undefined;
   /** Slots in which bits were cleared, by a resync that may have been interrupted. */
   private readonly partial: boolean[];
   /** First sector that was added since the attach: disks with equal UUIDs may differ from there on. */
@@ -262,10 +264,23 @@ export class DeviceBitmap {
       if (old !== undefined) this.slotBits[slot]?.merge(old);
       this.partial[slot] = other.isPartial(slot);
       this.replaced[slot] = other.isReplaced(slot);
-      if (newBits && this.bits > other.bits) this.setBits(slot, other.bits, this.bits);
+      // The former last block may have been a partial one.
+      if (newBits && this.sectors > other.sectors)
+        this.setRange(slot, other.sectors, this.sectors - other.sectors);
     }
     if (other.inFlight !== undefined) this.inFlight?.merge(other.inFlight, this.bits);
+    if (this.pages > 0 && this.sectors <= other.sectors) this.keepCutOffBits(other);
     this.dirty.markEverything();
+  }
+  private keepCutOffBits(larger: DeviceBitmap): void {
+    const page = this.pages - 1;
+    const words = new Uint32Array(PAGE_WORDS);
+    larger.putPage(page, words);
+    const stored = bitmapBits(this.sectors, this.bytesPerBit);
+    this.cutOff = words.map((word, at) => {
+      const inside = stored - Math.floor((page * PAGE_WORDS + at) / this.slots) * 32;
+      return inside >= 32 ? 0 : word & (-1 << Math.max(inside, 0));
+    });
   }
 
   // --- for the next daemon (shared-bitmap.ts)
@@ -304,10 +319,14 @@ export class DeviceBitmap {
   }
   /** Copies the page's present bytes, and marks it clean. */
   takePage(page: number, into: Uint8Array): void {
-    const words = new Uint32Array(into.buffer, into.byteOffset, PAGE_WORDS).fill(0);
-    for (const bits of this.slotBits) bits.putIntoPage(page, words);
-    if (page === this.pages - 1) words.set(this.surplus, PAGE_WORDS - this.surplus.length);
+    this.putPage(page, new Uint32Array(into.buffer, into.byteOffset, PAGE_WORDS).fill(0));
     this.dirty.clean(page);
+  }
+  private putPage(page: number, words: Uint32Array): void {
+    for (const bits of this.slotBits) bits.putIntoPage(page, words);
+    if (page !== this.pages - 1) return;
+    words.set(this.surplus, PAGE_WORDS - this.surplus.length);
+    this.cutOff?.forEach((word, at) => (words[at] = (words[at] ?? 0) | word));
   }
   /** Marks a page dirty again after a failed write. */
   markPage(page: number): void {

@@ -216,7 +216,7 @@ export class ActivityLog extends MetaDataWriter {
   private take(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
     const first = extentOfSector(sector);
     const last = extentOfSector(sector + Math.max(sectors, 1) - 1);
-    if (this.mayOvertake && this.broken === 0 && this.target.isPrimaryFlagStored()) {
+    if (this.mayOvertake && this.broken === 0 && this.target.isReadyForWrites()) {
       if (first === last) {
         const slot = this.byExtent.get(first);
         if (slot !== undefined && !slot.pending) {
@@ -280,12 +280,12 @@ export class ActivityLog extends MetaDataWriter {
 
   protected work(): void {
     if (this.broken !== 0) return this.abort(this.broken);
-    if (this.target.isPrimaryFlagStored() || this.queue.length === 0) {
+    if (this.target.isReadyForWrites() || this.queue.length === 0) {
       this.startTransaction();
       return;
     }
     this.beginWrite();
-    this.target.storePrimaryFlag(
+    this.target.getReadyForWrites(
       new WhenDone((error) => {
         this.endWrite();
         if (error !== 0) this.abort(error);

@@ -125,6 +125,10 @@ export class BackingDevice implements MetaDataTarget {
   get scheduler(): BackingOwner['scheduler'] {
     return this.owner.scheduler;
   }
+  diskFlushes(): boolean {
+    const { diskFlushes, diskBarrier } = this.owner.diskOptions();
+    return diskFlushes || diskBarrier;
+  }
   mdFlushes(): boolean {
     return (
       this.owner.diskOptions().mdFlushes ||
@@ -134,9 +138,11 @@ export class BackingDevice implements MetaDataTarget {
   }
   /**
    * If there is a Primary, the stored superblock has PRIMARY_IND. Without that flag apply-al ignores the log after a crash (metadata.md
-   * 6.4).
+   * 6.4). It also ignores what lies beyond the stored size, so writes wait for a larger size in the same way.
    */
-  isPrimaryFlagStored(): boolean {
+  isReadyForWrites(): boolean {
+    const size = this.sizeToPersist ?? this.superblock.effectiveSize;
+    if (size > this.superblockWriter.durable.effectiveSize) return false;
     const inMemory = this.superblock.flags & DeviceFlag.PRIMARY_IND;
     return inMemory === 0 || this.superblockWriter.hasPrimaryFlag;
   }
@@ -144,7 +150,8 @@ export class BackingDevice implements MetaDataTarget {
   setPrimaryFlag(): void {
     this.superblock.flags = (this.superblock.flags | DeviceFlag.PRIMARY_IND) >>> 0;
   }
-  storePrimaryFlag(waiter: DiskWaiter): void {
+  getReadyForWrites(waiter: DiskWaiter): void {
+    if (this.sizeToPersist !== undefined) return this.writeAll(waiter);
     this.superblockWriter.markDirty();
     this.superblockWriter.sync(waiter);
   }

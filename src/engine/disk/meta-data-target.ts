@@ -12,12 +12,14 @@ export interface MetaDataTarget {
   readonly metaDisk: WatchedDisk;
   /** Disk option md-flushes, or a disk that needs them whatever that says. */
   mdFlushes(): boolean;
+  /** Disk option disk-flushes or disk-barrier. */
+  diskFlushes(): boolean;
   /** The disks are closed, or about to be: nothing may be written any more. */
   readonly closed: boolean;
-  /** False while the stored superblock lacks PRIMARY_IND, without which apply-al ignores the log. */
-  isPrimaryFlagStored(): boolean;
-  /** The waiter is called when the flag is stored, or with an error. */
-  storePrimaryFlag(waiter: DiskWaiter): void;
+  /** False while the stored superblock lacks PRIMARY_IND or a larger size, without which apply-al ignores the log. */
+  isReadyForWrites(): boolean;
+  /** The waiter is called when both are stored, or with an error. */
+  getReadyForWrites(waiter: DiskWaiter): void;
   /** The caller's last operation ended and none is queued: a detach may wait for that. */
   writerPaused(): void;
   /** `where` is the name that the log line of engine.md 9.3 shows. */
@@ -27,14 +29,16 @@ export interface MetaDataTarget {
 /**
  * Brings everything that completed so far on either disk to stable storage, unless md-flushes is off. With external
  * meta-data the data disk is flushed too: meta-data that is about to be written may claim that its data is there.
+ * md-flushes says nothing about the cache of that disk.
  */
 export function flushBefore(target: MetaDataTarget, done: (error: ErrnoCode) => void): void {
-  if (!target.mdFlushes()) {
+  const isExternal = target.metaDisk !== target.dataDisk;
+  if (!target.mdFlushes() && !(isExternal && target.diskFlushes())) {
     done(0);
     return;
   }
   const batch = new DiskBatch(done);
   target.dataDisk.flush(batch.add());
-  if (target.metaDisk !== target.dataDisk) target.metaDisk.flush(batch.add());
+  if (isExternal && target.mdFlushes()) target.metaDisk.flush(batch.add());
   batch.started();
 }

@@ -69,8 +69,10 @@ class Move {
     const contents = [this.writeBitmap, this.writeLog, this.flush];
     if (!this.overlap) return [...contents, this.adopt, this.writeSuperblock, this.wipeOld];
     const inPlace = this.from.superblockByte === this.to.layout.superblockByte;
-    const announce = inPlace ? [this.writeCautious, this.adopt] : [this.adopt, this.clearPlace];
-    return [...announce, this.writeCautious, ...contents, this.writeSuperblock, this.wipeOld];
+    const announce = inPlace
+      ? [this.writeCautious, this.adopt, this.writeCautious]
+      : [this.placeCautious, this.adopt];
+    return [...announce, ...contents, this.writeSuperblock, this.wipeOld];
   }
   private follow(steps: readonly Step[]): void {
     const [first, ...rest] = steps;
@@ -108,19 +110,22 @@ class Move {
     this.backing.metaDisk.write(this.to.layout.alByte, ring, false, new WhenDone(next));
   };
   private readonly flush: Step = (next) => flushBefore(this.backing, next);
+  /** What the superblock says about the new place. */
+  private get offsets() {
+    const { mdSizeSect, alOffset, bmOffset } = this.to.layout;
+    const { alStripes, alStripeSize4k } = this.to.geometry;
+    return { mdSizeSect, alOffset, bmOffset, alStripes, alStripeSize4k };
+  }
   /** From here on the superblock in memory describes the new place. */
   private readonly adopt: Step = (next) => {
-    const { backing, to } = this;
-    const { mdSizeSect, alOffset, bmOffset } = to.layout;
-    const { alStripes, alStripeSize4k } = to.geometry;
-    Object.assign(backing.superblock, { mdSizeSect, alOffset, bmOffset, alStripes, alStripeSize4k });
-    backing.layout = to.layout;
+    Object.assign(this.backing.superblock, this.offsets);
+    this.backing.layout = this.to.layout;
     next(0);
   };
-  /** Zeroes the new superblock's place first, so that a half-written block cannot look like a superblock. */
-  private readonly clearPlace: Step = (next) => {
-    const zeros = new Uint8Array(SUPERBLOCK_BYTES);
-    this.writeBlock(zeros, next);
+  /** As `writeCautious`, at the new place. Until that succeeds the old superblock counts, so its bitmap must stay where it is. */
+  private readonly placeCautious: Step = (next) => {
+    const image = { ...this.backing.superblockWriter.imageWithPrimaryFlag(), ...this.offsets };
+    this.writeMagicLast(encodeSuperblock09(distrustful(image)), next);
   };
   /** Writes a superblock that demands a full sync, so that bitmap and log are not needed. */
   private readonly writeCautious: Step = (next) => {
@@ -135,20 +140,23 @@ class Move {
       if (error === 0) superblockWriter.wrote(image);
       next(error);
     };
-    if (this.overlap) return this.writeBlock(bytes, finish);
-    // The sector with the magic is written last, so a torn superblock is not recognised as one.
+    if (this.overlap) this.writeBlock(bytes, finish);
+    else this.writeMagicLast(bytes, finish);
+  };
+  /** The sector with the magic is written last, so a torn superblock is not recognised as one. */
+  private writeMagicLast(bytes: Uint8Array, next: (error: ErrnoCode) => void): void {
     const headless = bytes.slice();
     headless.fill(0, 0, SECTOR);
     this.writeBlock(headless, (error) => {
       if (error !== 0) next(error);
-      else this.writeBlock(bytes, finish);
+      else this.writeBlock(bytes, next);
     });
-  };
+  }
   private writeBlock(bytes: Uint8Array, next: (error: ErrnoCode) => void): void {
     const { backing } = this;
     flushBefore(backing, (error) => {
       if (error !== 0) return next(error);
-      backing.metaDisk.write(backing.layout.superblockByte, bytes, backing.mdFlushes(), new WhenDone(next));
+      backing.metaDisk.write(this.to.layout.superblockByte, bytes, backing.mdFlushes(), new WhenDone(next));
     });
   }
   /** Zeroes the old meta-data where they now lie in the data area. On a disk that cannot do that, they stay. */

@@ -185,5 +185,6 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
 const summaryOf = (superblock: Superblock09) => ({
   flags: superblock.flags,
   currentUuid: superblock.currentUuid,
+  effectiveSize: superblock.effectiveSize,
   absent: absentNodes(superblock),
 });

@@ -3,7 +3,7 @@
  * it, peers under protocol C have written it and those under B have received it; those under A are not waited for. Then
  * facts/completion-gate.ts decides.
  */
-import { ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { isConnected } from '../../facts/derived';
 import { isBlocked, takesRequests, writableBacking } from '../../facts/may-write';
 import { isAbsentAndInSync } from '../../facts/node-data';
@@ -118,8 +118,19 @@ function outcomeOf(request: WriteRequest): Verdict | undefined {
   if (verdict === 'awaits-uuid') return undefined;
   if (verdict === 'needs-uuid' && takesRequests(device) && !isPeerAttaching(device))
     return void askForNewUuid(device);
-  if (verdict === 'completes' && mayNotBeRetained(request)) return void startNewEpoch(device.resource);
+  if (verdict === 'completes' && (mayNotBeRetained(request) || awaitsStableCopy(request)))
+    return void startNewEpoch(device.resource);
   return verdict;
+}
+
+/** Under protocol A and B only the barrier ack says that a peer has written a FUA write. As for a flush, one UpToDate disk is enough. */
+function awaitsStableCopy(request: WriteRequest): boolean {
+  const { device, fua, repeats, localOk, barrierMask } = request;
+  if (!fua || repeats || (localOk && device.now.disk === DiskState.UpToDate)) return false;
+  let unconfirmed = 0;
+  for (const { options, peerNodeId } of device.resource.connections)
+    if (options.protocol !== 'C') unconfirmed |= barrierMask & bitOf(peerNodeId);
+  return unconfirmed !== 0 && (okAtPeers(request) & ~unconfirmed) === 0;
 }
 
 /** Invariant check: verifies the completion gate's verdict against the meta-data. */

@@ -6,6 +6,7 @@ import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { forgetSentTo } from '../../send/transfer-log';
 import { connectedNodes, retire, settle } from './complete-write';
+import { noteLostCopies } from './own-cache';
 import { retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 import { type PeerDeviceChange } from '../../model/state-change';
@@ -38,6 +39,7 @@ export function connectionLost(connection: Connection): void {
   const areRetained = resource.isSuspended && connection.options.protocol !== 'A';
   forgetSentTo(connection, areRetained);
   noteUnflushed(connection, areRetained);
+  noteLostCopies(connection);
   doubtIncomplete(connection);
   if (!areRetained) return loseRequests(connection);
   setUnflushedBits(connection);

@@ -2,15 +2,17 @@
  * Completed writes that are still in the cache of the Primary's own disk. A disk that fails may drop them, and still
  * accept the next flush when it is attached again.
  */
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
+import { isDetached } from '../../facts/data-trust';
 import { peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
+import { isElsewhere } from '../../facts/unflushed-writes';
 import { type OpenedBy } from '../../model/io-state';
 import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
-import { type Device } from '../../model/objects';
+import { type Connection, type Device } from '../../model/objects';
 import { type DeviceChange, type PeerDeviceChange } from '../../model/state-change';
 import { type WriteRequest } from '../../model/write-request';
 
@@ -44,6 +46,26 @@ const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): 
   peerSays(peerDevice, UUID_FLAG.RECONNECT) &&
   !peerMayLackWrites(peerDevice);
 
+/** The peer has returned without the disk that cached the writes. After its attach, RECONNECT no longer shows that. */
+const returnsWithoutCache = ({ peerDevice, old, new: now }: PeerDeviceChange): boolean =>
+  peerDevice.io.unflushedUuid !== 0n &&
+  old.repl === ReplicationState.Off &&
+  now.repl !== old.repl &&
+  isDetached(now.pdsk);
+
+/** Our disk has failed first, and now the last peer is lost that had its unflushed writes. They are not retained. */
+export function noteLostCopies(connection: Connection): void {
+  const { resource, io } = connection;
+  for (const { device, stage, localOk, keeps } of io.sentWrites.all()) {
+    if (stage !== 'completed' || !localOk || keeps || device.io.flushFails !== undefined) continue;
+    if (resource.now.role !== Role.Primary || writableBacking(device) || isElsewhere(device, connection))
+      continue;
+    device.io.flushFails = 'unless-found';
+    logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
+    resource.host.settings.onRecordChanged?.(resource.name);
+  }
+}
+
 /** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
 export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
   const { io, resource } = device;
@@ -66,6 +88,7 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
     io.flushFails = isLost ? (isAttached ? 'once' : 'unless-found') : undefined;
     if (isLost) logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
   }
+  if (io.flushFails !== undefined && peers.some(returnsWithoutCache)) io.flushFails = 'once';
   if (isAttached) io.cachedOn = undefined;
   else if (
     io.flushFails === 'unless-found' &&
