@@ -15,7 +15,7 @@ import { isOrBecomesSyncTarget } from './derived';
 export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
   uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
 
-const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
+export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
   backing !== undefined &&
   vote.uuid !== 0n &&
   relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
@@ -54,6 +54,17 @@ export function uuidToVoteFor(device: Device): bigint {
 }
 
 /**
+ * Besides ours, a peer's and a missing one there is a fourth disk. It can resync that peer to older data, and the peer then has our vote
+ * already. So it is not enough that the peer is Inconsistent, or that our exposed UUID outdates it.
+ */
+const hasFourthDisk = ({ options, peerDevices }: Device): boolean =>
+  !options.intentionalDiskless && peerDevices.filter(wantsBitmap).length > 2;
+
+/** As when a resource is created. */
+const areBothNew = ({ device, uuids }: PeerDevice): boolean =>
+  device.vote.uuid === 0n && sameUuid(uuids?.currentUuid ?? 0n, currentUuidOf(device));
+
+/**
  * Whether to refuse a peer that connects or attaches. A peer with quorum is accepted: an operator has forced it, or others have voted. A
  * node without data or vote may have been part of the last majority, so it waits until it has seen every disk, then takes the newest.
  */
@@ -62,7 +73,8 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   const { now, vote, options, peerDevices } = device;
   if (!resource.usesQuorum || resource.now.role === Role.Primary) return false;
   // A diskless Primary can make an Outdated disk UpToDate, which then has our vote already.
-  const lowest = options.intentionalDiskless ? DiskState.Consistent : DiskState.Outdated;
+  const lowestOfDisk = hasFourthDisk(device) && !areBothNew(peer) ? DiskState.Inconsistent : DiskState.Outdated;
+  const lowest = options.intentionalDiskless ? DiskState.Consistent : lowestOfDisk;
   // The quorum of such a disk may rest on our own vote, unless its node has been promoted with it.
   const isVouchedFor = session.peerQuorate && (peerDisk > DiskState.Outdated || peerRole === Role.Primary);
   if (peerDisk < lowest || isVouchedFor || knowsVote(peer)) return false;
@@ -78,19 +90,19 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   return !isVoteVoid(device) || (!hasNewest && isOlder(peer.uuids?.currentUuid));
 }
 
-/** The peer connected before we voted for a UUID that it lacks, and the Primary of that UUID is gone. */
+/** The peer lacks the UUID of our vote, and the Primary of that UUID is gone. It connected before we voted, or has lost its sync source. */
 export const holdsStaleVote = (peer: PeerDevice): boolean =>
   peer.now.repl > ReplicationState.Off &&
-  peer.now.pdsk === DiskState.Outdated &&
   peer.device.vote.uuid !== 0n &&
-  peer.device.vote.uuid !== peer.session.comparedVote &&
+  (peer.now.pdsk === DiskState.Inconsistent ||
+    (peer.now.pdsk === DiskState.Outdated && peer.device.vote.uuid !== peer.session.comparedVote)) &&
   !peer.device.peerDevices.some(isWorkingPrimary) &&
-  withholdsVote(peer, DiskState.Outdated, peer.connection.now.peerRole);
+  withholdsVote(peer, peer.now.pdsk, peer.connection.now.peerRole);
 
 /** The handshake itself outdates an older disk, because our disk or our exposed UUID has the UUID of the vote. */
 const outdatesOlderDisks = (device: Device): boolean =>
   device.backing === undefined
-    ? sameUuid(device.exposedUuid, device.vote.uuid)
+    ? sameUuid(device.exposedUuid, device.vote.uuid) && !hasFourthDisk(device)
     : device.now.disk >= DiskState.Outdated && ownDiskKnowsVote(device);
 
 /** This absent disk is connecting to another node, and we have been asked to agree. A Primary would outdate it. */

@@ -9,7 +9,7 @@ export class StoredVote {
   private stored: bigint;
   private waiters: (() => void)[] = [];
   isStoring = false;
-  /** Nodes whose disks have been seen since the UUID was set, and do not know it. */
+  /** Nodes whose disks have been seen since the UUID was set, and did not know it the last time. */
   unknownTo: NodeMask = NO_NODES;
 
   constructor(
@@ -38,8 +38,8 @@ export class StoredVote {
     if (this.isStoring) this.waiters.push(stored);
   }
 
-  noteUnknownTo(node: number): void {
-    this.unknownTo |= nodeBit(node);
+  noteSeen(node: number, mayKnowIt: boolean): void {
+    this.unknownTo = mayKnowIt ? this.unknownTo & ~nodeBit(node) : this.unknownTo | nodeBit(node);
   }
 
   /** `done` may be called at once. */

@@ -1,7 +1,7 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { afterDeferred } from '../state/transaction';
-import { doubtsAbsence, holdsStaleVote, knowsVote, uuidToVoteFor } from '../facts/vote';
+import { doubtsAbsence, holdsStaleVote, knowsVote, ownDiskKnowsVote, uuidToVoteFor } from '../facts/vote';
 import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
 
@@ -21,7 +21,9 @@ export function storeVote(device: Device): void {
   });
 }
 
-/** Called when the peer has reported its UUIDs and its disk state. */
+/** Called when the peer has reported its UUIDs and its disk state. Our disk may resync it, and we may not hear of the end. */
 export function noteDiskSeen(peer: PeerDevice, disk: DiskState): void {
-  if (disk >= DiskState.Inconsistent && !knowsVote(peer)) peer.device.vote.noteUnknownTo(peer.peerNodeId);
+  const { device, peerNodeId } = peer;
+  if (disk >= DiskState.Inconsistent)
+    device.vote.noteSeen(peerNodeId, knowsVote(peer) || ownDiskKnowsVote(device));
 }
