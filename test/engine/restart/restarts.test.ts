@@ -270,7 +270,7 @@ test('a Primary that loses quorum by its reload fences nobody', () => {
   expect(cluster.logs()).not.toContain(' fence-peer');
 });
 
-test('of two nodes either may be the source after a crash under load', () => {
+test('of two nodes the crashed Primary is the source, also if its peer has dropped writes that were in flight', () => {
   const [cluster, host] = writing(layouts['two disks without quorum']);
   cluster.writePause = 0;
   for (let moment = 40; moment < 60; moment++) {
@@ -279,7 +279,7 @@ test('of two nodes either may be the source after a crash under load', () => {
   }
   cluster.expectAllWritten();
   expect(resyncs(host)).not.toEqual([]);
-  expect(resyncs(cluster.named[1])).not.toEqual([]);
+  expect(resyncs(cluster.named[1])).toEqual([]);
 });
 
 test('without shared memory the whole activity log is resynced', () => {
