@@ -147,6 +147,13 @@ onMachine('several administrators', () => {
     expect(await type('n1', 'cat /etc/drbd.d/db.res')).toContain('9000; # for the new disks');
   });
 
+  test("an edit of Pacemaker's file on one node is not overwritten from another", async () => {
+    await type('n3', "echo '# mine' >>/etc/drbd.d/db.crm");
+    expect(await refusal('n1', 'udrbd apply db')).toMatch(/n3: \S+db.crm was edited by hand/);
+    await type('n3', 'udrbd apply db');
+    await type('n1', "grep '# mine' /etc/drbd.d/db.crm");
+  });
+
   test('of two runs that add a node, one is carried out and the other refused', async () => {
     await install('n4');
     await type('n3', 'udrbd init --from db --size 300M');
@@ -255,6 +262,7 @@ onMachine('several administrators', () => {
     );
     expect(said).toContain('delete the constraint address-with-web');
     expect(said).toContain('Warning: address-web is tied to this resource');
+    await type('n1', 'crm --wait resource stop address-web; crm --wait configure delete address-web');
   });
 
   test('without crmsh, as on RHEL, a resource is added, changed and removed', async () => {
@@ -286,5 +294,20 @@ onMachine('several administrators', () => {
     );
     await type('n1', 'udrbd remove --delete-data mail');
     expect(await configuration()).not.toContain('mail');
+    for (const node of three) await type(node, 'mv /root/crm /usr/sbin');
+  });
+
+  test("remove spares the administrator's resources in a stopped Pacemaker, and names the end of a cluster", async () => {
+    const onAll = (command: string): Promise<string[]> =>
+      Promise.all(three.map((node) => type(node, command)));
+    await type('n1', 'crm --wait configure primitive mine ocf:pacemaker:Dummy');
+    expect(await type('n1', 'udrbd remove --dry-run db')).not.toContain('Corosync');
+    await onAll('systemctl stop pacemaker');
+    expect(await refusal('n1', 'udrbd remove db')).toContain('systemctl start pacemaker');
+    await onAll('systemctl start pacemaker');
+    await site.becomes('n1', 'crm_resource --resource mine --locate | grep "is running"');
+    await type('n1', 'crm --wait resource stop mine; crm --wait configure delete mine');
+    expect(await type('n1', 'udrbd remove db')).toContain('stop and disable Pacemaker and Corosync');
+    await onAll('! systemctl is-active corosync');
   });
 });

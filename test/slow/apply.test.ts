@@ -131,6 +131,16 @@ test('a hand edit that apply cannot make is refused, and remove goes by what run
   }
   for (const host of 'abc') expect(fs.readFileSync(machines.file(host, 'drbd.d/r0.res'), 'utf8')).toBe(text);
 
+  // The same edit in every installed file differs from none of them.
+  const install = (content: string): void => {
+    for (const host of 'abc') fs.writeFileSync(machines.file(host, 'drbd.d/r0.res'), content);
+  };
+  install(IMPOSSIBLE['a deleted node'][0](text, 'c'));
+  expect(await refusal('apply --yes r0')).toContain('--remove c');
+  install(text.replace(`${machines.address('b')}:`, `${machines.address('d')}:`));
+  expect(await refusal('apply --yes r0')).toContain(`--node b=${machines.address('d')}`);
+  install(text);
+
   await machines.init('abc', '--size=16M', '--output=fresh/r0.res');
   expect(await refusal('remove --yes fresh/r0.res')).toContain("run 'udrbd remove r0' there");
   await machines.must('c', 'drbdadm', 'primary', 'r0');
@@ -145,7 +155,7 @@ test('a hand edit that apply cannot make is refused, and remove goes by what run
   fs.writeFileSync(machines.file('edited.res'), text.replaceAll('"c"', '"d"'));
   expect(await udrbd('remove --yes --delete-data edited.res')).toContain('removed from a, b and c');
   expect(['a.img', 'b.img', 'c.img', 'other.img'].filter(has)).toEqual(['b.img', 'other.img']);
-}, 240_000);
+}, 600_000);
 
 test('a node whose release has no apply is named with the upgrade, and nothing changes', async () => {
   const answer = `echo "error: unknown command 'node'" >&2; exit 1`;

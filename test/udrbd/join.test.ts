@@ -76,6 +76,13 @@ test('a wrong name, a port in use, and a minor or disk that another resource has
   expect(await machines.refusal('a', 'disk.res')).toContain('is the disk of resource r0');
 });
 
+test('without quorum, a node is not called ready while its peer is absent, unless its data are chosen', async () => {
+  await machines.init('ab', '--size=16M');
+  fs.writeFileSync(machines.disk('a'), 'data');
+  expect(await machines.join('a', '--data-on=a', 'r0.res')).toContain('r0 is ready');
+  expect(await machines.join('a')).toContain('may be in use on a node that is not connected');
+});
+
 test('files that differ between the nodes are named', async () => {
   await machines.init('ab', '--size=16M');
   await machines.init('ab', '--size=16M', '--minor=0', '--output=other.res');

@@ -1,4 +1,5 @@
 /** What a hand edit can say, and `apply` cannot do to a resource that is set up. `init --from` writes none of it. */
+import net from 'node:net';
 import { type PathEnd } from '../../config/model';
 import { reviewRefusals } from '../../drbdadm/check/review-options';
 import { fromBytes } from '../../language/characters';
@@ -10,7 +11,7 @@ import { type Joining } from '../join/joining';
 import { resourcesFile } from '../join/pacemaker';
 import { type ResourceState } from '../join/resource-state';
 import { sizeText } from '../join-notes';
-import { type ParsedFile, setUpAnew } from '../read-cluster';
+import { clusterOfText, type ParsedFile, setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
 
 function refuse(why: string): never {
@@ -34,6 +35,10 @@ function unconnected({ cluster: { nodes }, resource }: ParsedFile): string[] {
 /** What is wrong whatever the nodes have. */
 export function checkFile(file: ParsedFile, shown: string): void {
   const [pairs, hosts] = [unconnected(file), file.cluster.nodes.map(({ name }) => name)];
+  if (hosts.length < 2)
+    refuse(
+      `${shown} has only one node, and nothing was changed. Undo the edit; to give up replication, run: udrbd remove ${file.cluster.name}`,
+    );
   if (pairs.length > 0)
     refuse(
       `${shown} does not connect ${listed(pairs)}, and nothing was changed. It needs: connection-mesh { hosts ${hosts.join(' ')}; }`,
@@ -63,14 +68,39 @@ function checkNumbers({ cluster, me }: Joining, was?: ClusterNode, state?: Resou
     refuse(`the device or volume number cannot be changed while ${cluster.name} runs. ${setUpAnew(cluster)}`);
 }
 
-function checkNodes({ name, nodes, removed }: Cluster, before: Cluster): void {
+const cutOff = ({ name }: Cluster, node: string): string =>
+  `this file would cut ${node} off, and leave it running. To retire that node, undo the edit and run: udrbd init --from ${name} --remove ${node}`;
+
+function plainAddress(written: string): string {
+  const address = written.replace(/[[\]]|%.*/g, '');
+  return net.isIPv6(address) ? new net.SocketAddress({ address, family: 'ipv6' }).address : address;
+}
+
+/** An edit in the installed file itself is no difference from that file: only what runs shows it. */
+function checkRunning({ cluster, me, text }: Joining, before: Cluster, state: ResourceState): void {
+  const knows = ({ nodes, removed }: Cluster, id: number): boolean =>
+    [...nodes, ...removed].some((node) => node.id === id);
+  const dropped = state.peers.find(({ id }) => !knows(cluster, id) && !knows(before, id));
+  if (dropped !== undefined) refuse(cutOff(cluster, dropped.name));
+  const [running] = state.addresses;
+  if (running === undefined || before.nodes.find(({ id }) => id === me.id)?.address !== me.address) return;
+  const written = clusterOfText(text, cluster.name)
+    .resource.connections.flatMap(({ paths }) => paths.flatMap(({ ends }) => ends))
+    .flatMap(({ address }) => address?.address ?? []);
+  const known = [me.address, ...written].map(plainAddress);
+  if (!state.addresses.some((address) => known.includes(plainAddress(address))))
+    refuse(
+      `${cluster.name} runs at ${running} here, and the installed file says ${me.address}. To move this node, undo that edit and run: udrbd init --from ${cluster.name} --node ${me.name}=${me.address}`,
+    );
+}
+
+function checkNodes(cluster: Cluster, before: Cluster): void {
+  const { name, nodes, removed } = cluster;
   for (const was of before.nodes) {
     const now = nodes.find((node) => node.name === was.name);
     const isRenamed = nodes.some(({ id, address }) => id === was.id && address === was.address);
     if (now === undefined && !isRenamed && !removed.some(({ id }) => id === was.id))
-      refuse(
-        `this file would cut ${was.name} off, and leave it running. To retire that node, undo the edit and run: udrbd init --from ${name} --remove ${was.name}`,
-      );
+      refuse(cutOff(cluster, was.name));
     if (now?.id === was.id && (now.disk === undefined) !== (was.disk === undefined))
       refuse(
         `${was.name} cannot gain or lose its disk. Undo the edit, run 'udrbd init --from ${name} --remove ${was.name}', and add the node again in a second step.`,
@@ -131,6 +161,7 @@ export function checkEdits(
   );
   if (before === undefined) return;
   checkNodes(joining.cluster, before);
+  if (state !== undefined) checkRunning(joining, before, state);
   checkSize(joining, before);
   checkManager(joining, before);
 }

@@ -37,7 +37,7 @@ async function setUp(joining: Joining, mayDestroy: boolean): Promise<void> {
   carryOut();
   // Pacemaker has to know of a new node before it meets it, or it takes the resource down there.
   const isManaging = joining.me === joining.leader && joining.cluster.manager === 'pacemaker';
-  if (isManaging && state !== undefined && isUsable(state)) await beginUse(joining, PATIENCE);
+  if (isManaging && state !== undefined && isUsable(joining, state)) await beginUse(joining, PATIENCE);
 }
 
 async function finish(joining: Joining, members: readonly string[]): Promise<void> {
@@ -93,11 +93,11 @@ async function carryOut(request: NodeRequest, step: Step): Promise<Found | void>
     'grow-disk': () => growDisk(joining(), request.bytes ?? 0),
     resize: () => resize(joining()),
     'grow-file-system': () => growFileSystem(joining()),
-    'survey-removal': async () => ({ survey: await surveyRemoval(cluster, deleteData) }),
+    'survey-removal': async () => ({ survey: await surveyRemoval(cluster, deleteData, request.isAlone) }),
     leave: () => leave(cluster),
     release: () => release(cluster),
     unmanage: () => unmanage(cluster),
-    remove: () => removeHere(cluster, deleteData),
+    remove: () => removeHere(cluster, deleteData, request.isAlone),
   };
   return steps[step]();
 }

@@ -48,6 +48,8 @@ export interface Request {
   /** For 'grow-disk': the size that the device is to get. */
   readonly bytes?: number | undefined;
   readonly deleteData?: boolean;
+  /** `remove --here`: the other nodes go on. */
+  readonly isAlone?: boolean;
   /** For 'set-up': the plan has said that it destroys data there. */
   readonly mayDestroy?: boolean;
   /** As in join/joining.ts. */

@@ -74,6 +74,10 @@ function otherChanges(joining: Joining, setUp: SetUp): Change[] {
     setUp.wasInterrupted && 'finish the set-up that was interrupted',
     ...fileChanges(joining, installation),
     isMoved && `take ${cluster.name} down here, and bring it up at ${endpoint(me)}`,
+    isMoved &&
+      cluster.manager === 'pacemaker' &&
+      membership(cluster) === 'ours' &&
+      'stop Pacemaker and Corosync meanwhile, with all that they run here',
     otherTls.length > 0 &&
       `connect to ${listed(otherTls)} anew, one at a time, ${cluster.tls === undefined ? 'without' : 'with'} TLS`,
     state === undefined && hold === undefined && `bring ${cluster.name} up`,

@@ -13,6 +13,7 @@ import {
   beginUseInBackground,
   canBeginUse,
   hasPrimary,
+  mayWrite,
   PATIENCE,
 } from './first-use';
 import { deviceOf, type Joining } from './joining';
@@ -83,7 +84,10 @@ function whatIsNext(joining: Joining, state: ResourceState): string {
     return `Pacemaker mounts ${name} on ${mount} of one node; '${hasCrmsh() ? 'crm' : 'pcs'} status' shows which.`;
   if (manager === 'reactor')
     return `drbd-reactor mounts ${name} on ${mount} of one node; 'drbdadm status' shows which.`;
-  if (!state.mayWrite) return `${name} can be used when more disks are connected and UpToDate.`;
+  if (!mayWrite(joining, state))
+    return state.usesQuorum
+      ? `${name} can be used when more disks are connected and UpToDate.`
+      : `${name} may be in use on a node that is not connected. Use it here only if that node is off.`;
   const device = deviceOf(me);
   const mkfs = isUnused(joining, state) ? `mkfs.ext4 ${device} once, then ` : '';
   return mount === undefined

@@ -43,10 +43,13 @@ export function areAllDisksEmpty({ cluster, me }: Joining, state: ResourceState)
   );
 }
 
-export const isUsable = ({ disk, mayWrite }: ResourceState): boolean =>
-  disk === DiskState.UpToDate && mayWrite;
+/** Without quorum the administrator can vouch for an absent peer: by --data-on, or by leaving it out of `apply`. */
+export const mayWrite = ({ isByHand, dataOn, me }: Joining, state: ResourceState): boolean =>
+  state.mayWrite || (!state.usesQuorum && (dataOn === me || isByHand !== true));
+export const isUsable = (joining: Joining, state: ResourceState): boolean =>
+  state.disk === DiskState.UpToDate && mayWrite(joining, state);
 export const canBeginUse = (joining: Joining, state: ResourceState): boolean =>
-  areAllDisksEmpty(joining, state) || isUsable(state);
+  areAllDisksEmpty(joining, state) || isUsable(joining, state);
 export const hasPrimary = (state: ResourceState): boolean =>
   state.isPrimary || state.peers.some((peer) => peer.isPrimary);
 
@@ -57,9 +60,9 @@ async function takeSteps(joining: Joining, patience: number): Promise<void> {
   if (state !== undefined && areAllDisksEmpty(joining, state)) {
     say(1, '# all disks are empty: there is nothing to copy');
     await insist('drbdadm', 'new-current-uuid', '--clear-bitmap', `${name}/0`);
-    state = await stateWhen(name, isUsable, patience);
+    state = await stateWhen(name, (now) => isUsable(joining, now), patience);
   }
-  if (state === undefined || !isUsable(state))
+  if (state === undefined || !isUsable(joining, state))
     throw new SetupError(
       `${name} ${state === undefined ? 'was taken down' : `cannot be used; 'drbdadm why ${name}' says why`}`,
     );

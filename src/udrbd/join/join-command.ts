@@ -25,7 +25,8 @@ async function join(file: string, options: JoinOptions): Promise<void> {
   const seconds = options.wait === undefined ? undefined : wholeNumber('--wait', options.wait, 0, 86400);
   const joining = joiningOf(file, options.dataOn);
   const { name } = joining.cluster;
-  if (options.background === true) return void (await beginUse(joining, Infinity));
+  // There --data-on only names the leader.
+  if (options.background === true) return void (await beginUse({ ...joining, dataOn: undefined }, Infinity));
   if (isEdited(joining.text))
     say(
       2,

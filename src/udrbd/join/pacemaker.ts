@@ -72,13 +72,18 @@ export interface Stage {
   readonly isStarting: boolean;
 }
 
+export const PACEMAKER_IS_STOPPED: Hold = {
+  reason: 'Pacemaker is stopped',
+  command: 'systemctl start pacemaker',
+};
+
 /** What an administrator has stopped stays so. */
 export function holdOn(
   { cluster, me }: Joining,
   { isStarting, isUp }: Stage & { isUp: boolean },
 ): Hold | undefined {
   if (cluster.manager !== 'pacemaker' || isStarting || membership(cluster) === 'none') return undefined;
-  if (!isActive('pacemaker')) return { reason: 'Pacemaker is stopped', command: 'systemctl start pacemaker' };
+  if (!isActive('pacemaker')) return PACEMAKER_IS_STOPPED;
   const cib = isUp ? undefined : readCib();
   return cib && managementOf(cib, cluster.name, me.name)?.keptDown;
 }
@@ -110,7 +115,7 @@ function corosyncActions(joining: Joining, { isStarting }: Stage): Action[] {
   const { cluster } = joining;
   const kept = besides(installedFile(cluster.name), '.corosync.conf');
   const given = companion(joining, '.corosync.conf', kept).toString();
-  const [keep, shown] = [keeping(kept, given), besides(joining.file, '.corosync.conf')];
+  const [keep, shown] = [keeping(cluster, kept, given), besides(joining.file, '.corosync.conf')];
   const member = membership(cluster);
   if (member === 'other' || (member === 'none' && joining.hasCluster === true)) return keep;
   if (member === 'none')
@@ -143,7 +148,7 @@ export function planPacemaker(joining: Joining, stage: Stage & { isMoved: boolea
     stage.isMoved || !['corosync', 'pacemaker'].every((unit) => isEnabled(unit) && isActive(unit));
   const isToStart = member === 'none' ? joining.hasCluster !== true : stage.isStarting && isOff;
   return [
-    ...keeping(file, companion(joining, '.crm', file)).map((action) =>
+    ...keeping(cluster, file, companion(joining, '.crm', file)).map((action) =>
       isDeferred ? { ...action, run: () => undefined } : action,
     ),
     ...corosyncActions(joining, stage),

@@ -55,7 +55,7 @@ export function planReactor(joining: Joining): Action[] {
       putFile(unit, mount, 0o644);
       run('systemctl', 'daemon-reload');
     }),
-    ...keeping(keptMount, mount),
+    ...keeping(cluster, keptMount, mount),
     ...actionIf(
       fs.existsSync(file) && hasChanged(keptPromoter, promoter),
       `replace ${file}, and reload drbd-reactor`,
@@ -64,7 +64,7 @@ export function planReactor(joining: Joining): Action[] {
         run('systemctl', 'try-reload-or-restart', 'drbd-reactor');
       },
     ),
-    ...keeping(keptPromoter, promoter),
+    ...keeping(cluster, keptPromoter, promoter),
     // The leader starts it after mkfs: when a mount fails, drbd-reactor demotes its node by force.
     ...startReactor(joining).map((action) => (me === leader ? { ...action, run: () => undefined } : action)),
   ];

@@ -29,6 +29,8 @@ export interface ResourceState {
   readonly minor: number | undefined;
   readonly volume: number | undefined;
   readonly isPrimary: boolean;
+  /** This node's end of each path. */
+  readonly addresses: readonly string[];
   readonly isAttached: boolean;
   readonly backingDevice: string;
   /** The disk has never had a current UUID. */
@@ -37,7 +39,8 @@ export interface ResourceState {
   readonly disk: DiskState;
   /** Some disk within reach is UpToDate. */
   readonly hasGoodData: boolean;
-  /** No node out of reach can be Primary. */
+  readonly usesQuorum: boolean;
+  /** No node out of reach can be Primary, or this one is already. */
   readonly mayWrite: boolean;
   readonly bytes: number;
   /** By `drbdadm resize --size`. */
@@ -72,19 +75,24 @@ function peerState({
 function stateOf({ nodeId, info, options, devices: [device], connections }: ResourceSnapshot): ResourceState {
   const peers = connections.map(peerState);
   const disk = device?.info.disk ?? DiskState.Diskless;
-  const usesQuorum = options.quorum !== 0;
+  const usesQuorum = (options.quorum ?? 'off') !== 'off';
+  const isPrimary = info.role === Role.Primary;
   return {
     nodeId,
     minor: device?.minor,
     volume: device?.volume,
-    isPrimary: info.role === Role.Primary,
+    isPrimary,
+    addresses: connections.flatMap(({ paths }) => paths.map(({ local }) => local.host)),
     backingDevice: device?.disk?.backingDevice ?? '',
     isAttached: disk !== DiskState.Diskless,
     isJustCreated: BigInt(`0x${device?.statistics?.currentUuid ?? 0}`) === UUID_JUST_CREATED,
     historyUuids: device?.statistics?.historyUuids.map(fromHex64) ?? [],
     disk,
     hasGoodData: [disk, ...peers.map((peer) => peer.disk)].includes(DiskState.UpToDate),
-    mayWrite: usesQuorum ? device?.info.hasQuorum === true : peers.every(({ isConnected }) => isConnected),
+    usesQuorum,
+    mayWrite: usesQuorum
+      ? device?.info.hasQuorum === true
+      : isPrimary || peers.every(({ isConnected }) => isConnected),
     bytes: (device?.statistics?.size ?? 0) * 512,
     isSizeFixed: (device?.disk?.options.size ?? 0) > 0,
     peers,

@@ -14,7 +14,7 @@ import {
 } from '../apply/ask-all';
 import { withClusterLock } from '../apply/cluster-lock';
 import { type NodeStep, type Request, type Survey } from '../apply/node-messages';
-import { tellNode } from '../apply/reach-node';
+import { askNode, tellNode } from '../apply/reach-node';
 import { listed } from '../cluster';
 import { fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
@@ -40,8 +40,8 @@ async function confirmRemoval(
   options: RemoveOptions,
 ): Promise<boolean> {
   // Every node that Pacemaker runs on says the same of it.
-  const ofManager =
-    options.here === true ? undefined : [...surveys.values()].find((one) => one.ofManager)?.ofManager;
+  const said = options.here === true ? [] : [...surveys.values()].flatMap((one) => one.ofManager ?? []);
+  const ofManager = said.find(({ hold }) => hold === undefined) ?? said[0];
   if (ofManager?.hold !== undefined)
     throw new SetupError(
       `${ofManager.hold.reason}, so it would not stop the services, and nothing was changed. First run: ${ofManager.hold.command}`,
@@ -62,6 +62,16 @@ async function confirmRemoval(
   return (await confirmPlan(lines, warnings, options)) && lines.length > 0;
 }
 
+async function checkRemoved(surveys: readonly Request[], command: string): Promise<void> {
+  const faultOf = async (request: Request): Promise<string[]> => {
+    const { survey, error = 'it still has the resource' } = await askNode(request);
+    return survey?.isInstalled === false ? [] : [`  ${request.node}: ${error}`];
+  };
+  const faults = (await Promise.all(surveys.map(faultOf))).flat();
+  if (faults.length > 0)
+    throw new SetupError(`all steps of '${command}' are done, but:\n${faults.join('\n')}`);
+}
+
 async function removeFrom(
   { name, command, texts, chosen }: Removal,
   options: RemoveOptions,
@@ -73,6 +83,7 @@ async function removeFrom(
     step,
     text: texts.get(node) ?? '',
     deleteData,
+    isAlone: here,
     holder,
   });
   const surveys = await askAll(
@@ -97,6 +108,10 @@ async function removeFrom(
   // This node keeps the file to the end, for a repetition.
   const isHere = (node: string): number => Number(sameHost(node, thisNodeName()));
   for (const node of nodes.toSorted((a, b) => isHere(a) - isHere(b))) await tell(node, 'remove');
+  await checkRemoved(
+    nodes.map((node) => request(node, 'survey-removal')),
+    command,
+  );
   say(1, `${name} is removed from ${listed(nodes.toSorted())}.${deleteData ? '' : ' The data are kept.'}`);
   const left = [...texts.keys()].filter((node) => !chosen.includes(node));
   if (left.length > 0) say(1, `Left out: ${listed(left)}. There, run 'udrbd remove --here ${name}'.`);

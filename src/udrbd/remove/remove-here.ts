@@ -8,7 +8,7 @@ import { DiskState } from '../../control/contract/states';
 import { scrubFileOf, SET_ASIDE, SHARED } from '../../control/scrub/records';
 import { voteFilesOf, votesFolderOf } from '../../control/votes/vote-files';
 import { type Change, type Survey } from '../apply/node-messages';
-import { besides, type Cluster, type ClusterNode } from '../cluster';
+import { besides, type Cluster, type ClusterNode, listed } from '../cluster';
 import { isHandEdited } from '../file-history';
 import { isFromInit } from '../join-notes';
 import { contentsOf, isInUse } from '../join/disk-contents';
@@ -33,6 +33,7 @@ import {
   deleteResources,
   describeDeletion,
   dismantleCluster,
+  endsCluster,
   otherResources,
   stopPromoter,
 } from './undo-managers';
@@ -89,7 +90,20 @@ function diskChanges(installed: Installed, state: ResourceState | undefined, del
   return [{ text: `keep ${disk}, which is not attached and has no meta-data of ${installed.cluster.name}` }];
 }
 
-function removalChanges({ file, cluster, me }: Installed, state: ResourceState | undefined): Change[] {
+function pacemakerChanges(cluster: Cluster, isLeaving: boolean): string[] {
+  if (endsCluster(cluster, isLeaving))
+    return ['stop and disable Pacemaker and Corosync, and delete their configuration here'];
+  const isStopped = isLeaving && cluster.manager === 'pacemaker' && membership(cluster) === 'ours';
+  return isStopped
+    ? [`stop Pacemaker and Corosync here, and with them ${listed(otherResources(cluster))}`]
+    : [];
+}
+
+function removalChanges(
+  { file, cluster, me }: Installed,
+  state: ResourceState | undefined,
+  isLeaving: boolean,
+): Change[] {
   const { name, manager, services } = cluster;
   const folders = me === undefined || state === undefined ? [] : mountsOf(me).map(({ folder }) => folder);
   const texts = [
@@ -98,13 +112,14 @@ function removalChanges({ file, cluster, me }: Installed, state: ResourceState |
       : []),
     ...folders.map((folder) => `unmount ${folder}`),
     ...(manager === undefined ? [] : [`end fail-over by ${manager}`]),
+    ...pacemakerChanges(cluster, isLeaving),
     `take ${name} down, and delete ${file} and what belongs to it`,
   ];
   return texts.map((text) => ({ text }));
 }
 
 /** Changes nothing. `wanted` may be a later revision, which no longer has this node. */
-export async function surveyRemoval(wanted: Cluster, deleteData: boolean): Promise<Survey> {
+export async function surveyRemoval(wanted: Cluster, deleteData: boolean, isAlone = false): Promise<Survey> {
   const installed = installedAs(wanted);
   const state = await resourceState(wanted.name);
   if (state !== undefined && !fs.existsSync(installedFile(wanted.name)))
@@ -133,7 +148,10 @@ export async function surveyRemoval(wanted: Cluster, deleteData: boolean): Promi
     isPrimary: state?.isPrimary === true,
     isUpToDate: state?.disk === DiskState.UpToDate,
     hasData: me?.disk !== undefined,
-    changes: [...removalChanges(installed, state), ...diskChanges(installed, state, deleteData)],
+    changes: [
+      ...removalChanges(installed, state, isAlone || !isNamedIn(wanted)),
+      ...diskChanges(installed, state, deleteData),
+    ],
     connected: connectedPeers(state),
     warnings: unknown.map(
       ({ name }) =>
@@ -211,11 +229,11 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
   removeFiles(path.resolve(file));
 }
 
-export function removeHere(wanted: Cluster, deleteData: boolean): void {
+export function removeHere(wanted: Cluster, deleteData: boolean, isAlone = false): void {
   const installed = installedAs(wanted);
   if (installed === undefined) return;
   const { cluster, me } = installed;
-  dismantleCluster(cluster, !isNamedIn(wanted));
+  dismantleCluster(cluster, isAlone || !isNamedIn(wanted));
   disableScrubTimer(cluster.name);
   disableBackupTimer(cluster.name);
   const unit = resourceTarget(cluster.name);

@@ -1,13 +1,20 @@
 /** Undoes what join/pacemaker.ts and join/reactor.ts have made. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { below, type CibElement, idOf, namedBy, whyUnmanaged } from '../../control/pacemaker/cib';
+import { below, type CibElement, idOf, namedBy, parseCib, whyUnmanaged } from '../../control/pacemaker/cib';
 import { say } from '../../lab/say';
 import { type Survey } from '../apply/node-messages';
 import { besides, type Cluster, listed } from '../cluster';
 import { constraintsNaming, deleteCommand, deleteObjects, hasCrmsh, objectsAmong } from '../join/change-cib';
 import { lastApplied } from '../join/kept-files';
-import { AUTHKEY, awaitPacemaker, COROSYNC, isMadeByJoin, readCib } from '../join/pacemaker';
+import {
+  AUTHKEY,
+  awaitPacemaker,
+  COROSYNC,
+  isMadeByJoin,
+  PACEMAKER_IS_STOPPED,
+  readCib,
+} from '../join/pacemaker';
 import { crmStatements } from '../join/pacemaker-resources';
 import { ask, run } from '../join/programs';
 import { removeFiles } from '../join/put-file';
@@ -65,9 +72,32 @@ export function deletionIn(cib: CibElement, own: readonly string[]): NonNullable
   };
 }
 
+/** What a stopped Pacemaker would start with. */
+function storedCib(): CibElement {
+  const file = path.join(CIB_FOLDER, 'cib.xml');
+  return parseCib(fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '');
+}
+
+/** A cluster that `join` has made ends when this node leaves it, or when it has only fence devices left. */
+export function endsCluster(cluster: Cluster, isLeaving: boolean): boolean {
+  if (cluster.manager !== 'pacemaker' || !isMadeByJoin(COROSYNC) || otherResources(cluster).length > 0)
+    return false;
+  const own = ownIds(cluster);
+  return (
+    isLeaving ||
+    below(readCib() ?? storedCib(), 'primitive').every(
+      (one) => one.attributes.class === 'stonith' || own.includes(idOf(one)),
+    )
+  );
+}
+
 export function describeDeletion(cluster: Cluster): Survey['ofManager'] {
-  const cib = cluster.manager === 'pacemaker' ? readCib() : undefined;
-  return cib && deletionIn(cib, ownIds(cluster));
+  if (cluster.manager !== 'pacemaker') return undefined;
+  const [cib, own] = [readCib(), ownIds(cluster)];
+  if (cib !== undefined) return deletionIn(cib, own);
+  if (endsCluster(cluster, false) || objectsAmong(storedCib(), own).length === 0) return undefined;
+  // It would come back with the objects of a resource that is gone.
+  return { hold: PACEMAKER_IS_STOPPED, texts: [], warnings: [] };
 }
 
 /** The CIB has them for all nodes. */
@@ -76,15 +106,12 @@ export function deleteResources(cluster: Cluster): void {
   if (cib !== undefined) deleteObjects(cib, ownIds(cluster));
 }
 
-/** Stops and forgets a cluster that `join` has made, when this node leaves it or it has only fence devices left. */
 export function dismantleCluster(cluster: Cluster, isLeaving: boolean): void {
   if (cluster.manager !== 'pacemaker') return;
   const isRunning = ask('systemctl', 'is-active', 'pacemaker') !== undefined;
   if (isRunning && isLeaving) awaitPacemaker();
   if (!isMadeByJoin(COROSYNC)) return;
-  const hasWork =
-    isRunning && ask('cibadmin', '--query', '--xpath=//primitive[@class!="stonith"]') !== undefined;
-  if (otherResources(cluster).length > 0 || (hasWork && !isLeaving))
+  if (!endsCluster(cluster, isLeaving))
     return say(1, "# Pacemaker goes on, as it has other resources: 'crm_mon -1' lists them");
   run('systemctl', 'disable', '--now', 'pacemaker', 'corosync');
   const cib = fs.existsSync(CIB_FOLDER) ? fs.readdirSync(CIB_FOLDER) : [];
