@@ -46,7 +46,7 @@ async function setUp(site: Site, release: string, command: string): Promise<void
       await site.startLoad('n1');
       const before = await site.type('n1', STATE);
 
-      expect(await upgrade('n2')).toMatch(/1 upgraded[^]*\n0\.\d+\.\d{14}\n$/);
+      expect(await upgrade('n2')).toMatch(/\((0\.\d+\.\d{14})\) over \(0\.1\.0\)[^]*\n\1\n$/);
       await site.type('n2', 'udrbd init --from db --option max-buffers=8000 --output next/db.res');
       if (command === JOIN) {
         // That release has no apply, so none of its nodes can take a step.
