@@ -249,7 +249,8 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (failed: bo
   const { superblock } = backing;
   const { flags, peers, nodeId } = superblock;
   // A Secondary's bits for a third node were only in memory, too.
-  const hadBits = device.crashedPrimary || peers.filter((slot, node) => node !== nodeId && slot.flags !== 0).length > 1;
+  const hasThird = peers.filter((slot, node) => node !== nodeId && slot.flags !== 0).length > 1;
+  const hadBits = device.crashedPrimary || (hasThird && !backing.hasFormerBits);
   if (hadBits && (flags & DeviceFlag.PRIMARY_IND) !== 0 && (flags & DeviceFlag.AL_DISABLED) !== 0) {
     logLine(device, 'info', 'AL disabled at crash: all blocks out of sync (aka FullSync)');
     setAllSlots(device);

@@ -82,6 +82,8 @@ export class BackingDevice implements MetaDataTarget {
   alSuspended = false;
   /** At the attach, a connected peer had out-of-sync blocks that this disk may lack (`isInDoubt`). */
   blocksInDoubt = false;
+  /** The bitmap has all bits that a crashed daemon had in memory. */
+  hasFormerBits = false;
   private idleWaiter: DiskWaiter | undefined;
 
   constructor(

@@ -24,6 +24,7 @@ interface Recovered extends MetaDataTarget {
   readonly layout: Layout;
   readonly bitmap: DeviceBitmap;
   readonly bitmapWriter: BitmapWriter;
+  hasFormerBits: boolean;
   setInAllSlots(sector: number, sectors: number): void;
 }
 
@@ -44,7 +45,8 @@ export function recoverBitmap(backing: Recovered, { former }: Recovery, done: Do
     );
   const flush = (): void => flushBefore(backing, then(emptyLog));
   const store = (): void => backing.bitmapWriter.writeDirty(new WhenDone(then(flush)));
-  if (former?.addTo(backing.bitmap) === true || (superblock.flags & DeviceFlag.PRIMARY_IND) === 0) store();
+  backing.hasFormerBits = former?.addTo(backing.bitmap) === true;
+  if (backing.hasFormerBits || (superblock.flags & DeviceFlag.PRIMARY_IND) === 0) store();
   else applyActivityLog(backing, then(store));
 }
 

@@ -64,6 +64,19 @@ const hasFourthDisk = ({ options, peerDevices }: Device): boolean =>
 const areBothNew = ({ device, uuids }: PeerDevice): boolean =>
   device.vote.uuid === 0n && sameUuid(uuids?.currentUuid ?? 0n, currentUuidOf(device));
 
+/** Not beside a Primary, nor while we see that no disk could be the source. `holdsStaleVote` ends the connection when that changes. */
+function mayGetOlderData(peer: PeerDevice): boolean {
+  const { device } = peer;
+  if (!hasFourthDisk(device) || areBothNew(peer) || device.peerDevices.some(isWorkingPrimary)) return false;
+  const isHarmless = (other: PeerDevice): boolean =>
+    other.now.repl > ReplicationState.Off &&
+    (other.now.pdsk === DiskState.Inconsistent || (servesData(other) && knowsVote(other)));
+  return (
+    device.now.disk >= DiskState.Outdated ||
+    device.peerDevices.some((other) => other !== peer && wantsBitmap(other) && !isHarmless(other))
+  );
+}
+
 /**
  * Whether to refuse a peer that connects or attaches. A peer with quorum is accepted: an operator has forced it, or others have voted. A
  * node without data or vote may have been part of the last majority, so it waits until it has seen every disk, then takes the newest.
@@ -73,7 +86,7 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   const { now, vote, options, peerDevices } = device;
   if (!resource.usesQuorum || resource.now.role === Role.Primary) return false;
   // A diskless Primary can make an Outdated disk UpToDate, which then has our vote already.
-  const lowestOfDisk = hasFourthDisk(device) && !areBothNew(peer) ? DiskState.Inconsistent : DiskState.Outdated;
+  const lowestOfDisk = mayGetOlderData(peer) ? DiskState.Inconsistent : DiskState.Outdated;
   const lowest = options.intentionalDiskless ? DiskState.Consistent : lowestOfDisk;
   // The quorum of such a disk may rest on our own vote, unless its node has been promoted with it.
   const isVouchedFor = session.peerQuorate && (peerDisk > DiskState.Outdated || peerRole === Role.Primary);

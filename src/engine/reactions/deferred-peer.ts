@@ -260,8 +260,9 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
     (peer.old.pdsk === UpToDate || peer.old.pdsk === Detaching) &&
     (peer.new.pdsk === Detaching || peer.new.pdsk === Diskless) &&
     (hasWritesInLog(device.resource) || hasRefusedWrites(peer.peerDevice));
-  // With our UUID the disk would be a voter again as soon as we are Secondary.
+  // With our UUID the disk would be a voter again as soon as we are Secondary. After a reload it has to return without a resync.
   const leftOutdated =
+    change.tag !== 'reload' &&
     peer.old.repl >= Established &&
     peer.new.repl === ReplicationState.Off &&
     peer.new.pdsk === DiskState.Outdated &&

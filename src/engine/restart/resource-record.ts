@@ -51,12 +51,13 @@ const resendsOnlyCopy = ({ io, now, peerDevices }: Device): boolean =>
 
 function volumeRecord(device: Device): VolumeRecord {
   const { minor, exposedUuid, backing, io } = device;
+  const isUnreported = io.flushFails !== undefined || [...io.openFiles].some((file) => file.flushFails);
   return {
     minor,
     exposedUuid: toHex64(exposedUuid),
     ...(backing && { storedUuid: toHex64(backing.superblockWriter.durable.currentUuid) }),
     disks: backing === undefined ? [] : diskRecords(backing),
-    ...((io.flushFails !== undefined || resendsOnlyCopy(device)) && { flushFails: true }),
+    ...((isUnreported || resendsOnlyCopy(device)) && { flushFails: true }),
   };
 }
 

@@ -8,7 +8,13 @@ import { hasOwnData, servesData } from '../facts/node-data';
 import { joinsNeighbour } from '../facts/vote';
 import { changedField, describeChange } from '../model/change-words';
 import { logLine } from '../model/object-log';
-import { type Connection, directlyConnected, ownNode, type PeerDevice, type Resource } from '../model/objects';
+import {
+  type Connection,
+  directlyConnected,
+  ownNode,
+  type PeerDevice,
+  type Resource,
+} from '../model/objects';
 import {
   type ClusterOutcome,
   emptyOutcome,
@@ -25,7 +31,7 @@ import {
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { requestPing } from '../send/keep-alive';
 import { countAsVoter } from '../state/members';
-import { changeState } from '../state/transaction';
+import { afterDeferred, changeState } from '../state/transaction';
 import { beginHandshake, endSession } from './exchange';
 import { noteLeftOut, noteVoteGiven } from './keep-votes';
 import { editRemoteChange } from './remote-edit';
@@ -229,7 +235,10 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
 }
 /** A disk that connects to another node is a voter before we agree: the verdict may never reach us. */
 function countJoiningDisks(resource: Resource): void {
-  countAsVoters(resource, resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour)));
+  countAsVoters(
+    resource,
+    resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour)),
+  );
 }
 function countAsVoters(resource: Resource, disks: readonly PeerDevice[]): void {
   if (disks.length === 0) return;
@@ -315,7 +324,7 @@ export function answerIfReady(remote: RemoteTransaction): void {
     remote.affected !== undefined &&
     remote.packet.type === 'P_TWOPC_PREPARE';
   if (leaves && storesOutdated(remote.resource, remote.packet, 'peerDisk', again)) return;
-  if (leaves && hasNoDiskToOutdate(remote.resource, remote.packet)) remote.own = 'retry';
+  if (leaves && hasNoDiskToOutdate(remote.resource, remote.packet)) refuseToOutdate(remote);
   remote.answered = remote.verdict;
   if (remote.answered === 'P_TWOPC_YES') noteVoteGiven(remote.resource, remote.affected);
   for (const parent of remote.parents) {
@@ -325,6 +334,16 @@ export function answerIfReady(remote: RemoteTransaction): void {
   }
   if (remote.answered === 'P_TWOPC_RETRY' && remote.own === 'retry' && remote.votes.size === 0)
     dropRemote(remote);
+}
+
+/** The kernel module and earlier releases would ask again for ever. Once the connection is lost, the disconnect needs no vote. */
+function refuseToOutdate(remote: RemoteTransaction): void {
+  const { resource, affected } = remote;
+  remote.own = 'retry';
+  afterDeferred(resource, () => {
+    if (affected?.now.cstate === ConnectionState.Connected)
+      resource.host.actions.failConnection(affected, ConnectionState.NetworkFailure);
+  });
 }
 
 // --- the verdict
@@ -410,7 +429,8 @@ function dropRemote(remote: RemoteTransaction): void {
   if (remote.answered === 'P_TWOPC_YES' && remote.affected !== undefined) {
     assumeOutdated(remote.resource, packet);
     // The initiator may have committed the connect, which makes its Outdated disk UpToDate beside an equal one.
-    if (remote.isConnect) countAsVoters(remote.resource, remote.affected.peerDevices.filter(mayBeRaisedByConnect));
+    if (remote.isConnect)
+      countAsVoters(remote.resource, remote.affected.peerDevices.filter(mayBeRaisedByConnect));
   }
   endRemote(remote);
   if (remote.isConnect) endSession(remote.affected);

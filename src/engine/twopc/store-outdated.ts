@@ -65,7 +65,9 @@ export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): bool
 export const cannotBeOutdated = (resource: Resource, outcome: ClusterOutcome): boolean =>
   resource.now.role !== Role.Primary &&
   hasFarPrimary(resource, outcome) &&
-  resource.devices.some(({ now, options }) => now.disk < DiskState.Inconsistent && !options.intentionalDiskless);
+  resource.devices.some(
+    ({ now, options }) => now.disk < DiskState.Inconsistent && !options.intentionalDiskless,
+  );
 
 const hasFarPrimary = (resource: Resource, outcome: ClusterOutcome): boolean =>
   resource.usesQuorum &&

@@ -43,8 +43,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
   }
   if (now.disk === DiskState.UpToDate) device.known.followedUuid = 0n;
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
-    device.known.lostDiskUuid =
-      old.disk === DiskState.UpToDate ? currentUuidOf(device) : 0n;
+    device.known.lostDiskUuid = old.disk === DiskState.UpToDate ? currentUuidOf(device) : 0n;
   // Another Primary's writes complete without our noticing.
   if (change.old.role !== Role.Primary || change.links.some((link) => link.old.peerRole === Role.Primary))
     device.known.lostDiskUuid = 0n;

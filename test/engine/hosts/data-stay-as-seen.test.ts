@@ -121,7 +121,7 @@ test("a former Primary's disk is not taken for current once another Primary may 
   const [a, b] = cluster.named;
   cluster.promote(a);
   cluster.write(a, 0, 1);
-  a.must({ command: 'detach', minor: 0, force: false, intentionalDiskless: false });
+  a.must({ command: 'detach', minor: 0, force: false, diskless: false });
   cluster.settle();
   cluster.demote(a);
   cluster.promote(b);
@@ -140,21 +140,24 @@ test("a former Primary's disk is not taken for current once another Primary may 
 test.each([
   [2, 2, 3],
   [1, 2, 0],
-] as const)("with %i clients, Primary %i resends no write over a later one of Primary %i", (clients, first, second) => {
-  const cluster = new QuorumCluster({ disks: 2, clients, net: { 'allow-two-primaries': true } });
-  const [client, other] = [cluster.named[first], cluster.named[second]];
-  for (const host of [client, other]) cluster.promote(host);
-  for (const host of [client, other]) cluster.write(host, 1, 1);
-  const write = beginUnflushedWrite(cluster, client, 2);
-  while (write.error === undefined && cluster.world.step(cluster.world.now() + 1000));
-  for (const host of cluster.hosts) if (host !== client) cluster.cut(client, host);
-  cluster.settle();
-  cluster.write(other, 0, 3);
-  cluster.heal();
-  cluster.settle();
-  cluster.settle();
-  expect([write.error, cluster.read(other, 0)]).toEqual([0, 3]);
-});
+] as const)(
+  'with %i clients, Primary %i resends no write over a later one of Primary %i',
+  (clients, first, second) => {
+    const cluster = new QuorumCluster({ disks: 2, clients, net: { 'allow-two-primaries': true } });
+    const [client, other] = [cluster.named[first], cluster.named[second]];
+    for (const host of [client, other]) cluster.promote(host);
+    for (const host of [client, other]) cluster.write(host, 1, 1);
+    const write = beginUnflushedWrite(cluster, client, 2);
+    while (write.error === undefined && cluster.world.step(cluster.world.now() + 1000));
+    for (const host of cluster.hosts) if (host !== client) cluster.cut(client, host);
+    cluster.settle();
+    cluster.write(other, 0, 3);
+    cluster.heal();
+    cluster.settle();
+    cluster.settle();
+    expect([write.error, cluster.read(other, 0)]).toEqual([0, 3]);
+  },
+);
 
 test("a writer's flush fails for its lost write, although another opener has flushed first", () => {
   const cluster = new QuorumCluster({ disks: 2, clients: 1 });

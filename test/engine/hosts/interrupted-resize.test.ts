@@ -1,11 +1,7 @@
 /** Disk errors, power cuts and other commands at the steps of a resize. */
 import { type ControlRequest } from '../../../src/control/contract/requests';
 import { DiskState } from '../../../src/control/contract/states';
-import {
-  applyActivityLog,
-  followLastKnownSize,
-  readSuperblock,
-} from '../../../src/simulation/metadata-tool';
+import { applyActivityLog, followLastKnownSize, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { SimulatedDisk } from '../../../src/simulation/world/simulated-disk';
 import { contentsOf, DISK, grow, MIB, placeOf, resizeTo, sizeOf, SMALL } from './grown-disks';
 import { type TestHost, twoHosts } from './two-hosts';
@@ -37,7 +33,8 @@ function interceptWrites(host: TestHost, error: (operation: Operation) => number
   });
 }
 afterEach(() => jest.restoreAllMocks());
-const isSuperblock = (host: TestHost, { offset }: Operation): boolean => offset === mediumOf(host).size - BLOCK;
+const isSuperblock = (host: TestHost, { offset }: Operation): boolean =>
+  offset === mediumOf(host).size - BLOCK;
 
 function send(host: TestHost, request: ControlRequest): { code?: number } {
   const reply: { code?: number } = {};
@@ -98,7 +95,10 @@ test('a shrink whose superblock is not stored loses no bit behind the new end', 
   const hosts = oneBlockAhead(4000);
   const { world, a } = hosts;
   let hasFailed = false;
-  interceptWrites(a, (write) => ((hasFailed ||= isSuperblock(a, write)) ? EIO : undefined));
+  interceptWrites(a, (write) => {
+    hasFailed ||= isSuperblock(a, write);
+    return hasFailed ? EIO : undefined;
+  });
   send(a, resizeTo({ size: 30_000 }));
   expect(world.runUntil(() => hasFailed, 5000, 0.01)).toBe(true);
   world.crash(a.name);
@@ -156,16 +156,19 @@ test('a write to new storage completes only when each disk has stored the new si
   expect(readSuperblock(placeOf(a))).toMatchObject({ effectiveSize: sizeOf(b) });
 });
 
-test.each([4, 6])('the activity log does not grow into room that a resize was offered %i events ago', (events) => {
-  const { world, a, b } = equalDisks();
-  a.must(resizeTo({ size: 30_000 }));
-  world.run(1000);
-  b.primary();
-  b.write(b.open(true), 0, NINES);
-  world.run(1000);
-  send(b, resizeTo({ assumeClean: true }));
-  for (let event = 0; event < events; event++) world.step();
-  send(a, resizeTo({ alStripes: 4, alStripeSize: 32 }));
-  world.run(8000);
-  expect(sizeOf(a)).toBeLessThanOrEqual(a.engine.minors.get(0)?.backing?.maxSectors ?? 0);
-});
+test.each([4, 6])(
+  'the activity log does not grow into room that a resize was offered %i events ago',
+  (events) => {
+    const { world, a, b } = equalDisks();
+    a.must(resizeTo({ size: 30_000 }));
+    world.run(1000);
+    b.primary();
+    b.write(b.open(true), 0, NINES);
+    world.run(1000);
+    send(b, resizeTo({ assumeClean: true }));
+    for (let event = 0; event < events; event++) world.step();
+    send(a, resizeTo({ alStripes: 4, alStripeSize: 32 }));
+    world.run(8000);
+    expect(sizeOf(a)).toBeLessThanOrEqual(a.engine.minors.get(0)?.backing?.maxSectors ?? 0);
+  },
+);

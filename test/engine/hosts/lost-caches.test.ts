@@ -5,7 +5,7 @@ import { type TestHost } from './two-hosts';
 
 const BLOCK = 4096;
 const DISK = '/dev/sda';
-const detach = { command: 'detach', minor: 0, intentionalDiskless: false } as const;
+const detach = { command: 'detach', minor: 0, diskless: false } as const;
 const firstByte = (host: TestHost, block = 0): number | undefined =>
   host.machine.medium(DISK).readNow(block * BLOCK, 1)[0];
 
@@ -55,15 +55,18 @@ test.each([
   expect(a.flush(cluster.openerOf(a))).not.toBe(0);
 });
 
-test.each(['A', 'B'])("a diskless Primary's FUA write under protocol %s is on a disk when it completes", (protocol) => {
-  const cluster = new QuorumCluster({ disks: 2, clients: 1, net: { protocol } });
-  const [a, b, c] = cluster.named;
-  promote(cluster, c);
-  for (const host of [a, b]) host.machine.faults(DISK).slowest = 200;
-  writeTwo(cluster, c, true);
-  for (const host of [a, b]) host.machine.medium(DISK).loseCache();
-  expect([firstByte(a), firstByte(b)]).toContain(2);
-});
+test.each(['A', 'B'])(
+  "a diskless Primary's FUA write under protocol %s is on a disk when it completes",
+  (protocol) => {
+    const cluster = new QuorumCluster({ disks: 2, clients: 1, net: { protocol } });
+    const [a, b, c] = cluster.named;
+    promote(cluster, c);
+    for (const host of [a, b]) host.machine.faults(DISK).slowest = 200;
+    writeTwo(cluster, c, true);
+    for (const host of [a, b]) host.machine.medium(DISK).loseCache();
+    expect([firstByte(a), firstByte(b)]).toContain(2);
+  },
+);
 
 test('a sync target flushes its data disk, although its external meta-data need no flushes', () => {
   const cluster = new QuorumCluster({ disks: 2, clients: 1 });

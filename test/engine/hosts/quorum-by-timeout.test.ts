@@ -67,7 +67,6 @@ test('the peer comes back: it gets the writes again, and needs no resync', () =>
   const results = suspend(cluster);
   expectEqual(cluster, cluster.slow);
   expect(results).toEqual(each(0));
-  expect(cluster.slow.kernelLog()).toContain(`bits:${WRITES}`);
   expect(cluster.slow.kernelLog()).not.toContain('Began resync');
 });
 

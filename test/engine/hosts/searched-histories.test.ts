@@ -292,10 +292,20 @@ test.each([
   ],
   ['tiebreaker', 'manager b; idle; down a; cut a b; up a; heal, until a: -> UpToDate; isolate b; busy'],
   ['three-disks-linstor', 'idle; cut a b,; pull b; down c; isolate a; mend b; up c; busy'],
-  ['three-disks-linstor', 'idle; lag b a 50 data; pull b,; disconnect a b; down c; isolate a; mend b; up c; busy; connect a b'],
+  [
+    'three-disks-linstor',
+    'idle; lag b a 50 data; pull b,; disconnect a b; down c; isolate a; mend b; up c; busy; connect a b',
+  ],
   ['five-disks-linstor', 'power-off e; power-off d; fail c; power-off a,; power-off b; up e; up d'],
-  ['five-disks-linstor', 'invalidate e, until e: -> Inconsistent; wait, 3 ms; power-off e; power-off d; fail c; power-off a,; power-off b; kill c; up c; up e; up d'],
-  ['three-disks-linstor', 'cut a b, until a: new current UUID; hold a c, 5 ms; power-off a,; heal; detach c; attach c; stop-service; replace b, until b: Negotiating -> Inconsistent; power-off c; up a; start-service'],
+  [
+    'five-disks-linstor',
+    'invalidate e, until e: -> Inconsistent; wait, 3 ms; power-off e; power-off d; fail c; power-off a,; power-off b; kill c; up c; up e; up d',
+  ],
+  [
+    'three-disks-linstor',
+    'cut a b, until a: new current UUID; hold a c, 5 ms; power-off a,; heal; detach c; attach c; stop-service; replace b, until b: Negotiating -> Inconsistent; power-off c; up a; start-service',
+  ],
+  ['three-disks-client-io-error', 'manager a; reload a, until packet 47; kill a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

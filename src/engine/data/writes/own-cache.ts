@@ -104,10 +104,9 @@ export function noteDroppedWrite({ io, resource }: Device): void {
 }
 /** This opener has seen the error, so its later flushes may succeed. The lost writes may be those of any other writer. */
 export function noteFlushFailed({ io, resource }: Device, opener: OpenedBy): void {
-  if (io.flushFails !== undefined) {
-    for (const file of io.openFiles) file.flushFails ||= file.writable;
+  if (io.flushFails !== undefined) for (const file of io.openFiles) file.flushFails ||= file.writable;
+  if (io.flushFails !== undefined || opener.flushFails)
     resource.host.settings.onRecordChanged?.(resource.name);
-  }
   io.flushFails = undefined;
   opener.flushFails = false;
 }
