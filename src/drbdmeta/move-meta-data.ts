@@ -88,7 +88,8 @@ export function moveMetaData(tool: Tool, md: MetaData): number {
 }
 
 function writeCautious(tool: Tool, md: MetaData, next: Layout): void {
-  const flags = (md.record.flags | DeviceFlag.AL_CLEAN) >>> 0;
+  // The log is not in its place yet either. With PRIMARY_IND, apply-al would refuse the disk for that.
+  const flags = ((md.record.flags & ~DeviceFlag.PRIMARY_IND) | DeviceFlag.AL_CLEAN) >>> 0;
   const cautious: MetaRecord = {
     ...md.record,
     flags: tool.format === 'v08' ? (flags | DeviceFlag.FULL_SYNC) >>> 0 : flags,

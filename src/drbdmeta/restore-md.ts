@@ -74,6 +74,8 @@ function unopenedUsable(tool: Tool, record: Readonly<MetaRecord>): number {
 function restore(tool: Tool, md: MetaData, pull: () => string | undefined): number {
   const { io } = tool;
   const oldPeers = md.found === 'none' ? -1 : md.record.bmMaxPeers;
+  // After a resize the old superblock is not where the new one goes.
+  const oldPlace = md.layout.superblockByte;
   let collector: BitmapCollector | undefined;
   try {
     parse(pull, {
@@ -86,17 +88,19 @@ function restore(tool: Tool, md: MetaData, pull: () => string | undefined): numb
             'Meta data needs more space now, since max_peers\n' +
               `is bigger than in existing meta_data. (${oldPeers} -> ${record.bmMaxPeers})\n`,
           );
-        probeForData(tool, md.device, layoutOf(tool, record, md.device.size));
       },
       header: (record) => {
         applyStripes(tool, record);
         checkGeometry(record);
+        // Only now is the size of the meta data known.
+        probeForData(tool, md.device, layoutOf(tool, record, md.device.size));
         adopt(tool, md, record);
         collector = new BitmapCollector(record.bmMaxPeers, md.layout.bitmapAreaBytes);
       },
       run: (slot, count, high, low) => collector?.run(slot, count, high, low),
       bitmapsRead: () => announceTruncation(tool, md, collector),
     });
+    if (md.found !== 'none') invalidateBefore(md, oldPlace);
     return write(tool, md, collector);
   } finally {
     collector?.close();
@@ -179,7 +183,6 @@ function announceTruncation(tool: Tool, md: MetaData, collector: BitmapCollector
 
 function write(tool: Tool, md: MetaData, collector: BitmapCollector | undefined): number {
   const { device, layout, record } = md;
-  if (md.found !== 'none') invalidateBefore(md, layout.superblockByte);
   const bytes = Math.min(byteCount(md, collector), layout.bitmapAreaBytes);
   if (collector !== undefined && bytes > 0) {
     const buffer = alignedBuffer(Math.min(2 ** 25, bytes));

@@ -1,8 +1,10 @@
 /*
  * The small commands: dstate, outdate, invalidate, device UUID, wipe-md, forget-peer (metadata.md 9.3 to 9.8).
  */
+import { bitmapBytes } from '../metadata/layout';
 import { hasCounters, type MetaRecord } from '../metadata/meta-record';
 import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
+import { alignedBuffer } from './aligned-buffer';
 import { daySlot } from './day-zero';
 import { isVoteFor, removeVotes } from '../control/votes/vote-files';
 import { deleteLastKnown } from './last-known-size';
@@ -140,18 +142,28 @@ export function forgetPeer(tool: Tool): number {
     const { record } = md;
     const peer = record.peers[node];
     if (tool.format !== 'v09' || peer === undefined) return refuse(10, `forget-peer needs v09 meta data\n`);
-    const oldIndex = peer.bitmapIndex;
-    const source = record.peers[daySlot(record) ?? -1];
-    Object.assign(peer, { bitmapIndex: -1, flags: 0 });
-    if (source !== undefined) {
-      peer.bitmapUuid = source.bitmapUuid;
-      peer.bitmapDagtag = source.bitmapDagtag;
-      tool.io.stderr(`Copying bitmap slot ${source.bitmapIndex} to ${oldIndex} not implemented.\n`);
-    } else {
-      Object.assign(peer, { bitmapUuid: 0n, bitmapDagtag: 0n });
-      tool.io.stderr(`Setting all bits in slot ${oldIndex} not implemented.\n`);
-    }
-    tool.io.stderr('Do it with dump-md, edit, restore-md\n');
+    if (peer.bitmapIndex >= 0) freeSlot(md, peer.bitmapIndex);
+    const { bitmapUuid = 0n, bitmapDagtag = 0n } = record.peers[daySlot(record) ?? -1] ?? {};
+    Object.assign(peer, { bitmapIndex: -1, flags: 0, bitmapUuid, bitmapDagtag });
     return update(tool, md);
   });
+}
+
+/**
+ * An unused slot has all changes since day 0: it gets the bits of another unused one, or all bits. None is cleared, since
+ * the slot is the peer's until the superblock is written.
+ */
+function freeSlot({ device, layout, record }: MetaData, slot: number): void {
+  const { effectiveSize, bmBytesPerBit, bmMaxPeers: slots, peers } = record;
+  const unused = [...Array(slots).keys()].find((index) => peers.every((one) => one.bitmapIndex !== index));
+  const total = Math.min(bitmapBytes(effectiveSize, bmBytesPerBit, slots), layout.bitmapAreaBytes);
+  const buffer = alignedBuffer(slots << 20);
+  for (let at = 0; at < total; at += buffer.length) {
+    const part = buffer.subarray(0, total - at);
+    const words = new Uint32Array(part.buffer, part.byteOffset, part.length / 4);
+    device.read('forget_peer', part, layout.bitmapByte + at);
+    for (let word = slot; word < words.length; word += slots)
+      words[word] = (words[word] ?? 0) | (unused === undefined ? ~0 : (words[word - slot + unused] ?? 0));
+    device.write('forget_peer', part, layout.bitmapByte + at);
+  }
 }

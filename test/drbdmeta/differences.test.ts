@@ -254,3 +254,15 @@ test.each<[string, Record<number, Buffer>]>([
   const result = await runHere(scratch, ['--force', '-', 'v09', 'disk.img', 'internal', 'create-md', '1']);
   expect([result.status, result.changes]).toEqual([40, 0]);
 });
+
+test('restore-md --force does not cut the end off a file system for a larger activity log', async () => {
+  scratch.blank('disk.img', 2 ** 26);
+  await runHere(scratch, argv('create-md', '1'));
+  await runHere(scratch, argv('apply-al'));
+  fs.writeFileSync(scratch.file('dump.txt'), (await runHere(scratch, argv('dump-md'))).stdout, 'latin1');
+  const ext4 = { ...EXT, 0x404: numbers(16_370), 0x418: numbers(2) };
+  for (const [at, bytes] of Object.entries(ext4)) patch(Number(at), bytes);
+  const stripes = ['--al-stripes', '32', '--al-stripe-size-kB', '32'];
+  const result = await runHere(scratch, argv('restore-md', ...stripes, 'dump.txt'));
+  expect([result.status, result.changes]).toEqual([40, 0]);
+});

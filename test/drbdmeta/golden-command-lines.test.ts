@@ -36,6 +36,10 @@ const TELLS_MARKED = (wanted: Expectation): Expectation => ({
   stderr: wanted.stderr.replace('additional 0 KB', 'additional 84 MB'),
 });
 const WRITES_NOTHING = (wanted: Expectation): Expectation => ({ ...wanted, sha256: 'unchanged' });
+const FREES_SLOT = (wanted: Expectation): Expectation => ({
+  ...wanted,
+  stderr: wanted.stderr.replace(/^.* not implemented\.\nDo it with .*\n/m, ''),
+});
 
 /** Command lines whose result differs on purpose (docs/internals/differences.md), and what it is instead. */
 const DIFFERENT = new Map<number, (wanted: Expectation) => Expectation>([
@@ -45,6 +49,12 @@ const DIFFERENT = new Map<number, (wanted: Expectation) => Expectation>([
   [306, WRITES_NOTHING],
   [308, WRITES_NOTHING],
   [322, WRITES_NOTHING],
+  ...[104, 168, 178, 188, 198].map((line) => [line, FREES_SLOT] as const),
+  // The only one of them whose peer has a slot.
+  [
+    158,
+    (wanted) => ({ ...FREES_SLOT(wanted), sha256: 'a47cb3437ca791d20a487576a3d21223718a872f37d45c76e914853087450580' }),
+  ],
   // Another bitmap block size: the layout is computed anew.
   [
     314,

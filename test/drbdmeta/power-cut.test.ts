@@ -228,7 +228,6 @@ test('commands that change the superblock only are one write: old or new', async
     ['outdate'],
     ['invalidate'],
     ['write-dev-uuid', '99'],
-    ['forget-peer', '-i', '2'],
     ['wipe-md'],
   ];
   for (const words of commands) {
@@ -236,6 +235,46 @@ test('commands that change the superblock only are one write: old or new', async
       expect([label, same(left, image) || same(left, complete)]).toEqual([label, true]);
     });
   }
+});
+
+test('forget-peer frees a slot only when that has the bits of an unused one, and clears none', async () => {
+  const image = await crashedImage(9);
+  const sb = decodeSuperblock09(image.subarray(layout.superblockByte));
+  Object.assign(sb.peers[2] ?? {}, { bitmapIndex: 0, flags: PeerFlag.HAVE_BITMAP });
+  image.set(encodeSuperblock09(sb), layout.superblockByte);
+  image.set([1, 0, 0, 0, 2, 0, 0, 0], layout.bitmapByte);
+  const words = Math.ceil(layout.usableSectors / 8 / 32);
+  const slotOf = (bytes: Uint8Array, slot: number): number[] => {
+    const bitmap = new Int32Array(bytes.buffer, layout.bitmapByte);
+    return Array.from({ length: words }, (_, word) => bitmap[word * 3 + slot] ?? 0);
+  };
+  const both = slotOf(image, 0).map((word, at) => word | (slotOf(image, 1)[at] ?? 0));
+  expect(both).not.toEqual(slotOf(image, 0));
+  await everyCut(image, argv(geometry, 'forget-peer', '-i', '2'), noPreparation, (left) => {
+    const isFreed = decodeSuperblock09(left.subarray(layout.superblockByte)).peers[2]?.bitmapIndex === -1;
+    expect(isFreed ? [both] : [both, slotOf(image, 0)]).toContainEqual(slotOf(left, 0));
+  });
+});
+
+test('restore-md after a growth leaves no old superblock beside a new bitmap', async () => {
+  const crashed = await crashedImage(8);
+  const old = apply(crashed, (await runOn(crashed, argv(geometry, 'apply-al'))).writes);
+  let dump = '';
+  await runHere(scratch, argv(geometry, 'dump-md'), {
+    openStore: () => new MemoryStore(old),
+    stdout: (text) => (dump += text),
+  });
+  fs.writeFileSync(scratch.file('dump.txt'), dump, 'latin1');
+  const image = new Uint8Array(old.length + 4096);
+  image.set(old);
+  const remember = (): void => {
+    fs.mkdirSync(scratch.host.stateFolder, { recursive: true });
+    fs.writeFileSync(path.join(scratch.host.stateFolder, 'drbd-minor-5.lkbd'), `${old.length}\tdisk\n`);
+  };
+  await everyCut(image, argv(geometry, 'restore-md', 'dump.txt'), remember, (left, _, label) => {
+    const isOldFound = Buffer.from(left).readUInt32BE(layout.superblockByte + 60) === MAGIC_09;
+    expect([label, !isOldFound || same(left, image)]).toEqual([label, true]);
+  });
 });
 
 test('a conversion is one write: old or new', async () => {
@@ -305,6 +344,8 @@ test.each([1 << 20, 65536, 8192, 4096])(
         );
         if (exact) return;
         conservative++;
+        // With that flag apply-al would look for a log that has not moved yet.
+        expect([label, sb.flags & DeviceFlag.PRIMARY_IND]).toEqual([label, 0]);
         expect([label, sb.peers.every((peer) => (peer.flags & PeerFlag.FULL_SYNC) !== 0)]).toEqual([
           label,
           true,

@@ -92,6 +92,9 @@ withQemu('growth is a change, and whatever may hide a write makes the next backu
   await point('grown', /r0\/0: [4-8] MiB changed/);
   await resize(20);
   await point('shrunk', /full backup, because .* has shrunk/);
+  await resize(16);
+  await resize(20);
+  await point('regrown', /full backup, because .* has shrunk/);
 
   const disk = path.join(lab.host('beta').runDirectory, '../disk');
   const eraseMarker = `dd if=/dev/zero of=${disk} bs=512 seek=$(($(stat -c %s ${disk}) / 512 - 5)) count=1 conv=notrunc`;

@@ -53,6 +53,10 @@ export class BackupDisk extends DiskInFront {
     else
       this.tracker.hold(offset, length, waiter, () => this.changes.zeroOut(offset, length, mayUnmap, waiter));
   }
+  override refreshSize(waiter: DiskWaiter): void {
+    this.tracker?.checkSize();
+    this.below.refreshSize(waiter);
+  }
 
   /** Only while there is a detour, as `seekForBackup`. */
   readForBackup(offset: number, into: Uint8Array, done: (error: ErrnoCode) => void): void {

@@ -122,6 +122,11 @@ export class ChangeTracker {
     this.timer ??= this.queue.after(SAVE_EVERY, this);
     return true;
   }
+  /** Before the device grows. What it has shrunk by may have been taken from the disk, and comes back with other data. */
+  checkSize(): void {
+    const size = this.place.size();
+    if (size > 0 && size < (this.interval?.size ?? 0)) this.giveUp('the volume has shrunk');
+  }
   hold(offset: number, length: number, waiter: DiskWaiter, submit: () => void): void {
     this.held.push({ offset, length, waiter, submit });
     this.store();
