@@ -53,7 +53,10 @@ const DIFFERENT = new Map<number, (wanted: Expectation) => Expectation>([
   // The only one of them whose peer has a slot.
   [
     158,
-    (wanted) => ({ ...FREES_SLOT(wanted), sha256: 'a47cb3437ca791d20a487576a3d21223718a872f37d45c76e914853087450580' }),
+    (wanted) => ({
+      ...FREES_SLOT(wanted),
+      sha256: 'a47cb3437ca791d20a487576a3d21223718a872f37d45c76e914853087450580',
+    }),
   ],
   // Another bitmap block size: the layout is computed anew.
   [
