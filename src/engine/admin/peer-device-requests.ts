@@ -93,7 +93,8 @@ export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemo
       return answer(refuse(code, ...infoTexts));
     }
     const alone = changeState(resource, { tag: 'invalidate-remote', verbose: true }, () => {
-      peerDevice.next.pdsk = DiskState.Inconsistent;
+      // The absent disk does not learn of this, so under quorum it has to stay a voter.
+      if (!resource.usesQuorum) peerDevice.next.pdsk = DiskState.Inconsistent;
     });
     if (isSuccess(alone)) {
       if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);

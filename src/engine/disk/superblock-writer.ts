@@ -41,8 +41,8 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private timer: TimerHandle | undefined;
   /** What is on stable storage. */
   durable: ReturnType<typeof summaryOf>;
-  /** A superblock without PRIMARY_IND is being written, so the stored flag can no longer be relied on. */
-  private clearingPrimaryFlag = false;
+  /** Of the superblock that is being written: after a power cut the disk has these or the durable ones. */
+  private flagsInFlight: number | undefined;
   /** Waiting for the write that starts next. */
   private waiters: DiskWaiter[] = [];
   private contentsLost = false;
@@ -65,7 +65,11 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
 
   /** PRIMARY_IND is on stable storage, and stays there. */
   get hasPrimaryFlag(): boolean {
-    return (this.durable.flags & DeviceFlag.PRIMARY_IND) !== 0 && !this.clearingPrimaryFlag;
+    return (this.durable.flags & (this.flagsInFlight ?? ~0) & DeviceFlag.PRIMARY_IND) !== 0;
+  }
+  /** WAS_UP_TO_DATE is on stable storage, or on its way there. */
+  get mayHaveUpToDateFlag(): boolean {
+    return ((this.durable.flags | (this.flagsInFlight ?? 0)) & DeviceFlag.WAS_UP_TO_DATE) !== 0;
   }
   protected get hasWork(): boolean {
     return this.waiters.length > 0;
@@ -158,9 +162,9 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const trusted = withBases({ ...superblock, flags }, this.bases);
     const image = this.contentsLost ? distrustful(trusted) : trusted;
     const bytes = encodeSuperblock09({ ...image, flags: withGeneration(image) });
-    this.clearingPrimaryFlag = (image.flags & DeviceFlag.PRIMARY_IND) === 0;
+    this.flagsInFlight = image.flags;
     const finish = (error: ErrnoCode): void => {
-      this.clearingPrimaryFlag = false;
+      this.flagsInFlight = undefined;
       if (error === 0) this.wrote(image);
       this.finish(waiters, error);
     };

@@ -6,6 +6,7 @@ import { type StateChange } from '../model/state-change';
 import { wakeStateWaiters } from '../model/waiters';
 import { needUuidForAbsentDisks } from '../state/need-new-uuid';
 import { endHandshake } from '../twopc/exchange';
+import { hasUnstoredOutdated } from '../twopc/store-outdated';
 import { updateExposedUuids } from '../uuid/follow-exposed';
 import { runDeferred } from './deferred';
 import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
@@ -29,8 +30,8 @@ export function afterCommit(change: StateChange): void {
   wakeStateWaiters(resource);
 }
 
-/** Peers are told of a change with the UUIDs first, and of a current UUID only when it is stored. */
+/** Peers are told of a change with the UUIDs first, and of a current UUID only when it is stored. So too of a disk that is no voter. */
 function awaitStoredUuids(resource: Resource): void {
-  const storing = resource.devices.filter(hasUnstoredUuid);
+  const storing = resource.devices.filter((device) => hasUnstoredUuid(device) || hasUnstoredOutdated(device));
   if (storing.length > 0) whenAll(storing, syncMetadata, holdDeferred(resource));
 }

@@ -21,7 +21,13 @@ const goodDisks = ({ devices, usesQuorum }: Resource): Device[] =>
   devices.filter(({ now }) => usesQuorum && now.disk > DiskState.Outdated);
 
 const hasStoredUpToDate = ({ backing }: Device): boolean =>
-  ((backing?.superblockWriter.durable.flags ?? 0) & WAS_UP_TO_DATE) !== 0;
+  backing?.superblockWriter.mayHaveUpToDateFlag === true;
+
+/** The disk is Outdated or Inconsistent, but would be UpToDate after a power cut. */
+export const hasUnstoredOutdated = (device: Device): boolean =>
+  device.resource.usesQuorum &&
+  (device.now.disk === DiskState.Outdated || device.now.disk === DiskState.Inconsistent) &&
+  hasStoredUpToDate(device);
 
 /** `own`: the field of the state word that refers to our disk. */
 const leavesAsOutdated = (word: ChangeWord, own: 'disk' | 'peerDisk'): boolean =>
@@ -42,7 +48,10 @@ export function storesOutdated(
   stored: () => void,
 ): boolean {
   if (!leavesAsOutdated(word, own)) return false;
-  const due = goodDisks(resource).filter(hasStoredUpToDate);
+  // The flag in memory counts too: a write that is queued may store it before the commit.
+  const due = goodDisks(resource).filter(
+    (device) => hasStoredUpToDate(device) || (superblockOf(device).flags & WAS_UP_TO_DATE) !== 0,
+  );
   if (due.length > 0) whenAll(due, (device, done) => storeFlag(device, 0, done), stored);
   return due.length > 0;
 }
@@ -56,9 +65,7 @@ export function outdatesFirst(resource: Resource, outcome: ClusterOutcome): bool
   changeState(resource, { tag: 'lost-peer', verbose: true }, () =>
     noteFarPrimaries(resource, outcome.primaryNodes, false),
   );
-  return resource.devices.some(
-    (device) => device.now.disk === DiskState.Outdated && hasStoredUpToDate(device),
-  );
+  return resource.devices.some(hasUnstoredOutdated);
 }
 
 /** A detached disk cannot store Outdated, and may return as UpToDate. It stays a voter if the empty change is aborted. */

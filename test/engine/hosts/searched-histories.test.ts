@@ -306,6 +306,10 @@ test.each([
     'cut a b, until a: new current UUID; hold a c, 5 ms; power-off a,; heal; detach c; attach c; stop-service; replace b, until b: Negotiating -> Inconsistent; power-off c; up a; start-service',
   ],
   ['three-disks-client-io-error', 'manager a; reload a, until packet 47; kill a'],
+  [
+    'three-disks-linstor',
+    'down c; idle; slow-disk b 300; reload a, until b: disk( Outdated -> UpToDate; idle, 650 ms; disconnect b a, 150 ms; power-off b, 100 ms; isolate a; busy; up b; up c; connect b a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
