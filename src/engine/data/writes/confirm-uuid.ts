@@ -4,7 +4,9 @@
  * Where lost quorum suspends I/O, these peers must also make up a quorum.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { isConnected } from '../../facts/derived';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { isConnected, peerSays } from '../../facts/derived';
+import { sameUuid } from '../../model/lineage';
 import { hasYetToConfirmUuid } from '../../facts/unflushed-writes';
 import { hex16, logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../../model/objects';
@@ -34,12 +36,21 @@ export function stopAwaitingConfirmation({ io }: Device): void {
 /** While the UUID is unconfirmed, the device's writes complete only when they are durable, not when they are acknowledged. */
 export const isWithheld = ({ io }: Device): boolean => io.unconfirmedUuid !== undefined;
 
-/** A barrier ack: a peer that has flushed a write that followed the UUID has stored the UUID too. */
+/**
+ * A barrier ack: a kernel module that has flushed a write that followed the UUID has stored the UUID too. A udrbd peer reports the UUID
+ * itself, and takes none if it has ceased to be UpToDate, which we may hear after the ack.
+ */
 export function noteConfirmation(connection: Connection, barrier: number): void {
   for (const peer of connection.peerDevices)
-    if (!isBefore(barrier, peer.device.io.unconfirmedUuid?.announcedInEpoch ?? barrier))
+    if (!isBefore(barrier, peer.device.io.unconfirmedUuid?.announcedInEpoch ?? barrier) && !owesReport(peer))
       noteUuidConfirmed(peer);
 }
+const owesReport = (peer: PeerDevice): boolean =>
+  peer.now.pdsk === DiskState.UpToDate &&
+  peer.reportedDisk === DiskState.UpToDate &&
+  peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS) &&
+  !sameUuid(peer.reportedUuid.uuid, peer.device.exposedUuid);
+
 function holdsUpWithheld({ device, connection, resource }: PeerDevice): boolean {
   const bit = bitOf(connection.peerNodeId);
   for (let request = resource.io.logHead; request; request = request.next) {
