@@ -310,6 +310,10 @@ test.each([
     'three-disks-linstor',
     'down c; idle; slow-disk b 300; reload a, until b: disk( Outdated -> UpToDate; idle, 650 ms; disconnect b a, 150 ms; power-off b, 100 ms; isolate a; busy; up b; up c; connect b a',
   ],
+  [
+    'two-disks-client-io-error',
+    'load writers=2 burst=40 later=2 think=1; slow-disk a 1.8,; lag a b 0.77 data,; lag a c 1.8,; slow-disk b 0.8,; lag b a 1.5 control,; lag b c 5.8,; lag c a 1.8 control,; lag c b 1.6 data,; wait, 0.05 ms; freeze a, until a: Preparing; wait, 0.051 ms; wait, 44000 ms; adjust b, until b: new current UUID; thaw a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -9,7 +9,12 @@ import { isConnected, isSyncTarget } from '../../facts/derived';
 import { type FlushRequest } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
 import { type TargetRun } from '../../model/resync-run';
-import { type PeerDeviceChange, type Side, type StateChange } from '../../model/state-change';
+import {
+  type DeviceChange,
+  type PeerDeviceChange,
+  type Side,
+  type StateChange,
+} from '../../model/state-change';
 import { bitOf } from '../../node-mask';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 
@@ -23,7 +28,7 @@ const isPrimaryToAsk = (connection: Connection): boolean =>
 /** Replies are outstanding, so the resync cannot end yet. */
 export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
-/** Deferred (engine.md 2.7 step 6): a resync began or got replication, a source was promoted, or a peer that had yet to reply is gone. */
+/** Deferred (engine.md 2.7 step 6): a resync began or got replication, a Primary came, or a peer that had yet to reply is gone. */
 export function followFlushes(change: StateChange): void {
   const { resource } = change;
   cancelLost(resource);
@@ -33,15 +38,21 @@ export function followFlushes(change: StateChange): void {
       peers.every((one) => one[side].peerReplication || one[side].repl === ReplicationState.Off);
     return peers.some((peer) => !syncsWithReplication(peer, 'old') && syncsWithReplication(peer, 'new'));
   });
-  if (begins || change.devices.some(({ peers }) => peers.some(isWaitingSourcePromoted)))
-    askPrimaries(resource);
+  if (begins || change.devices.some(meetsNewPrimary)) askPrimaries(resource);
 }
 
-/** It may not know yet that we are Inconsistent, and so send us no writes, while another source ends its resync. */
-const isWaitingSourcePromoted = ({ link, new: { repl } }: PeerDeviceChange): boolean =>
-  link.old.peerRole !== Role.Primary &&
-  link.new.peerRole === Role.Primary &&
-  repl === ReplicationState.PausedSyncT;
+/**
+ * A Primary that has just connected has writes in flight that only our source gets. One that was just promoted, and waits to resync us, may
+ * not know yet that we are Inconsistent, and so sends us none.
+ */
+const meetsNewPrimary = ({ peers }: DeviceChange): boolean =>
+  peers.some((peer) => isSyncTarget(peer.old.repl) || peer.new.repl === ReplicationState.PausedSyncT) &&
+  peers.some(
+    ({ link, new: { repl } }) =>
+      link.old.peerRole !== Role.Primary &&
+      link.new.peerRole === Role.Primary &&
+      (link.old.peerRole === Role.Unknown || repl === ReplicationState.PausedSyncT),
+  );
 
 /** A Primary forwards the request only to the nodes connected at that moment, so the request is repeated at growing intervals. */
 const FIRST_REPEAT_MILLISECONDS = 2000;
