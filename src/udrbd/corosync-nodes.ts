@@ -14,13 +14,40 @@ const isEntryOf = (entry: string, { name }: Pick<ClusterNode, 'name'>): boolean 
 export const corosyncEntry = ({ name, id, address }: ClusterNode): string =>
   `    node {\n        name: ${name}\n        nodeid: ${id + 1}\n        ring0_addr: ${address}\n    }`;
 
-/** With the nodes and addresses of `cluster`, and without the nodes that it has removed. */
-export function withCorosyncNodes(text: string, { nodes, removed }: Cluster, shown: string): string {
-  const kept = text.replace(ENTRY, (entry) => {
-    const node = nodes.find((one) => isEntryOf(entry, one));
-    if (node === undefined) return removed.some((one) => isEntryOf(entry, one)) ? '' : entry;
-    return entry.replace(/^(\s*ring0_addr:\s*)\S+/m, `$1${node.address}`);
+const addressIn = (text: string, node: ClusterNode): string | undefined =>
+  valuesOf('ring0_addr', text.match(ENTRY)?.find((entry) => isEntryOf(entry, node)) ?? '')[0];
+
+/** `cluster` with the addresses that `text` gives its nodes, but for those that one of the `written` files gives them. */
+export function withOwnAddresses(cluster: Cluster, text: string, written: readonly string[] = []): Cluster {
+  const nodes = cluster.nodes.map((node) => {
+    const address = addressIn(text, node);
+    const isOwn = address !== undefined && !written.some((one) => addressIn(one, node) === address);
+    return isOwn ? { ...node, address } : node;
   });
+  return { ...cluster, nodes };
+}
+
+/** Such as "n2 10.0.0.9 (not 10.0.0.2)". */
+export const otherAddresses = (text: string, { nodes }: Cluster): string[] =>
+  nodes.flatMap((node) => {
+    const address = addressIn(text, node) ?? node.address;
+    return address === node.address ? [] : `${node.name} ${node.address} (not ${address})`;
+  });
+
+export const withAddresses = (text: string, { nodes }: Cluster): string =>
+  text.replace(ENTRY, (entry) => {
+    const node = nodes.find((one) => isEntryOf(entry, one));
+    return node === undefined ? entry : entry.replace(/^(\s*ring0_addr:\s*)\S+/m, `$1${node.address}`);
+  });
+
+/** With the nodes and addresses of `cluster`, and without the nodes that it has removed. */
+export function withCorosyncNodes(text: string, cluster: Cluster, shown: string): string {
+  const { nodes, removed } = cluster;
+  const isAmong = (entry: string, these: readonly Pick<ClusterNode, 'name'>[]): boolean =>
+    these.some((one) => isEntryOf(entry, one));
+  const kept = withAddresses(text, cluster).replace(ENTRY, (entry) =>
+    isAmong(entry, removed) && !isAmong(entry, nodes) ? '' : entry,
+  );
   const entries = [...kept.matchAll(ENTRY)];
   const added = nodes.filter((node) => !entries.some(([entry]) => isEntryOf(entry, node)));
   const [last] = entries.slice(-1);

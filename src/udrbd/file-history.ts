@@ -19,7 +19,7 @@ const HISTORY = /^[ \t]*#[ \t]*udrbd-history:(.*)$/m;
 const NOTE_OR_HISTORY = /^[ \t]*#[ \t]*udrbd(-history)?:/;
 const SEAL = /^#\s*udrbd(-history:|:\s*checksum)/;
 /** Versions that a file remembers. A node that has missed more is judged by its revision. */
-const REMEMBERED = 24;
+export const REMEMBERED = 24;
 
 /** Comments count, unlike for the checksum; blanks, encodings and line ends do not. */
 const fingerprintOf = (text: string): string =>
@@ -30,9 +30,10 @@ const fingerprintOf = (text: string): string =>
   );
 
 const versionOf = ({ cluster, text }: ClusterFile): string => `${cluster.revision}:${fingerprintOf(text)}`;
-const historyOf = (text: string): string[] =>
+export const historyOf = (text: string): string[] =>
   HISTORY.exec(withPlainSpaces(text))?.[1]?.match(/\d+:\w+/g) ?? [];
 
+export const isHistory = (line: string): boolean => HISTORY.test(withPlainSpaces(line));
 export const hasHistory = (text: string): boolean => historyOf(text).length > 0;
 export const isSameVersion = (one: string, other: string): boolean =>
   fingerprintOf(one) === fingerprintOf(other);

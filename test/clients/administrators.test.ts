@@ -88,6 +88,23 @@ onMachine('several administrators', () => {
     expect(await configuration()).toContain('value="70s"');
   });
 
+  test("an old file of Pacemaker's beside a current resource file undoes no edit", async () => {
+    const before = await configuration();
+    const stale = /db.crm has a change that this db.crm was not made from[^]*udrbd apply db/;
+    expect(await refusal('n1', 'udrbd apply db.res')).toMatch(stale);
+    expect(await refusal('n1', "echo '# later' >>db.crm; udrbd apply db.res")).toMatch(stale);
+    await type('n1', "cp /etc/drbd.d/db.crm .; echo '# later' >>db.crm; udrbd apply db.res");
+    await type('n1', "sed -i '/^# later/d' db.crm; udrbd apply db.res; ! grep later /etc/drbd.d/db.crm");
+    expect(await configuration()).toBe(before);
+  });
+
+  test('a ring0_addr that was edited by hand stays', async () => {
+    // By its name: the same address for Corosync, and another text for apply.
+    for (const node of three)
+      await type(node, "sed -i 's/ring0_addr: 10.0.0.3/ring0_addr: n3/' /etc/corosync/corosync.conf");
+    expect(await type('n1', 'udrbd apply db')).toContain(NOTHING);
+  });
+
   test("Pacemaker's settings and a hand edit of Corosync's survive a change", async () => {
     for (const node of three)
       await type(node, "sed -i 's/token: 2000/token: 4000/' /etc/corosync/corosync.conf");
@@ -158,7 +175,7 @@ onMachine('several administrators', () => {
     await install('n4');
     await type('n3', 'udrbd init --from db --size 300M');
     await type('n1', 'udrbd init --from db --node n4=10.0.0.4');
-    await type('n2', 'udrbd init --from db --node n4=10.0.0.4 --scrub');
+    await type('n2', 'udrbd init --from db --node n4=10.0.0.4 --option ko-count=8');
     const runs = await Promise.all(
       ['n1', 'n2'].map((node) => site.hosts.ask(node, 'cd; udrbd apply --yes db.res')),
     );
@@ -167,7 +184,7 @@ onMachine('several administrators', () => {
       /is changing this node|was not made from it/,
     );
     expect(await type('n4', 'udrbd apply db; cat /etc/corosync/corosync.conf')).toMatch(
-      /nothing to change[^]*token: 4000/,
+      /nothing to change[^]*token: 4000[^]*ring0_addr: n3/,
     );
   });
 
@@ -199,6 +216,25 @@ onMachine('several administrators', () => {
     );
     expect(await type('n2', 'udrbd apply db')).toContain(NOTHING);
     await type('n1', 'rm db.res');
+  });
+
+  test('of --size and --scrub at once, one is carried out, and disks and files agree', async () => {
+    await type('n1', 'udrbd init --from db --size 400M --output rival/db.res');
+    await type('n2', 'udrbd init --from db --scrub --output rival/db.res');
+    const runs = await Promise.all(
+      ['n1', 'n2'].map((node) => site.hosts.ask(node, 'cd; udrbd apply --yes rival/db.res')),
+    );
+    expect(runs.map(({ status }) => status).sort()).toEqual([0, 1]);
+    expect(runs.find(({ status }) => status === 1)?.output).toMatch(
+      /is changing this node|was not made from it/,
+    );
+    const [winner, megabytes] = runs[0]?.status === 0 ? ['n1', 400] : ['n2', 200];
+    const file = await type(winner, 'cat rival/db.res');
+    for (const node of three)
+      expect(await type(node, 'stat -c %s /var/lib/db.img; cat /etc/drbd.d/db.res')).toBe(
+        `${megabytes << 20}\n${file}`,
+      );
+    expect(await type('n3', 'udrbd apply db')).toContain(NOTHING);
   });
 
   test('a reinstalled node comes back by one command, with both resources and their certificates', async () => {
@@ -309,5 +345,40 @@ onMachine('several administrators', () => {
     await type('n1', 'crm --wait resource stop mine; crm --wait configure delete mine');
     expect(await type('n1', 'udrbd remove db')).toContain('stop and disable Pacemaker and Corosync');
     await onAll('! systemctl is-active corosync');
+  });
+
+  test('remove --here takes one node out, and the others go on', async () => {
+    await type(
+      'n1',
+      `udrbd init one --node n1=10.0.0.1 --node n2=10.0.0.2 --node n3=10.0.0.3 --disk /var/lib/one.img --size 64M \\
+        --mount /srv/one --manager pacemaker
+      udrbd apply one.res`,
+    );
+    await type(
+      'n1',
+      'udrbd init two --from one --disk /var/lib/two.img --size 64M --mount /srv/two; udrbd apply two.res',
+    );
+    for (const name of ['one', 'two']) {
+      await type('n1', `crm resource move services-${name} n1 || :`);
+      await site.becomes('n1', `mountpoint /srv/${name}`);
+    }
+    const before = await configuration();
+    expect(await type('n3', 'udrbd remove --here --dry-run one')).toContain(
+      'stop Pacemaker and Corosync here, and with them two',
+    );
+    expect(await type('n3', 'udrbd remove --here two')).toContain('two is removed from n3');
+    await type('n3', 'crm_resource --wait; drbdadm status one; ! drbdsetup status two');
+    expect(await type('n3', 'udrbd remove --here one')).toContain('stop and disable Pacemaker and Corosync');
+    expect(
+      await type(
+        'n3',
+        'systemctl is-active corosync pacemaker || :; drbdsetup events2 --now; ls /var/lib/one.img',
+      ),
+    ).toBe('inactive\ninactive\nexists -\n/var/lib/one.img\n');
+    expect(await configuration()).toBe(before);
+    await type(
+      'n1',
+      'for name in one two; do mountpoint /srv/$name; touch /srv/$name/file; sync /srv/$name; done',
+    );
   });
 });

@@ -4,8 +4,8 @@ import { Command } from 'commander';
 import { shellWord } from '../../control/program/shell';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
-import { listed } from '../cluster';
-import { replaceFile, whyUnsafe } from '../join/put-file';
+import { besides, type Cluster, listed } from '../cluster';
+import { readIfThere, replaceFile, whyUnsafe } from '../join/put-file';
 import { type ClusterFile, fileOrInstalled, installedFile, readCluster } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import {
@@ -20,6 +20,7 @@ import {
 } from './ask-all';
 import { checkFile } from './check-edits';
 import { withClusterLock } from './cluster-lock';
+import { type EditedFile } from './companions';
 import { type Survey } from './node-messages';
 import { type ApplyPlan, planApply, type PlannedStep } from './plan-apply';
 import { tellNode } from './reach-node';
@@ -80,19 +81,34 @@ async function jobsOf(named: Subject, others: readonly Subject[], warnings: stri
   return jobs;
 }
 
-/** The installed file gets its new revision by the set-up. */
-const isWrittenBack = ({ isEdited, file, cluster }: Subject): boolean =>
-  isEdited &&
+/** An installed file gets its new version by the set-up. */
+const isOwnCopy = (file: string, installed: string): boolean =>
   fs.statSync(file, { throwIfNoEntry: false })?.isFile() === true &&
   !file.startsWith('/dev/') &&
-  fs.realpathSync(file) !== installedFile(cluster.name);
+  fs.realpathSync(file) !== installed;
 
-/** So that the next edit of that file is known to come after this one. */
-function writeBack({ file, text, cluster }: Subject, read: ClusterFile): void {
-  if (readCluster(file).text !== read.text)
+const isWrittenBack = ({ isEdited, file, cluster }: Subject): boolean =>
+  isEdited && isOwnCopy(file, installedFile(cluster.name));
+
+const companionsWrittenBack = ({ companions, cluster }: Subject): EditedFile[] =>
+  companions.edited.filter(({ file, suffix }) =>
+    isOwnCopy(file, besides(installedFile(cluster.name), suffix)),
+  );
+
+/** So that the next edit of each file is known to come after this one. */
+function writeBack(subject: Subject, read: ClusterFile): void {
+  const [own, companions] = [isWrittenBack(subject) ? [subject] : [], companionsWrittenBack(subject)];
+  const changed =
+    own.find(({ file }) => readCluster(file).text !== read.text) ??
+    companions.find((one) => readIfThere(one.file)?.toString() !== one.read);
+  if (changed !== undefined)
     throw new SetupError(
-      `${file} has changed since the plan was made, and nothing was changed. Apply it again.`,
+      `${changed.file} has changed since the plan was made, and nothing was changed. Apply it again.`,
     );
+  for (const { file, text } of [...own, ...companions]) rewrite(file, text, subject.cluster);
+}
+
+function rewrite(file: string, text: string, cluster: Cluster): void {
   try {
     const real = fs.realpathSync(file);
     const { mode, uid, gid } = fs.statSync(real);
@@ -112,6 +128,7 @@ function linesOf({ subject, plan }: Job): PlanLines {
   const { file, cluster, companions } = subject;
   const texts = [
     isWrittenBack(subject) && `note in ${file} that its edits are revision ${cluster.revision}`,
+    ...companionsWrittenBack(subject).map((one) => `note its edits in the first line of ${one.file}`),
     companions.areIssued && 'make a new authority and certificates: a node has none that the others accept',
   ];
   return [...texts.flatMap((text) => (text === false ? [] : [['here', { text }] as const])), ...plan.lines];
@@ -184,7 +201,7 @@ async function apply(given: string, options: ApplyOptions): Promise<void> {
       !(await confirmPlan(lines, [...jobs.flatMap((job) => warningsOf(job, options)), ...warnings], options))
     )
       return;
-    if (isWrittenBack(named)) writeBack(named, read);
+    writeBack(named, read);
     await carryOut(jobs, holder, command);
     for (const job of jobs) await checkResult(job, command);
     const left = all.filter((node) => !chosen.includes(node));

@@ -1,12 +1,21 @@
 /** The files that go to each node with the resource file: certificates, and those of the cluster manager. */
 import crypto from 'node:crypto';
 import { besides, type Cluster } from '../cluster';
+import { hasHistory } from '../file-history';
 import { AUTHORITY, certificates } from '../init/certificates';
 import { managerFiles } from '../init/manager-files';
 import { readIfThere } from '../join/put-file';
+import { asVersion } from '../manager-history';
 import { type Look } from './node-messages';
 
 type Files = Readonly<Record<string, string>>;
+
+export interface EditedFile {
+  readonly file: string;
+  readonly suffix: string;
+  readonly read: string;
+  readonly text: string;
+}
 
 export interface Companions {
   /** A node gets no other node's key, and an authority only with its certificate. */
@@ -15,6 +24,8 @@ export interface Companions {
   readonly allAuthorities: string | undefined;
   /** The certificates were made by this run. */
   readonly areIssued: boolean;
+  /** The manager's files that have hand edits: as they were read, and the version that is made of each. */
+  readonly edited: readonly EditedFile[];
 }
 
 const suffixesOf = (node: string): string[] => [AUTHORITY, `.node-${node}.pem`, `.node-${node}.key`];
@@ -50,7 +61,13 @@ export function companionsOf(file: string, cluster: Cluster, looks: ReadonlyMap<
       }),
     );
   const [nodes, generated] = [[...looks.keys()], managerFiles(cluster)];
-  const ofManager = read(Object.keys(generated));
+  const versions = Object.entries(read(Object.keys(generated))).map(([suffix, text]) => ({
+    suffix,
+    file: besides(file, suffix),
+    read: text,
+    text: hasHistory(text) ? asVersion(text) : text,
+  }));
+  const ofManager = Object.fromEntries(versions.map(({ suffix, text }) => [suffix, text]));
   const written = cluster.tls === undefined ? {} : read(nodes.flatMap(suffixesOf));
   const has = (files: Files, node: string): boolean => suffixesOf(node).every((suffix) => suffix in files);
   const areAllWritten = nodes.every((node) => has(written, node));
@@ -72,5 +89,6 @@ export function companionsOf(file: string, cluster: Cluster, looks: ReadonlyMap<
     allAuthorities:
       fresh === undefined || authorities.size < 2 ? undefined : `${[...authorities].join('\n')}\n`,
     areIssued,
+    edited: versions.filter((one) => one.text !== one.read),
   };
 }

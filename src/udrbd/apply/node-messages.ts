@@ -72,7 +72,7 @@ export interface Look {
   readonly authority?: string | undefined;
   readonly certificate?: string | undefined;
   readonly hidesCertificate?: boolean;
-  /** Its corosync.conf, if that cluster was made for this resource. */
+  /** Its corosync.conf with the addresses that it is to have, if that cluster was made for this resource. */
   readonly corosync?: string | undefined;
 }
 

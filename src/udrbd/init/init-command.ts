@@ -11,6 +11,7 @@ import { fileDifferences } from '../file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../file-history';
 import { checkSafe, putFile, readIfThere, withCopies } from '../join/put-file';
 import { isFromInit } from '../join-notes';
+import { asVersion } from '../manager-history';
 import {
   type ClusterFile,
   clusterOfText,
@@ -157,10 +158,13 @@ async function init(typed: InitArguments): Promise<void> {
   const text = textOf(cluster, given, former);
   const output = given.output ?? `${cluster.name}.res`;
   const authority = isChange && former?.cluster.tls ? authorityPlace(given, from, output) : undefined;
-  const formerCompanion = (suffix: string): string | undefined =>
-    isChange && from !== '-' ? readIfThere(besides(from, suffix))?.toString() : undefined;
+  const formerCompanion = (suffix: string): string | undefined => {
+    const content = isChange && from !== '-' ? readIfThere(besides(from, suffix)) : undefined;
+    return content && asVersion(content.toString());
+  };
+  const ofManager = Object.entries(changedManagerFiles(cluster, formerCompanion, given.timeouts));
   const others = {
-    ...changedManagerFiles(cluster, formerCompanion, given.timeouts),
+    ...Object.fromEntries(ofManager.map(([suffix, content]) => [suffix, asVersion(content)])),
     ...(cluster.tls && certificates(cluster, authority)),
   };
   if (output === '-') {

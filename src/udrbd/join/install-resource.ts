@@ -9,6 +9,7 @@ import { besides } from '../cluster';
 import { fileDifferences } from '../file-differences';
 import { areEditsOfOneVersion, hasHistory, isHandEdited, isMadeFrom } from '../file-history';
 import { managerFiles } from '../init/manager-files';
+import { withoutHistory } from '../manager-history';
 import {
   type ClusterFile,
   errorsOf,
@@ -34,7 +35,7 @@ export interface Installation {
 /** `written`: as `init` writes that file. Unlike a resource file, it has no closing brace that would be missed. */
 function whole(content: string | Buffer, file: string, written = ''): string | Buffer {
   const plain = (text: string): string => text.replace(/\s+/g, ' ').trim();
-  const [found, all] = [plain(content.toString()), plain(written)];
+  const [found, all] = [plain(withoutHistory(content.toString())), plain(written)];
   if (found === all || !all.startsWith(found)) return content;
   throw new SetupError(
     `${file} is cut off: it lacks the end of what 'udrbd init' writes. Copy it again; or, if that is meant, end it with a comment.`,

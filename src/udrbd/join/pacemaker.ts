@@ -5,8 +5,15 @@ import { sameHost } from '../../config/host-names';
 import { type CibElement, type Hold, managementOf, parseCib } from '../../control/pacemaker/cib';
 import { say } from '../../lab/say';
 import { besides, type Cluster, listed } from '../cluster';
-import { valuesOf, withCorosyncNodes, withoutMovedNodes } from '../corosync-nodes';
-import { installedFile } from '../read-cluster';
+import {
+  corosyncEntry,
+  otherAddresses,
+  valuesOf,
+  withCorosyncNodes,
+  withoutMovedNodes,
+  withOwnAddresses,
+} from '../corosync-nodes';
+import { installedFile, readCluster } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { tokenLinesIn, withTokenLines } from '../timeouts';
 import { type Action, actionIf } from './action';
@@ -110,16 +117,37 @@ function updateCorosync(present: string, wanted: string): void {
   if (isRunning) run('corosync-cfgtool', '-R');
 }
 
+const keptCorosync = ({ name }: Cluster): string => besides(installedFile(name), '.corosync.conf');
+
+/** The nodes at their addresses for Corosync. One that no file of `init` has given the node is the administrator's. */
+export function forCorosync(cluster: Cluster, present: string): Cluster {
+  const file = installedFile(cluster.name);
+  const installed = fs.existsSync(file) ? readCluster(file).cluster.nodes : [];
+  return withOwnAddresses(cluster, present, [
+    installed.map((node) => `${corosyncEntry(node)}\n`).join(''),
+    lastApplied(keptCorosync(cluster))?.toString() ?? '',
+  ]);
+}
+
+function ofAddresses(text: string, cluster: Cluster): string {
+  const others = otherAddresses(text, cluster);
+  return others.length === 0 ? '' : `, with the ring0_addr of ${listed(others)}`;
+}
+
 /** Of the running file only the nodes and timeouts are changed, unless the file of `init` was otherwise edited since it was last applied. */
 function corosyncActions(joining: Joining, { isStarting }: Stage): Action[] {
   const { cluster } = joining;
-  const kept = besides(installedFile(cluster.name), '.corosync.conf');
+  const kept = keptCorosync(cluster);
   const given = companion(joining, '.corosync.conf', kept).toString();
-  const [keep, shown] = [keeping(cluster, kept, given), besides(joining.file, '.corosync.conf')];
+  const [shown, unused] = [besides(joining.file, '.corosync.conf'), otherAddresses(given, cluster)];
+  const ofUnused = unused.length === 0 ? '' : `, whose ring0_addr have no effect: edit them in ${COROSYNC}`;
+  const keep = keeping(joining, kept, given).map((action) => ({ ...action, text: action.text + ofUnused }));
   const member = membership(cluster);
   if (member === 'other' || (member === 'none' && joining.hasCluster === true)) return keep;
-  if (member === 'none')
-    return [enterCluster(cluster, withCorosyncNodes(joining.corosync ?? given, cluster, shown)), ...keep];
+  if (member === 'none') {
+    const nodes = withOwnAddresses(cluster, joining.corosync ?? '');
+    return [enterCluster(cluster, withCorosyncNodes(joining.corosync ?? given, nodes, shown)), ...keep];
+  }
   const present = readIfThere(COROSYNC)?.toString() ?? '';
   const applied = lastApplied(kept)?.toString() ?? given;
   const settings = (text: string): string =>
@@ -127,14 +155,17 @@ function corosyncActions(joining: Joining, { isStarting }: Stage): Action[] {
   const isEdited = settings(applied) !== settings(given);
   const token = tokenLinesIn(given);
   const timed = tokenLinesIn(applied).join() === token.join() ? present : withTokenLines(present, token);
-  const wanted = withCorosyncNodes(isEdited ? given : timed, cluster, isEdited ? shown : COROSYNC);
+  const nodes = forCorosync(cluster, present);
+  const wanted = withCorosyncNodes(isEdited ? given : timed, nodes, isEdited ? shown : COROSYNC);
   const ofToken = timed === present ? '' : `, with ${listed(token) || 'the default token'}`;
   const what = isEdited
     ? `replace ${COROSYNC}`
     : `set the nodes in ${COROSYNC} to ${listed(valuesOf('name', wanted))}${ofToken}`;
   // Also if the file is the same: an earlier run may have ended before the reload.
-  const update = actionIf(wanted !== present || isStarting, `${what}, and reload Corosync`, () =>
-    updateCorosync(present, wanted),
+  const update = actionIf(
+    wanted !== present || isStarting,
+    `${what}${ofAddresses(present, nodes)}, and reload Corosync`,
+    () => updateCorosync(present, wanted),
   );
   return [...update, ...keep];
 }
@@ -148,7 +179,7 @@ export function planPacemaker(joining: Joining, stage: Stage & { isMoved: boolea
     stage.isMoved || !['corosync', 'pacemaker'].every((unit) => isEnabled(unit) && isActive(unit));
   const isToStart = member === 'none' ? joining.hasCluster !== true : stage.isStarting && isOff;
   return [
-    ...keeping(cluster, file, companion(joining, '.crm', file)).map((action) =>
+    ...keeping(joining, file, companion(joining, '.crm', file)).map((action) =>
       isDeferred ? { ...action, run: () => undefined } : action,
     ),
     ...corosyncActions(joining, stage),

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { besides, type Cluster } from '../cluster';
+import { saysTheSame } from '../manager-history';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { mountUnit } from '../systemd-names';
@@ -15,7 +16,7 @@ import { putFile } from './put-file';
 const kept = ({ name }: Cluster, suffix: string): string => besides(installedFile(name), suffix);
 
 function hasChanged(copy: string, wanted: string | Buffer): boolean {
-  return lastApplied(copy)?.equals(Buffer.from(wanted)) === false;
+  return !saysTheSame(lastApplied(copy) ?? wanted, wanted);
 }
 
 export const promoterFile = ({ name }: Cluster): string => `/etc/drbd-reactor.d/${name}.toml`;
@@ -55,7 +56,7 @@ export function planReactor(joining: Joining): Action[] {
       putFile(unit, mount, 0o644);
       run('systemctl', 'daemon-reload');
     }),
-    ...keeping(cluster, keptMount, mount),
+    ...keeping(joining, keptMount, mount),
     ...actionIf(
       fs.existsSync(file) && hasChanged(keptPromoter, promoter),
       `replace ${file}, and reload drbd-reactor`,
@@ -64,7 +65,7 @@ export function planReactor(joining: Joining): Action[] {
         run('systemctl', 'try-reload-or-restart', 'drbd-reactor');
       },
     ),
-    ...keeping(cluster, keptPromoter, promoter),
+    ...keeping(joining, keptPromoter, promoter),
     // The leader starts it after mkfs: when a mount fails, drbd-reactor demotes its node by force.
     ...startReactor(joining).map((action) => (me === leader ? { ...action, run: () => undefined } : action)),
   ];

@@ -112,7 +112,12 @@ export function dismantleCluster(cluster: Cluster, isLeaving: boolean): void {
   if (isRunning && isLeaving) awaitPacemaker();
   if (!isMadeByJoin(COROSYNC)) return;
   if (!endsCluster(cluster, isLeaving))
-    return say(1, "# Pacemaker goes on, as it has other resources: 'crm_mon -1' lists them");
+    return say(
+      1,
+      isRunning
+        ? "# Pacemaker goes on, as it has other resources: 'crm_mon -1' lists them"
+        : `# Pacemaker has other resources, and is stopped here. To start it: ${PACEMAKER_IS_STOPPED.command}`,
+    );
   run('systemctl', 'disable', '--now', 'pacemaker', 'corosync');
   const cib = fs.existsSync(CIB_FOLDER) ? fs.readdirSync(CIB_FOLDER) : [];
   if (cib.length > 0) say(1, `# empty ${CIB_FOLDER}`);
