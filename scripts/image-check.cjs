@@ -25,6 +25,12 @@ function missing() {
   return absent === undefined ? undefined : `no ${absent}`;
 }
 
+const VERSION = require('./version.cjs').versionOfSources();
+
+function checkVersion(what, found) {
+  if (found !== VERSION) throw new Error(`the image is version ${VERSION}, and ${what} says ${found}`);
+}
+
 class Engine {
   constructor(folder) {
     const storage = path.join(folder, 'storage');
@@ -172,6 +178,7 @@ async function replicate(hosts) {
   const role = beta.run('drbdadm', 'role', 'r0');
   if (role !== 'Secondary') throw new Error(`beta is ${role}`);
   alpha.run('udrbd-node', '--version');
+  checkVersion('udrbd --version', alpha.run('udrbd', '--version'));
   for (const host of hosts) await stopHost(host);
 }
 
@@ -214,7 +221,10 @@ async function main() {
     engine.run('from', '--name', 'base', 'scratch');
     engine.run('add', '--quiet', 'base', base, '/');
     engine.run('commit', '--quiet', '--rm', 'base', wanted);
-    engine.run('bud', '--pull-never', '--tag', IMAGE, '--file', 'packaging/Containerfile', '.');
+    const build = ['--build-arg', `IMAGE_VERSION=${VERSION}`, '--file', 'packaging/Containerfile', '.'];
+    engine.run('bud', '--pull-never', '--tag', IMAGE, ...build);
+    const { Labels } = JSON.parse(engine.run('inspect', '--type=image', IMAGE)).OCIv1.config;
+    checkVersion('its label', Labels['org.opencontainers.image.version']);
     await tryTwoContainers(engine, folder);
     process.stdout.write('The image was built, and two containers of it replicated.\n');
   } finally {

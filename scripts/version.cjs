@@ -30,6 +30,8 @@ function changeTimes(root) {
 }
 
 exports.versionOfSources = function (root = path.dirname(__dirname)) {
+  // The image is built from a copy without git, and is told the version of its clone.
+  if (process.env.IMAGE_VERSION) return process.env.IMAGE_VERSION;
   const [major, minor] = JSON.parse(fs.readFileSync(path.join(root, 'package.json'), 'utf8')).version.split(
     '.',
   );

@@ -122,7 +122,10 @@ function clusterIn(
     reader: { ...machineFiles, read: (name) => (name === toBytes(file) ? read : machineFiles.read(name)) },
   });
   const errors = errorsOf(loaded);
-  if (errors !== undefined) throw new SetupError(`${shown} cannot be used:\n${errors}`);
+  if (errors !== undefined) {
+    const advice = file === '-' ? '' : `\nCorrect it, or copy a whole one over it, such as another node's.`;
+    throw new SetupError(`${shown} cannot be used:\n${errors}${advice}`);
+  }
   const refuse = (why: string): never => {
     throw new SetupError(`${shown} ${why}, unlike a file of 'udrbd init'. Use drbdadm for it.`);
   };

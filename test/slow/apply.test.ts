@@ -157,6 +157,21 @@ test('a hand edit that apply cannot make is refused, and remove goes by what run
   expect(['a.img', 'b.img', 'c.img', 'other.img'].filter(has)).toEqual(['b.img', 'other.img']);
 }, 600_000);
 
+test('apply and remove fail if their steps succeed and a node is not as it should be', async () => {
+  await machines.init('ab', '--size=16M');
+  await udrbd('apply --yes r0.res');
+  await udrbd('init --from r0 --option=max-buffers=8000');
+  fs.writeFileSync(machines.file('b.lost'), 'set-up');
+  expect(await refusal('apply --yes r0.res')).toMatch(
+    /all steps are done, but r0 is not yet as its file says[^]*b +set net: max-buffers 8000/,
+  );
+  fs.writeFileSync(machines.file('b.lost'), 'remove');
+  await udrbd('apply --yes r0.res');
+  expect(await refusal('remove --yes r0.res')).toMatch(/are done, but:\n +b: it still has the resource/);
+  fs.rmSync(machines.file('b.lost'));
+  expect(await udrbd('remove --yes r0.res')).toContain('r0 is removed from b.');
+}, 240_000);
+
 test('a node whose release has no apply is named with the upgrade, and nothing changes', async () => {
   const answer = `echo "error: unknown command 'node'" >&2; exit 1`;
   await machines.init('ab', '--size=16M');

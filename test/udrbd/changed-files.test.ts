@@ -1,7 +1,7 @@
 /** What `init --from` keeps of a file, and which file may replace which. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { withCorosyncNodes } from '../../src/udrbd/corosync-nodes';
+import { otherAddresses, withCorosyncNodes, withOwnAddresses } from '../../src/udrbd/corosync-nodes';
 import { fileDifferences } from '../../src/udrbd/file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../../src/udrbd/file-history';
 import { type InitArguments } from '../../src/udrbd/init/arguments';
@@ -10,6 +10,7 @@ import { changedManagerFiles, managerFiles } from '../../src/udrbd/init/manager-
 import { changedCluster, newCluster } from '../../src/udrbd/init/plan-cluster';
 import { resourceFile } from '../../src/udrbd/init/resource-file';
 import { checksumOf } from '../../src/udrbd/join-notes';
+import { asVersion, comesAfter } from '../../src/udrbd/manager-history';
 import { type ClusterFile, clusterOfText } from '../../src/udrbd/read-cluster';
 
 const nothing = { node: [], tiebreaker: [], disk: [], service: [], remove: [] };
@@ -203,6 +204,47 @@ test("the managers' files keep their edits, and get the new nodes", () => {
   expect(withCorosyncNodes(files['.corosync.conf'] ?? '', less, '')).toBe(
     edit(managerFiles(less)['.corosync.conf']),
   );
+});
+
+test("a manager's file replaces only what it was made from", () => {
+  const plain = 'timeout=1\n';
+  const edit = (text: string, value: number): string =>
+    asVersion(text.replace(/timeout=\d+/, `timeout=${value}`));
+  const one = asVersion(plain);
+  const [two, rival] = [edit(one, 2), edit(one, 3)];
+  const files = {
+    plain,
+    one,
+    two,
+    rival,
+    undone: edit(two, 1),
+    copied: `\uFEFF${two.replaceAll('\n', '\r\n')}`,
+  };
+  const sources = Object.entries(files).map(([name, text]) => {
+    const found = Object.entries(files).filter(([, other]) => other !== text && comesAfter(text, other));
+    return `${name}: ${found.map(([other]) => other).join(' ')}`;
+  });
+  expect(sources).toEqual([
+    'plain: one',
+    'one: plain',
+    'two: plain one copied',
+    'rival: plain one',
+    'undone: plain one two copied',
+    'copied: plain one two',
+  ]);
+  let late = one;
+  for (let count = 2; count < 40; count++) late = edit(late, count);
+  expect([comesAfter(late, one), comesAfter(one, late)]).toEqual([true, false]);
+});
+
+test("a ring0_addr of the administrator's stays, and one of init's follows its node", () => {
+  const { cluster } = first('abc', { manager: 'pacemaker', mount: '/srv' });
+  const written = managerFiles(cluster)['.corosync.conf'] ?? '';
+  const present = written.replace('192.0.2.2', '198.51.100.2');
+  const next = changedCluster({ ...nothing, node: ['a=192.0.2.11', 'b=192.0.2.12'] }, cluster);
+  const nodes = withOwnAddresses(next, present, [written]);
+  expect(withCorosyncNodes(present, nodes, '')).toBe(present.replace('192.0.2.1', '192.0.2.11'));
+  expect(otherAddresses(present, nodes)).toEqual(['a 192.0.2.11 (not 192.0.2.1)']);
 });
 
 test('a corosync.conf that is cut off is refused under its own name', () => {

@@ -5,13 +5,27 @@ import path from 'node:path';
 
 const root = path.resolve(__dirname, '../..');
 const read = (name: string): string => fs.readFileSync(path.join(root, name), 'utf8');
-const { version } = JSON.parse(read('package.json')) as { version: string };
+const { version, scripts } = JSON.parse(read('package.json')) as {
+  version: string;
+  scripts: Record<string, string>;
+};
 
 test('the programs print the version that a package of them gets, and the chart has that of package.json', () => {
   const printed = execFileSync(path.join(root, 'bin/udrbd'), ['--version'], { encoding: 'utf8' }).trim();
   expect(printed).toBe(read('dist/.built'));
   expect(printed.replace(/\d{14}$/, '0')).toBe(version);
   expect(read('packaging/helm/udrbd/Chart.yaml')).toContain(`\nversion: ${version}\n`);
+});
+
+test.each([
+  ['chart', 'helm', /--version (0\.\d+\.\d{14}) --app-version \1$/],
+  ['image', 'podman', /--build-arg IMAGE_VERSION=(0\.\d+\.\d{14}) -t udrbd:\1 /],
+])("'npm run %s' gives %s the version of the sources", (script, program, expected) => {
+  const said = execFileSync('sh', ['-c', `${program}() { printf %s "$*"; }; ${scripts[script]}`], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  expect(said).toMatch(expected);
 });
 
 test('each later change gives a higher version: committed or not, and without git', () => {
@@ -33,6 +47,7 @@ test('each later change gives a higher version: committed or not, and without gi
       after('echo >>package.json; touch -d 2020-01-03 package.json'),
       after(commit('2020-01-04')),
     ]).toEqual(['0.2.20200101000000', '0.2.20200102100000', '0.2.20200103000000', '0.2.20200104100000']);
+    expect(after('rm -r .git; export IMAGE_VERSION=0.2.20200104100000')).toBe('0.2.20200104100000');
   } finally {
     fs.rmSync(folder, { recursive: true });
   }
