@@ -85,7 +85,9 @@ test('a node that was off catches up on a larger size', async () => {
   fs.writeFileSync(machines.file('b.off'), '');
   await udrbd('init --from r0 --size=32M');
   expect(await refusal('apply --yes r0.res')).toContain('--without b');
-  expect(await udrbd('apply --yes --without=b r0.res')).toContain('grows only when every node');
+  expect(await udrbd('apply --yes --without=b r0.res')).toMatch(
+    /a,c +set size[^]*grows only when every node/,
+  );
   fs.rmSync(machines.file('b.off'));
   await udrbd('apply --yes r0.res');
   expect(await machines.must('b', 'drbdsetup', 'status', '-vs')).toMatch(/size:32\d\d\d /);
@@ -170,6 +172,20 @@ test('apply and remove fail if their steps succeed and a node is not as it shoul
   expect(await refusal('remove --yes r0.res')).toMatch(/are done, but:\n +b: it still has the resource/);
   fs.rmSync(machines.file('b.lost'));
   expect(await udrbd('remove --yes r0.res')).toContain('r0 is removed from b.');
+}, 240_000);
+
+test('a deleted disk and a cut-off file of a running node are named by apply and by why', async () => {
+  await machines.init('ab', '--size=16M');
+  await udrbd('apply --yes r0.res');
+  fs.rmSync(machines.disk('b'));
+  expect(await refusal('apply --yes r0')).toMatch(/b: .*no longer exists.*drbdadm detach r0/);
+  fs.truncateSync(machines.file('b/drbd.d/r0.res'), fs.statSync(machines.file('r0.res')).size - 20);
+  expect(await refusal('apply --yes r0')).toContain("such as another node's");
+  expect(await machines.must('b', 'drbdadm', 'why', 'r0')).toMatch(/Parse\s+error[^]*no\s+longer\s+exists/);
+  fs.copyFileSync(machines.file('r0.res'), machines.file('b/drbd.d/r0.res'));
+  await machines.must('b', 'drbdadm', 'detach', 'r0');
+  expect(await udrbd('apply --yes r0')).toMatch(/b +create \S+b.img/);
+  await machines.untilUpToDate('b', 2);
 }, 240_000);
 
 test('a node whose release has no apply is named with the upgrade, and nothing changes', async () => {

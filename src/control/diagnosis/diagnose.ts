@@ -10,6 +10,7 @@ import { type Case, type Finding, Weight } from './finding';
 import { hangingFindings } from './hanging-io';
 import { caseOf, type HostState, isStandby } from './host-state';
 import { lateGrowthFindings } from './late-growth';
+import { nextStartFindings } from './next-start';
 import { keptDown, pacemakerFindings } from './pacemaker-findings';
 import { promotionFindings } from './promotion';
 import { readerFindings } from './readers';
@@ -77,5 +78,7 @@ export function diagnoseHost(state: HostState): readonly Finding[] {
     return hold === undefined ? notUp(state.name) : keptDown(hold);
   };
   const own = subject === undefined ? [down()] : diagnose(subject);
-  return [...own, ...pacemakerFindings(state)].sort((a, b) => b.weight - a.weight);
+  return [...own, ...pacemakerFindings(state), ...nextStartFindings(state)].sort(
+    (a, b) => b.weight - a.weight,
+  );
 }

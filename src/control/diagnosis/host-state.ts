@@ -49,6 +49,10 @@ export interface HostState extends Omit<Case, 'resource'> {
   readonly name: string;
   /** Absent where Pacemaker does not manage it, or was not asked. */
   readonly pacemaker?: Management | undefined;
+  /** The first syntax error in this host's configuration. */
+  readonly syntaxError?: string | undefined;
+  /** Disks that are attached, and whose paths no longer exist. */
+  readonly deletedDisks?: readonly string[] | undefined;
   /** Absent where it is not up. */
   readonly resource?: Case['resource'] | undefined;
 }

@@ -11,9 +11,10 @@ import { spaceFinder } from '../../control/diagnosis/disk-space';
 import { hangingDisks } from '../../control/diagnosis/hanging-io';
 import { type HostState } from '../../control/diagnosis/host-state';
 import { readScrubRecords } from '../../control/scrub/records';
+import { shownText } from '../../language/diagnostic';
 import { askPacemaker } from './ask-pacemaker';
 import { configuredOf, mayHang, utf8 } from './configured';
-import { fileSpace } from './file-space';
+import { fileSpace, isDeleted } from './file-space';
 import { type runDrbdmeta } from '../../drbdmeta/run';
 
 export interface LocalHost {
@@ -46,9 +47,21 @@ const withoutSecrets = (resource: ResourceSnapshot): ResourceSnapshot => ({
   })),
 });
 
-function configuredResources({ load }: LocalHost): ReadonlyMap<string, Resource> {
-  const resources = load?.().config.resources.filter(({ ignore }) => !ignore) ?? [];
+function configuredResources(loaded: LoadResult | undefined): ReadonlyMap<string, Resource> {
+  const resources = loaded?.config.resources.filter(({ ignore }) => !ignore) ?? [];
   return new Map(resources.map((resource) => [utf8(resource.name), resource]));
+}
+
+/** Other errors may come from who asks, such as a file that only root can read. */
+const syntaxErrorIn = ({ diagnostics }: LoadResult): string | undefined =>
+  diagnostics
+    .filter(({ severity }) => severity === 'error')
+    .map((error) => utf8(shownText(error)).trim())
+    .find((text) => text.includes('Parse error'));
+
+function deletedDisks({ devices }: ResourceSnapshot): string[] | undefined {
+  const deleted = devices.flatMap(({ disk }) => disk?.backingDevice ?? []).filter(isDeleted);
+  return deleted.length === 0 ? undefined : deleted;
 }
 
 /** By volume. A disk that has failed is known from the configuration alone. */
@@ -106,7 +119,8 @@ export class HostQuestions {
     const running = new Map((await this.client?.dump(undefined, PATIENCE))?.map((one) => [one.name, one]));
     const facts = new Map((await this.ask((client) => client.facts()))?.map((one) => [one.name, one]));
     const openers = byResource((await this.ask((client) => client.openers())) ?? []);
-    const configured = configuredResources(this.host);
+    const loaded = this.host.load?.();
+    const [configured, syntaxError] = [configuredResources(loaded), loaded && syntaxErrorIn(loaded)];
     const space = drbdmeta && spaceOf([...running.values()], configured, [...facts.values()]);
     const managementOf = drbdmeta && askPacemaker(host, env);
     const states: HostState[] = [];
@@ -121,6 +135,8 @@ export class HostQuestions {
         facts: facts.get(name),
         openers: openers.get(name),
         space: space?.get(name),
+        syntaxError,
+        deletedDisks: resource && space?.has(name) === true ? deletedDisks(resource) : undefined,
         pacemaker: managementOf?.(name),
         ...(resource && (await readScrubRecords(runDirectoryPath(env), name))),
         at: Date.now(),

@@ -21,3 +21,12 @@ export function fileSpace(path: string): readonly FileSpace[] {
     return [];
   }
 }
+
+/** False also for what cannot be looked at. */
+export function isDeleted(path: string): boolean {
+  try {
+    return path.startsWith('/') && fs.statSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false;
+  }
+}

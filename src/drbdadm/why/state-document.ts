@@ -65,6 +65,8 @@ const isState = shape({
   openers: optional(sentAs((openers) => ({ type: 'openers', openers }))),
   space: optional(listOf(isSpace)),
   scrub: optional(listOf(isVolumeRecord)),
+  syntaxError: optional(isText),
+  deletedDisks: optional(listOf(isText)),
   scrubProblem: optional(isText),
   at: optional(Number.isSafeInteger),
   configured: optional(

@@ -183,6 +183,15 @@ function planMissing({ cluster, me, dataOn }: Joining, disk: string): DiskStep[]
   return ['make-file', 'set-size', 'create-md', 'stamp-empty', 'stamp'];
 }
 
+function refuseDeleted({ cluster: { name } }: Joining, disk: string, { peers }: ResourceState): never {
+  const remedy = peers.some((peer) => peer.disk === DiskState.UpToDate)
+    ? `run 'drbdadm detach ${name}' on this node, and try again: a new disk then gets the data from a peer`
+    : `no connected peer is UpToDate: save the data with 'udrbd backup ${name}' now, before ${name} is taken down`;
+  throw new SetupError(
+    `${disk} is attached, but no longer exists. If it was moved, move it back. Else ${remedy}.`,
+  );
+}
+
 export function isSameDisk(one: string, other: string): boolean {
   const real = (name: string): string => machineFiles.realPath(toBytes(name)) ?? name;
   return real(one) === real(other);
@@ -205,5 +214,6 @@ export function planDisk(joining: Joining, state: ResourceState | undefined, isI
   const contents = contentsOf(disk);
   if (contents !== undefined)
     return { steps: planExisting(joining, { ...contents, path: disk }, state, isInstalled), contents };
-  return { steps: state?.isAttached === true ? [] : planMissing(joining, disk), contents };
+  if (state?.isAttached === true) refuseDeleted(joining, disk, state);
+  return { steps: planMissing(joining, disk), contents };
 }
