@@ -82,6 +82,7 @@ test('a node that was off catches up on a larger size', async () => {
   await udrbd('apply --yes r0.res');
   await machines.must('a', 'drbdadm', 'primary', 'r0');
   await machines.must('b', 'drbdadm', 'down', 'r0');
+  expect(await refusal('apply --yes --data-on=b r0')).toContain('would be synced from a');
   fs.writeFileSync(machines.file('b.off'), '');
   await udrbd('init --from r0 --size=32M');
   expect(await refusal('apply --yes r0.res')).toContain('--without b');
@@ -131,6 +132,17 @@ test('a hand edit that apply cannot make is refused, and remove goes by what run
     fs.writeFileSync(machines.file('edited.res'), edit(text, 'c'));
     expect(await refusal('apply --yes edited.res')).toMatch(why);
   }
+  for (const [edited, why] of [
+    [text.replace('disk-timeout', 'size 8M; $&'), "'size 8M' can cut off data"],
+    [text.replace(`${machines.address('b')}:`, `${machines.address('c')}:`), 'b and c the same address'],
+    [text.replaceAll('"c"', '"d"').replace('c.img', 'd.img'), '--remove c'],
+  ] as const) {
+    fs.writeFileSync(machines.file('edited.res'), edited);
+    expect(await refusal('apply --yes edited.res')).toContain(why);
+  }
+  expect(await refusal('init --from r0 --option=size=8M')).toContain('--size SIZE');
+  fs.writeFileSync(machines.file('edited.res'), text.replace('disk-timeout', 'size 8M; $&'));
+  expect(await machines.refusal('a', 'edited.res')).toContain('can cut off data');
   for (const host of 'abc') expect(fs.readFileSync(machines.file(host, 'drbd.d/r0.res'), 'utf8')).toBe(text);
 
   // The same edit in every installed file differs from none of them.
@@ -184,7 +196,7 @@ test('a deleted disk and a cut-off file of a running node are named by apply and
   expect(await machines.must('b', 'drbdadm', 'why', 'r0')).toMatch(/Parse\s+error[^]*no\s+longer\s+exists/);
   fs.copyFileSync(machines.file('r0.res'), machines.file('b/drbd.d/r0.res'));
   await machines.must('b', 'drbdadm', 'detach', 'r0');
-  expect(await udrbd('apply --yes r0')).toMatch(/b +create \S+b.img/);
+  expect(await udrbd('apply --yes r0')).toMatch(/b +create \S+b.img[^]*b +get all data/);
   await machines.untilUpToDate('b', 2);
 }, 240_000);
 

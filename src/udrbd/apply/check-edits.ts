@@ -4,7 +4,7 @@ import { type PathEnd } from '../../config/model';
 import { reviewRefusals } from '../../drbdadm/check/review-options';
 import { fromBytes } from '../../language/characters';
 import { shownText } from '../../language/diagnostic';
-import { type Cluster, type ClusterNode, listed } from '../cluster';
+import { type Cluster, type ClusterNode, endpoint, listed } from '../cluster';
 import { contentsOf } from '../join/disk-contents';
 import { companion } from '../join/install-resource';
 import { type Joining } from '../join/joining';
@@ -13,6 +13,7 @@ import { type ResourceState } from '../join/resource-state';
 import { sizeText } from '../join-notes';
 import { clusterOfText, type ParsedFile, setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { refuseSizeOption } from '../size-option';
 
 function refuse(why: string): never {
   throw new SetupError(why);
@@ -32,6 +33,15 @@ function unconnected({ cluster: { nodes }, resource }: ParsedFile): string[] {
     .map((pair) => pair.map(({ name }) => name).join(' with '));
 }
 
+/** Behind proxies, all nodes may have one loopback address. */
+function sameEndpoint({ cluster, resource }: ParsedFile): ClusterNode[] {
+  const ends = resource.connections.flatMap(({ paths }) => paths.flatMap((path) => path.ends));
+  if ([...resource.hosts, ...ends].some(({ proxy }) => proxy !== undefined)) return [];
+  const key = ({ address, port }: ClusterNode): string => `${plainAddress(address)} ${port}`;
+  const alike = cluster.nodes.map((node) => cluster.nodes.filter((one) => key(one) === key(node)));
+  return alike.find(({ length }) => length > 1) ?? [];
+}
+
 /** What is wrong whatever the nodes have. */
 export function checkFile(file: ParsedFile, shown: string): void {
   const [pairs, hosts] = [unconnected(file), file.cluster.nodes.map(({ name }) => name)];
@@ -43,6 +53,12 @@ export function checkFile(file: ParsedFile, shown: string): void {
     refuse(
       `${shown} does not connect ${listed(pairs)}, and nothing was changed. It needs: connection-mesh { hosts ${hosts.join(' ')}; }`,
     );
+  const [twin, other] = sameEndpoint(file);
+  if (twin !== undefined)
+    refuse(
+      `${shown} gives ${twin.name} and ${other?.name} the same address, ${endpoint(twin)}. Nothing was changed.`,
+    );
+  refuseSizeOption(file);
   const refusals = new Set(reviewRefusals(file.resource).map((one) => fromBytes(shownText(one))));
   if (refusals.size > 0)
     refuse(`${shown} cannot be used, and nothing was changed:\n${[...refusals].join('\n')}`);
@@ -68,7 +84,7 @@ function checkNumbers({ cluster, me }: Joining, was?: ClusterNode, state?: Resou
     refuse(`the device or volume number cannot be changed while ${cluster.name} runs. ${setUpAnew(cluster)}`);
 }
 
-const cutOff = ({ name }: Cluster, node: string): string =>
+export const cutOff = ({ name }: Cluster, node: string): string =>
   `this file would cut ${node} off, and leave it running. To retire that node, undo the edit and run: udrbd init --from ${name} --remove ${node}`;
 
 function plainAddress(written: string): string {

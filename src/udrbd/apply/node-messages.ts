@@ -94,7 +94,11 @@ export interface Survey {
   readonly hasData?: boolean;
   /** Its disk is about to be declared the source of the first sync. */
   readonly becomesSource?: boolean;
+  /** `--data-on` names it. */
+  readonly isToKeep?: boolean;
   readonly isMoved?: boolean;
+  /** Connected peers whose node-id has another name in the file. */
+  readonly renamed?: readonly { readonly from: string; readonly to: string }[];
   readonly changesMount?: boolean;
   readonly connected?: readonly { readonly name: string; readonly isPrimary: boolean }[] | undefined;
   /** Its disk is attached, and another one is to take its place. */

@@ -3,6 +3,7 @@ import { type Cluster, diskfulNodes, listed } from '../cluster';
 import { SetupError } from '../setup-error';
 import { roughSize } from '../sparse-files';
 import { type PlanLines, planText } from './ask-all';
+import { cutOff } from './check-edits';
 import { LIMITS_OF_EARLIER_RELEASE } from './earlier-release';
 import { type Change, type NodeStep, type Survey, UPGRADE } from './node-messages';
 
@@ -67,6 +68,12 @@ function checkData({ cluster, members, leavers }: Situation): void {
     refuse(
       `--data-on ${source.name}: ${cluster.name} has its data already, on ${listed(names(holders))}. Name one of these.`,
     );
+  const behind = members.find(({ isToKeep, isUpToDate }) => isToKeep === true && isUpToDate !== true);
+  const ahead = members.filter(({ isUpToDate }) => isUpToDate);
+  if (behind !== undefined && ahead.length > 0)
+    refuse(
+      `--data-on ${behind.name}: its disk would be synced from ${listed(names(ahead))}, where ${cluster.name} is UpToDate. If that is right, leave --data-on out. To go back to the data of ${behind.name}, first run: udrbd remove ${cluster.name}`,
+    );
   const last = leavers.filter(({ isUpToDate }) => isUpToDate);
   if (last.length > 0 && !members.some(({ isUpToDate }) => isUpToDate))
     refuse(
@@ -78,6 +85,12 @@ function checkData({ cluster, members, leavers }: Situation): void {
       refuse(
         `the disk of ${name} is too small: it has room for ${room.now / 1024} KiB, and ${cluster.name} has ${needed / 1024} KiB. Enlarge it; for a file, give 'udrbd init --from' a larger --size.`,
       );
+}
+
+/** A machine that has got another name runs the resource under that one. */
+function checkNames({ cluster, members }: Situation): void {
+  for (const { from, to } of members.flatMap(({ renamed = [] }) => renamed))
+    if (members.some(({ name, isUp }) => name === to && !isUp)) refuse(cutOff(cluster, from));
 }
 
 function checkMembership({ cluster, members }: Situation): void {
@@ -310,6 +323,13 @@ function nodeLines({ cluster, members, leavers }: Situation): PlanLines {
   ];
 }
 
+function fullSyncs({ members }: Situation): PlanLines {
+  if (!members.some(({ hasData }) => hasData)) return [];
+  return members
+    .filter(({ hasDisk, hasData, changes }) => hasDisk && hasData !== true && changes.length > 0)
+    .map(({ name }) => [name, { text: 'get all data from a peer, by a full sync' }] as const);
+}
+
 /** What an administrator has stopped stays so: there is nothing to do, or it cannot be done now. */
 function whileHeld({ members }: Situation, leader: Node, lines: PlanLines): ApplyPlan {
   const holds = members.flatMap(({ name, hold }) =>
@@ -336,9 +356,10 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
   const [ofNodes, grown] = [nodeLines(situation), growth(situation, leader)];
   if (members.some(({ hold }) => hold !== undefined))
     return whileHeld(situation, leader, [...ofNodes, ...grown.lines]);
-  for (const check of [checkData, checkMembership, checkMount, checkTls, checkService]) check(situation);
+  for (const check of [checkData, checkNames, checkMembership, checkMount, checkTls, checkService])
+    check(situation);
   const ofUse = firstUse(situation, leader);
-  const lines = [...ofNodes, ...ofUse, ...grown.lines];
+  const lines = [...ofNodes, ...fullSyncs(situation), ...ofUse, ...grown.lines];
   const isBegun = ofUse.length > 0 || (cluster.manager !== undefined && lines.length > 0);
   const resizing = grown.steps.some(({ step }) => step === 'resize') ? grown.lines.slice(0, 1) : [];
   return {

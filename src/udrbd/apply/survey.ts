@@ -105,6 +105,14 @@ function roomOf({ cluster: { size = 0 }, me }: Joining, { steps, contents }: Dis
   return { now: dataBytes(bytes, slots), grown: dataBytes(grown, slots) };
 }
 
+function renamedPeers({ cluster }: Joining, { installation, state }: SetUp): NonNullable<Survey['renamed']> {
+  return (installation.installed?.cluster.nodes ?? []).flatMap(({ id, name: from }) => {
+    const to = cluster.nodes.find((node) => node.id === id)?.name ?? from;
+    const isConnected = state?.peers.some((peer) => peer.id === id && peer.isConnected) === true;
+    return to !== from && isConnected ? { from, to } : [];
+  });
+}
+
 export async function survey(joining: Joining): Promise<Survey> {
   const { cluster, me } = joining;
   const setUp = await planSetUp(joining, checkEdits);
@@ -132,10 +140,12 @@ export async function survey(joining: Joining): Promise<Survey> {
     isUpToDate: state?.disk === DiskState.UpToDate,
     hasData: me.disk !== undefined && (isAttached ? !state.isJustCreated : isStored),
     becomesSource: disk.steps.includes('declare-good'),
+    isToKeep: joining.dataOn === me,
     isMoved,
     changesMount:
       installation.installed !== undefined && installation.installed.cluster.mount !== cluster.mount,
     connected: connectedPeers(state),
+    renamed: renamedPeers(joining, setUp),
     changesDisk: disk.steps.includes('detach'),
     deviceBytes: state?.hasGoodData === true ? state.bytes : 0,
     room: roomOf(joining, disk),

@@ -22,6 +22,7 @@ import {
   thisNodeName,
 } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { refuseSizeOption } from '../size-option';
 import { sparseWarning } from '../sparse-files';
 import { type InitArguments } from './arguments';
 import { askMissing } from './ask-missing';
@@ -132,10 +133,11 @@ function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | un
   if (given.timeouts !== undefined) text = withTimeouts(text, cluster);
   for (const option of given.option ?? []) text = withOption(text, option, cluster);
   text = sealed(text, cluster, former);
-  const found = clusterOfText(text, `the new file of ${cluster.name}`).cluster;
+  const found = clusterOfText(text, `the new file of ${cluster.name}`);
+  refuseSizeOption(found, former && clusterOfText(former.text, cluster.name));
   const outline = ({ nodes, tls }: Cluster): string =>
     JSON.stringify([nodes.map((node) => [node.name, node.id, endpoint(node), node.disk]).sort(), tls?.key]);
-  if (outline(found) === outline(cluster)) return text;
+  if (outline(found.cluster) === outline(cluster)) return text;
   throw new SetupError(
     `the edits in ${given.from} override this change. Make it by hand there, and run 'udrbd apply' with that file.`,
   );

@@ -12,6 +12,7 @@ import { managerFiles } from '../init/manager-files';
 import { withoutHistory } from '../manager-history';
 import {
   type ClusterFile,
+  clusterOfText,
   errorsOf,
   installedFile,
   loadFile,
@@ -21,6 +22,7 @@ import {
   thisNodeName,
 } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { refuseSizeOption } from '../size-option';
 import { type Joining } from './joining';
 import { checkSafe, putFile, readIfThere, withCopies } from './put-file';
 
@@ -143,6 +145,7 @@ export function planInstallation(joining: Joining): Installation {
   if (installed !== undefined) {
     refuseOtherResource(joining, target, installed);
     refuseStaleFile(joining, target, installed);
+    refuseSizeOption(clusterOfText(text, cluster.name), installed);
   }
   refuseSharedDisk(joining, withNewFile(joining, target));
   const { tls } = cluster;
