@@ -86,9 +86,7 @@ test('a node that was off catches up on a larger size', async () => {
   fs.writeFileSync(machines.file('b.off'), '');
   await udrbd('init --from r0 --size=32M');
   expect(await refusal('apply --yes r0.res')).toContain('--without b');
-  expect(await udrbd('apply --yes --without=b r0.res')).toMatch(
-    /a,c +set size[^]*grows only when every node/,
-  );
+  expect(await udrbd('apply --yes --without=b r0.res')).toMatch(/a +set size[^]*grows only when every node/);
   fs.rmSync(machines.file('b.off'));
   await udrbd('apply --yes r0.res');
   expect(await machines.must('b', 'drbdsetup', 'status', '-vs')).toMatch(/size:32\d\d\d /);

@@ -310,13 +310,13 @@ function firstUse({ cluster: { mount, manager }, members }: Situation, leader: N
 /** What all nodes have in common is said once. */
 function nodeLines({ cluster, members, leavers }: Situation): PlanLines {
   const nodes = [...members, ...leavers];
-  const all = members.length === cluster.nodes.length ? 'all' : names(nodes).join(',');
   const isShared = ({ text, destroysData }: Change): boolean =>
     destroysData !== true &&
+    members.length === cluster.nodes.length &&
     nodes.length > 1 &&
     nodes.every(({ changes }) => changes.some((one) => one.text === text));
   return [
-    ...(nodes[0]?.changes ?? []).filter(isShared).map((change) => [all, change] as const),
+    ...(nodes[0]?.changes ?? []).filter(isShared).map((change) => ['all', change] as const),
     ...nodes.flatMap(({ name, changes }) =>
       changes.filter((one) => !isShared(one)).map((change) => [name, change] as const),
     ),

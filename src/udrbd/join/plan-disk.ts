@@ -6,6 +6,7 @@ import { machineFiles } from '../../language/read-files';
 import { computeLayout, INDEX_INTERNAL, MIN_DEVICE_BYTES } from '../../metadata/layout';
 import { DEFAULT_BYTES_PER_BIT, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskfulNodes, MAX_PEERS } from '../cluster';
+import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { contentsOf, type DiskContents, isEmpty, isInUse, looksUnused } from './disk-contents';
 import { type Joining } from './joining';
@@ -208,7 +209,9 @@ export function planDisk(joining: Joining, state: ResourceState | undefined, isI
       );
     const { steps, contents } = planDisk(joining, undefined, isInstalled);
     if (steps.includes('declare-good'))
-      throw new SetupError(`--data-on: ${disk} is to get its data from a peer`);
+      throw new SetupError(
+        `--data-on: ${disk} is to get its data from a peer. To keep what is on it instead: ${setUpAnew(joining.cluster)}`,
+      );
     return { steps: ['detach', ...steps], contents };
   }
   const contents = contentsOf(disk);
