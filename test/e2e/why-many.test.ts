@@ -5,15 +5,26 @@ import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { ControlServer } from '../../src/control/channel/server';
+import { type ResourceSnapshot } from '../../src/control/contract/snapshot';
 import { ConnectionState } from '../../src/control/contract/states';
 import { programDirectory } from '../../src/lab/lab-host';
 import { sampleSnapshot } from '../control/sample-snapshot';
 
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-why-'));
 let server: ControlServer | undefined;
+
+/** `why` would say of any other path that the disk was deleted. */
+const onExistingDisks = (sample: ResourceSnapshot): ResourceSnapshot => ({
+  ...sample,
+  devices: sample.devices.map((device) => ({
+    ...device,
+    ...(device.disk && { disk: { ...device.disk, backingDevice: '/dev/null' } }),
+  })),
+});
+
 beforeAll(async () => {
   const snapshots = Array.from({ length: 1000 }, (_, index) => {
-    const sample = sampleSnapshot(`res${index}`);
+    const sample = onExistingDisks(sampleSnapshot(`res${index}`));
     const connections = sample.connections.map((connection) => ({
       ...connection,
       info: { ...connection.info, connection: ConnectionState.Connecting },

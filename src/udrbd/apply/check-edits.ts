@@ -56,7 +56,7 @@ export function checkFile(file: ParsedFile, shown: string): void {
   const [twin, other] = sameEndpoint(file);
   if (twin !== undefined)
     refuse(
-      `${shown} gives ${twin.name} and ${other?.name} the same address, ${endpoint(twin)}. Nothing was changed.`,
+      `${shown} gives ${twin.name} and ${other?.name} the same address, ${endpoint(twin)}. Nothing was changed. Correct one of them there, and repeat this command.`,
     );
   refuseSizeOption(file);
   const refusals = new Set(reviewRefusals(file.resource).map((one) => fromBytes(shownText(one))));

@@ -61,7 +61,7 @@ function refused({ cluster }: Joining, node: ClusterNode): Absence {
   const text =
     `${node.name} at ${endpoint(node)} does not connect: ` +
     `${cause ?? 'its file differs from this one, or another program has that port'}. ` +
-    `Give every node the same file, and join again on both. The log is ${log}.`;
+    `Give every node the same file, by 'udrbd apply FILE', or by 'udrbd join FILE' on both. The log is ${log}.`;
   return { node, isFault: true, text };
 }
 

@@ -112,7 +112,9 @@ export function contentsOf(disk: string): DiskContents | undefined {
   const status = fs.statSync(disk);
   const isFile = status.isFile();
   if (!isFile && !status.isBlockDevice())
-    throw new SetupError(`${disk} is neither a block device nor a file`);
+    throw new SetupError(
+      `${disk} is neither a block device nor a file. Name another disk: udrbd init --from FILE --disk NODE=DISK`,
+    );
   const bytes = isFile ? status.size : Number(ask('blockdev', '--getsize64', disk));
   if (Number.isNaN(bytes)) throw new SetupError(`'blockdev --getsize64 ${disk}' fails; run join as root`);
   const head = readAt(disk, 0, HEAD_BYTES);

@@ -82,7 +82,8 @@ export async function beginUse(joining: Joining, patience: number): Promise<bool
   try {
     const outcome = lockNow(lock);
     if (outcome === 'held') return false;
-    if (outcome === 'failed') throw new SetupError('cannot take a lock in the run directory; join again');
+    if (outcome === 'failed')
+      throw new SetupError('cannot take a lock in the run directory; repeat this command');
     await takeSteps(joining, patience);
     return true;
   } finally {

@@ -133,7 +133,10 @@ function refuseSharedDisk({ cluster, me }: Joining, config: Config): void {
         [disk, metaDisk].some((one) => one && real(one) === mine),
       ),
   );
-  if (user !== undefined) throw new SetupError(`${me.disk} is the disk of resource ${user.name}`);
+  if (user !== undefined)
+    throw new SetupError(
+      `${me.disk} is the disk of resource ${user.name}. Name another disk: udrbd init --from FILE --disk ${me.name}=DISK`,
+    );
 }
 
 /** Changes nothing. */

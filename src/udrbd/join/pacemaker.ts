@@ -198,6 +198,6 @@ export async function waitForCoordinator({ name }: Cluster, ms: number): Promise
   for (const deadline = Date.now() + ms; !hasCoordinator(); await pause(500))
     if (Date.now() > deadline || (await resourceState(name)) === undefined)
       throw new SetupError(
-        "Pacemaker has no quorum: 'corosync-cfgtool -s' shows which nodes Corosync reaches on UDP port 5405. Then join again here.",
+        "Pacemaker has no quorum: 'corosync-cfgtool -s' shows which nodes Corosync reaches on UDP port 5405. Then repeat this command.",
       );
 }

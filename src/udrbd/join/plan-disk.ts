@@ -58,7 +58,7 @@ function refuseData({ cluster, me }: Joining, disk: Disk): never {
     `${disk.path} holds ${describeContents(disk)}. Nothing was changed. Say which node has the data to keep, the same on every node:\n` +
       `  --data-on ${me.name}\tthis disk is copied over the others\n` +
       '  --data-on OTHER\tthis disk is overwritten\n' +
-      `If no node has data to keep, empty the disk (${erase}) and join again.`,
+      `If no node has data to keep, empty the disk (${erase}) and repeat this command.`,
   );
 }
 
@@ -78,7 +78,7 @@ function refuseCut({ me }: Joining, disk: Disk, room: number): never {
     );
   const byHand =
     disk.metaData.length === 0
-      ? ` Or, if that space is unused, run this and join again:\n  drbdmeta ${me.minor} v09 ${shellWord(disk.path)} internal create-md ${MAX_PEERS}`
+      ? ` Or, if that space is unused, repeat the command after this one:\n  drbdmeta ${me.minor} v09 ${shellWord(disk.path)} internal create-md ${MAX_PEERS}`
       : '';
   throw new SetupError(
     `meta-data would take the last ${needed} MiB of ${disk.path}, and join cannot tell whether its data (${kinds}) end before that. Nothing was changed.\n${enlarge}.${byHand}`,
@@ -93,7 +93,7 @@ function keepData(joining: Joining, disk: Disk, growth: readonly DiskStep[]): Di
   if (growth.length > 0) return [...growth, 'create-md', 'stamp', 'declare-good'];
   if (disk.metaData.some(({ superblockByte }) => superblockByte < endOfData(disk)))
     throw new SetupError(
-      `${disk.path} has a superblock of DRBD within its data. Nothing was changed. Enlarge the disk, and join again.`,
+      `${disk.path} has a superblock of DRBD within its data. Nothing was changed. Enlarge the disk, and repeat this command.`,
     );
   // create-md would convert other formats.
   const wipe = disk.metaData.some(({ format }) => format !== 'v09') ? (['wipe-meta-data'] as const) : [];
@@ -125,7 +125,7 @@ function checkSlots({ cluster, me }: Joining, disk: Disk): void {
   const { name } = cluster;
   throw new SetupError(
     `the meta-data on ${disk.path} have bitmap slots for ${slots} of the ${peers} peers. Nothing was changed.\n` +
-      `While another disk is UpToDate, run this on ${me.name}, which starts a full sync, and join again:\n` +
+      `While another disk is UpToDate, run this on ${me.name}, which starts a full sync, and try again:\n` +
       `  drbdadm detach ${name} && drbdadm create-md --max-peers=${MAX_PEERS} ${name} && drbdadm attach ${name}`,
   );
 }
