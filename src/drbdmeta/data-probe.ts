@@ -59,6 +59,19 @@ export function probeForData(tool: Tool, device: MetaDevice, layout: Layout): vo
   ask(tool);
 }
 
+/** After `probeForData`, for a layout that has grown since. Silent unless it refuses. */
+export function refuseToCutOffData(tool: Tool, device: MetaDevice, layout: Layout): void {
+  if (isExternalIndex(tool.index)) return;
+  const bytes = new Uint8Array(HEAD_BYTES);
+  device.read('check_for_existing_data', bytes, 0);
+  const { usedKib } = identify(bytes, {
+    ...tool,
+    io: { ...tool.io, stdout: () => undefined, stderr: () => undefined },
+  });
+  if (typeof usedKib === 'number' && usedKib > Math.floor(layout.usableSectors / 2))
+    probeForData(tool, device, layout);
+}
+
 const TRUNCATED =
   'Device size would be truncated, which\nwould corrupt data and result in\n' +
   "'access beyond end of device' errors.\n";

@@ -12,7 +12,7 @@ import { MAX_PEERS } from '../metadata/superblock-flags';
 import { BitmapCollector } from './bitmap-collector';
 import { alignedBuffer } from './aligned-buffer';
 import { invalidateBefore } from './create-md';
-import { probeForData } from './data-probe';
+import { probeForData, refuseToCutOffData } from './data-probe';
 import { SparseWriter } from './sparse-writer';
 import { jsonDumpAsText } from './json-dump-text';
 import {
@@ -88,12 +88,13 @@ function restore(tool: Tool, md: MetaData, pull: () => string | undefined): numb
             'Meta data needs more space now, since max_peers\n' +
               `is bigger than in existing meta_data. (${oldPeers} -> ${record.bmMaxPeers})\n`,
           );
+        probeForData(tool, md.device, layoutOf(tool, record, md.device.size));
       },
       header: (record) => {
         applyStripes(tool, record);
         checkGeometry(record);
-        // Only now is the size of the meta data known.
-        probeForData(tool, md.device, layoutOf(tool, record, md.device.size));
+        // Only now is the size of the activity log known.
+        refuseToCutOffData(tool, md.device, layoutOf(tool, record, md.device.size));
         adopt(tool, md, record);
         collector = new BitmapCollector(record.bmMaxPeers, md.layout.bitmapAreaBytes);
       },

@@ -3,7 +3,7 @@
  * stored that UUID and the writes durably: otherwise a node that returns with the old UUID could win without them.
  * Where lost quorum suspends I/O, these peers must also make up a quorum.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isConnected, peerSays } from '../../facts/derived';
 import { sameUuid } from '../../model/lineage';
@@ -45,7 +45,9 @@ export function noteConfirmation(connection: Connection, barrier: number): void 
     if (!isBefore(barrier, peer.device.io.unconfirmedUuid?.announcedInEpoch ?? barrier) && !owesReport(peer))
       noteUuidConfirmed(peer);
 }
+/** Beside another Primary the report may be of that one's next UUID already. */
 const owesReport = (peer: PeerDevice): boolean =>
+  peer.resource.connections.every(({ now }) => now.peerRole !== Role.Primary) &&
   peer.now.pdsk === DiskState.UpToDate &&
   peer.reportedDisk === DiskState.UpToDate &&
   peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS) &&
