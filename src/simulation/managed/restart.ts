@@ -43,7 +43,7 @@ function restart(node: ManagedNode, record: ResourceRecord, after: After): void 
   node.later(START, () => machine.input(setUp));
 }
 
-/** In the next daemon, or in the same one if its reload is refused when the application has let go. */
+/** In the next daemon, or in the same one if its reload is refused after the application has closed the device. */
 function takeOver(
   node: ManagedNode,
   record: ResourceRecord,
