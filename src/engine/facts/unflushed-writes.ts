@@ -37,12 +37,15 @@ export const hasLostWrites = ({ refusedWrite, connection, io, device }: PeerDevi
   refusedWrite !== undefined ||
   (!isConnected(connection) && io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid));
 
-/** Another UpToDate disk has all completed writes. */
-export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection): boolean =>
+/** Another UpToDate disk has all completed writes. `among`: node ids (bits) of the peers that may count. */
+export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection, among = -1): boolean =>
   now.disk === DiskState.UpToDate ||
   peerDevices.some(
     (peer) =>
-      peer.connection !== lost && peer.now.pdsk === DiskState.UpToDate && peer.refusedWrite === undefined,
+      peer.connection !== lost &&
+      (among & bitOf(peer.peerNodeId)) !== 0 &&
+      peer.now.pdsk === DiskState.UpToDate &&
+      peer.refusedWrite === undefined,
   );
 
 /** Is any write of the resource still in the transfer log? */

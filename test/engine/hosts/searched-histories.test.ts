@@ -314,6 +314,14 @@ test.each([
     'two-disks-client-io-error',
     'load writers=2 burst=40 later=2 think=1; slow-disk a 1.8,; lag a b 0.77 data,; lag a c 1.8,; slow-disk b 0.8,; lag b a 1.5 control,; lag b c 5.8,; lag c a 1.8 control,; lag c b 1.6 data,; wait, 0.05 ms; freeze a, until a: Preparing; wait, 0.051 ms; wait, 44000 ms; adjust b, until b: new current UUID; thaw a',
   ],
+  [
+    'two-disks-client-io-error',
+    'luck 8776; load seed=854 writers=8 burst=40 think=100 eager=0.2 reads=0.1 sectors=12; jitter a c 6.6,; slow-disk b 1.1,; fail a, 52 ms; pull b,; adjust a, 13 ms; mend b,; mend a',
+  ],
+  [
+    'four-disks-client',
+    'load seed=918 writers=2 burst=6 later=0 think=10 eager=1 flushes=0.15 fua=0.6 zeros=0.2 reads=0.4 overlaps=0 blocks=32 sectors=12 scatter=0.3 scattered=1; slow-disk a 29,; lag a b 8.7 control,; lag a c 0.63 control,; slow-disk b 84,; lag b a 6 control,; slow-disk c 84,; lag c d 8.3 data,; lag c e 5.5 data,; lag d a 0.54,; lag d b 0.92,; lag d c 6.8 control,; lag e b 8.5 control,; fail c flushes, 3.2 ms; wait, 10 ms; mend a,; slow-disk a 13,',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

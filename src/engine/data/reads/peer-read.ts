@@ -110,14 +110,20 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { device, connection } = this.peerDevice;
     if (this.life !== connection.io.life) return this.end();
     const { backing } = device;
-    if (backing === undefined || !this.mayServe(backing)) {
-      this.refuse();
+    if (backing === undefined || !this.mayServe(backing) || this.isTakenForUpToDate) {
+      this.refuse(this.isTakenForUpToDate ? 'repairing' : 'failed');
       return this.end();
     }
     this.backing = backing;
     connection.io.beginDiskIo();
     device.io.intervals.insert(this);
     this.retryAfterConflict();
+  }
+  /** The target asks again: it would take our older blocks for current, until our state has reached it. */
+  private get isTakenForUpToDate(): boolean {
+    const { device, announced } = this.peerDevice;
+    const isUntold = device.now.disk === DiskState.Outdated && announced.disk === DiskState.UpToDate;
+    return isUntold && this.block.purpose === 'resync';
   }
   private mayServe({ bitmap }: BackingDevice): boolean {
     const { device, now, bitmapSlot } = this.peerDevice;

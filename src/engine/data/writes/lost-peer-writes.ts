@@ -16,11 +16,26 @@ export function loseRequests(connection: Connection): void {
   const { resource, io } = connection;
   io.sentWrites.closeEpoch();
   const lost = io.sentWrites.takeAll();
+  if (lost.some((request) => isOnlyKeptCopy(request, connection))) writeAgain(resource, [connection]);
   for (const request of lost) losePart(connection, request);
   for (const request of lost) settle(request);
   retire(resource);
   lookAtFlushes(resource);
 }
+
+/** A disk that has become UpToDate since may have been resynced by the lost peer, after that one had lost its cache. */
+const isOnlyKeptCopy = ({ keeps, device, okMask }: WriteRequest, lost: Connection): boolean =>
+  keeps && !isElsewhere(device, lost, okMask);
+
+/** The completed writes that these peers have not made durable are resent. All that have not completed restart after them. */
+export function writeAgain(resource: Resource, lost: readonly Connection[]): void {
+  const owed = lost.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
+  for (let request = resource.io.logHead; request; request = request.next) {
+    if (!request.completed) request.enter('restarts');
+    else if ((request.barrierMask & owed) !== 0) retainForResend(request);
+  }
+}
+
 export function losePart(connection: Connection, request: WriteRequest): void {
   const bit = bitOf(connection.peerNodeId);
   if (request.completed && (request.barrierMask & bit) !== 0 && !isElsewhere(request.device, connection))

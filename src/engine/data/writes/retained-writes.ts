@@ -5,10 +5,8 @@
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { isConnected, isSync } from '../../facts/derived';
 import { type Connection, type Resource } from '../../model/objects';
-import { bitOf } from '../../node-mask';
 import { completionWithheld } from './complete-write';
-import { loseRequests } from './lost-peer-writes';
-import { retainForResend } from './retained-data';
+import { loseRequests, writeAgain } from './lost-peer-writes';
 
 /** After every change of state, and after the cleanup of a connection. */
 export function reviewRetainedWrites(resource: Resource): void {
@@ -47,11 +45,7 @@ export function releaseRetainedWrites(connection: Connection): void {
 
 /** No write that these peers lack completes: it is repeated after the new current UUID. On a Secondary it fails. */
 function restartWrites(resource: Resource, lost: readonly Connection[]): void {
-  const owed = lost.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
-  for (let request = resource.io.logHead; request; request = request.next) {
-    if (!request.completed) request.enter('restarts');
-    else if ((request.barrierMask & owed) !== 0) retainForResend(request);
-  }
+  writeAgain(resource, lost);
   for (const connection of lost) loseRequests(connection);
   for (const device of resource.devices) completionWithheld(device);
 }
