@@ -148,6 +148,8 @@ export class DeviceIo {
   readonly depth = new RequestDepth();
   /** Position in the write stream of the last write that completed, and of the last one that was resent. */
   completedUpTo = 0;
+  /** The same for the last completed write whose data are not retained. */
+  droppedUpTo = 0;
   repeatedUpTo = 0;
   /** The disk that took the last completed write, and its `flushMark` then (writes/own-cache.ts). */
   cachedOn: WatchedDisk | undefined;

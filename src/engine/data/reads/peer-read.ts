@@ -89,15 +89,19 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     return true;
   }
   private waitsForDagtag(): boolean {
-    const { dagtag, dagtagNodeId } = this.block;
-    const { resource, device, peerNodeId } = this.peerDevice;
-    // The requester's own writes arrived before its request.
-    if (dagtag === 0 || dagtagNodeId === resource.nodeId || dagtagNodeId === peerNodeId) return false;
-    if (!getsWrites(device.now.disk)) return false;
-    const primary = resource.connectionTo(dagtagNodeId);
-    if (primary === undefined || !isConnected(primary) || primary.lastDagtag >= dagtag) return false;
+    const primary = this.primaryAhead;
+    if (primary === undefined || !getsWrites(this.peerDevice.device.now.disk)) return false;
     primary.io.dagtagWaiters.push(this);
     return true;
+  }
+  /** A connected Primary of which the requester has seen later writes than we have. */
+  private get primaryAhead(): Connection | undefined {
+    const { dagtag, dagtagNodeId } = this.block;
+    const { resource, peerNodeId } = this.peerDevice;
+    // The requester's own writes arrived before its request.
+    if (dagtag === 0 || dagtagNodeId === resource.nodeId || dagtagNodeId === peerNodeId) return undefined;
+    const primary = resource.connectionTo(dagtagNodeId);
+    return primary !== undefined && isConnected(primary) && primary.lastDagtag < dagtag ? primary : undefined;
   }
   get awaitedDagtag(): number {
     return this.block.dagtag;
@@ -110,8 +114,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { device, connection } = this.peerDevice;
     if (this.life !== connection.io.life) return this.end();
     const { backing } = device;
-    if (backing === undefined || !this.mayServe(backing) || this.isTakenForUpToDate) {
-      this.refuse(this.isTakenForUpToDate ? 'repairing' : 'failed');
+    if (backing === undefined || !this.mayServe(backing) || this.mayBeTooOld) {
+      this.refuse(this.mayBeTooOld ? 'repairing' : 'failed');
       return this.end();
     }
     this.backing = backing;
@@ -119,11 +123,15 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     device.io.intervals.insert(this);
     this.retryAfterConflict();
   }
-  /** The target asks again: it would take our older blocks for current, until our state has reached it. */
-  private get isTakenForUpToDate(): boolean {
+  /**
+   * The target asks again. Our blocks would overwrite a write that it has and that is still on its way to us, and no bit would show that.
+   * Or it would take them for current, until our state has reached it.
+   */
+  private get mayBeTooOld(): boolean {
     const { device, announced } = this.peerDevice;
     const isUntold = device.now.disk === DiskState.Outdated && announced.disk === DiskState.UpToDate;
-    return isUntold && this.block.purpose === 'resync';
+    const isEarly = device.now.disk >= DiskState.Outdated && this.primaryAhead !== undefined;
+    return this.block.purpose === 'resync' && (isUntold || isEarly);
   }
   private mayServe({ bitmap }: BackingDevice): boolean {
     const { device, now, bitmapSlot } = this.peerDevice;

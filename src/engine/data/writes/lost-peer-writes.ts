@@ -1,6 +1,6 @@
 /** What happens to writes in flight when a peer disconnects, returns, or stays away (engine.md 6.1, 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
+import { canResend, hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
@@ -23,9 +23,9 @@ export function loseRequests(connection: Connection): void {
   lookAtFlushes(resource);
 }
 
-/** A disk that has become UpToDate since may have been resynced by the lost peer, after that one had lost its cache. */
-const isOnlyKeptCopy = ({ keeps, device, okMask }: WriteRequest, lost: Connection): boolean =>
-  keeps && !isElsewhere(device, lost, okMask);
+/** A disk that has become UpToDate or has reconnected since may have been resynced by the lost peer, after that one had lost its cache. */
+const isOnlyKeptCopy = (request: WriteRequest, lost: Connection): boolean =>
+  canResend(request) && !isElsewhere(request.device, lost, request.okMask & request.sentMask);
 
 /** The completed writes that these peers have not made durable are resent. All that have not completed restart after them. */
 export function writeAgain(resource: Resource, lost: readonly Connection[]): void {

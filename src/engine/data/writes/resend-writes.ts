@@ -1,7 +1,7 @@
 /** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { isDetached } from '../../facts/data-trust';
-import { hasUnsent } from '../../facts/unflushed-writes';
+import { canResend, hasUnsent } from '../../facts/unflushed-writes';
 import { sameUuid } from '../../model/lineage';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type PeerDeviceChange } from '../../model/state-change';
@@ -21,7 +21,7 @@ export function resendRequests(connection: Connection): void {
   const afresh = connection.peerDevices.filter(startsAfresh);
   for (const request of io.sentWrites.takeAll()) {
     const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
-    if (peerDevice === undefined || (request.completed && !request.keeps)) {
+    if (peerDevice === undefined || (request.completed && !canResend(request))) {
       stableOnPeer(connection, request);
     } else if (afresh.includes(peerDevice)) {
       if (request.completed) retainForResend(request);

@@ -5,7 +5,7 @@
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { giveBack } from '../../disk/buffer-pool';
-import { awaitsLossOfDisk, isElsewhere } from '../../facts/unflushed-writes';
+import { awaitsLossOfDisk, canResend, isElsewhere } from '../../facts/unflushed-writes';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
@@ -36,10 +36,10 @@ export function mayNotBeRetained(request: WriteRequest): boolean {
 export function retainData(request: WriteRequest): void {
   noteCompletedWrite(request.device, request.localOk);
   noteCachedWrite(request);
-  if (request.barrierMask === 0 || isOnOurDisk(request)) return dropHeldForUuid(request.device);
+  if (!request.repeats) request.firstDagtag = request.dagtag;
+  if (request.barrierMask === 0 || isOnOurDisk(request)) return dropUpTo(request.device, request.firstDagtag);
   request.keeps = true;
   if (request.repeats) return;
-  request.firstDagtag = request.dagtag;
   request.copyData();
   request.device.resource.io.retainedBytes += request.data.length;
 }
@@ -51,7 +51,7 @@ export function becameSafe(request: WriteRequest): void {
     device.io.heldForUuid.push(retainedCopy(request));
     request.keeps = false;
   } else if (request.keeps) {
-    dropHeldForUuid(device);
+    dropUpTo(device, request.firstDagtag);
     request.keeps = false;
     device.resource.io.retainedBytes -= request.data.length;
     // The buffer of a resent write is not pooled: the network may still be reading it.
@@ -75,15 +75,16 @@ const awaitsNewUuid = (device: Device): boolean =>
     device.io.unconfirmedUuid !== undefined ||
     awaitsLossOfDisk(device));
 
-/** Also called as soon as a later write is not retained: resending the held writes could overwrite that one. */
-function dropHeldForUuid({ io, resource }: Device): void {
+/** The write at `dagtag` is not retained, so no earlier one may be resent, nor any that is held for the new UUID. */
+function dropUpTo({ io, resource }: Device, dagtag: number): void {
+  io.droppedUpTo = Math.max(io.droppedUpTo, dagtag, io.heldForUuid.at(-1)?.firstDagtag ?? 0);
   while (io.heldForUuid.length > 0) resource.io.retainedBytes -= io.heldForUuid.pop()?.data.length ?? 0;
 }
 
 /** True: the last UpToDate disk was lost before the new UUID was stored, so the held writes are resent, ahead of all later ones. */
 export function reviewHeldForUuid(device: Device): boolean {
   const { io } = device;
-  if (!awaitsNewUuid(device)) dropHeldForUuid(device);
+  if (!awaitsNewUuid(device)) dropUpTo(device, 0);
   if (io.heldForUuid.length === 0 || device.hasData) return false;
   io.heldForUuid.splice(0).forEach(retainForResend);
   return true;
@@ -100,14 +101,14 @@ export function noteRepeated(request: WriteRequest): void {
 export function peerLostWrite(connection: Connection, request: WriteRequest): void {
   const { device } = request;
   if (request.stage !== 'completed' || isElsewhere(device, connection)) return;
-  if (request.keeps) retainForResend(request);
+  if (canResend(request)) retainForResend(request);
   else noteDroppedWrite(device);
 }
 
 /** The last disk that had the write is unreachable: the write is resent as soon as a disk is available. */
 export function retainForResend(request: WriteRequest): void {
   const { device } = request;
-  if (!request.keeps || device.resource.now.role !== Role.Primary) return;
+  if (!canResend(request) || device.resource.now.role !== Role.Primary) return;
   const again = retainedCopy(request);
   noteRepeated(request);
   again.repeats = true;
