@@ -97,8 +97,10 @@ export class Records {
   private readonly lagging = new Set<string>();
   private count = 0;
   private readonly pinned = new Set<string>();
-  /** Resources whose record stays as it is: they are being handed over, or are not back yet. */
-  isFrozen: (resource: string) => boolean = () => true;
+  /** All records stay as they are: the resources are being handed over, or nothing is known of them yet. */
+  isFrozen = true;
+  /** For a resource that is not back yet, what is kept in place of its present state. */
+  formerOf: (resource: string) => Parameters<Records['keep']> | undefined = () => undefined;
 
   constructor(private readonly parts: Parts) {
     parts.host.subscribe((event) => {
@@ -145,7 +147,9 @@ export class Records {
     this.update(name);
   }
   update(name: string): void {
-    if (this.isFrozen(name) || this.pinned.has(name)) return;
+    if (this.isFrozen || this.pinned.has(name)) return;
+    const former = this.formerOf(name);
+    if (former !== undefined) return this.keep(...former);
     const { host, supervisor } = this.parts;
     const resource = host.resources.get(name);
     if (resource !== undefined) this.keep(hostRecordOf(this.parts, resource), this.devicesOf(resource));

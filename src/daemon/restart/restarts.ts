@@ -129,12 +129,18 @@ export class Restarts {
   private watch(former: FormerHost, after: 'reload' | 'crash', patience: number): Restore {
     const restore = new Restore(this.parts, former, after, performance.now() + patience);
     this.restore = restore;
-    if (this.records === undefined) return restore;
-    this.records.isFrozen = (resource) => restore.isWaiting(resource);
-    for (const record of former.records) {
+    const { records } = this;
+    if (records === undefined) return restore;
+    records.isFrozen = false;
+    records.formerOf = (resource) => {
+      const record = restore.recordForCrash(resource);
       const isOwn = ({ minor }: { readonly minor: number }): boolean =>
-        record.snapshot.devices.some((device) => device.minor === minor);
-      this.records.keep(record, former.exports.blockDevices.filter(isOwn));
+        record?.snapshot.devices.some((device) => device.minor === minor) === true;
+      return record && [record, former.exports.blockDevices.filter(isOwn)];
+    };
+    for (const { snapshot } of former.records) {
+      const kept = records.formerOf(snapshot.name);
+      if (kept !== undefined) records.keep(...kept);
     }
     return restore;
   }
@@ -179,7 +185,7 @@ export class Restarts {
   private async handOver(handOver: HandOver, command: readonly string[]): Promise<readonly string[]> {
     const { parts, settings } = this;
     parts.log.write('notice', `drbdd hands over to ${command.join(' ')}`);
-    if (this.records !== undefined) this.records.isFrozen = () => true;
+    if (this.records !== undefined) this.records.isFrozen = true;
     const { former, refusal } = await handOver.takeAllDown();
     await Promise.all([parts.log.written(), parts.supervisor.heard()]);
     let reason = refusal ?? 'the daemon ends';

@@ -73,8 +73,9 @@ export class Restore {
     const resumption = this.waiting.get(resource);
     if (resumption !== undefined) this.parts.queue.input(() => resumption.cancel());
   }
-  isWaiting(resource: string): boolean {
-    return this.waiting.has(resource);
+  /** Undefined once the resource is back. */
+  recordForCrash(resource: string): HostRecord | undefined {
+    return this.waiting.get(resource)?.recordForCrash;
   }
   whenAttached(): Promise<unknown> {
     return this.attached.reached(namesOf(this.former.records.filter(({ below = [] }) => below.length === 0)));

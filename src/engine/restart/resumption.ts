@@ -61,7 +61,7 @@ export class Resumption {
   /** From now on the resource is watched, whoever sets it up. */
   constructor(
     private readonly host: Host,
-    readonly record: ResourceRecord,
+    private readonly record: ResourceRecord,
     private readonly after: 'reload' | 'crash',
   ) {
     this.name = record.snapshot.name;
@@ -71,6 +71,10 @@ export class Resumption {
       this.look();
       this.decideIn(0);
     });
+  }
+  /** What the next daemon resumes from, if this one crashes first. */
+  get recordForCrash(): ResourceRecord {
+    return { ...this.record, attachedAnew: [...this.data.attachedAnew] };
   }
   private get wasPrimary(): boolean {
     return this.record.snapshot.info.role === Role.Primary;

@@ -44,12 +44,13 @@ export class SameData {
   private seen: Resource | undefined;
   /** For each minor whose users saw the data of the local disk: that disk's UUID and write count right after the attach. */
   private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
-  /** Peers whose disks were attached anew. A restarted peer says so only in its first handshake. */
-  private readonly attachedAnew = new Set<PeerDevice>();
+  /** Node ids of the peers whose disks were attached anew. A restarted peer says so only in its first handshake. */
+  readonly attachedAnew: Set<number>;
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
     this.onOwnDisk = upToDateIn(before);
+    this.attachedAnew = new Set(before.attachedAnew);
   }
 
   get hasLostDisk(): boolean {
@@ -92,7 +93,7 @@ export class SameData {
     }
     for (const device of resource.devices) {
       for (const peer of device.peerDevices)
-        if (isDetached(peer.now.pdsk) || wasRestarted(peer)) this.attachedAnew.add(peer);
+        if (isDetached(peer.now.pdsk) || wasRestarted(peer)) this.attachedAnew.add(peer.peerNodeId);
       const before = this.onOwnDisk.find(({ minor }) => minor === device.minor);
       this.doubt ??= before === undefined ? this.doubtOfPeers(device) : this.doubtOfDisk(before, device);
     }
@@ -148,7 +149,7 @@ export class SameData {
 
   /** The writes that a diskless Primary retained were lost with its daemon. Only a disk that has stayed attached still has them. */
   private mayLackUnflushed({ peerDevices }: Device): boolean {
-    const isNew = (peer: PeerDevice): boolean => this.attachedAnew.has(peer);
+    const isNew = (peer: PeerDevice): boolean => this.attachedAnew.has(peer.peerNodeId);
     return this.before.snapshot.info.role === Role.Primary && peerDevices.filter(servesData).every(isNew);
   }
 

@@ -9,6 +9,7 @@ import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
 import { AREA_SECTORS, areaOf, offsetOf, volumeOf, type Write } from './write-ledger';
 import { sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
+import { type Resumption } from '../../engine/restart/resumption';
 
 export class ManagedNode extends Node {
   declare readonly cluster: ManagedCluster;
@@ -21,7 +22,7 @@ export class ManagedNode extends Node {
   wasAway = false;
 
   /** Its daemon was restarted and takes commands, and the application still waits. */
-  isResuming = false;
+  resumption: Resumption | undefined;
 
   /** By minor: its bitmaps in shared memory, which outlive the daemon. */
   sharedMemory = new Map<number, Uint32Array>();
@@ -93,6 +94,10 @@ export class ManagedNode extends Node {
     return { ...ports, sharedMemory: { allocate, release: (minor) => void this.sharedMemory.delete(minor) } };
   }
 
+  get canCrash(): boolean {
+    return this.isIdle || (this.resumption !== undefined && !this.machine.isFrozen);
+  }
+
   override stop(kind: StopKind): void {
     if (kind === 'power-lost') this.cluster.world.network.dropSentBy(this.address);
     super.stop(kind);
@@ -101,7 +106,7 @@ export class ManagedNode extends Node {
   protected override stopped(): void {
     this.application = new ManagedApplication(this);
     this.sharedMemory = new Map();
-    this.isResuming = false;
+    this.resumption = undefined;
     this.cluster.observe();
   }
 
@@ -118,7 +123,7 @@ export class ManagedNode extends Node {
   attachSoon(delay = 1): void {
     const isLeaving = this.diskState === DiskState.Failed || this.diskState === DiskState.Detaching;
     if (isLeaving) this.later(delay, () => this.attachSoon(Math.min(2 * delay, 1000)));
-    else if (this.isIdle || (this.alive && this.isResuming)) this.attach();
+    else if (this.isIdle || (this.alive && this.resumption !== undefined)) this.attach();
   }
 
   override ask(request: ControlRequest, done?: Done): void {

@@ -77,7 +77,7 @@ export const managedSteps: Steps<ManagedCluster> = {
   ...commonSteps,
   ...onHost<ManagedCluster>({
     reload: ifIdle(reload),
-    crash: ifIdle(crash),
+    crash,
     down: ifIdle(down),
     adjust: ifIdle(adjust),
     remove: ifIdle(remove),

@@ -100,7 +100,7 @@ function nudge(cluster: ManagedCluster): boolean {
   const began = cluster.world.now();
   for (const node of cluster.nodes) {
     if (!node.alive || node.machine.isFrozen) continue;
-    if (node.pending === 0 || node.isResuming) node.attach();
+    if (node.pending === 0 || node.resumption !== undefined) node.attach();
     cluster.manager.lookAt(node);
     node.application.read('lost-write', () => node.application.work('status'));
   }

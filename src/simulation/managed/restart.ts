@@ -56,7 +56,7 @@ function takeOver(
   const obstacle = whyNotResumable(record.snapshot);
   const resumption = new Resumption(host, obstacle === undefined ? record : withoutUsers(record), after);
   const resume = (failure: string | undefined): void => {
-    node.isResuming = false;
+    node.resumption = undefined;
     node.cluster.world.trace.line(() => `${node.name} after the ${after}: ${failure ?? 'resumed'}`);
     const settle = (): void =>
       machine.input(() => resumption.settleRole(failure !== undefined, () => node.pending--));
@@ -64,14 +64,15 @@ function takeOver(
   };
   resumption.createObjects(() =>
     resumption.attachAndConnect(former, () => {
-      node.isResuming = true;
+      node.resumption = resumption;
       resumption.whenReady(PATIENCE, (failure) => resume(obstacle ?? failure));
     }),
   );
 }
 
 export function crash(node: ManagedNode): void {
-  if (node.device !== undefined) restart(node, recordOf(node.device.resource), 'crash');
+  const { canCrash, device, resumption } = node;
+  if (canCrash && device) restart(node, resumption?.recordForCrash ?? recordOf(device.resource), 'crash');
 }
 
 function handOver(node: ManagedNode, resource: Resource, record: ResourceRecord, hasLeft: boolean): void {

@@ -36,7 +36,7 @@ export function drawFault(cluster: ManagedCluster, random: RandomStream, kind: s
     const peer = random.pick(node.peers);
     return cluster.isCut(node, peer) ? undefined : `${kind} ${letter} ${peer.letter}`;
   }
-  if (kind === 'crash') return node.isIdle ? `crash ${letter}` : undefined;
+  if (kind === 'crash') return node.canCrash ? `crash ${letter}` : undefined;
   if (OF_HOSTS.includes(kind)) return `${kind} ${letter}`;
   if (node.layout.diskless || node.hasBadDisk) return undefined;
   const volume = random.pick(cluster.volumes);

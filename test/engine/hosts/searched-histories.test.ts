@@ -341,3 +341,13 @@ test('a node does not drop and accept an older disk in turns', () => {
   const drops = trace.filter((line) => line.includes('conn( Connected -> NetworkFailure )'));
   expect(drops.length).toBeLessThan(10);
 });
+
+test("a diskless Primary's second crash does not make it forget that a disk has lost its cache", () => {
+  const steps = 'write,; crash c,; power-off a,; power-off b,; up a, 1500 ms; crash c,; up b';
+  const trace: string[] = [];
+  const history = parseHistory([...(layouts.get('two-disks-client') ?? []), steps].join('; '));
+  expect(playHistory(history, (line) => trace.push(line))).toBeUndefined();
+  expect(trace.filter((line) => line.includes('after the crash'))).toEqual([
+    expect.stringContaining('each disk with its data was attached anew'),
+  ]);
+});
