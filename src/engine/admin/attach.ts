@@ -9,7 +9,6 @@ import { resyncAfterNegotiation } from '../data/resync/new-storage';
 import { drainWrites } from '../data/writes/drain-writes';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
 import { type BackingDevice } from '../disk/backing-device';
-import { WhenDone } from '../disk/disk-batch';
 import { holdsOlderData } from '../facts/data-trust';
 import { determineSize, sizeOfPeers } from '../facts/device-size';
 import { holdsAllCompleted } from '../facts/node-data';
@@ -77,13 +76,11 @@ function abandon(device: Device, backing: BackingDevice, refusal: Refusal, answe
     device.next.disk = DiskState.Diskless;
   });
   // A meta-data write, as after the loss of a peer, may be in flight.
-  backing.whenIdle(
-    new WhenDone(() =>
-      backing.close(() => {
-        noteDiskClosed(device);
-        done();
-      }),
-    ),
+  backing.whenIdle(() =>
+    backing.close(() => {
+      noteDiskClosed(device);
+      done();
+    }),
   );
 }
 
@@ -119,7 +116,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   }
   // Meta-data that were created for a device of this size, with its UUID, need no bits for the part that is the same.
   const known = stored > 0 ? stored : device.size;
-  const loaded = new WhenDone((error) => {
+  const loaded = (error: number): void => {
     if (error !== 0 || backing.leaving) return giveUp(ErrorCode.MetaIo);
     growBitmap(device, backing, known, size);
     if (setSize(device, size)) resource.host.deviceResized(device);
@@ -128,7 +125,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
       doubtUnsyncedBlocks(device, backing);
       negotiate(device, tellUnusedDisk(device, backing, answer));
     });
-  });
+  };
   backing.loadBitmap(known > 0 ? Math.min(known, size) : size, loaded);
 }
 
@@ -267,17 +264,15 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (failed: bo
   }
   trySuspendActivityLog(device);
   if (demanded.length === 0) return next(false);
-  backing.bitmapWriter.writeDirty(
-    new WhenDone((error) => {
-      if (error !== 0) return next(true);
-      for (const { peerNodeId } of demanded) {
-        const slot = superblock.peers[peerNodeId];
-        if (slot !== undefined) slot.flags &= ~PeerFlag.FULL_SYNC;
-      }
-      backing.markDirty();
-      next(false);
-    }),
-  );
+  backing.bitmapWriter.writeDirty((error) => {
+    if (error !== 0) return next(true);
+    for (const { peerNodeId } of demanded) {
+      const slot = superblock.peers[peerNodeId];
+      if (slot !== undefined) slot.flags &= ~PeerFlag.FULL_SYNC;
+    }
+    backing.markDirty();
+    next(false);
+  });
 }
 const demandsFullSync = ({ flags }: Superblock09['peers'][number]): boolean =>
   (flags & PeerFlag.FULL_SYNC) !== 0;

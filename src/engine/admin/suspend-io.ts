@@ -4,7 +4,7 @@ import { DiskState } from '../../control/contract/states';
 import { handleFlushError } from '../data/disk/disk-errors';
 import { writesGoOn } from '../data/writes/drain-writes';
 import { hasIncompleteWrites } from '../data/writes/lost-peer-writes';
-import { DiskBatch, WhenDone } from '../disk/disk-batch';
+import { DiskBatch } from '../disk/disk-batch';
 import { type Device, type Resource } from '../model/objects';
 import { type DiskWaiter } from '../ports';
 import { afterDeferred, changeState } from '../state/transaction';
@@ -43,10 +43,8 @@ export function flushDisks(device: Device, waiter: DiskWaiter): void {
     backing.release();
     waiter.onDiskDone(error);
   });
-  backing.syncSuperblock(
-    new WhenDone(() => {
-      for (const disk of new Set([backing.dataDisk, backing.metaDisk])) disk.flush(batch.add());
-      batch.started();
-    }),
-  );
+  backing.syncSuperblock(() => {
+    for (const disk of new Set([backing.dataDisk, backing.metaDisk])) disk.flush(batch.add());
+    batch.started();
+  });
 }

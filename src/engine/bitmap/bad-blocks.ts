@@ -48,14 +48,12 @@ export class BadBlocks {
   }
   /** The unreadable and the lost ranges, ascending. */
   ranges(): LostRange[] {
-    const { unreadable, sectors } = this;
     const all = [...(this.superblock.lostSectors ?? [])];
-    for (let bit = unreadable?.findNext(0, 0) ?? -1; unreadable && bit >= 0 && all.length < MOST_LISTED;) {
-      const end = unreadable.findNextClear(0, bit);
-      all.push(...between(unreadable.sectorOfBit(bit), unreadable.sectorOfBit(end)));
-      bit = unreadable.findNext(0, end);
+    for (const { from, end } of this.unreadable?.runs(0) ?? []) {
+      if (all.length >= MOST_LISTED) break;
+      all.push(...between(from * 8, end * 8));
     }
-    return joined(all).flatMap((range) => between(range.sector, Math.min(sectors, endOf(range))));
+    return joined(all).flatMap((range) => between(range.sector, Math.min(this.sectors, endOf(range))));
   }
 
   addUnreadable(sector: number, sectors: number): void {

@@ -6,7 +6,7 @@
  */
 import { bitmapBits, bitmapWordIndex, bitmapWordsPerSlot } from '../../metadata/bitmap-geometry';
 import { bitmapBytes } from '../../metadata/layout';
-import { DirtyPages, PAGE_CLEARED, PAGE_SET } from './dirty-pages';
+import { DirtyPages } from './dirty-pages';
 import { type Share, SharedParts } from './shared-bitmap';
 import { PART_WORDS, PartMemory, SlotBits } from './slot-bits';
 import { WrittenBlocks } from './written-blocks';
@@ -41,7 +41,7 @@ export class DeviceBitmap {
   readonly bits: number;
   readonly blockSectors = BLOCK_BYTES / 512;
   private readonly slotBits: SlotBits[] = [];
-  private readonly dirty: DirtyPages;
+  readonly dirty: DirtyPages;
   /** Words of the last page that belong to no block: written as they were read. */
   private readonly surplus: Uint32Array;
   /** The bits of the last page that a shrink has cut off. A power cut may bring the former size back, so they stay on disk. */
@@ -72,9 +72,7 @@ export class DeviceBitmap {
     const memory = this.shared ?? new PartMemory();
     this.inFlight = this.shared && new WrittenBlocks(this.bits, slots, this.shared);
     for (let slot = 0; slot < slots; slot++)
-      this.slotBits.push(
-        new SlotBits(this.bits, { slot, slots, blocksPerBit: bytesPerBit / BLOCK_BYTES }, memory, this.dirty),
-      );
+      this.slotBits.push(new SlotBits(this.bits, slot, slots, bytesPerBit / BLOCK_BYTES, memory, this.dirty));
     this.partial = new Array<boolean>(slots).fill(false);
     this.replaced = new Array<boolean>(slots).fill(false);
   }
@@ -102,11 +100,7 @@ export class DeviceBitmap {
     if (slot < this.slots) this.partial[slot] = false;
   }
 
-  /** The pages that belong together: pages are loaded in multiples of this many. */
-  get pagesTogether(): number {
-    return this.slots;
-  }
-  /** Takes pages that were read from disk, from `firstPage` on. What lies beyond the device is ignored. */
+  /** Takes pages that were read from disk, from `firstPage` on, in multiples of `slots`. What lies beyond the device is ignored. */
   loadPages(firstPage: number, bytes: Uint8Array): void {
     const words = new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
     const together = PART_WORDS * this.slots;
@@ -247,6 +241,15 @@ export class DeviceBitmap {
     return this.slotBits[slot]?.findClear(from) ?? this.bits;
   }
 
+  /** The runs of set bits within `first`..`end`-1. */
+  *runs(slot: number, first = 0, end = this.bits): Generator<BitRange> {
+    for (let from = this.findNext(slot, first); from >= 0 && from < end;) {
+      const run = { from, end: Math.min(end, this.findNextClear(slot, from)) };
+      yield run;
+      from = this.findNext(slot, run.end);
+    }
+  }
+
   /** The little endian 32-bit word `index` of one slot, as on the wire. Beyond the device: 0. */
   slotWord(slot: number, index: number): number {
     return this.slotBits[slot]?.word(index) ?? 0;
@@ -306,17 +309,6 @@ export class DeviceBitmap {
     const last = bitmapWordIndex(Math.floor((end - 1) / sectorsPerBit), this.slots - 1, this.slots);
     return { first: Math.floor(first / PAGE_WORDS), last: Math.floor(last / PAGE_WORDS) };
   }
-  get dirtyPages(): number {
-    return this.dirty.count;
-  }
-  /** PAGE_SET | PAGE_CLEARED, 0 for a clean page. */
-  pageChanges(page: number): number {
-    return this.dirty.changesOf(page);
-  }
-  /** The first dirty page at or after `from`, -1 if there is none. */
-  nextDirtyPage(from: number): number {
-    return this.dirty.next(from);
-  }
   /** Copies the page's present bytes, and marks it clean. */
   takePage(page: number, into: Uint8Array): void {
     this.putPage(page, new Uint32Array(into.buffer, into.byteOffset, PAGE_WORDS).fill(0));
@@ -327,13 +319,5 @@ export class DeviceBitmap {
     if (page !== this.pages - 1) return;
     words.set(this.surplus, PAGE_WORDS - this.surplus.length);
     this.cutOff?.forEach((word, at) => (words[at] = (words[at] ?? 0) | word));
-  }
-  /** Marks a page dirty again after a failed write. */
-  markPage(page: number): void {
-    this.dirty.mark(page, PAGE_SET | PAGE_CLEARED);
-  }
-  /** No page is taken to be on disk any more. */
-  markEveryPage(): void {
-    this.dirty.markEverything();
   }
 }

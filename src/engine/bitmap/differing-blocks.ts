@@ -7,15 +7,6 @@ import { type Superblock09 } from '../../metadata/superblock-09';
 import { MOST_STORED_FINDINGS, type StoredFinding } from '../../metadata/verify-findings';
 import { type BitRange, DeviceBitmap } from './device-bitmap';
 
-function* runsOf(bitmap: DeviceBitmap | undefined, slot = 0): Generator<BitRange> {
-  if (bitmap === undefined) return;
-  for (let from = bitmap.findNext(slot, 0); from >= 0;) {
-    const end = bitmap.findNextClear(slot, from);
-    yield { from, end };
-    from = bitmap.findNext(slot, end);
-  }
-}
-
 export class DifferingBlocks {
   /** A bitmap with one slot for each node that has differed. */
   private readonly byNode = new Map<number, DeviceBitmap>();
@@ -24,8 +15,8 @@ export class DifferingBlocks {
     private readonly superblock: Superblock09,
     private readonly sectors: number,
   ) {
-    for (const finding of superblock.verifyFindings ?? []) this.add(finding.node, finding);
     const stored = superblock.verifyFindings ?? [];
+    for (const finding of stored) this.add(finding.node, finding);
     if (stored.length > MOST_STORED_FINDINGS && stored.every(({ from }) => from * 8 < sectors)) this.store();
   }
 
@@ -43,14 +34,12 @@ export class DifferingBlocks {
     return bitmap !== undefined && bitmap.clearBits(0, from, Math.min(end, bitmap.bits)) > 0;
   }
 
+  private runsOf(node: number): Iterable<BitRange> {
+    return this.byNode.get(node)?.runs(0) ?? [];
+  }
   /** Those of the blocks of `node` that are set in a slot of `bitmap`. */
   *within(node: number, bitmap: DeviceBitmap, slot: number): Generator<BitRange> {
-    for (const run of runsOf(this.byNode.get(node)))
-      for (let from = bitmap.findNext(slot, run.from); from >= 0 && from < run.end;) {
-        const end = Math.min(run.end, bitmap.findNextClear(slot, from));
-        yield { from, end };
-        from = bitmap.findNext(slot, end);
-      }
+    for (const { from, end } of this.runsOf(node)) yield* bitmap.runs(slot, from, end);
   }
   /** In some block our disk differs from that of `node` and from another one. */
   differsFromTwo(node: number): boolean {
@@ -60,7 +49,7 @@ export class DifferingBlocks {
   }
   /** Sets the blocks in the bitmap, so that the next resync with `node` copies them. */
   copyTo(bitmap: DeviceBitmap, slot: number, node: number): void {
-    for (const { from, end } of runsOf(this.byNode.get(node))) bitmap.setBits(slot, from, end);
+    for (const { from, end } of this.runsOf(node)) bitmap.setBits(slot, from, end);
   }
 
   /** Updates the superblock in memory; false if it had and has no findings. Without room, a node's last range covers all the rest. */
@@ -70,7 +59,7 @@ export class DifferingBlocks {
     const share = Math.floor(MOST_STORED_FINDINGS / nodes.length);
     const findings = nodes.flatMap((node) => {
       const runs: StoredFinding[] = [];
-      for (const { from, end } of runsOf(this.byNode.get(node)))
+      for (const { from, end } of this.runsOf(node))
         runs.push({ node, from: runs.length < share ? from : (runs.pop()?.from ?? from), end });
       return runs;
     });

@@ -52,6 +52,13 @@ export class DirtyPages {
     }
     return -1;
   }
+  /** Up to `most` dirty pages from `from` on. */
+  list(from: number, most: number): number[] {
+    const pages: number[] = [];
+    for (let page = this.next(from); page >= 0 && pages.length < most; page = this.next(page + 1))
+      pages.push(page);
+    return pages;
+  }
 
   private add(page: number, pages: number): void {
     const group = Math.floor(page / GROUP);

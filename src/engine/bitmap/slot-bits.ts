@@ -45,34 +45,20 @@ export class PartMemory {
   place(_slot: number, _part: number, _content: Uint32Array | 'clear' | 'set'): void {}
 }
 
-/** Where the bits of a slot are on disk. */
-export interface SlotPlace {
-  readonly slot: number;
-  readonly slots: number;
-  /** Bits here that one on disk stands for: it is set if any of them is. */
-  readonly blocksPerBit: number;
-}
-
 export class SlotBits {
-  private readonly slot: number;
-  private readonly slots: number;
-  private readonly blocksPerBit: number;
-  private readonly counts: PartCounts;
+  private readonly counts = new PartCounts(this.bits, PART_BITS);
   /** Words of the parts that are neither all clear nor all set. */
-  private readonly mixed: (Uint32Array | undefined)[];
+  private readonly mixed = new Array<Uint32Array | undefined>(this.counts.parts).fill(undefined);
 
   constructor(
     readonly bits: number,
-    place: SlotPlace,
+    private readonly slot: number,
+    private readonly slots: number,
+    /** Bits here that one on disk stands for: it is set if any of them is. */
+    private readonly blocksPerBit: number,
     private readonly memory: PartMemory,
     private readonly dirty: DirtyPages,
-  ) {
-    this.slot = place.slot;
-    this.slots = place.slots;
-    this.blocksPerBit = place.blocksPerBit;
-    this.counts = new PartCounts(bits, PART_BITS);
-    this.mixed = new Array<Uint32Array | undefined>(this.counts.parts).fill(undefined);
-  }
+  ) {}
   /** Bits set. */
   get count(): number {
     return this.counts.total;
@@ -90,10 +76,8 @@ export class SlotBits {
     return this.count - before;
   }
   private setIn(part: number, from: number, end: number): void {
-    if (this.counts.of(part) === 0 && from === 0 && end === this.counts.sizeOf(part)) {
-      this.fill(part, end, PAGE_SET);
-      return;
-    }
+    if (this.counts.of(part) === 0 && from === 0 && end === this.counts.sizeOf(part))
+      return this.fill(part, end, PAGE_SET);
     const words = this.open(part);
     let changed = 0;
     for (let word = from >>> 5; word * 32 < end; word++) {
@@ -121,10 +105,8 @@ export class SlotBits {
   }
   private clearIn(part: number, from: number, end: number, guard: Uint32Array | undefined): void {
     const size = this.counts.sizeOf(part);
-    if (this.counts.of(part) === size && from === 0 && end === size && guard === undefined) {
-      this.fill(part, 0, PAGE_CLEARED);
-      return;
-    }
+    if (this.counts.of(part) === size && from === 0 && end === size && guard === undefined)
+      return this.fill(part, 0, PAGE_CLEARED);
     const words = this.open(part);
     let changed = 0;
     for (let word = from >>> 5; word * 32 < end; word++) {
@@ -181,8 +163,8 @@ export class SlotBits {
   merge(other: SlotBits): number {
     const before = this.count;
     const { counts } = other;
-    for (let part = counts.nextWithBits(0); part < this.counts.parts; part = counts.nextWithBits(part + 1)) {
-      if (part === counts.parts) break;
+    const parts = Math.min(counts.parts, this.counts.parts);
+    for (let part = counts.nextWithBits(0); part < parts; part = counts.nextWithBits(part + 1)) {
       const words = other.mixed[part];
       const start = part * PART_BITS;
       if (words === undefined) this.set(start, Math.min(this.bits, start + counts.sizeOf(part)));
@@ -254,10 +236,7 @@ export class SlotBits {
   /** Puts the words of this slot into a page of the disk, which is all zeros. */
   putIntoPage(page: number, into: Uint32Array): void {
     const { slots, slot } = this;
-    if (this.blocksPerBit > 1) {
-      this.putCoarse(page, into);
-      return;
-    }
+    if (this.blocksPerBit > 1) return this.putCoarse(page, into);
     const part = Math.floor(page / slots);
     if (this.counts.of(part) === 0) return;
     const before = (page - part * slots) * into.length;
@@ -284,10 +263,7 @@ export class SlotBits {
    * nothing there yet.
    */
   load(part: number, interleaved: Uint32Array): void {
-    if (this.blocksPerBit > 1) {
-      this.loadCoarse(part, interleaved);
-      return;
-    }
+    if (this.blocksPerBit > 1) return this.loadCoarse(part, interleaved);
     const size = this.counts.sizeOf(part);
     const words = this.memory.take(0);
     const end = Math.min(interleaved.length, Math.ceil(size / 32) * this.slots);

@@ -23,10 +23,9 @@ import {
   nextContextStart,
 } from '../../metadata/activity-log';
 import { type ActivityLogGeometry } from '../../metadata/layout';
-import { type DeviceBitmap } from '../bitmap/device-bitmap';
-import { type DiskWaiter, type ErrnoCode, type TimerHandle } from '../ports';
+import { type ErrnoCode, type TimerHandle } from '../ports';
 import { type BitmapWriter } from './bitmap-writer';
-import { WhenDone } from './disk-batch';
+import { type Done, unlessFailed } from './disk-batch';
 import { ExtentForecast } from './extent-forecast';
 import { AL_EXTENT_SECTORS, extentOfSector, IdleSlots, pagesOfExtents, Slot } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
@@ -48,19 +47,6 @@ interface Waiting {
   readonly waiter: ExtentWaiter;
 }
 
-export interface ActivityLogSettings {
-  /** The option al-extents; the ring may hold fewer. */
-  readonly slots: number;
-  readonly geometry: ActivityLogGeometry;
-  /** Absolute byte of the ring on the meta-data disk. */
-  readonly alByte: number;
-  /** Number of the first transaction to write. */
-  readonly firstTransaction: number;
-}
-
-/** Where the ring is. */
-export type ActivityLogPlace = Pick<ActivityLogSettings, 'geometry' | 'alByte'>;
-
 export class ActivityLog extends MetaDataWriter {
   /** Transactions written: the statistics counter al-writes. */
   writes = 0;
@@ -71,8 +57,6 @@ export class ActivityLog extends MetaDataWriter {
   /** Called when the last write to an extent has released it. */
   onExtentIdle: (extent: number) => void = () => undefined;
 
-  /** The option al-extents. */
-  private wanted: number;
   /** Extents that may be in the log: `wanted`, as far as the ring allows. */
   private limit: number;
   /** Slots that transactions describe; never less than `limit`. */
@@ -83,16 +67,14 @@ export class ActivityLog extends MetaDataWriter {
   private spare: number[] = [];
   private readonly byExtent = new Map<number, Slot>();
   private readonly idleSlots = new IdleSlots();
-  private readonly forecast: ExtentForecast;
-  private queue: Waiting[] = [];
+  private readonly forecast = new ExtentForecast(this, this.target.scheduler);
+  private readonly queue: Waiting[] = [];
   private unlogged: Slot[] = [];
   /** A transaction could not be written: the disk is being given up, and no extent can be relied on. */
   private broken: ErrnoCode = 0;
   /** The latest `idleSince` of the evicted extents. */
   private evictedSince = 0;
   private contextStart = 0;
-  private nextTransaction: number;
-  private place: ActivityLogPlace;
   /** The extent that the written transactions have put into each slot; undefined: to be recomputed. */
   private written: Uint32Array | undefined;
   private tick = 0;
@@ -101,21 +83,16 @@ export class ActivityLog extends MetaDataWriter {
 
   constructor(
     target: MetaDataTarget,
-    private readonly bitmap: () => DeviceBitmap,
     private readonly bitmapWriter: BitmapWriter,
-    settings: ActivityLogSettings,
+    /** The option al-extents; the ring may hold fewer. */
+    private wanted: number,
+    /** The number of the next transaction to be written. */
+    public nextTransaction: number,
   ) {
     super(target);
-    this.nextTransaction = settings.firstTransaction;
-    this.place = settings;
-    this.forecast = new ExtentForecast(this, target.scheduler);
-    this.wanted = settings.slots;
-    this.limit = this.capacity = this.untouched = Math.min(settings.slots, alMaxExtents(settings.geometry));
+    this.limit = this.capacity = this.untouched = Math.min(wanted, alMaxExtents(target.superblock));
   }
 
-  get transactionNumber(): number {
-    return this.nextTransaction;
-  }
   /** Requests wait and every slot is referenced. */
   starving = false;
   /** Requests wait for a transaction. */
@@ -158,7 +135,7 @@ export class ActivityLog extends MetaDataWriter {
   resize(slots: number): void {
     this.wanted = slots;
     if (this.isHeld) return;
-    this.limit = Math.min(slots, alMaxExtents(this.place.geometry));
+    this.limit = Math.min(slots, alMaxExtents(this.target.superblock));
     while (this.capacity < this.limit) this.spare.push(this.capacity++);
     this.written = undefined;
     if (this.hasWork) this.schedule();
@@ -167,7 +144,7 @@ export class ActivityLog extends MetaDataWriter {
     this.updatesDisabled = true;
   }
   /** `done` when the extents that became active without log writes are in the ring too. */
-  enableUpdates(done: (error: ErrnoCode) => void): void {
+  enableUpdates(done: Done): void {
     if (this.updatesDisabled) this.unlogged = [...this.byExtent.values()];
     this.updatesDisabled = false;
     if (this.unlogged.length === 0 && this.idle) return done(0);
@@ -206,7 +183,7 @@ export class ActivityLog extends MetaDataWriter {
   /** Activates the extents from `first` to before `end`, like an empty write that ends at once. */
   activate(first: number, end: number): void {
     const sector = first * AL_EXTENT_SECTORS;
-    const sectors = Math.min(end * AL_EXTENT_SECTORS, this.bitmap().sectors) - sector;
+    const sectors = Math.min(end * AL_EXTENT_SECTORS, this.target.bitmap.sectors) - sector;
     const last = extentOfSector(sector + sectors - 1);
     if (sectors <= 0 || this.allActive(first, last)) return;
     const waiter = { onExtentsActive: (error: ErrnoCode) => error === 0 && this.end(sector, sectors) };
@@ -221,12 +198,12 @@ export class ActivityLog extends MetaDataWriter {
         const slot = this.byExtent.get(first);
         if (slot !== undefined && !slot.pending) {
           if (slot.references++ === 0) this.idleSlots.unlink(slot);
-          this.bitmap().writeBegins(sector, sectors);
+          this.target.bitmap.writeBegins(sector, sectors);
           return true;
         }
       } else if (this.allActive(first, last)) {
         this.reference(first, last);
-        this.bitmap().writeBegins(sector, sectors);
+        this.target.bitmap.writeBegins(sector, sectors);
         return true;
       }
     }
@@ -249,7 +226,7 @@ export class ActivityLog extends MetaDataWriter {
       slot.idleSince = this.target.dataDisk.flushMark;
       slot.idleTick = this.tick;
       this.idleSlots.pushNewest(slot);
-      this.bitmap().writesEnded(extent);
+      this.target.bitmap.writesEnded(extent);
       this.onExtentIdle(extent);
     }
     if (this.hasWork) this.schedule();
@@ -259,9 +236,7 @@ export class ActivityLog extends MetaDataWriter {
     // The disk is being detached: no transaction is needed just to shrink the log.
     this.limit = this.capacity;
     this.stop();
-    const waiting = this.queue;
-    this.queue = [];
-    for (const { waiter } of waiting) waiter.onExtentsActive(error);
+    for (const { waiter } of this.queue.splice(0)) waiter.onExtentsActive(error);
   }
 
   private allActive(first: number, last: number): boolean {
@@ -280,18 +255,13 @@ export class ActivityLog extends MetaDataWriter {
 
   protected work(): void {
     if (this.broken !== 0) return this.abort(this.broken);
-    if (this.target.isReadyForWrites() || this.queue.length === 0) {
-      this.startTransaction();
-      return;
-    }
+    if (this.target.isReadyForWrites() || this.queue.length === 0) return this.startTransaction();
     this.beginWrite();
-    this.target.getReadyForWrites(
-      new WhenDone((error) => {
-        this.endWrite();
-        if (error !== 0) this.abort(error);
-        this.run();
-      }),
-    );
+    this.target.getReadyForWrites((error) => {
+      this.endWrite();
+      if (error !== 0) this.abort(error);
+      this.run();
+    });
   }
 
   // --- moving (move-meta-data.ts)
@@ -300,10 +270,8 @@ export class ActivityLog extends MetaDataWriter {
   get slotCount(): number {
     return Math.max(this.limit, this.byExtent.size);
   }
-  /** Resumes writing, in the ring at `place`. */
-  resumeAt(place: ActivityLogPlace): void {
-    this.place = place;
-    this.resume();
+  override resume(): void {
+    super.resume();
     this.resize(this.wanted);
   }
   /** A new ring with the log's present contents; later transactions continue after it. Call only while the writer is held. */
@@ -317,14 +285,8 @@ export class ActivityLog extends MetaDataWriter {
     this.contextStart = 0;
     if (this.byExtent.size === 0) return ring;
     do {
-      const number = this.nextTransaction;
-      const at = alBlockOfTransaction(number, geometry) * AL_BLOCK_BYTES;
-      encodeAlTransaction(
-        { number, contextSize: extents.length, updates: [], contextStart: this.contextStart, slots: extents },
-        ring.subarray(at, at + AL_BLOCK_BYTES),
-      );
-      this.nextTransaction = (number + 1) >>> 0;
-      this.contextStart = nextContextStart(this.contextStart, extents.length);
+      const at = this.encodeNext(extents, [], geometry);
+      ring.set(this.block, at);
     } while (this.contextStart !== 0);
     return ring;
   }
@@ -349,9 +311,8 @@ export class ActivityLog extends MetaDataWriter {
     const evicted: number[] = [];
     const granted: Waiting[] = [];
     const before = (this.written ??= this.extents());
-    for (;;) {
-      const request = this.queue[granted.length];
-      if (request === undefined || !this.admit(request, updates, evicted)) break;
+    for (const request of this.queue) {
+      if (!this.admit(request, updates, evicted)) break;
       granted.push(request);
     }
     this.queue.splice(0, granted.length);
@@ -417,41 +378,30 @@ export class ActivityLog extends MetaDataWriter {
     granted: readonly Waiting[],
   ): void {
     this.beginWrite();
-    const finish = (error: ErrnoCode) => this.finish(granted, updates, error);
-    const writeBlock = (error: ErrnoCode) => {
-      if (error !== 0) finish(error);
-      else this.writeBlock(before, updates, new WhenDone(finish));
+    const { target, bitmapWriter } = this;
+    const onDiskDone: Done = (error) => this.finish(granted, updates, error);
+    const write = (): void => {
+      const at = target.layout.alByte + this.encodeNext(before, updates, target.superblock);
+      this.writes++;
+      target.metaDisk.write(at, this.block, target.mdFlushes(), { onDiskDone });
     };
-    if (evicted.length === 0) {
-      writeBlock(0);
-      return;
-    }
-    this.writeEvictedPages(evicted, (error) => {
-      if (error !== 0) finish(error);
-      else if (this.target.dataDisk.isFlushedSince(this.evictedSince) && this.bitmapWriter.isFlushed)
-        writeBlock(0);
-      else flushBefore(this.target, writeBlock);
-    });
-  }
-  private writeEvictedPages(evicted: readonly number[], done: (error: ErrnoCode) => void): void {
-    const pages = pagesOfExtents(this.bitmap(), evicted);
+    const flush = (): void => {
+      if (target.dataDisk.isFlushedSince(this.evictedSince) && bitmapWriter.isFlushed) write();
+      else flushBefore(target, unlessFailed(onDiskDone, write));
+    };
+    if (evicted.length === 0) return write();
+    const pages = pagesOfExtents(target.bitmap, evicted);
     // A job in flight may hold versions of these pages, so even an empty job is queued behind it.
-    if (pages.length === 0 && this.bitmapWriter.idle) done(0);
-    else this.bitmapWriter.writePages(pages, new WhenDone(done));
+    if (pages.length === 0 && bitmapWriter.idle) flush();
+    else bitmapWriter.writePages(pages, unlessFailed(onDiskDone, flush));
   }
-  private writeBlock(before: Uint32Array, updates: readonly AlUpdate[], waiter: DiskWaiter): void {
-    const slots = before.length;
-    const { geometry, alByte } = this.place;
-    const number = this.nextTransaction;
-    encodeAlTransaction(
-      { number, contextSize: slots, updates, contextStart: this.contextStart, slots: before },
-      this.block,
-    );
+  /** Encodes the next transaction into `block`. Returns its byte offset in the ring. */
+  private encodeNext(slots: Uint32Array, updates: readonly AlUpdate[], ring: ActivityLogGeometry): number {
+    const { nextTransaction: number, contextStart } = this;
+    encodeAlTransaction({ number, contextSize: slots.length, updates, contextStart, slots }, this.block);
     this.nextTransaction = (number + 1) >>> 0;
-    this.contextStart = nextContextStart(this.contextStart, slots);
-    this.writes++;
-    const at = alByte + alBlockOfTransaction(number, geometry) * AL_BLOCK_BYTES;
-    this.target.metaDisk.write(at, this.block, this.target.mdFlushes(), waiter);
+    this.contextStart = nextContextStart(contextStart, slots.length);
+    return alBlockOfTransaction(number, ring) * AL_BLOCK_BYTES;
   }
 
   private finish(granted: readonly Waiting[], updates: readonly AlUpdate[], error: ErrnoCode): void {
@@ -463,17 +413,15 @@ export class ActivityLog extends MetaDataWriter {
     }
     if (error !== 0) {
       this.broken = error;
-      for (const request of granted) this.dropReferences(request);
-      this.target.onMetaDataError('__al_write_transaction', error);
+      for (const { first, last } of granted)
+        if (last >= first) this.end(first * AL_EXTENT_SECTORS, (last - first + 1) * AL_EXTENT_SECTORS);
+      this.target.onMetaDataError('__al_write_transaction');
     }
     for (const { sector, sectors, waiter } of granted) {
-      if (error === 0) this.bitmap().writeBegins(sector, sectors);
+      if (error === 0) this.target.bitmap.writeBegins(sector, sectors);
       waiter.onExtentsActive(error);
     }
     this.keepTicking();
     this.schedule();
-  }
-  private dropReferences({ first, last }: Waiting): void {
-    if (last >= first) this.end(first * AL_EXTENT_SECTORS, (last - first + 1) * AL_EXTENT_SECTORS);
   }
 }

@@ -12,10 +12,10 @@ import { DifferingBlocks } from '../bitmap/differing-blocks';
 import { type Share } from '../bitmap/shared-bitmap';
 import { NO_NODES, type NodeMask, nodesWhere } from '../node-mask';
 import { type DiskOptions } from '../options';
-import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../ports';
+import { type DiskWaiter, Errno } from '../ports';
 import { ActivityLog } from './activity-log';
 import { BitmapWriter } from './bitmap-writer';
-import { DiskBatch, WhenDone } from './disk-batch';
+import { DiskBatch, type Done, unlessFailed } from './disk-batch';
 import { type DiskWatchOwner, type WatchedDisk } from './disk-watch';
 import { loadBitmap } from './load-bitmap';
 import { type MetaDataTarget } from './meta-data-target';
@@ -25,7 +25,7 @@ import { SuperblockWriter } from './superblock-writer';
 /** Where errors of the disk go; implemented by disk-errors.ts. */
 export interface BackingOwner extends DiskWatchOwner {
   diskOptions(): DiskOptions;
-  onMetaDataError(where: string, error: ErrnoCode): void;
+  onMetaDataError(where: string): void;
   /** The dirty timer of the superblock expired (a log line). */
   onDirtyTimer(): void;
   readonly share?: Share;
@@ -60,7 +60,7 @@ export class BackingDevice implements MetaDataTarget {
   readonly bitmapWriter: BitmapWriter;
   readonly superblockWriter: SuperblockWriter;
   /** Queued checks of the disks' sizes (follow-disks.ts); undefined: no check is running. */
-  looks: Task[] | undefined;
+  looks: (() => void)[] | undefined;
   /** Sectors that become the effective size when the bitmap is written (persist-size.ts). */
   sizeToPersist: number | undefined;
   /** Empty until `loadBitmap`. */
@@ -84,7 +84,7 @@ export class BackingDevice implements MetaDataTarget {
   blocksInDoubt = false;
   /** The bitmap has all bits that a crashed daemon had in memory. */
   hasFormerBits = false;
-  private idleWaiter: DiskWaiter | undefined;
+  private idleWaiter: (() => void) | undefined;
 
   constructor(
     private readonly owner: BackingOwner,
@@ -104,23 +104,13 @@ export class BackingDevice implements MetaDataTarget {
     this.bitmap = this.emptyBitmap(0);
     this.differing = new DifferingBlocks(this.superblock, 0);
     this.bad = new BadBlocks(this.superblock, 0);
-    this.bitmapWriter = new BitmapWriter(this, () => this.bitmap, opened.layout.bitmapByte);
-    this.superblockWriter = new SuperblockWriter(
-      this,
-      opened.superblock,
-      opened.layout.superblockByte,
-      () => owner.onDirtyTimer(),
-      {
-        logIsNeeded: () => this.activityLog.referenced > 0,
-        writeBitmap: (waiter) => this.bitmapWriter.writeDirty(waiter),
-      },
-    );
-    this.activityLog = new ActivityLog(this, () => this.bitmap, this.bitmapWriter, {
-      slots: owner.diskOptions().alExtents,
-      geometry: opened.superblock,
-      alByte: opened.layout.alByte,
-      firstTransaction: opened.firstTransaction,
+    this.bitmapWriter = new BitmapWriter(this);
+    this.superblockWriter = new SuperblockWriter(this, () => owner.onDirtyTimer(), {
+      logIsNeeded: () => this.activityLog.referenced > 0,
+      writeBitmap: (done) => this.bitmapWriter.writeDirty(done),
     });
+    const { alExtents } = owner.diskOptions();
+    this.activityLog = new ActivityLog(this, this.bitmapWriter, alExtents, opened.firstTransaction);
   }
 
   // --- MetaDataTarget
@@ -132,11 +122,7 @@ export class BackingDevice implements MetaDataTarget {
     return diskFlushes || diskBarrier;
   }
   mdFlushes(): boolean {
-    return (
-      this.owner.diskOptions().mdFlushes ||
-      this.metaDisk.needsWriteBack === true ||
-      this.dataDisk.needsWriteBack === true
-    );
+    return this.owner.diskOptions().mdFlushes || this.metaDisk.needsWriteBack || this.dataDisk.needsWriteBack;
   }
   /**
    * If there is a Primary, the stored superblock has PRIMARY_IND. Without that flag apply-al ignores the log after a crash (metadata.md
@@ -152,13 +138,12 @@ export class BackingDevice implements MetaDataTarget {
   setPrimaryFlag(): void {
     this.superblock.flags = (this.superblock.flags | DeviceFlag.PRIMARY_IND) >>> 0;
   }
-  getReadyForWrites(waiter: DiskWaiter): void {
-    if (this.sizeToPersist !== undefined) return this.writeAll(waiter);
-    this.superblockWriter.markDirty();
-    this.superblockWriter.sync(waiter);
+  getReadyForWrites(done: Done): void {
+    if (this.sizeToPersist === undefined) this.writeSuperblock(done);
+    else this.writeAll(done);
   }
-  onMetaDataError(where: string, error: ErrnoCode): void {
-    this.owner.onMetaDataError(where, error);
+  onMetaDataError(where: string): void {
+    this.owner.onMetaDataError(where);
   }
 
   // --- sizes, in sectors
@@ -176,12 +161,8 @@ export class BackingDevice implements MetaDataTarget {
       : Math.min(Math.floor(this.dataDisk.size / 512), capacity);
   }
   private emptyBitmap(sectors: number): DeviceBitmap {
-    return new DeviceBitmap(
-      sectors,
-      this.superblock.bmMaxPeers,
-      this.superblock.bmBytesPerBit,
-      this.owner.share,
-    );
+    const { bmMaxPeers, bmBytesPerBit } = this.superblock;
+    return new DeviceBitmap(sectors, bmMaxPeers, bmBytesPerBit, this.owner.share);
   }
 
   // --- superblock
@@ -193,9 +174,14 @@ export class BackingDevice implements MetaDataTarget {
   markDirty(): void {
     this.superblockWriter.markDirty();
   }
-  /** The waiter is called when what the superblock says now is on stable storage. */
-  syncSuperblock(waiter?: DiskWaiter): void {
-    this.superblockWriter.sync(waiter);
+  /** `done` is called when what the superblock says now is on stable storage. */
+  syncSuperblock(done?: Done): void {
+    this.superblockWriter.sync(done);
+  }
+  /** As `syncSuperblock`, after a change. */
+  writeSuperblock(done?: Done): void {
+    this.markDirty();
+    this.syncSuperblock(done);
   }
   /** Bitmap slot of a node id, -1 = none. */
   slotOf(nodeId: number): number {
@@ -205,20 +191,20 @@ export class BackingDevice implements MetaDataTarget {
   // --- bitmap
 
   /** Reads the bitmap for a device of `sectors`; what lies beyond is ignored. */
-  loadBitmap(sectors: number, waiter: DiskWaiter): void {
+  loadBitmap(sectors: number, done: Done): void {
     const bitmap = this.emptyBitmap(sectors);
     const { recovery } = this.owner;
-    const finish = (error: ErrnoCode): void => {
+    const finish: Done = (error) => {
       bitmap.setComplete(error === 0);
-      waiter.onDiskDone(error);
+      done(error);
     };
-    const done = new WhenDone((error) => {
+    const loaded: Done = (error) => {
       if (error === 0) this.useBitmap(bitmap);
       if (error === 0 && recovery !== undefined) recoverBitmap(this, recovery, finish);
       else finish(error);
-    });
-    if (bitmap.pages === 0) this.scheduler.soon({ run: () => done.onDiskDone(0) });
-    else loadBitmap(this.metaDisk, this.layout.bitmapByte, bitmap, done);
+    };
+    if (bitmap.pages === 0) this.scheduler.soon({ run: () => loaded(0) });
+    else loadBitmap(this.metaDisk, this.layout.bitmapByte, bitmap, loaded);
   }
   /** The device has another size: bits of new blocks are set in every slot if `setNewBits`. */
   resizeBitmap(sectors: number, setNewBits: boolean): void {
@@ -234,27 +220,16 @@ export class BackingDevice implements MetaDataTarget {
     this.bad = new BadBlocks(this.superblock, bitmap.sectors);
   }
   storeDiffering(): void {
-    if (!this.differing.store()) return;
-    this.markDirty();
-    this.syncSuperblock();
+    if (this.differing.store()) this.writeSuperblock();
   }
   /** Sets a range out of sync in every slot but `except`. */
   setInAllSlots(sector: number, sectors: number, except = -1): void {
     for (let slot = 0; slot < this.bitmap.slots; slot++)
       if (slot !== except) this.bitmap.setRange(slot, sector, sectors);
   }
-  /** Writes the dirty pages of the bitmap, then the superblock: everything on stable storage when the waiter is called. */
-  writeAll(waiter: DiskWaiter): void {
-    this.bitmapWriter.writeDirty(
-      new WhenDone((error) => {
-        if (error !== 0) {
-          waiter.onDiskDone(error);
-          return;
-        }
-        this.markDirty();
-        this.syncSuperblock(waiter);
-      }),
-    );
+  /** Writes the dirty pages of the bitmap, then the superblock: everything on stable storage when `done` is called. */
+  writeAll(done: Done): void {
+    this.bitmapWriter.writeDirty(unlessFailed(done, () => this.writeSuperblock(done)));
   }
 
   // --- data
@@ -264,29 +239,25 @@ export class BackingDevice implements MetaDataTarget {
     if (!this.bad.overlaps(sector, sectors)) return this.dataDisk.read(sector * 512, into, waiter);
     if (this.bad.findLost(sector, sectors))
       return this.scheduler.soon({ run: () => waiter.onDiskDone(Errno.EIO) });
-    const done = new WhenDone((error) => {
+    const onDiskDone: Done = (error) => {
       if (error === 0) this.bad.noteReadable(sector, sectors);
       waiter.onDiskDone(error);
-    });
-    this.dataDisk.read(sector * 512, into, done);
+    };
+    this.dataDisk.read(sector * 512, into, { onDiskDone });
   }
   /** As `seek` of the disk, but a lost block is no hole: it must not be taken for zeros. */
   seekData(offset: number, what: 'data' | 'hole', onFound: (offset: number) => void): void {
-    this.dataDisk.seek(offset, what, {
-      onFound: (found) => {
-        const lost = what === 'data' ? this.bad.findLost(offset / 512, Infinity) : undefined;
-        onFound(lost ? Math.min(found, Math.max(offset, lost.sector * 512)) : found);
-      },
+    this.dataDisk.seek(offset, what, (found) => {
+      const lost = what === 'data' ? this.bad.findLost(offset / 512, Infinity) : undefined;
+      onFound(lost ? Math.min(found, Math.max(offset, lost.sector * 512)) : found);
     });
   }
   /** Wraps the waiter of a write. A write that replaces lost sectors completes only when the stored superblock no longer lists them. */
   healing(sector: number, sectors: number, waiter: DiskWaiter): DiskWaiter {
     if (!this.bad.overlaps(sector, sectors)) return waiter;
-    return new WhenDone((error) => {
-      if (error !== 0 || !this.bad.noteWritten(sector, sectors)) return waiter.onDiskDone(error);
-      this.markDirty();
-      this.syncSuperblock(waiter);
-    });
+    const done: Done = (error) => waiter.onDiskDone(error);
+    const heal = (): void => (this.bad.noteWritten(sector, sectors) ? this.writeSuperblock(done) : done(0));
+    return { onDiskDone: unlessFailed(done, heal) };
   }
 
   // --- references
@@ -303,7 +274,7 @@ export class BackingDevice implements MetaDataTarget {
     this.aborted = true;
   }
   /** One waiter: called when nothing on the disk is in flight any more (detach). */
-  whenIdle(waiter: DiskWaiter): void {
+  whenIdle(waiter: () => void): void {
     this.idleWaiter = waiter;
     this.scheduler.soon({ run: () => this.checkIdle() });
   }
@@ -321,7 +292,7 @@ export class BackingDevice implements MetaDataTarget {
     const waiter = this.idleWaiter;
     if (waiter === undefined || !this.isQuiet) return;
     this.idleWaiter = undefined;
-    waiter.onDiskDone(0);
+    waiter();
   }
 
   /** Closes both disks; nothing may be in flight. */

@@ -1,11 +1,18 @@
 /** Waiters for operations on disks. */
 import { type DiskWaiter, type ErrnoCode } from '../ports';
 
+export type Done = (error: ErrnoCode) => void;
+
+/** Goes on with `step` after a success. An error goes to `done`. */
+export function unlessFailed(done: Done, step: () => void): Done {
+  return (error) => (error === 0 ? step() : done(error));
+}
+
 /** Calls back once, when a number of disk operations are done, with the first error. */
 export class DiskBatch implements DiskWaiter {
   private waitingFor = 1;
   private firstError: ErrnoCode = 0;
-  constructor(private readonly done: (error: ErrnoCode) => void) {}
+  constructor(private readonly done: Done) {}
   add(): this {
     this.waitingFor++;
     return this;
@@ -17,13 +24,5 @@ export class DiskBatch implements DiskWaiter {
   onDiskDone(error: ErrnoCode): void {
     if (this.firstError === 0) this.firstError = error;
     if (--this.waitingFor === 0) this.done(this.firstError);
-  }
-}
-
-/** A waiter from a function: for the slow path only. */
-export class WhenDone implements DiskWaiter {
-  constructor(private readonly done: (error: ErrnoCode) => void) {}
-  onDiskDone(error: ErrnoCode): void {
-    this.done(error);
   }
 }

@@ -10,7 +10,6 @@ import {
   Errno,
   type ErrnoCode,
   type Scheduler,
-  type SeekWaiter,
   type TimerHandle,
 } from '../ports';
 import { DiskBatch } from './disk-batch';
@@ -149,7 +148,7 @@ export interface WatchedOpenWaiter extends Pick<DiskOpenWaiter, 'onDiskOpenFaile
 }
 
 /** A disk as the engine uses it. It also counts flushes, so that one that would cover nothing new can be left out. */
-export class WatchedDisk implements Omit<Disk, 'abandon'> {
+export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
   /** Flushes that were asked for so far. */
   flushMark = 0;
   private flushedMark = 0;
@@ -216,9 +215,9 @@ export class WatchedDisk implements Omit<Disk, 'abandon'> {
     if (watched) this.port.zeroOut(offset, length, mayUnmap, watched);
   }
   /** A disk that cannot tell has data everywhere. */
-  seek(offset: number, what: 'data' | 'hole', waiter: SeekWaiter): void {
+  seek(offset: number, what: 'data' | 'hole', onFound: (offset: number) => void): void {
     let found = what === 'data' ? offset : this.size;
-    const watched = this.watch.begin({ onDiskDone: () => waiter.onFound(found) });
+    const watched = this.watch.begin({ onDiskDone: () => onFound(found) });
     if (watched === undefined) return;
     this.port.seek(offset, what, {
       onFound: (at) => {

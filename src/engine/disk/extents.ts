@@ -53,7 +53,7 @@ export function pagesOfExtents(bitmap: DeviceBitmap, extents: readonly number[])
     const from = extent * AL_EXTENT_SECTORS;
     if (from >= bitmap.sectors) continue;
     const { first, last } = bitmap.pagesOf(from, Math.min(from + AL_EXTENT_SECTORS, bitmap.sectors));
-    for (let page = first; page <= last; page++) if (bitmap.pageChanges(page) !== 0) pages.add(page);
+    for (let page = first; page <= last; page++) if (bitmap.dirty.changesOf(page) !== 0) pages.add(page);
   }
   return [...pages].sort((a, b) => a - b);
 }

@@ -11,8 +11,8 @@ import {
 } from '../../metadata/layout';
 import { type ErrnoCode } from '../ports';
 import { type BackingDevice } from './backing-device';
-import { DiskBatch } from './disk-batch';
-import { type MetaDataPlace, moveMetaData } from './move-meta-data';
+import { DiskBatch, type Done } from './disk-batch';
+import { MetaDataMove } from './move-meta-data';
 
 export type DisksFollowed =
   | { readonly kind: 'unchanged' }
@@ -42,14 +42,12 @@ export function followDisks(
         const waiting = backing.looks?.shift();
         if (waiting === undefined) backing.looks = undefined;
         done(followed);
-        waiting?.run();
+        waiting?.();
       }),
     );
-  if (backing.looks !== undefined) backing.looks.push({ run: look });
-  else {
-    backing.looks = [];
-    look();
-  }
+  if (backing.looks !== undefined) return void backing.looks.push(look);
+  backing.looks = [];
+  look();
 }
 
 /** A disk that does not tell its size keeps the one it had. */
@@ -81,8 +79,8 @@ function follow(
     return done({ kind: 'log-does-not-fit' });
   const maxSectors = backing.maxSectorsWith(next);
   if (next.bitmapByte < 0 || maxSectors < sectors) return done({ kind: 'too-small', maxSectors });
-  const place: MetaDataPlace = { layout: next, geometry: wanted };
-  moveMetaData(backing, place, (error) => done(error === 0 ? { kind: 'moved' } : { kind: 'failed', error }));
+  const moved: Done = (error) => done(error === 0 ? { kind: 'moved' } : { kind: 'failed', error });
+  new MetaDataMove(backing, next, wanted, moved).begin();
 }
 
 function layoutNow(backing: BackingDevice, geometry: ActivityLogGeometry): Layout {
@@ -106,9 +104,8 @@ function layoutNow(backing: BackingDevice, geometry: ActivityLogGeometry): Layou
 const sameGeometry = (one: ActivityLogGeometry, other: ActivityLogGeometry): boolean =>
   one.alStripes === other.alStripes && one.alStripeSize4k === other.alStripeSize4k;
 const sameLayout = (one: Layout, other: Layout): boolean =>
-  one === other ||
-  (one.superblockByte === other.superblockByte &&
-    one.alByte === other.alByte &&
-    one.alBytes === other.alBytes &&
-    one.bitmapByte === other.bitmapByte &&
-    one.mdSizeSect === other.mdSizeSect);
+  one.superblockByte === other.superblockByte &&
+  one.alByte === other.alByte &&
+  one.alBytes === other.alBytes &&
+  one.bitmapByte === other.bitmapByte &&
+  one.mdSizeSect === other.mdSizeSect;

@@ -40,22 +40,18 @@ export function writeKeepingHoles(
 ): void {
   const runs = dataRuns(bytes);
   if (runs[0]?.[0] === 0 && runs[0][1] === bytes.length) return disk.write(offset, bytes, false, waiter);
-  disk.seek(offset, 'data', {
-    onFound: (nextData) => {
-      if (nextData < offset + bytes.length) return disk.write(offset, bytes, false, waiter);
-      const batch = new DiskBatch((error) => waiter.onDiskDone(error));
-      for (const [from, to] of runs) disk.write(offset + from, bytes.subarray(from, to), false, batch.add());
-      batch.started();
-    },
+  disk.seek(offset, 'data', (nextData) => {
+    if (nextData < offset + bytes.length) return disk.write(offset, bytes, false, waiter);
+    const batch = new DiskBatch((error) => waiter.onDiskDone(error));
+    for (const [from, to] of runs) disk.write(offset + from, bytes.subarray(from, to), false, batch.add());
+    batch.started();
   });
 }
 
 export function zeroKeepingHoles(disk: WatchedDisk, offset: number, end: number, waiter: DiskWaiter): void {
-  disk.seek(offset, 'data', {
-    onFound: (nextData) => {
-      if (nextData >= end) return waiter.onDiskDone(0);
-      const from = Math.max(offset, nextData - (nextData % BLOCK));
-      disk.zeroOut(from, end - from, false, waiter);
-    },
+  disk.seek(offset, 'data', (nextData) => {
+    if (nextData >= end) return waiter.onDiskDone(0);
+    const from = Math.max(offset, nextData - (nextData % BLOCK));
+    disk.zeroOut(from, end - from, false, waiter);
   });
 }

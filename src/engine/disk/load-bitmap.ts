@@ -1,6 +1,7 @@
 /** Reads a device's bitmap a few pieces at a time, and processes each on arrival, so that a large one does not block other work. */
 import { BITMAP_PAGE_BYTES, type DeviceBitmap } from '../bitmap/device-bitmap';
-import { type DiskWaiter, type ErrnoCode } from '../ports';
+import { type ErrnoCode } from '../ports';
+import { type Done } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
 
 /** Pages read at once, about: 1 MiB. */
@@ -9,8 +10,8 @@ const PIECE_PAGES = 256;
 const WINDOW = 8;
 
 /** `bitmap` has at least one page; its first is at byte `from`. */
-export function loadBitmap(disk: WatchedDisk, from: number, bitmap: DeviceBitmap, waiter: DiskWaiter): void {
-  const step = Math.floor(PIECE_PAGES / bitmap.pagesTogether) * bitmap.pagesTogether;
+export function loadBitmap(disk: WatchedDisk, from: number, bitmap: DeviceBitmap, done: Done): void {
+  const step = Math.floor(PIECE_PAGES / bitmap.slots) * bitmap.slots;
   let nextPage = 0;
   let underWay = 0;
   let failure: ErrnoCode = 0;
@@ -28,7 +29,7 @@ export function loadBitmap(disk: WatchedDisk, from: number, bitmap: DeviceBitmap
         if (failure === 0 && nextPage < bitmap.pages) return read(buffer);
         if (underWay > 0) return;
         if (failure === 0) bitmap.loaded();
-        waiter.onDiskDone(failure);
+        done(failure);
       },
     });
   };

@@ -1,8 +1,9 @@
-/**
- * What the writers of meta-data share: the disks, the flush policy and where an error goes.
- */
-import { type DiskWaiter, type ErrnoCode, type Scheduler } from '../ports';
-import { DiskBatch } from './disk-batch';
+/** What the writers of meta-data share: the disks, the flush policy and where an error goes. */
+import { type Layout } from '../../metadata/layout';
+import { type Superblock09 } from '../../metadata/superblock-09';
+import { type DeviceBitmap } from '../bitmap/device-bitmap';
+import { type Scheduler } from '../ports';
+import { DiskBatch, type Done } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
 
 export interface MetaDataTarget {
@@ -10,6 +11,10 @@ export interface MetaDataTarget {
   readonly dataDisk: WatchedDisk;
   /** The same object as `dataDisk` with internal meta-data. */
   readonly metaDisk: WatchedDisk;
+  readonly superblock: Superblock09;
+  readonly bitmap: DeviceBitmap;
+  /** Changes only while all writers are held (move-meta-data.ts). */
+  readonly layout: Layout;
   /** Disk option md-flushes, or a disk that needs them whatever that says. */
   mdFlushes(): boolean;
   /** Disk option disk-flushes or disk-barrier. */
@@ -18,12 +23,12 @@ export interface MetaDataTarget {
   readonly closed: boolean;
   /** False while the stored superblock lacks PRIMARY_IND or a larger size, without which apply-al ignores the log. */
   isReadyForWrites(): boolean;
-  /** The waiter is called when both are stored, or with an error. */
-  getReadyForWrites(waiter: DiskWaiter): void;
+  /** `done` is called when both are stored, or with an error. */
+  getReadyForWrites(done: Done): void;
   /** The caller's last operation ended and none is queued: a detach may wait for that. */
   writerPaused(): void;
   /** `where` is the name that the log line of engine.md 9.3 shows. */
-  onMetaDataError(where: 'drbd_md_write' | '__al_write_transaction' | 'bm_rw_range', error: ErrnoCode): void;
+  onMetaDataError(where: 'drbd_md_write' | '__al_write_transaction' | 'bm_rw_range'): void;
 }
 
 /**
@@ -31,12 +36,9 @@ export interface MetaDataTarget {
  * meta-data the data disk is flushed too: meta-data that is about to be written may claim that its data is there.
  * md-flushes says nothing about the cache of that disk.
  */
-export function flushBefore(target: MetaDataTarget, done: (error: ErrnoCode) => void): void {
+export function flushBefore(target: MetaDataTarget, done: Done): void {
   const isExternal = target.metaDisk !== target.dataDisk;
-  if (!target.mdFlushes() && !(isExternal && target.diskFlushes())) {
-    done(0);
-    return;
-  }
+  if (!target.mdFlushes() && !(isExternal && target.diskFlushes())) return done(0);
   const batch = new DiskBatch(done);
   target.dataDisk.flush(batch.add());
   if (isExternal && target.mdFlushes()) target.metaDisk.flush(batch.add());

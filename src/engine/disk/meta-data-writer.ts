@@ -6,7 +6,7 @@ import { type MetaDataTarget } from './meta-data-target';
 export abstract class MetaDataWriter implements Task {
   private isWriting = false;
   /** A move (move-meta-data.ts) waits for the write under way, and then holds the writer. */
-  private move: Task | 'holds' | undefined;
+  private move: (() => void) | 'holds' | undefined;
   private readonly turn = new SingleTask();
 
   constructor(protected readonly target: MetaDataTarget) {}
@@ -22,12 +22,12 @@ export abstract class MetaDataWriter implements Task {
   }
 
   /** No write begins until the writer is resumed; `ready` runs when none is under way. */
-  hold(ready: Task): void {
+  hold(ready: () => void): void {
     if (this.isHeld) throw new Error('the meta-data are being moved already');
     this.move = ready;
     this.schedule();
   }
-  protected resume(): void {
+  resume(): void {
     this.move = undefined;
     this.schedule();
   }
@@ -48,7 +48,7 @@ export abstract class MetaDataWriter implements Task {
     if (this.isWriting || move === 'holds') return;
     if (move !== undefined) {
       this.move = 'holds';
-      return move.run();
+      return move();
     }
     if (this.hasWork) this.work();
     if (this.idle) this.target.writerPaused();

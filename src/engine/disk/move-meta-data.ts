@@ -12,15 +12,11 @@ import { encodeSuperblock09 } from '../../metadata/superblock-09';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type ErrnoCode } from '../ports';
 import { type BackingDevice } from './backing-device';
-import { WhenDone } from './disk-batch';
+import { type Done, unlessFailed } from './disk-batch';
 import { flushBefore } from './meta-data-target';
 import { distrustful } from './superblock-writer';
 
-export interface MetaDataPlace {
-  readonly layout: Layout;
-  readonly geometry: ActivityLogGeometry;
-}
-type Step = (next: (error: ErrnoCode) => void) => void;
+type Step = (next: Done) => void;
 interface Area {
   readonly start: number;
   readonly end: number;
@@ -31,28 +27,19 @@ const areaOf = ({ superblockByte, alByte, alBytes, bitmapByte, bitmapAreaBytes }
   end: Math.max(superblockByte + SUPERBLOCK_BYTES, alByte + alBytes, bitmapByte + bitmapAreaBytes),
 });
 
-/** `done` is called when the new place is in force and the old one is wiped, or with the error that will detach the disk. */
-export function moveMetaData(
-  backing: BackingDevice,
-  to: MetaDataPlace,
-  done: (error: ErrnoCode) => void,
-): void {
-  new Move(backing, to, done).begin();
-}
-
-class Move {
-  private readonly from: Layout;
+export class MetaDataMove {
+  private readonly from = this.backing.layout;
 
   constructor(
     private readonly backing: BackingDevice,
-    private readonly to: MetaDataPlace,
-    private readonly done: (error: ErrnoCode) => void,
-  ) {
-    this.from = backing.layout;
-  }
+    private readonly to: Layout,
+    private readonly geometry: ActivityLogGeometry,
+    /** Called when the new place is in force and the old one is wiped, or with the error that will detach the disk. */
+    private readonly done: Done,
+  ) {}
 
   private get overlap(): boolean {
-    const [old, next] = [areaOf(this.from), areaOf(this.to.layout)];
+    const [old, next] = [areaOf(this.from), areaOf(this.to)];
     return next.start < old.end && old.start < next.end;
   }
 
@@ -60,66 +47,55 @@ class Move {
   begin(): void {
     const { activityLog, superblockWriter, bitmapWriter } = this.backing;
     this.backing.hold();
-    activityLog.hold({
-      run: () =>
-        superblockWriter.hold({ run: () => bitmapWriter.hold({ run: () => this.follow(this.steps()) }) }),
-    });
+    activityLog.hold(() => superblockWriter.hold(() => bitmapWriter.hold(() => this.follow(this.steps()))));
   }
   private steps(): Step[] {
     const contents = [this.writeBitmap, this.writeLog, this.flush];
     if (!this.overlap) return [...contents, this.adopt, this.writeSuperblock, this.wipeOld];
-    const inPlace = this.from.superblockByte === this.to.layout.superblockByte;
+    const inPlace = this.from.superblockByte === this.to.superblockByte;
     const announce = inPlace
       ? [this.writeCautious, this.adopt, this.writeCautious]
       : [this.placeCautious, this.adopt];
     return [...announce, ...contents, this.writeSuperblock, this.wipeOld];
   }
-  private follow(steps: readonly Step[]): void {
-    const [first, ...rest] = steps;
-    if (first === undefined) return this.end(0);
-    first((error) => {
-      if (error !== 0) this.end(error);
-      else this.follow(rest);
-    });
+  private follow([first, ...rest]: readonly Step[]): void {
+    if (first === undefined) this.end(0);
+    else first((error) => (error === 0 ? this.follow(rest) : this.end(error)));
   }
   private end(error: ErrnoCode): void {
     const { backing } = this;
-    const { layout, superblock } = backing;
     if (error !== 0) {
       // The old meta-data are overwritten, and the new ones may be half written.
       if (this.overlap) backing.superblockWriter.loseContents();
-      backing.bitmapWriter.writeAllAgain();
-      backing.onMetaDataError('drbd_md_write', error);
+      backing.bitmap.dirty.markEverything();
+      backing.onMetaDataError('drbd_md_write');
     }
-    const { alByte, superblockByte, bitmapByte } = layout;
-    backing.bitmapWriter.resumeAt(bitmapByte);
-    backing.superblockWriter.resumeAt(superblockByte);
-    backing.activityLog.resumeAt({ geometry: superblock, alByte });
+    backing.bitmapWriter.resume();
+    backing.superblockWriter.resume();
+    backing.activityLog.resume();
     backing.release();
     this.done(error);
   }
 
   // --- the steps
 
-  private readonly writeBitmap: Step = (next) => {
-    const { layout } = this.to;
-    this.backing.bitmapWriter.writeAllAt(layout.bitmapByte, new WhenDone(next));
-  };
+  private readonly writeBitmap: Step = (next) =>
+    this.backing.bitmapWriter.writeAllAt(this.to.bitmapByte, next);
   private readonly writeLog: Step = (next) => {
-    const ring = this.backing.activityLog.copyRing(this.to.geometry);
-    this.backing.metaDisk.write(this.to.layout.alByte, ring, false, new WhenDone(next));
+    const ring = this.backing.activityLog.copyRing(this.geometry);
+    this.backing.metaDisk.write(this.to.alByte, ring, false, { onDiskDone: next });
   };
   private readonly flush: Step = (next) => flushBefore(this.backing, next);
   /** What the superblock says about the new place. */
   private get offsets() {
-    const { mdSizeSect, alOffset, bmOffset } = this.to.layout;
-    const { alStripes, alStripeSize4k } = this.to.geometry;
+    const { mdSizeSect, alOffset, bmOffset } = this.to;
+    const { alStripes, alStripeSize4k } = this.geometry;
     return { mdSizeSect, alOffset, bmOffset, alStripes, alStripeSize4k };
   }
   /** From here on the superblock in memory describes the new place. */
   private readonly adopt: Step = (next) => {
     Object.assign(this.backing.superblock, this.offsets);
-    this.backing.layout = this.to.layout;
+    this.backing.layout = this.to;
     next(0);
   };
   /** As `writeCautious`, at the new place. Until that succeeds the old superblock counts, so its bitmap must stay where it is. */
@@ -136,7 +112,7 @@ class Move {
     const { superblockWriter } = this.backing;
     const image = superblockWriter.imageWithPrimaryFlag();
     const bytes = encodeSuperblock09(image);
-    const finish = (error: ErrnoCode): void => {
+    const finish: Done = (error) => {
       if (error === 0) superblockWriter.wrote(image);
       next(error);
     };
@@ -144,26 +120,21 @@ class Move {
     else this.writeMagicLast(bytes, finish);
   };
   /** The sector with the magic is written last, so a torn superblock is not recognised as one. */
-  private writeMagicLast(bytes: Uint8Array, next: (error: ErrnoCode) => void): void {
-    const headless = bytes.slice();
-    headless.fill(0, 0, SECTOR);
-    this.writeBlock(headless, (error) => {
-      if (error !== 0) next(error);
-      else this.writeBlock(bytes, next);
-    });
+  private writeMagicLast(bytes: Uint8Array, next: Done): void {
+    const headless = bytes.slice().fill(0, 0, SECTOR);
+    this.writeBlock(headless, (error) => (error === 0 ? this.writeBlock(bytes, next) : next(error)));
   }
-  private writeBlock(bytes: Uint8Array, next: (error: ErrnoCode) => void): void {
+  private writeBlock(bytes: Uint8Array, next: Done): void {
     const { backing } = this;
-    flushBefore(backing, (error) => {
-      if (error !== 0) return next(error);
-      backing.metaDisk.write(this.to.layout.superblockByte, bytes, backing.mdFlushes(), new WhenDone(next));
-    });
+    const write = (): void =>
+      backing.metaDisk.write(this.to.superblockByte, bytes, backing.mdFlushes(), { onDiskDone: next });
+    flushBefore(backing, unlessFailed(next, write));
   }
   /** Zeroes the old meta-data where they now lie in the data area. On a disk that cannot do that, they stay. */
   private readonly wipeOld: Step = (next) => {
     const { start, end } = areaOf(this.from);
-    const wiped = Math.min(end, areaOf(this.to.layout).start);
+    const wiped = Math.min(end, areaOf(this.to).start);
     if (wiped <= start || end > this.backing.metaDisk.size) return next(0);
-    this.backing.metaDisk.zeroOut(start, wiped - start, true, new WhenDone(() => next(0)));
+    this.backing.metaDisk.zeroOut(start, wiped - start, true, { onDiskDone: () => next(0) });
   };
 }

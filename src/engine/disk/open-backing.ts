@@ -25,8 +25,8 @@ import {
   SUPERBLOCK_BYTES,
 } from '../../metadata/superblock-flags';
 import { type DiskOpenFailure, type Disks } from '../ports';
-import { BackingDevice, type BackingOwner } from './backing-device';
-import { WhenDone } from './disk-batch';
+import { BackingDevice, type BackingOwner, type OpenedDisks } from './backing-device';
+import { type Done } from './disk-batch';
 import { DiskWatch, type WatchedDisk } from './disk-watch';
 
 export interface AttachRequest {
@@ -61,111 +61,70 @@ export function openBacking(
   request: AttachRequest,
   waiter: AttachWaiter,
 ): DiskWatch {
-  const opener = new BackingOpener(disks, owner, request, waiter);
-  opener.start();
-  return opener.watch;
-}
-
-class BackingOpener {
-  /** To be closed after a failure, the last one first. */
-  private readonly opened: WatchedDisk[] = [];
-  readonly watch: DiskWatch;
-
-  constructor(
-    private readonly disks: Disks,
-    private readonly owner: BackingOwner,
-    private readonly request: AttachRequest,
-    private readonly waiter: AttachWaiter,
-  ) {
-    this.watch = new DiskWatch(owner);
-  }
-
-  start(): void {
-    const { dataPath, minor } = this.request;
-    this.open(dataPath, `minor ${minor}`, openCodes.data, (dataDisk) => this.openMeta(dataDisk));
-  }
-
-  private open(path: string, claim: string, codes: OpenCodes, next: (disk: WatchedDisk) => void): void {
-    this.watch.open(this.disks, path, claim, {
+  const { dataPath, metaPath, metaIndex, minor } = request;
+  const watch = new DiskWatch(owner);
+  const opened: WatchedDisk[] = [];
+  const fail = (failure: AttachFailure): void => {
+    const disk = opened.pop();
+    if (disk === undefined) waiter.onAttachFailed(failure);
+    else disk.close({ onDiskDone: () => fail(failure) });
+  };
+  const open = (path: string, claim: string, codes: OpenCodes, next: (disk: WatchedDisk) => void): void =>
+    watch.open(disks, path, claim, {
       onDiskOpened: (disk) => {
-        this.opened.push(disk);
+        opened.push(disk);
         next(disk);
       },
-      onDiskOpenFailed: (failure) => this.fail({ code: codes[failure.kind] }),
+      onDiskOpenFailed: (failure) => fail({ code: codes[failure.kind] }),
     });
-  }
-
-  private openMeta(dataDisk: WatchedDisk): void {
-    const { metaPath, metaIndex, minor, dataPath } = this.request;
-    const isInternal = metaIndex === INDEX_INTERNAL || metaIndex === INDEX_V07_INTERNAL;
-    if (isInternal !== (metaPath === dataPath)) return this.fail({ code: ErrorCode.MetaIndexInvalid });
-    if (isInternal) return this.readSuperblock(dataDisk, dataDisk);
-    const claim = metaIndex >= 0 ? 'indexed meta-data' : `minor ${minor}`;
-    this.open(metaPath, claim, openCodes.meta, (metaDisk) => this.readSuperblock(dataDisk, metaDisk));
-  }
-
-  private readSuperblock(dataDisk: WatchedDisk, metaDisk: WatchedDisk): void {
-    const at = superblockByte(metaDisk.size, this.request.metaIndex);
-    if (at < 0 || at + SUPERBLOCK_BYTES > metaDisk.size) {
-      this.fail({ code: ErrorCode.MetaDeviceTooSmall });
-      return;
-    }
+  const readSuperblock = (dataDisk: WatchedDisk, metaDisk: WatchedDisk): void => {
+    const at = superblockByte(metaDisk.size, metaIndex);
+    if (at < 0 || at + SUPERBLOCK_BYTES > metaDisk.size) return fail({ code: ErrorCode.MetaDeviceTooSmall });
     const bytes = new Uint8Array(SUPERBLOCK_BYTES);
-    metaDisk.read(
-      at,
-      bytes,
-      new WhenDone((error) => {
-        if (error !== 0) this.fail({ code: ErrorCode.MetaIo });
-        else this.check(dataDisk, metaDisk, decodeSuperblock09(bytes), at);
-      }),
-    );
-  }
+    const onDiskDone: Done = (error) => {
+      if (error !== 0) return fail({ code: ErrorCode.MetaIo });
+      const result = check(owner, request, { dataDisk, metaDisk, superblock: decodeSuperblock09(bytes) }, at);
+      if (result instanceof BackingDevice) waiter.onBackingOpened(result);
+      else fail(result);
+    };
+    metaDisk.read(at, bytes, { onDiskDone });
+  };
+  open(dataPath, `minor ${minor}`, openCodes.data, (dataDisk) => {
+    const isInternal = metaIndex === INDEX_INTERNAL || metaIndex === INDEX_V07_INTERNAL;
+    if (isInternal !== (metaPath === dataPath)) return fail({ code: ErrorCode.MetaIndexInvalid });
+    if (isInternal) return readSuperblock(dataDisk, dataDisk);
+    const claim = metaIndex >= 0 ? 'indexed meta-data' : `minor ${minor}`;
+    open(metaPath, claim, openCodes.meta, (metaDisk) => readSuperblock(dataDisk, metaDisk));
+  });
+  return watch;
+}
 
-  private check(dataDisk: WatchedDisk, metaDisk: WatchedDisk, superblock: Superblock09, at: number): void {
-    const { request } = this;
-    if (superblock.alStripes === 0 && superblock.alStripeSize4k === 0) {
-      superblock.alStripes = 1;
-      superblock.alStripeSize4k = 8;
-    }
-    const defect =
-      contentDefect(superblock, request, this.owner) ??
-      geometryDefect(superblock, request.metaIndex, metaDisk.size, at);
-    if (defect) {
-      this.fail(defect);
-      return;
-    }
-    const layout = placeLayout(
-      {
-        alStripes: superblock.alStripes,
-        alStripeSize4k: superblock.alStripeSize4k,
-        deviceBytes: metaDisk.size,
-        index: request.metaIndex,
-        maxPeers: superblock.bmMaxPeers,
-        bytesPerBit: superblock.bmBytesPerBit,
-      },
-      superblock,
-      at,
-    );
-    const { metaIndex } = request;
-    // The ring was re-initialised before the attach. A first transaction that a crash tears is recognised as such only
-    // at the beginning of the ring (metadata.md 6.4 step 3): numbers go on from there.
-    const ring = alBlocks(superblock);
-    const firstTransaction = (Math.ceil(request.firstTransaction / ring) * ring) >>> 0;
-    const opened = { dataDisk, metaDisk, metaIndex, layout, superblock, firstTransaction };
-    const backing = new BackingDevice(this.owner, opened);
-    const tooSmall = sizeDefect(backing, request);
-    if (tooSmall) this.fail(tooSmall);
-    else {
-      rememberBitmaps(superblock, request.nodeId);
-      this.waiter.onBackingOpened(backing);
-    }
+/** `at`: the byte of the meta-data disk from which the superblock was read. */
+function check(
+  owner: BackingOwner,
+  request: AttachRequest,
+  found: Pick<OpenedDisks, 'dataDisk' | 'metaDisk' | 'superblock'>,
+  at: number,
+): BackingDevice | AttachFailure {
+  const { superblock, metaDisk } = found;
+  const { metaIndex } = request;
+  if (superblock.alStripes === 0 && superblock.alStripeSize4k === 0) {
+    superblock.alStripes = 1;
+    superblock.alStripeSize4k = 8;
   }
-
-  private fail(failure: AttachFailure): void {
-    const disk = this.opened.pop();
-    if (disk === undefined) this.waiter.onAttachFailed(failure);
-    else disk.close(new WhenDone(() => this.fail(failure)));
-  }
+  const defect =
+    contentDefect(superblock, request, owner) ?? geometryDefect(superblock, metaIndex, metaDisk.size, at);
+  if (defect) return defect;
+  const { alStripes, alStripeSize4k, bmMaxPeers: maxPeers, bmBytesPerBit: bytesPerBit } = superblock;
+  const shape = { alStripes, alStripeSize4k, maxPeers, bytesPerBit };
+  const layout = placeLayout({ ...shape, deviceBytes: metaDisk.size, index: metaIndex }, superblock, at);
+  // The ring was re-initialised before the attach. A first transaction that a crash tears is recognised as such only
+  // at the beginning of the ring (metadata.md 6.4 step 3): numbers go on from there.
+  const ring = alBlocks(superblock);
+  const firstTransaction = (Math.ceil(request.firstTransaction / ring) * ring) >>> 0;
+  const backing = new BackingDevice(owner, { ...found, metaIndex, layout, firstTransaction });
+  rememberBitmaps(superblock, request.nodeId);
+  return sizeDefect(backing, request) ?? backing;
 }
 
 type OpenCodes = Readonly<Record<DiskOpenFailure['kind'], number>>;
@@ -194,17 +153,10 @@ function contentDefect(
   request: AttachRequest,
   owner: BackingOwner,
 ): AttachFailure | undefined {
-  switch (sb.magic) {
-    case MAGIC_09:
-      break;
-    case MAGIC_08_UNCLEAN:
-      return unclean;
-    case MAGIC_07:
-    case MAGIC_08:
-      return invalid('Found old meta data magic. Did you "drbdadm create-md"?');
-    default:
-      return invalid('Meta data magic not found. Did you "drbdadm create-md"?');
-  }
+  if (sb.magic === MAGIC_08_UNCLEAN) return unclean;
+  if (sb.magic === MAGIC_07 || sb.magic === MAGIC_08)
+    return invalid('Found old meta data magic. Did you "drbdadm create-md"?');
+  if (sb.magic !== MAGIC_09) return invalid('Meta data magic not found. Did you "drbdadm create-md"?');
   if ((sb.flags & DeviceFlag.AL_CLEAN) === 0 && owner.recovery === undefined) return unclean;
   if (!isLegalBytesPerBit(sb.bmBytesPerBit))
     return invalid(`unsupported bitmap granularity: ${sb.bmBytesPerBit} bytes per bit`);
@@ -246,18 +198,13 @@ function geometryDefect(
   return at + sb.mdSizeSect * 512 <= metaBytes ? undefined : { code: ErrorCode.MetaDeviceTooSmall };
 }
 
-function sizeDefect(backing: BackingDevice, request: AttachRequest): AttachFailure | undefined {
-  const max = backing.maxSectors;
+function sizeDefect({ maxSectors: max }: BackingDevice, request: AttachRequest): AttachFailure | undefined {
+  const { diskSize, currentSize } = request;
   const code = ErrorCode.DiskTooSmall;
   if (max <= 0) return { code };
-  if (max < request.diskSize)
-    return { code, info: `max capacity ${max} smaller than disk size ${request.diskSize}` };
-  if (request.currentSize > max)
-    return {
-      code,
-      info: `Current (diskless) capacity ${request.currentSize}, cannot attach smaller (${max}) disk`,
-    };
-  return undefined;
+  if (max < diskSize) return { code, info: `max capacity ${max} smaller than disk size ${diskSize}` };
+  if (max >= currentSize) return undefined;
+  return { code, info: `Current (diskless) capacity ${currentSize}, cannot attach smaller (${max}) disk` };
 }
 
 /** HAVE_BITMAP exists in memory only. */

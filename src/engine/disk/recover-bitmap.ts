@@ -4,14 +4,11 @@
  */
 import { AL_BLOCK_BYTES, alBlocks, initializedActivityLog } from '../../metadata/activity-log';
 import { replayActivityLog } from '../../metadata/activity-log-replay';
-import { type Layout } from '../../metadata/layout';
-import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag } from '../../metadata/superblock-flags';
-import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
-import { Errno, type ErrnoCode } from '../ports';
+import { Errno } from '../ports';
 import { type BitmapWriter } from './bitmap-writer';
-import { WhenDone } from './disk-batch';
+import { type Done, unlessFailed } from './disk-batch';
 import { AL_EXTENT_SECTORS } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
 
@@ -20,31 +17,21 @@ export interface Recovery {
   readonly former: FormerBitmap | undefined;
 }
 interface Recovered extends MetaDataTarget {
-  readonly superblock: Superblock09;
-  readonly layout: Layout;
-  readonly bitmap: DeviceBitmap;
   readonly bitmapWriter: BitmapWriter;
   hasFormerBits: boolean;
   setInAllSlots(sector: number, sectors: number): void;
 }
 
-type Done = (error: ErrnoCode) => void;
-
 /** The bitmap has been loaded from the disk. */
 export function recoverBitmap(backing: Recovered, { former }: Recovery, done: Done): void {
-  const then = (step: () => void): Done => {
-    return (error) => (error === 0 ? step() : done(error));
-  };
+  const then = (step: () => void): Done => unlessFailed(done, step);
   const { superblock, metaDisk, layout } = backing;
   const emptyLog = (): void =>
-    metaDisk.write(
-      layout.alByte,
-      initializedActivityLog(superblock),
-      backing.mdFlushes(),
-      new WhenDone(done),
-    );
+    metaDisk.write(layout.alByte, initializedActivityLog(superblock), backing.mdFlushes(), {
+      onDiskDone: done,
+    });
   const flush = (): void => flushBefore(backing, then(emptyLog));
-  const store = (): void => backing.bitmapWriter.writeDirty(new WhenDone(then(flush)));
+  const store = (): void => backing.bitmapWriter.writeDirty(then(flush));
   backing.hasFormerBits = former?.addTo(backing.bitmap) === true;
   if (backing.hasFormerBits || (superblock.flags & DeviceFlag.PRIMARY_IND) === 0) store();
   else applyActivityLog(backing, then(store));
@@ -53,7 +40,7 @@ export function recoverBitmap(backing: Recovered, { former }: Recovery, done: Do
 function applyActivityLog(backing: Recovered, done: Done): void {
   const { superblock, metaDisk, layout, bitmap } = backing;
   const ring = new Uint8Array(alBlocks(superblock) * AL_BLOCK_BYTES);
-  const onRead: Done = (error) => {
+  const onDiskDone: Done = (error) => {
     if (error !== 0) return done(error);
     const { outcome, hotExtents } = replayActivityLog(ring, superblock);
     if (outcome === 'unusable' || outcome === 'no-update') return done(Errno.EIO);
@@ -62,5 +49,5 @@ function applyActivityLog(backing: Recovered, done: Done): void {
         backing.setInAllSlots(extent * AL_EXTENT_SECTORS, AL_EXTENT_SECTORS);
     done(0);
   };
-  metaDisk.read(layout.alByte, ring, new WhenDone(onRead));
+  metaDisk.read(layout.alByte, ring, { onDiskDone });
 }

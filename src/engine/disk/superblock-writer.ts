@@ -6,14 +6,13 @@ import { type Bases, takeBases, withBases } from '../../metadata/bitmap-basis';
 import { withGeneration } from '../../metadata/generation-mark';
 import { encodeSuperblock09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
-import { type DiskWaiter, Errno, type ErrnoCode, type TimerHandle, type TimerWaiter } from '../ports';
-import { WhenDone } from './disk-batch';
+import { Errno, type ErrnoCode, type TimerHandle, type TimerWaiter } from '../ports';
+import { type Done, unlessFailed } from './disk-batch';
 import { flushBefore, type MetaDataTarget } from './meta-data-target';
 import { MetaDataWriter } from './meta-data-writer';
 import { absentNodes } from './absent-nodes';
 
 const DIRTY_MILLISECONDS = 5000;
-const NOBODY: DiskWaiter = { onDiskDone: () => undefined };
 
 /**
  * The flag PRIMARY_IND makes apply-al look at the activity log after a crash. It may be cleared only when everything
@@ -23,7 +22,7 @@ export interface PrimaryFlagGuard {
   /** Writes are in flight that only the log knows of: the flag has to stay for now. */
   logIsNeeded(): boolean;
   /** Brings the bitmap to disk (not yet flushed). */
-  writeBitmap(waiter: DiskWaiter): void;
+  writeBitmap(done: Done): void;
 }
 
 /** The superblock to store while bitmap and activity log cannot be trusted: everything is out of sync, and the log is to be ignored. */
@@ -40,27 +39,22 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private dirty = false;
   private timer: TimerHandle | undefined;
   /** What is on stable storage. */
-  durable: ReturnType<typeof summaryOf>;
+  durable = summaryOf(this.target.superblock);
   /** Of the superblock that is being written: after a power cut the disk has these or the durable ones. */
   private flagsInFlight: number | undefined;
   /** Waiting for the write that starts next. */
-  private waiters: DiskWaiter[] = [];
+  private readonly waiters: Done[] = [];
   private contentsLost = false;
   private waitsForBitmap = false;
   /** Stored with the superblock; changed by out-of-sync/bitmap-basis.ts. */
-  readonly bases: Bases;
+  readonly bases: Bases = takeBases(this.target.superblock);
 
   constructor(
     target: MetaDataTarget,
-    private readonly superblock: Superblock09,
-    /** Absolute byte of the superblock on the meta-data disk. */
-    private superblockByte: number,
     private readonly onTimerExpired: () => void,
     private readonly guard: PrimaryFlagGuard,
   ) {
     super(target);
-    this.durable = summaryOf(superblock);
-    this.bases = takeBases(superblock);
   }
 
   /** PRIMARY_IND is on stable storage, and stays there. */
@@ -90,12 +84,12 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.onTimerExpired();
     this.sync();
   }
-  /** Writes the superblock if it is dirty. The waiter is called when what it says now is on stable storage. */
-  sync(waiter?: DiskWaiter): void {
-    if (waiter !== undefined || !this.hasWork) this.waiters.push(waiter ?? NOBODY);
+  /** Writes the superblock if it is dirty. `done` is called when what it says now is on stable storage. */
+  sync(done?: Done): void {
+    if (done !== undefined || !this.hasWork) this.waiters.push(done ?? (() => undefined));
     this.schedule();
   }
-  /** Detach: nothing is written any more by the timer. */
+  /** Cancels the write that the timer would start. */
   stop(): void {
     this.timer?.cancel();
     this.timer = undefined;
@@ -103,11 +97,6 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
 
   // --- moving (move-meta-data.ts)
 
-  /** Resumes writing, with the superblock at `superblockByte`. */
-  resumeAt(superblockByte: number): void {
-    this.superblockByte = superblockByte;
-    this.resume();
-  }
   /** Bitmap and log are not where the superblock says, so it demands a full sync for as long as this disk is attached. */
   loseContents(): void {
     this.contentsLost = true;
@@ -116,7 +105,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   /** The superblock as it would be written now, except that a stored PRIMARY_IND stays. */
   imageWithPrimaryFlag(): Superblock09 {
     const primaryFlag = this.durable.flags & DeviceFlag.PRIMARY_IND;
-    const superblock = withBases(this.superblock, this.bases);
+    const superblock = withBases(this.target.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | primaryFlag }) };
   }
   /** Records that this image is on stable storage, written by this writer or by a move that holds it. */
@@ -125,35 +114,30 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   }
 
   protected work(): void {
-    const waiters = this.waiters;
-    this.waiters = [];
+    const waiters = this.waiters.splice(0);
     if (!this.dirty || this.target.closed) {
-      for (const waiter of waiters) waiter.onDiskDone(this.dirty ? Errno.EIO : 0);
+      for (const done of waiters) done(this.dirty ? Errno.EIO : 0);
       return;
     }
     this.dirty = false;
-    this.timer?.cancel();
-    this.timer = undefined;
+    this.stop();
     this.beginWrite();
     const clearsPrimaryFlag =
-      (this.durable.flags & ~this.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
+      (this.durable.flags & ~this.target.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
       !this.guard.logIsNeeded();
     const awaitedBitmap = this.waitsForBitmap;
     const isBitmapFirst = clearsPrimaryFlag || awaitedBitmap;
     this.waitsForBitmap = false;
-    if (!isBitmapFirst) this.write(waiters);
-    else
-      this.guard.writeBitmap(
-        new WhenDone((error) => {
-          if (error === 0) return this.write(waiters);
-          this.waitsForBitmap ||= awaitedBitmap;
-          this.finish(waiters, error);
-        }),
-      );
+    if (!isBitmapFirst) return this.write(waiters);
+    this.guard.writeBitmap((error) => {
+      if (error === 0) return this.write(waiters);
+      this.waitsForBitmap ||= awaitedBitmap;
+      this.finish(waiters, error);
+    });
   }
 
-  private write(waiters: readonly DiskWaiter[]): void {
-    const { superblock } = this;
+  private write(waiters: readonly Done[]): void {
+    const { superblock, layout, metaDisk } = this.target;
     let { flags } = superblock;
     if (this.durable.flags & DeviceFlag.PRIMARY_IND && this.guard.logIsNeeded()) {
       flags |= DeviceFlag.PRIMARY_IND;
@@ -163,25 +147,23 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const image = this.contentsLost ? distrustful(trusted) : trusted;
     const bytes = encodeSuperblock09({ ...image, flags: withGeneration(image) });
     this.flagsInFlight = image.flags;
-    const finish = (error: ErrnoCode): void => {
+    const onDiskDone: Done = (error) => {
       this.flagsInFlight = undefined;
       if (error === 0) this.wrote(image);
       this.finish(waiters, error);
     };
-    flushBefore(this.target, (error) => {
-      if (error !== 0) finish(error);
-      else
-        this.target.metaDisk.write(this.superblockByte, bytes, this.target.mdFlushes(), new WhenDone(finish));
-    });
+    const write = (): void =>
+      metaDisk.write(layout.superblockByte, bytes, this.target.mdFlushes(), { onDiskDone });
+    flushBefore(this.target, unlessFailed(onDiskDone, write));
   }
 
-  private finish(waiters: readonly DiskWaiter[], error: ErrnoCode): void {
+  private finish(waiters: readonly Done[], error: ErrnoCode): void {
     this.endWrite();
     if (error !== 0) {
       this.dirty = true;
-      this.target.onMetaDataError('drbd_md_write', error);
+      this.target.onMetaDataError('drbd_md_write');
     }
-    for (const waiter of waiters) waiter.onDiskDone(error);
+    for (const done of waiters) done(error);
     this.schedule();
   }
 }

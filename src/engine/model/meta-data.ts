@@ -1,6 +1,5 @@
 /** The meta-data of a device: superblock and bitmap. Without a disk nothing happens, and every `done` comes as a task. */
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
-import { WhenDone } from '../disk/disk-batch';
 import { type ErrnoCode } from '../ports';
 import { type Device, type PeerDevice } from './objects';
 import { DiskState } from '../../control/contract/states';
@@ -30,13 +29,13 @@ export function syncMetadata(device: Device, done?: (error: ErrnoCode) => void):
     resource.host.actions.storeVote(device);
     if (done) device.vote.whenStored(() => done(error));
   };
-  if (backing) backing.syncSuperblock(new WhenDone(withVote));
+  if (backing) backing.syncSuperblock(withVote);
   else if (done) resource.host.ports.scheduler.soon({ run: () => withVote(0) });
 }
 
 /** Writes all dirty pages. */
 export function writeBitmap({ backing, resource }: Device, done?: (error: ErrnoCode) => void): void {
-  if (backing) backing.bitmapWriter.writeDirty(done && new WhenDone(done));
+  if (backing) backing.bitmapWriter.writeDirty(done);
   else if (done) resource.host.ports.scheduler.soon({ run: () => done(0) });
 }
 

@@ -1,5 +1,4 @@
 /** The size of a device, and the effective size in the meta-data (engine.md 9.9). Sizes in sectors. */
-import { WhenDone } from '../disk/disk-batch';
 import { sizeText } from '../facts/device-size';
 import { logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
@@ -14,16 +13,14 @@ export function persistSize(device: Device): void {
   if (backing.sizeToPersist === size) return;
   backing.sizeToPersist = size;
   logLine(device, 'info', `persisting effective size = ${sizeText(size)}`);
-  backing.bitmapWriter.writeDirty(
-    new WhenDone((error) => {
-      if (backing.sizeToPersist !== size) return;
-      backing.sizeToPersist = undefined;
-      if (error !== 0 || device.backing !== backing) return;
-      backing.superblock.effectiveSize = size;
-      backing.markDirty();
-      backing.syncSuperblock();
-    }),
-  );
+  backing.bitmapWriter.writeDirty((error) => {
+    if (backing.sizeToPersist !== size) return;
+    backing.sizeToPersist = undefined;
+    if (error !== 0 || device.backing !== backing) return;
+    backing.superblock.effectiveSize = size;
+    backing.markDirty();
+    backing.syncSuperblock();
+  });
 }
 
 /** False: the device has that size already. */

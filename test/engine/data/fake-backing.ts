@@ -100,7 +100,7 @@ export function open(
 export function attach(clock: FakeClock, disk: FakeDisk, options: Partial<DiskOptions> = {}): BackingDevice {
   const { backing, failure } = open(clock, disk, options);
   if (backing === undefined) throw new Error(`attach failed: ${failure?.code} ${failure?.info}`);
-  backing.loadBitmap(backing.maxSectors, { onDiskDone: () => undefined });
+  backing.loadBitmap(backing.maxSectors, () => undefined);
   clock.settle();
   return backing;
 }

@@ -183,7 +183,7 @@ export class Node {
             slot.flags |= PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS;
           }
           device.size = backing.maxSectors;
-          backing.loadBitmap(device.size, { onDiskDone: () => undefined });
+          backing.loadBitmap(device.size, () => undefined);
         },
       },
     );

@@ -175,9 +175,9 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
   const world = worlds.get(device.resource.host);
   const recorded =
     (name: string) =>
-    (waiter?: DiskWaiter): void => {
+    (onDiskDone?: (error: number) => void): void => {
       world?.note(name, device);
-      world?.complete(waiter);
+      world?.complete(onDiskDone && { onDiskDone });
     };
   const backing = {
     superblock,
@@ -196,6 +196,7 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
     markDirty: noop,
     storeDiffering: noop,
     syncSuperblock: recorded('syncMetadata'),
+    writeSuperblock: recorded('syncMetadata'),
     writeAll: recorded('writeAll'),
     whenIdle: () => world?.note('whenIdle', device),
     slotOf: (node: number) => superblock.peers[node]?.bitmapIndex ?? -1,

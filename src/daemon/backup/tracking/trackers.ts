@@ -22,12 +22,11 @@ function placeOf(device: Device, backing: BackingDevice): MarkerPlace {
       };
       const write = (error: ErrnoCode): void => {
         if (error !== 0) {
-          backing.onMetaDataError('drbd_md_write', error);
+          backing.onMetaDataError('drbd_md_write');
           return finish(error);
         }
         superblock.changeMarker = marker;
-        backing.markDirty();
-        backing.syncSuperblock({ onDiskDone: finish });
+        backing.writeSuperblock(finish);
       };
       backing.hold();
       // With md-flushes, the superblock's writer does that.

@@ -1,6 +1,5 @@
 /** The other side of pull-ahead: from Behind to SyncTarget (engine.md 10.9). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { WhenDone } from '../../disk/disk-batch';
 import { syncMetadata } from '../../model/meta-data';
 import { type PeerDevice } from '../../model/objects';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
@@ -36,7 +35,7 @@ export function catchUpFromBehind(
   const storeBitmap = step(() => {
     if (device.backing === undefined) return;
     setAllBitsForOthers(peerDevice, device.backing.bitmap);
-    device.backing.writeAll(new WhenDone(becomeTarget));
+    device.backing.writeAll(becomeTarget);
   });
   const becomeTarget = step(() => {
     adoptUuid();

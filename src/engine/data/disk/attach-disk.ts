@@ -4,7 +4,7 @@ import { type Attach } from '../../../control/contract/requests';
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { DeviceFlag } from '../../../metadata/superblock-flags';
 import { type BackingDevice, type BackingOwner } from '../../disk/backing-device';
-import { WhenDone } from '../../disk/disk-batch';
+import { type Done, unlessFailed } from '../../disk/disk-batch';
 import { type AttachWaiter, openBacking } from '../../disk/open-backing';
 import { type Recovery } from '../../disk/recover-bitmap';
 import { noteDiskClosed } from '../../model/device-disk';
@@ -13,7 +13,7 @@ import { type Device } from '../../model/objects';
 import { wakeStateWaiters } from '../../model/waiters';
 import { cancelLazyWrite } from '../../out-of-sync/lazy-bitmap';
 import { announceDue } from '../../out-of-sync/peers-in-sync';
-import { Errno, type ErrnoCode } from '../../ports';
+import { Errno } from '../../ports';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 import { changeState } from '../../state/transaction';
 import { noteDetached } from '../../uuid/note-node-data';
@@ -83,26 +83,21 @@ export function goDiskless(device: Device): void {
     backing.abort();
     backing.activityLog.abort(Errno.EIO);
   }
-  backing.whenIdle(new WhenDone(() => writeLastState(device, backing)));
+  backing.whenIdle(() => writeLastState(device, backing));
 }
 function writeLastState(device: Device, backing: BackingDevice): void {
   const { bitmap } = backing;
-  backing.bitmapWriter.writeDirty(
-    new WhenDone((error) => {
-      // A bitmap that could not be written needs no full sync: the activity log stays in force, as after a crash.
-      if (bitmap !== backing.bitmap || error !== 0 || backing.aborted) backing.markDirty();
-      backing.syncSuperblock(new WhenDone(() => closeDisk(device, backing)));
-    }),
-  );
+  backing.bitmapWriter.writeDirty((error) => {
+    // A bitmap that could not be written needs no full sync: the activity log stays in force, as after a crash.
+    if (bitmap !== backing.bitmap || error !== 0 || backing.aborted) backing.markDirty();
+    backing.syncSuperblock(() => closeDisk(device, backing));
+  });
 }
 function closeDisk(device: Device, backing: BackingDevice): void {
   const { resource } = device;
-  if (!backing.isQuiet) {
-    // A flush for a barrier, or another late request, began while the last state was being written.
-    backing.whenIdle(new WhenDone(() => closeDisk(device, backing)));
-    return;
-  }
-  device.io.nextTransaction = backing.activityLog.transactionNumber;
+  // A flush for a barrier, or another late request, may have begun while the last state was being written.
+  if (!backing.isQuiet) return backing.whenIdle(() => closeDisk(device, backing));
+  device.io.nextTransaction = backing.activityLog.nextTransaction;
   cancelLazyWrite(device);
   noteDetached(device, backing.superblock.currentUuid);
   changeState(resource, { hard: true, tag: 'go-diskless' }, () => {
@@ -135,34 +130,25 @@ export function resumeActivityLog(device: Device): void {
  * Applies the disk option al-updates. At every moment either the log is complete, or AL_DISABLED is stored, which makes a crash cost a full
  * sync. While the option is on, the log keeps being written, whatever AL_SUSPENDED says.
  */
-export function reconsiderActivityLog(
-  device: Device,
-  done: (error: ErrnoCode) => void = () => undefined,
-): void {
+export function reconsiderActivityLog(device: Device, done: Done = () => undefined): void {
   const { backing } = device;
   if (backing === undefined) return done(0);
   const { superblock, activityLog } = backing;
   const isOff = (): boolean => device.diskOptions?.alUpdates === false;
   const disabled = isOff();
-  if (
-    disabled === activityLog.updatesDisabled &&
-    disabled === ((superblock.flags & DeviceFlag.AL_DISABLED) !== 0)
-  )
-    return done(0);
+  const hasFlag = (superblock.flags & DeviceFlag.AL_DISABLED) !== 0;
+  if (disabled === activityLog.updatesDisabled && disabled === hasFlag) return done(0);
   logLine(device, 'info', disabled ? 'Disabling local AL-updates (config)' : 'Enabling local AL-updates');
   const storeFlag = (): void => {
     if (disabled !== isOff()) return done(0);
     superblock.flags =
       ((superblock.flags & ~DeviceFlag.AL_DISABLED) | (disabled ? DeviceFlag.AL_DISABLED : 0)) >>> 0;
     backing.superblockWriter.followBitmap();
-    backing.markDirty();
-    backing.syncSuperblock(
-      new WhenDone((error) => {
-        if (disabled && isOff() && error === 0) activityLog.disableUpdates();
-        done(error);
-      }),
-    );
+    backing.writeSuperblock((error) => {
+      if (disabled && isOff() && error === 0) activityLog.disableUpdates();
+      done(error);
+    });
   };
   if (disabled) storeFlag();
-  else activityLog.enableUpdates((error) => (error === 0 ? storeFlag() : done(error)));
+  else activityLog.enableUpdates(unlessFailed(done, storeFlag));
 }

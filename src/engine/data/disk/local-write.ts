@@ -1,6 +1,6 @@
 /** Writing to the local disk: writes, discards and zero-outs of the application and of peers (engine.md 10.11). */
 import { type BackingDevice } from '../../disk/backing-device';
-import { DiskBatch } from '../../disk/disk-batch';
+import { DiskBatch, type Done } from '../../disk/disk-batch';
 import { type WatchedDisk } from '../../disk/disk-watch';
 import { type Device } from '../../model/objects';
 import { type SectorRange } from '../../model/sector-range';
@@ -28,9 +28,9 @@ export function writeLocally(
 ): void {
   if (isWholeBlocks(request)) return startWriting(device, backing, request, waiter);
   const { operation, sector, sectors, data, fua, mayUnmap } = request;
-  const start = (part: SectorRange, done: DiskWaiter): void => {
+  const start = (part: SectorRange, onDiskDone: Done): void => {
     const bytes = data.subarray((part.sector - sector) * 512).subarray(0, part.sectors * 512);
-    startWriting(device, backing, { ...part, operation, data: bytes, fua, mayUnmap }, done);
+    startWriting(device, backing, { ...part, operation, data: bytes, fua, mayUnmap }, { onDiskDone });
   };
   writePartially(backing, { sector, sectors, data, start, waiter });
 }
@@ -40,22 +40,10 @@ function startWriting(device: Device, backing: BackingDevice, request: LocalWrit
   const disk = backing.dataDisk;
   const offset = request.sector * 512;
   const length = request.sectors * 512;
-  switch (request.operation) {
-    case 'write':
-      disk.write(offset, request.data, request.fua, waiter);
-      return;
-    case 'discard':
-      discardLocally(device, backing, offset, length, waiter);
-      return;
-    case 'zero-out':
-      disk.zeroOut(
-        offset,
-        length,
-        request.mayUnmap && (disk.discardZeroes || trustsDiscards(device)),
-        waiter,
-      );
-      return;
-  }
+  if (request.operation === 'write') disk.write(offset, request.data, request.fua, waiter);
+  else if (request.operation === 'discard') discardLocally(device, backing, offset, length, waiter);
+  else
+    disk.zeroOut(offset, length, request.mayUnmap && (disk.discardZeroes || trustsDiscards(device)), waiter);
 }
 
 /**
@@ -80,10 +68,7 @@ function discardAligned(disk: WatchedDisk, offset: number, end: number, waiter: 
   const { discardGranularity } = disk;
   const first = Math.ceil(offset / discardGranularity) * discardGranularity;
   const last = Math.floor(end / discardGranularity) * discardGranularity;
-  if (last <= first) {
-    disk.zeroOut(offset, end - offset, false, waiter);
-    return;
-  }
+  if (last <= first) return disk.zeroOut(offset, end - offset, false, waiter);
   const parts = new DiskBatch((error) => waiter.onDiskDone(error));
   disk.discard(first, last - first, parts.add());
   if (offset < first) disk.zeroOut(offset, first - offset, false, parts.add());

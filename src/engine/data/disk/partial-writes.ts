@@ -3,20 +3,18 @@
  * listed as lost and written whole, with zeros around the new sectors. The rest of it then comes from a peer, if one has it.
  */
 import { type BackingDevice } from '../../disk/backing-device';
-import { WhenDone } from '../../disk/disk-batch';
+import { type Done, unlessFailed } from '../../disk/disk-batch';
 import { type SectorRange } from '../../model/sector-range';
-import { type DiskWaiter, Errno, type ErrnoCode } from '../../ports';
+import { type DiskWaiter, Errno } from '../../ports';
 
 const BLOCK_SECTORS = 8;
 /** Failed reads before the old data are given up. */
 const READS = 3;
 
-type Done = (error: ErrnoCode) => void;
-
 export interface PartialWrite extends SectorRange {
   /** Empty: zeros. */
   readonly data: Uint8Array;
-  readonly start: (part: SectorRange, waiter: DiskWaiter) => void;
+  readonly start: (part: SectorRange, done: Done) => void;
   readonly waiter: DiskWaiter;
 }
 
@@ -55,12 +53,11 @@ class PartialWrites {
   add(write: PartialWrite): void {
     if (this.refused.length > 0) return void this.held.push(write);
     this.running++;
-    const ended = (error: ErrnoCode): void => {
+    write.start(write, (error) => {
       if (error === Errno.ENODATA) this.refused.push(write);
       if (--this.running === 0) this.goOn();
       if (error !== Errno.ENODATA) write.waiter.onDiskDone(error);
-    };
-    write.start(write, new WhenDone(ended));
+    });
   }
   private goOn(): void {
     const [write] = this.refused;
@@ -73,8 +70,8 @@ class PartialWrites {
   }
   private repeat(write: PartialWrite, [part, ...rest]: readonly SectorRange[], done: Done): void {
     if (part === undefined) return done(0);
-    const next: Done = (error) => (error === 0 ? this.repeat(write, rest, done) : done(error));
-    const plainly = (): void => write.start(part, new WhenDone(next));
+    const next = unlessFailed(done, () => this.repeat(write, rest, done));
+    const plainly = (): void => write.start(part, next);
     if (isWholeBlocks(part)) return plainly();
     const first = part.sector - (part.sector % BLOCK_SECTORS);
     const lastBlock = (Math.floor(this.backing.dataDisk.size / 4096) - 1) * BLOCK_SECTORS;
@@ -86,8 +83,8 @@ class PartialWrites {
   }
   private readAny([sector, ...rest]: readonly number[], reads: () => void, fails: () => void): void {
     if (sector === undefined) return fails();
-    const done = new WhenDone((error) => (error === 0 ? reads() : this.readAny(rest, reads, fails)));
-    this.backing.dataDisk.read(sector * 512, new Uint8Array(4096), done);
+    const onDiskDone: Done = (error) => (error === 0 ? reads() : this.readAny(rest, reads, fails));
+    this.backing.dataDisk.read(sector * 512, new Uint8Array(4096), { onDiskDone });
   }
 
   private replace(sector: number, write: PartialWrite, part: SectorRange, done: Done): void {
@@ -98,17 +95,17 @@ class PartialWrites {
     const bytes = new Uint8Array(4096);
     const from = (part.sector - write.sector) * 512;
     bytes.set(write.data.subarray(from, from + part.sectors * 512), (part.sector - sector) * 512);
-    const written = new WhenDone((error) => {
+    const onDiskDone: Done = (error) => {
       if (error === 0) backing.seekCopy(block);
       done(error);
-    });
+    };
     // A read that began before the block was listed must not get the zeros.
     const onTimer = (): void => {
       const { scheduler, dataDisk } = backing;
       if (dataDisk.longestWait >= scheduler.now() - listedAt) scheduler.after(1, { onTimer });
-      else dataDisk.write(sector * 512, bytes, true, backing.healing(part.sector, part.sectors, written));
+      else
+        dataDisk.write(sector * 512, bytes, true, backing.healing(part.sector, part.sectors, { onDiskDone }));
     };
-    backing.markDirty();
-    backing.syncSuperblock(new WhenDone((error) => (error === 0 ? onTimer() : done(error))));
+    backing.writeSuperblock(unlessFailed(done, onTimer));
   }
 }

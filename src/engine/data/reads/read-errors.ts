@@ -5,7 +5,7 @@
  */
 import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
-import { WhenDone } from '../../disk/disk-batch';
+import { type Done } from '../../disk/disk-batch';
 import { isConnected } from '../../facts/derived';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
@@ -251,8 +251,7 @@ class Repairs {
       this.suspects = [];
       this.log('The disk fails every read, and no peer has its data.');
       // A disk that has vanished fails this write too, and is then detached.
-      backing.markDirty();
-      backing.syncSuperblock();
+      backing.writeSuperblock();
     });
   }
 
@@ -261,11 +260,11 @@ class Repairs {
     const read = (offset: number, otherwise: () => void): void => {
       if (!this.isUsable) return this.giveUp();
       backing.hold();
-      const done = new WhenDone((error) => {
+      const onDiskDone: Done = (error) => {
         (error === 0 ? reads : otherwise)();
         backing.release();
-      });
-      backing.dataDisk.read(offset, new Uint8Array(4096), done);
+      };
+      backing.dataDisk.read(offset, new Uint8Array(4096), { onDiskDone });
     };
     read((Math.floor(backing.dataDisk.size / 4096) - 1) * 4096, () => read(0, readsNothing));
   }

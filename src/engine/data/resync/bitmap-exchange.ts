@@ -14,7 +14,6 @@ import {
   type BitmapStatistics,
 } from '../../../wire/bitmap-transfer';
 import { type DeviceBitmap } from '../../bitmap/device-bitmap';
-import { WhenDone } from '../../disk/disk-batch';
 import { isConnected } from '../../facts/derived';
 import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
@@ -165,14 +164,12 @@ function persistThenAnswer(peerDevice: PeerDevice): void {
   if (backing === undefined) return;
   setAllBitsForOthers(peerDevice, backing.bitmap);
   if (hasOurCurrentUuid(peerDevice)) backing.bitmap.noteReplaced(peerDevice.bitmapSlot);
-  backing.writeAll(
-    new WhenDone((error) => {
-      if (error !== 0 || !stands()) return;
-      if (peerDevice.now.repl !== ReplicationState.WFBitMapT) return;
-      sendBitmap(peerDevice);
-      startResync(peerDevice, 'target');
-    }),
-  );
+  backing.writeAll((error) => {
+    if (error !== 0 || !stands()) return;
+    if (peerDevice.now.repl !== ReplicationState.WFBitMapT) return;
+    sendBitmap(peerDevice);
+    startResync(peerDevice, 'target');
+  });
 }
 
 /** StartingSyncS/T: all bits of the slot (source) or of every slot (target), on disk, then the resync: no exchange. */
@@ -184,12 +181,10 @@ export function startFullSync(peerDevice: PeerDevice): void {
   if (!asSource) backing.bitmap.setEverything();
   else if (bitmapSlot >= 0) backing.bitmap.setAll(bitmapSlot);
   const starting = peerDevice.now.repl;
-  backing.writeAll(
-    new WhenDone((error) => {
-      if (error !== 0 || peerDevice.now.repl !== starting) return;
-      startResync(peerDevice, asSource ? 'source' : 'target');
-    }),
-  );
+  backing.writeAll((error) => {
+    if (error !== 0 || peerDevice.now.repl !== starting) return;
+    startResync(peerDevice, asSource ? 'source' : 'target');
+  });
 }
 
 /** A reconciliation does not count: it copies a lost Primary's writes, which that Primary has (engine.md 5.13). */

@@ -5,7 +5,7 @@
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type BackingDevice } from '../../disk/backing-device';
-import { WhenDone } from '../../disk/disk-batch';
+import { type Done } from '../../disk/disk-batch';
 import { IntervalKind } from '../../model/interval-set';
 import { type PeerDevice } from '../../model/objects';
 import { type TargetRun } from '../../model/resync-run';
@@ -103,10 +103,8 @@ export class JoinedDiscards {
     const { device, resource } = this.run.peerDevice;
     this.stretches.delete(stretch);
     this.run.countWriting(end - sector);
-    const done = new WhenDone((error) => {
-      for (const waiter of waiters) waiter.onDiskDone(error);
-    });
-    if (backing.aborted) resource.host.ports.scheduler.soon({ run: () => done.onDiskDone(Errno.EIO) });
-    else discardLocally(device, backing, sector * 512, (end - sector) * 512, done);
+    const onDiskDone: Done = (error) => waiters.forEach((waiter) => waiter.onDiskDone(error));
+    if (backing.aborted) resource.host.ports.scheduler.soon({ run: () => onDiskDone(Errno.EIO) });
+    else discardLocally(device, backing, sector * 512, (end - sector) * 512, { onDiskDone });
   }
 }

@@ -211,8 +211,7 @@ class ResyncWrite extends ResyncInterval {
     const { backing, device, sector, sectors } = this;
     logLine(this.source, 'error', `Block lost, the sync source cannot read it: sector ${sector}+${sectors}`);
     watchBadBlocks(device, backing);
-    backing.markDirty();
-    backing.syncSuperblock(waiter);
+    backing.writeSuperblock((error) => waiter.onDiskDone(error));
   }
   private write(part: SectorRange, data: ReceivedData | 'zeros', waiter: DiskWaiter): void {
     const { backing, run } = this;

@@ -1,7 +1,6 @@
 /** The end of a resync (engine.md 12.6). */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { WhenDone } from '../../disk/disk-batch';
 import { flushBefore } from '../../disk/meta-data-target';
 import { hasNewerUuidThan } from '../../facts/data-trust';
 import { isConnected, isSync, isSyncTarget, peerSays } from '../../facts/derived';
@@ -49,14 +48,12 @@ export function passEnded(run: TargetRun, again: () => void): void {
   };
   // The bitmap first: our bits for other nodes must be on disk when the superblock calls us UpToDate.
   backing.hold();
-  backing.bitmapWriter.writeDirty(
-    new WhenDone(() =>
-      flushBefore(backing, (error) => {
-        handleFlushError(device, error);
-        goOn();
-        backing.release();
-      }),
-    ),
+  backing.bitmapWriter.writeDirty(() =>
+    flushBefore(backing, (error) => {
+      handleFlushError(device, error);
+      goOn();
+      backing.release();
+    }),
   );
 }
 
@@ -175,8 +172,7 @@ function afterEnd(run: TargetRun, clean: boolean): void {
   const { device } = peerDevice;
   run.enter('stopped');
   if (clean && device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
-  device.backing?.markDirty();
-  device.backing?.syncSuperblock();
+  device.backing?.writeSuperblock();
   runHelper('after-resync-target', peerDevice);
   syncAgain(peerDevice, ReplicationState.WFBitMapT);
 }

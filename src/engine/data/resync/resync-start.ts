@@ -1,7 +1,6 @@
 /** From the bitmap exchange into SyncSource or SyncTarget, and what entering does (engine.md 12.1, 12.2). */
 import { ConnectionState, ReplicationState, replicationStateName } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { WhenDone } from '../../disk/disk-batch';
 import { isSyncTarget, peerSays } from '../../facts/derived';
 import { relationTo, sameUuid } from '../../model/lineage';
 import { outOfSyncBits } from '../../model/meta-data';
@@ -151,11 +150,9 @@ function storeInconsistentFirst(run: TargetRun): void {
   const { backing } = run.peerDevice.device;
   if (backing === undefined) return;
   const release = run.holdForMetaData();
-  backing.syncSuperblock(
-    new WhenDone((error) => {
-      release();
-      // A disk whose meta-data cannot be written is detached, which ends this resync.
-      if (error === 0) scheduleTick(run, 0);
-    }),
-  );
+  backing.syncSuperblock((error) => {
+    release();
+    // A disk whose meta-data cannot be written is detached, which ends this resync.
+    if (error === 0) scheduleTick(run, 0);
+  });
 }

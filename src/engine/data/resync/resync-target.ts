@@ -3,7 +3,6 @@ import { ReplicationState } from '../../../control/contract/states';
 import { FEATURE, maxBioSize } from '../../../wire/features';
 import { ID_SYNCER_HALF } from '../../../wire/packets';
 import { type BackingDevice } from '../../disk/backing-device';
-import { WhenDone } from '../../disk/disk-batch';
 import { isZero } from '../../disk/keep-holes';
 import { isConnected } from '../../facts/derived';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
@@ -276,14 +275,12 @@ function storeBitsBeforePass(run: TargetRun): boolean {
   const release = run.holdForMetaData();
   // Without replication new bits arrive constantly. Reading pauses, or the bitmap would never be fully stored before a request.
   const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice.connection);
-  backing.writeAll(
-    new WhenDone((error) => {
-      release();
-      if (error === 0 && readOn) tick(run);
-      else if (error === 0 && isRunning(run)) scheduleTick(run, 0);
-      readOn?.();
-    }),
-  );
+  backing.writeAll((error) => {
+    release();
+    if (error === 0 && readOn) tick(run);
+    else if (error === 0 && isRunning(run)) scheduleTick(run, 0);
+    readOn?.();
+  });
   return true;
 }
 /** *In commit.* The target's turn has come, or come again. */

@@ -83,9 +83,9 @@ const read = (model: Model, blocks: number): Model =>
     return known;
   });
 function writeDirtyPages(bitmap: DeviceBitmap, disk: Uint8Array): void {
-  for (let page = bitmap.nextDirtyPage(0); page >= 0; page = bitmap.nextDirtyPage(page))
+  for (let page = bitmap.dirty.next(0); page >= 0; page = bitmap.dirty.next(page))
     bitmap.takePage(page, disk.subarray(page * BITMAP_PAGE_BYTES, (page + 1) * BITMAP_PAGE_BYTES));
-  expect(bitmap.dirtyPages).toBe(0);
+  expect(bitmap.dirty.count).toBe(0);
 }
 function expectSame(bitmap: DeviceBitmap, model: Model): void {
   model.forEach((bits, slot) => {
@@ -125,7 +125,7 @@ test.each([1, 2, 32, 256])(
         again.loadPages(0, disk);
         again.loaded();
         expectSame(again, read(model, blocks));
-        expect(again.dirtyPages).toBe(0);
+        expect(again.dirty.count).toBe(0);
       }),
       { numRuns: blocks === 1 ? 12 : 3 },
     );

@@ -64,12 +64,12 @@ test('a bit is where the layout of the disk puts it, and only its page gets dirt
   const bitmap = new DeviceBitmap(8 * 40000, 3, 4096);
   bitmap.setBits(2, 33333, 33334);
   const { byte, mask } = bitmapBytePosition(33333, 2, 3);
-  expect(bitmap.dirtyPages).toBe(1);
-  expect(bitmap.pageChanges(Math.floor(byte / 4096))).toBe(1);
+  expect(bitmap.dirty.count).toBe(1);
+  expect(bitmap.dirty.changesOf(Math.floor(byte / 4096))).toBe(1);
   const page = new Uint8Array(4096);
   bitmap.takePage(Math.floor(byte / 4096), page);
   expect(page[byte % 4096]).toBe(mask);
-  expect(bitmap.dirtyPages).toBe(0);
+  expect(bitmap.dirty.count).toBe(0);
 });
 
 test('words read from disk are cut at the end of the device', () => {
@@ -102,7 +102,7 @@ test('a slot can be copied, merged from words, and carried into a larger bitmap'
   larger.adoptFrom(bitmap, true);
   expect([larger.count(0), larger.count(1)]).toEqual([110, 114]);
   expect(larger.findNext(0, 20)).toBe(100);
-  expect(larger.dirtyPages).toBe(larger.pages);
+  expect(larger.dirty.count).toBe(larger.pages);
 });
 
 test('whether a small range is marked does not cost what the whole device does', () => {

@@ -62,7 +62,7 @@ test('a changed superblock is written with a flush before it, after 5 s at the l
   for (let i = 0; i < 3; i++) {
     backing.superblock.flags = i;
     backing.markDirty();
-    backing.syncSuperblock({ onDiskDone: () => void synced++ });
+    backing.syncSuperblock(() => void synced++);
     clock.step();
   }
   clock.settle();
@@ -92,7 +92,7 @@ test('what was written is what the next attach loads', () => {
   backing.bitmap.setRange(2, 1000, 50);
   backing.bitmap.setRange(0, 0, 1);
   backing.superblock.flags |= DeviceFlag.AL_CLEAN;
-  backing.writeAll({ onDiskDone: () => undefined });
+  backing.writeAll(() => undefined);
   clock.settle();
   disk.bytes.set(disk.stable);
   const again = attach(clock, disk);
@@ -105,7 +105,7 @@ test('an error of meta-data I/O reaches the owner and the waiter', () => {
   disk.failWrites = 5;
   let error = 0;
   backing?.markDirty();
-  backing?.syncSuperblock({ onDiskDone: (code) => void (error = code) });
+  backing?.syncSuperblock((code) => void (error = code));
   clock.settle();
   expect([error, errors]).toEqual([5, ['drbd_md_write']]);
 });
