@@ -92,7 +92,7 @@ const mutations = [
   },
   {
     name: 'quorum-off-by-one',
-    file: '../options/quorum-setting.ts',
+    file: '../control/contract/quorum.ts',
     find: 'return Math.floor(voters / 2) + 1;',
     replace: 'return Math.floor(voters / 2);',
     workload: 'quorum',

@@ -5,7 +5,7 @@ import { optionsInContext, whyWithoutEffect } from '../../src/options/catalogue'
 
 const source = path.join(__dirname, '../../src');
 /** They only carry options from a request into the engine and back into a report. */
-const CARRIERS = /engine\/(apply-options|options|notify\/snapshot)\.ts$/;
+const CARRIERS = /engine\/(options|notify\/snapshot)\.ts$/;
 /** These act by what is refused, or under another name. */
 const OTHERWISE = ['net.transport', 'device.diskless'];
 

@@ -1,5 +1,5 @@
 /** Why a host has no quorum: hosts are missing, or those that are there cannot give it. */
-import { votesNeeded } from '../../options/quorum-setting';
+import { votesNeeded } from '../contract/quorum';
 import { DiskState, diskStateName } from '../contract/states';
 import { type Case, isConnected, listed, peerName } from './finding';
 

@@ -1,4 +1,5 @@
 /** A peer that this host does not try to reach, or does not get to. */
+import { isExclusive } from '../contract/quorum';
 import { type ConnectionRefusal } from '../contract/refusals';
 import { type ConnectionSnapshot } from '../contract/snapshot';
 import { ConnectionState, connectionStateName, DiskState, Role } from '../contract/states';
@@ -57,15 +58,11 @@ function primaryInReach({ host, resource }: Case): string | undefined {
 
 /** This side has the quorum that only one side can have, or the peer was fenced. */
 function isShutOut({ resource }: Case, { options, peerDevices }: ConnectionSnapshot): boolean {
-  const { quorum } = resource.options;
-  const isExclusive =
-    quorum === 'majority' ||
-    quorum === 'all' ||
-    (typeof quorum === 'number' && 2 * quorum > resource.connections.length + 1);
+  const isOnlySide = isExclusive(resource.options.quorum ?? 'off', resource.connections.length + 1);
   const isFenced =
     (options.fencing ?? 'dont-care') !== 'dont-care' &&
     peerDevices.every(({ info }) => info.disk === DiskState.Outdated);
-  return isFenced || (isExclusive && resource.devices.every(({ info }) => info.hasQuorum));
+  return isFenced || (isOnlySide && resource.devices.every(({ info }) => info.hasQuorum));
 }
 
 export const applyStep = (name: string, peer: string): Step => ({

@@ -11,7 +11,6 @@ import {
   type ResumeIo,
 } from '../../control/contract/requests';
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { deviceOptions, diskOptions } from '../apply-options';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
@@ -21,6 +20,7 @@ import { changeOptionsOfDisk } from '../model/device-disk';
 import { setAllSlots } from '../model/meta-data';
 import { type Device, type Resource } from '../model/objects';
 import { forgetViolation } from '../model/violation';
+import { deviceOptions, diskOptions } from '../options';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { createNeededUuids } from '../uuid/create-needed-uuid';

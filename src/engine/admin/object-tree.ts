@@ -1,16 +1,11 @@
 /** Creating and deleting the objects of a resource, with their notifications (engine.md 1.1, 1.6). */
 import { DiskState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { peerDeviceOptions } from '../apply-options';
 import { announceVolume } from '../connection/added-volume';
 import { releaseRetainedWrites } from '../data/writes/retained-writes';
 import { lookUpBitmapSlot } from '../model/device-disk';
-import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../model/io-state';
 import { Connection, Device, type HostState, PeerDevice, Resource } from '../model/objects';
-import { PeerLink } from '../model/peer-link';
-import { TransactionState } from '../model/transaction-state';
-import { ResourceTwopc } from '../model/twopc-state';
-import { type DeviceOptions, type NetOptions, type ResourceOptions } from '../options';
+import { type DeviceOptions, type NetOptions, peerDeviceOptions, type ResourceOptions } from '../options';
 import { type Path } from '../ports';
 
 export function createResource(
@@ -19,15 +14,7 @@ export function createResource(
   nodeId: number,
   options: ResourceOptions,
 ): Resource {
-  const resource = new Resource(
-    host,
-    name,
-    nodeId,
-    options,
-    new TransactionState(),
-    new ResourceTwopc(),
-    new ResourceIo(),
-  );
+  const resource = new Resource(host, name, nodeId, options);
   host.resources.set(name, resource);
   host.notices.resourceCreated(resource);
   return resource;
@@ -38,8 +25,7 @@ export function destroyResource(resource: Resource): void {
 }
 
 export function createDevice(resource: Resource, minor: number, vnr: number, options: DeviceOptions): Device {
-  const quorumOff = !resource.usesQuorum;
-  const device = new Device(resource, minor, vnr, options, quorumOff, new DeviceIo());
+  const device = new Device(resource, minor, vnr, options);
   const place = resource.devices.findIndex((other) => other.vnr > vnr);
   resource.devices.splice(place < 0 ? resource.devices.length : place, 0, device);
   resource.host.minors.set(minor, device);
@@ -66,7 +52,7 @@ export function createConnection(
   name: string,
   options: NetOptions,
 ): Connection {
-  const connection = new Connection(resource, peerNodeId, name, options, new PeerLink(), new ConnectionIo());
+  const connection = new Connection(resource, peerNodeId, name, options);
   resource.connections.push(connection);
   for (const device of resource.devices) createPeerDevice(device, connection);
   resource.host.notices.connectionCreated(connection);
@@ -97,7 +83,7 @@ export function destroyPath(connection: Connection, path: Path): void {
 }
 
 function createPeerDevice(device: Device, connection: Connection): void {
-  const peerDevice = new PeerDevice(device, connection, peerDeviceOptions({}), new PeerDeviceIo());
+  const peerDevice = new PeerDevice(device, connection, peerDeviceOptions({}));
   const slot = device.backing?.superblock.peers[connection.peerNodeId];
   if (slot !== undefined && slot.flags & PeerFlag.OUTDATED) {
     peerDevice.now.pdsk = DiskState.Outdated;

@@ -9,7 +9,6 @@ import {
 } from '../../control/contract/requests';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { peerDeviceOptions } from '../apply-options';
 import { trySuspendActivityLog } from '../data/disk/attach-disk';
 import { setVerifyRange } from '../data/verify/verify-run';
 import { isConnected, isPausedSync } from '../facts/derived';
@@ -20,7 +19,7 @@ import { setSlot } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES } from '../node-mask';
-import { type PeerDeviceOptions } from '../options';
+import { type PeerDeviceOptions, peerDeviceOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';

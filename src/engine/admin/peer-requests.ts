@@ -13,7 +13,6 @@ import {
 import { type SocketAddress } from '../../control/contract/snapshot';
 import { ConnectionState, Role } from '../../control/contract/states';
 import { type NetOptions as GivenNetOptions } from '../../options/option-values';
-import { givenNetOptions, netOptions } from '../apply-options';
 import { sendProtocol } from '../connection/agree';
 import { tuneStreams } from '../connection/tune-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
@@ -23,7 +22,7 @@ import { markDirty } from '../model/meta-data';
 import { type Connection, type HostState, type Resource } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';
 import { MAX_NODES } from '../node-mask';
-import { type NetOptions } from '../options';
+import { givenNetOptions, type NetOptions, netOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { afterDeferred, changeState } from '../state/transaction';
 import { freeSlot } from '../uuid/day-zero';

@@ -10,12 +10,12 @@ import {
   type SetRole,
 } from '../../control/contract/requests';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
-import { resourceOptions } from '../apply-options';
 import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
 import { isDetached } from '../facts/data-trust';
 import { openerTexts } from '../facts/opener-texts';
 import { type Connection, type HostState, type Resource } from '../model/objects';
 import { MAX_NODES } from '../node-mask';
+import { configuredOptions, resourceOptions } from '../options';
 import { noteWhyPrimary, setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, OK, refuse } from './answer';
@@ -48,7 +48,7 @@ export function changeResourceOptions(
   request: ChangeResourceOptions,
   answer: Answer,
 ): void {
-  const base = request.setDefaults ? undefined : resource.options;
+  const base = request.setDefaults ? undefined : configuredOptions(resource.options);
   const options = resourceOptions(request.options, base);
   const limit = peerWith84(resource) && quorumLimit(options);
   if (limit !== undefined) return answer(refuse(ErrorCode.InvalidRequest, limitText(limit)));

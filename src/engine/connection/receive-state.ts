@@ -137,7 +137,7 @@ const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
 
 /** Sent before the peer got our `new-current-uuid --clear-bitmap`, which makes a fresh disk UpToDate. */
 const crossedSkippedSync = (
-  { now, session: { lastReplState }, reportedDisk, reportedUuid }: PeerDevice,
+  { now, session: { lastReplState }, reportedDisk, known }: PeerDevice,
   { disk }: PeerState,
 ): boolean =>
   now.repl === ReplicationState.Established &&
@@ -145,7 +145,7 @@ const crossedSkippedSync = (
   disk === DiskState.Inconsistent &&
   reportedDisk === DiskState.Inconsistent &&
   lastReplState <= ReplicationState.Established &&
-  reportedUuid.uuid === UUID_JUST_CREATED;
+  known.reportedUuid.uuid === UUID_JUST_CREATED;
 
 /**
  * Answers a peer that attaches its disk and compares it with ours (2.7 step 4d). The answer is sent when it reports Negotiating, not at the

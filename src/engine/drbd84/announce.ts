@@ -162,7 +162,7 @@ export function sendFirstState(peerDevice: PeerDevice): void {
 
 function introduce(peerDevice: PeerDevice): void {
   const { device, peerNodeId } = peerDevice;
-  const { mayHaveReached } = peerDevice.data;
+  const { mayHaveReached } = peerDevice.known;
   const { heard } = volumeOf(peerDevice);
   const current = device.backing?.superblock.currentUuid;
   // The peer finished our last resync without our hearing of it, and our bitmap covers all that it has missed since.

@@ -103,7 +103,7 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
   const peer = device.peerDeviceOf(node);
   const { bitmapUuid = 0n } = peers[node] ?? {};
   if (peer === undefined || bitmapUuid === 0n || peer.bitmapSlot < 0) return false;
-  if (!follows(peer) && sameUuid(peer.reportedUuid.uuid, currentUuid)) return true;
+  if (!follows(peer) && sameUuid(peer.known.reportedUuid.uuid, currentUuid)) return true;
   if (peer.now.repl !== ReplicationState.Off) return false;
   if (outOfSyncBits(peer) === 0 && isOlder(bitmapUuid, currentUuid)) return true;
   return device.peerDevices.some(

@@ -1,11 +1,18 @@
-/** Gathers what the quorum decision needs from the objects (engine.md 3.1). */
+/** Puts the questions about quorum for a device: whether it has quorum (engine.md 3.1), and whether it would without a peer. */
+import {
+  hasCopies,
+  type QuorumNode,
+  tally,
+  tallyAfterLeaving,
+  votesNeeded,
+} from '../../control/contract/quorum';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { sameUuid } from '../model/lineage';
-import { type PeerDevice, wantsBitmap } from '../model/objects';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
-import { hasNewerUuidThan } from './data-trust';
+import { hasNewerUuidThan, isDetached } from './data-trust';
 import { mayHaveBecomeUpToDate } from './absent-disk';
 import { decideQuorum, type QuorumDecision, type QuorumPeer } from './quorum';
 import { equivalentUuids } from './unused-uuid';
@@ -111,4 +118,43 @@ export function computeQuorum(
         ? peersByMetadata(node, side, lost)
         : node.peers.map((peer) => asSeenByClient(node, configuredPeer(peer, side, 0, lost), peer)),
   });
+}
+
+const ownVote = ({ options, now }: Device): QuorumNode => ({
+  isVoter: !options.intentionalDiskless,
+  link: 'connected',
+  disk: now.disk,
+});
+
+/** An absent disk is Outdated whether it has left or is only cut off. A node that has never been a member counts as having left. */
+function voteOf(peer: PeerDevice): QuorumNode {
+  const { now, connection, resource, peerNodeId } = peer;
+  const isCutOff = !connection.leftInOrder && (connection.reconnect || hasNode(resource.members, peerNodeId));
+  const link = now.repl !== ReplicationState.Off ? 'connected' : isCutOff ? 'cut-off' : 'left';
+  return { isVoter: wantsBitmap(peer), link, disk: now.pdsk };
+}
+
+/** Whether this Primary still meets `quorum-minimum-redundancy` if the peer leaves, or stays without an UpToDate disk. */
+export function hasCopiesWithout(peer: PeerDevice, loses: 'node' | 'disk'): boolean {
+  const { device, resource } = peer;
+  const others = device.peerDevices.filter((other) => other !== peer).map(voteOf);
+  const link = loses === 'node' ? 'left' : 'connected';
+  const lost: QuorumNode = { ...voteOf(peer), link, disk: DiskState.Diskless };
+  const left = tallyAfterLeaving([ownVote(device), ...others, lost], isDetached(device.now.disk));
+  return hasCopies(resource.options.quorumMinimumRedundancy, left);
+}
+
+/** A diskless node has quorum by a peer, which may count a disk that this node does not reach. A promotion outdates that disk. */
+export function tooFewCopiesInReach(resource: Resource, reachable: NodeMask): string | undefined {
+  if (!resource.usesQuorum) return undefined;
+  for (const device of resource.devices.filter(({ now }) => isDetached(now.disk))) {
+    const disks = device.peerDevices.filter(
+      (peer) => wantsBitmap(peer) && hasNode(reachable, peer.peerNodeId),
+    );
+    const { voters, present, copies } = tally([ownVote(device), ...disks.map(voteOf)]);
+    const needed = votesNeeded(resource.options.quorumMinimumRedundancy, voters);
+    if (copies < needed && present < voters)
+      return `${copies} of ${voters} nodes up_to_date and connected, need ${needed} for quorum-minimum-redundancy`;
+  }
+  return undefined;
 }

@@ -1,6 +1,6 @@
 /** Quorum (engine.md 3) as a decision over plain values. */
+import { type QuorumSetting, type Tally, votesNeeded } from '../../control/contract/quorum';
 import { DiskState } from '../../control/contract/states';
-import { type QuorumSetting, votesNeeded } from '../../options/quorum-setting';
 
 export interface QuorumPeer {
   /** repl > Off: the peer is reachable now. */
@@ -131,18 +131,14 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   const counts = countVoters(input);
   const visible = counts.upToDate + counts.present;
   const absent = counts.outdated + counts.quorumless + counts.unknown;
-  let { unknown, quorumless } = counts;
   // Capped at a majority: with `all`, each side would otherwise discount the other as quorumless (stricter than engine.md 3.2).
   const needed = Math.min(
     votesNeeded(input.quorum, absent + visible),
     votesNeeded('majority', absent + visible),
   );
-  if (absent >= needed || mayHaveTiebreaker(input, absent, visible)) {
-    // The others may have quorum among themselves.
-    unknown += quorumless;
-    quorumless = 0;
-  }
-  const voters = unknown > 0 ? counts.outdated + quorumless + unknown + visible : visible;
+  // Absent nodes count as voters if the state of one is unknown, or if they may have quorum among themselves.
+  const mayBeQuorate = absent >= needed || mayHaveTiebreaker(input, absent, visible);
+  const voters = counts.unknown > 0 || (counts.quorumless > 0 && mayBeQuorate) ? absent + visible : visible;
   const quorumAt = votesNeeded(input.quorum, voters);
   // While we have quorum, a returning disk raises the required number of copies only once it is UpToDate (unlike engine.md 3.2).
   const countedDisks = input.quorumNow
@@ -162,27 +158,20 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     (input.quorumNow || input.hadTiebreaker);
   // A tiebreaker replaces a vote, not a copy (stricter than engine.md 3.2).
   const disksBeside = Math.min(countedDisks, visible);
-  const hasCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, disksBeside);
+  const hasEnoughCopies = counts.upToDate >= votesNeeded(input.minimumRedundancy, disksBeside);
   return {
-    have: have || (byTiebreaker && hasCopies),
+    have: have || (byTiebreaker && hasEnoughCopies),
     byUpToDateDisks: byOwnCount && counts.upToDate >= quorumAt,
     byTiebreaker,
     countedDisks: byTiebreaker ? disksBeside : countedDisks,
-    text: refusalText(input, counts.upToDate, visible, voters, quorumAt, minimumAt),
+    text: refusalText(input, { voters, present: visible, copies: counts.upToDate }, minimumAt),
   };
 }
 
-function refusalText(
-  input: QuorumInput,
-  upToDate: number,
-  visible: number,
-  voters: number,
-  quorumAt: number,
-  minimumAt: number,
-): string {
+function refusalText(input: QuorumInput, { voters, present, copies }: Tally, minimumAt: number): string {
   if (input.disk <= DiskState.Attaching) return 'no UpToDate peer with quorum';
-  if (visible < quorumAt) return `${visible} of ${voters} nodes visible, need ${quorumAt} for quorum`;
-  if (upToDate < minimumAt)
-    return `${upToDate} of ${voters} nodes up_to_date, need ${minimumAt} for quorum-minimum-redundancy`;
-  return '';
+  const quorumAt = votesNeeded(input.quorum, voters);
+  if (present < quorumAt) return `${present} of ${voters} nodes visible, need ${quorumAt} for quorum`;
+  if (copies >= minimumAt) return '';
+  return `${copies} of ${voters} nodes up_to_date, need ${minimumAt} for quorum-minimum-redundancy`;
 }

@@ -39,9 +39,11 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
   return false;
 }
 /** The peer has sent P_NEG_ACK, or was lost with unflushed writes in its cache. */
-export const hasLostWrites = ({ refusedWrite, connection, io, device }: PeerDevice): boolean =>
+export const hasLostWrites = ({ refusedWrite, connection, known, device }: PeerDevice): boolean =>
   refusedWrite !== undefined ||
-  (!isConnected(connection) && io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid));
+  (!isConnected(connection) &&
+    known.unflushedUuid !== 0n &&
+    sameUuid(known.unflushedUuid, device.exposedUuid));
 
 /** Another UpToDate disk has all completed writes. `among`: node ids (bits) of the peers that may count. */
 export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection, among = -1): boolean =>
@@ -62,10 +64,11 @@ export const wasRestarted = ({ uuids }: PeerDevice): boolean =>
 
 /** The connecting peer was restarted before it had flushed all writes that it acknowledged, and we cannot resend them. */
 export function mayLackAcknowledged(peerDevice: PeerDevice): boolean {
-  const { device, io } = peerDevice;
+  const { device, known } = peerDevice;
   if (!wasRestarted(peerDevice)) return false;
   return (
-    hasUnflushed(peerDevice) || (io.unflushedUuid !== 0n && sameUuid(io.unflushedUuid, device.exposedUuid))
+    hasUnflushed(peerDevice) ||
+    (known.unflushedUuid !== 0n && sameUuid(known.unflushedUuid, device.exposedUuid))
   );
 }
 

@@ -79,8 +79,8 @@ const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
  * The peer has every completed write, unless it refused one, or was lost with unflushed writes whose only other copy was our disk (a
  * Primary that never had a disk still retains those). While we have accessible data, we only move forward to a withdrawn UUID.
  */
-function servesForExposed({ device, io, refusedWrite }: PeerDevice, peer: bigint): boolean {
-  if (refusedWrite === 'completed' || (io.unflushedUuid !== 0n && !device.options.intentionalDiskless))
+function servesForExposed({ device, known, refusedWrite }: PeerDevice, peer: bigint): boolean {
+  if (refusedWrite === 'completed' || (known.unflushedUuid !== 0n && !device.options.intentionalDiskless))
     return false;
   return !device.hasData || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
 }

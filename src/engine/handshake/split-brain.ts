@@ -1,13 +1,13 @@
 /** Which side discards its changes after a split brain (engine.md 5.9 step 5 and the after-sb tables). Pure. */
-import { type AfterSplitBrain0, type AfterSplitBrain1, type AfterSplitBrain2 } from '../options';
+import { type NetOptions } from '../options';
 
 /** `undecided`: the connection is dropped. */
 export type Side = 'source' | 'target' | 'undecided';
 
 export interface SplitBrainView {
-  readonly afterSb0: AfterSplitBrain0;
-  readonly afterSb1: AfterSplitBrain1;
-  readonly afterSb2: AfterSplitBrain2;
+  readonly afterSb0: NetOptions['afterSb0pri'];
+  readonly afterSb1: NetOptions['afterSb1pri'];
+  readonly afterSb2: NetOptions['afterSb2pri'];
   readonly selfPrimary: boolean;
   readonly peerPrimary: boolean;
   /** The side was Primary when the split brain began: the lowest bit of its bitmap UUID for the other. */
@@ -61,7 +61,7 @@ export function zeroPrimaries(view: SplitBrainView): Side {
 
 function withPrimaries(
   view: SplitBrainView,
-  policy: AfterSplitBrain1 | AfterSplitBrain2,
+  policy: NetOptions['afterSb1pri'] | NetOptions['afterSb2pri'],
 ): SplitBrainDecision {
   const byRole: Side = view.selfPrimary ? 'source' : 'target';
   switch (policy) {

@@ -15,8 +15,7 @@ export function afterUnheardEnd(
   self: ComparedNode,
   peer: ComparedNode,
 ): Strategy | undefined {
-  const { rsStartUuid } = peerDevice;
-  const { mayHaveReached } = peerDevice.data;
+  const { rsStartUuid, mayHaveReached } = peerDevice.known;
   if (rule === 'history-self' && mayHaveReached !== 0n && sameUuid(peer.current, mayHaveReached))
     return { kind: 'source', how: 'use-bitmap' };
   const peersBitmapUuid = peer.bitmap[self.nodeId] ?? 0n;

@@ -220,14 +220,10 @@ export class PeerDeviceIo {
   resync: ResyncRun | undefined;
   /** Unanswered requests of that resync and of earlier ones. */
   readonly resyncRequests = new RequestTable<ResyncRequest>();
-  /** The UUID of writes that the peer had acknowledged, but not flushed, when it was lost; 0: there were none. */
-  unflushedUuid = 0n;
   /** The peer has reported out-of-sync blocks whose bits may not be on disk yet. */
   hasNewBits = false;
   /** Position in the write stream when replication last stopped: an earlier write may still clear bits on both sides. */
   replicatedUpTo = -1;
-  /** Our current UUID when it was decided that we are the target. */
-  handshakeUuid = 0n;
 
   /** Sector where the next verify without --start begins. */
   verifyPosition = 0;

@@ -1,4 +1,4 @@
-/** What a device knows of its own and other nodes' UUIDs beyond its meta-data. It lasts as long as the daemon. */
+/** What is known of UUIDs beyond the meta-data and the last packets: one record for a device, one for each peer. It outlasts connections. */
 import { complement, NO_NODES, type NodeMask } from '../node-mask';
 
 export class KnownUuids {
@@ -29,4 +29,18 @@ export class KnownUuids {
    * that got all our writes, it need not have them all.
    */
   mayHaveMetOthers: NodeMask = complement(NO_NODES);
+}
+
+export class KnownPeerUuids {
+  /** The current UUID that the peer last reported for its disk, and the one before. */
+  reportedUuid = { uuid: 0n, former: 0n, since: 0 };
+  /** The peer was lost while we `assumed` a UUID that it may not have stored (uuid/unstored-uuid.ts). */
+  unstoredUuid: { readonly assumed: bigint; readonly stored: bigint } | undefined;
+  /** The UUID of writes that the peer had acknowledged, but not flushed, when it was lost; 0: there were none. */
+  unflushedUuid = 0n;
+  /** The UUID that we were resyncing the peer to when the connection was lost; else 0. */
+  mayHaveReached = 0n;
+  /** Our current UUID when it was decided that we are the peer's sync target, and when that resync began. */
+  handshakeUuid = 0n;
+  rsStartUuid = 0n;
 }

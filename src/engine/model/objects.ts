@@ -19,15 +19,15 @@ import {
 import { type Disk, type EnginePorts, type Path, type TimerHandle } from '../ports';
 import { type Actions, type Notices } from './actions';
 import { type Endpoints } from './endpoints';
-import { type ConnectionIo, type DeviceIo, type PeerDeviceIo, type ResourceIo } from './io-state';
-import { KnownUuids } from './known-uuids';
+import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from './io-state';
+import { KnownPeerUuids, KnownUuids } from './known-uuids';
 import { NewUuid } from './new-uuid';
 import { type PeerFault } from './peer-fault';
-import { type PeerLink } from './peer-link';
+import { PeerLink } from './peer-link';
 import { type PeerUuids } from './peer-uuids';
 import { Session } from './session';
-import { type TransactionState } from './transaction-state';
-import { type ResourceTwopc } from './twopc-state';
+import { TransactionState } from './transaction-state';
+import { ResourceTwopc } from './twopc-state';
 import { StoredVote } from './stored-vote';
 
 export interface HostSettings {
@@ -149,18 +149,15 @@ export class Resource {
   keepsVoteFor: NodeMask = NO_NODES;
   /** The invariant that was last found violated, until `resume-io`. */
   violation: string | undefined;
+  readonly transaction = new TransactionState();
+  readonly twopc = new ResourceTwopc();
+  readonly io = new ResourceIo();
 
   constructor(
     readonly host: HostState,
     public name: string,
     readonly nodeId: number,
     public options: ResourceOptions,
-    /** Owned by state/. */
-    readonly transaction: TransactionState,
-    /** Owned by twopc/. */
-    readonly twopc: ResourceTwopc,
-    /** Owned by data/. */
-    readonly io: ResourceIo,
   ) {
     this.members = nodeBit(nodeId);
   }
@@ -235,16 +232,14 @@ export class Connection {
   /** Position in the peer's stream of writes, sectors. */
   lastDagtag = 0;
   lastReconnectTime = 0;
+  readonly link = new PeerLink();
+  readonly io = new ConnectionIo();
 
   constructor(
     readonly resource: Resource,
     readonly peerNodeId: number,
     public name: string,
     public options: NetOptions,
-    /** Sockets, receiver, pings; owned by connection/. */
-    readonly link: PeerLink,
-    /** Owned by data/. */
-    readonly io: ConnectionIo,
   ) {}
 
   /** Sectors of resync data that were sent and are not acknowledged. */
@@ -310,16 +305,15 @@ export class Device {
   openCount = 0;
   /** A write opener is or was among the current openers. */
   writable = false;
+  readonly io = new DeviceIo();
 
   constructor(
     readonly resource: Resource,
     readonly minor: number,
     readonly vnr: number,
     public options: DeviceOptions,
-    haveQuorum: boolean,
-    /** Owned by data/. */
-    readonly io: DeviceIo,
   ) {
+    const haveQuorum = !resource.usesQuorum;
     this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0, byTiebreaker: false };
     this.next = { ...this.now };
     this.vote = new StoredVote(resource.host.ports.votes, resource, vnr);
@@ -379,8 +373,6 @@ export interface PeerData {
   hasWritesInDoubt: boolean;
   /** The peer has bits for us and would clear them, as the kernel module does: the next handshake must lead to a resync. */
   wantsPeersBits: boolean;
-  /** The UUID that we were resyncing the peer to when the connection was lost; else 0. */
-  mayHaveReached: bigint;
 }
 
 export interface ResyncDecision {
@@ -413,25 +405,14 @@ export class PeerDevice {
   bitmapSlot = -1;
   /** The peer's UUIDs as last received. */
   uuids: PeerUuids | undefined;
+  readonly known = new KnownPeerUuids();
   readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0, blockSize: 0 };
   session = new Session();
   /** The last resync decision. Code that waits while a resync starts continues only if this is still the same object. */
   decision: ResyncDecision | undefined;
   /** The reconciliation with this peer after the loss of a Primary (engine.md 5.13). */
   reconciliation: 'awaiting-peer' | 'resync' | undefined;
-  /** Our current UUID when the running resync (we being target) began. */
-  rsStartUuid = 0n;
-  readonly data: PeerData = {
-    tookOtherData: false,
-    hasWritesInDoubt: false,
-    wantsPeersBits: false,
-    mayHaveReached: 0n,
-  };
-  /** The current UUID that the peer last reported for its disk, and the one before. */
-  reportedUuid = { uuid: 0n, former: 0n, since: 0 };
-  /** The peer was lost while we `assumed` a UUID that it may not have stored (uuid/unstored-uuid.ts). */
-  unstoredUuid: { readonly assumed: bigint; readonly stored: bigint } | undefined;
-
+  readonly data: PeerData = { tookOtherData: false, hasWritesInDoubt: false, wantsPeersBits: false };
   /** Only send/announce.ts sets this, and always as a whole. */
   announced: Announced = NOTHING_ANNOUNCED;
 
@@ -441,13 +422,12 @@ export class PeerDevice {
   resyncAfterNegotiation = false;
   /** The disk state that the peer last reported; `pdsk` may be lower. */
   reportedDisk: DiskState = DiskState.DUnknown;
+  readonly io = new PeerDeviceIo();
 
   constructor(
     readonly device: Device,
     readonly connection: Connection,
     public options: PeerDeviceOptions,
-    /** Resync, verify and ack bookkeeping; owned by data/. */
-    readonly io: PeerDeviceIo,
   ) {}
 
   get resource(): Resource {

@@ -15,13 +15,6 @@ import {
 } from '../../control/contract/snapshot';
 import { WriteOrdering } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import {
-  givenDeviceOptions,
-  givenDiskOptions,
-  givenNetOptions,
-  givenPeerDeviceOptions,
-  givenResourceOptions,
-} from '../apply-options';
 import { resyncProgress } from '../data/resync/resync-progress';
 import { combinedDependency, isSync } from '../facts/derived';
 import { differingBlocks } from '../facts/verify-choice';
@@ -36,6 +29,14 @@ import {
   type Resource,
   type ResourceState,
 } from '../model/objects';
+import {
+  configuredOptions,
+  givenDeviceOptions,
+  givenDiskOptions,
+  givenNetOptions,
+  givenPeerDeviceOptions,
+  givenResourceOptions,
+} from '../options';
 
 // Each info takes the state to describe: the committed one, or the one a past change led to.
 
@@ -204,7 +205,7 @@ export const resourceSnapshot = (resource: Resource): ResourceSnapshot => ({
   name: resource.name,
   nodeId: resource.nodeId,
   drbd8Compat: false,
-  options: givenResourceOptions(resource.options),
+  options: givenResourceOptions(configuredOptions(resource.options)),
   info: resourceInfo(resource),
   statistics: resourceStatistics(resource),
   devices: resource.devices.map(deviceSnapshot),

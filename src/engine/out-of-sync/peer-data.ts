@@ -12,13 +12,13 @@ const { Off, Established } = ReplicationState;
 /** Part of every commit. */
 export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice, old, new: now } = peer;
-  const { data } = peerDevice;
+  const { data, known } = peerDevice;
   const connects = old.repl === Off && now.repl > Off;
   if (connects) {
     data.hasWritesInDoubt = data.wantsPeersBits = false;
-    data.mayHaveReached = 0n;
+    known.mayHaveReached = 0n;
   }
-  if (isSyncSource(old.repl) && now.repl === Off) data.mayHaveReached = peerDevice.announced.currentUuid;
+  if (isSyncSource(old.repl) && now.repl === Off) known.mayHaveReached = peerDevice.announced.currentUuid;
   if (now.repl !== Established) peerDevice.session.isResyncRefused = false;
   // The flag survives a disconnect, since the peer keeps those data.
   if (connects || now.repl > Established) data.tookOtherData = false;

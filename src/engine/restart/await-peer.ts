@@ -6,6 +6,7 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type Connection, type Resource, wantsBitmap } from '../model/objects';
 import { logLine } from '../model/object-log';
+import { configuredOptions } from '../options';
 import { changeState } from '../state/transaction';
 import { regainTiebreaker } from './recall-state';
 import { isOrWasPrimary } from './resource-record';
@@ -95,7 +96,7 @@ function waitFor(connection: Connection): void {
 }
 
 function suspendInsteadOfFailing(resource: Resource): void {
-  const configured = resource.options.configured ?? resource.options;
+  const configured = configuredOptions(resource.options);
   resource.options = {
     ...configured,
     onNoQuorum: 'suspend-io',

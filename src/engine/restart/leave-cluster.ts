@@ -1,14 +1,14 @@
 /** How a resource leaves its peers for a reload: so that no peer can take over, and no Primary's I/O fails. */
+import { hasCopies, hasVotes, type QuorumNode, tallyAfterLeaving } from '../../control/contract/quorum';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { disconnect } from '../admin/disconnect';
 import { flushDisks } from '../admin/suspend-io';
-import { resourceOptions } from '../apply-options';
 import { DiskBatch } from '../disk/disk-batch';
 import { isDetached } from '../facts/data-trust';
-import { votesNeeded } from '../../options/quorum-setting';
 import { type Host } from '../host';
 import { type Connection, type Device, type Resource, wantsBitmap } from '../model/objects';
+import { resourceOptions } from '../options';
 import { noteWhyPrimary } from '../roles/set-role';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { awaitLeftPeers } from './await-peer';
@@ -50,13 +50,15 @@ function isCopyForDisklessPrimary({ options, devices, connections }: ResourceSna
     );
     if (own.intentionalDiskless) return false;
     if (!peers.some(({ role, disk }) => role === Role.Primary && disk <= DiskState.Failed)) return false;
-    const voters = peers.filter(({ intentionalDiskless }) => intentionalDiskless !== true);
-    const present = voters.filter(({ replication }) => replication !== ReplicationState.Off);
-    const count = voters.some(({ disk }) => disk === DiskState.DUnknown) ? voters.length + 1 : present.length;
-    const copies = present.filter(({ disk }) => disk === DiskState.UpToDate).length;
-    return (
-      present.length < votesNeeded(quorum, count) || copies < votesNeeded(quorumMinimumRedundancy, count)
-    );
+    const voters = peers
+      .filter(({ intentionalDiskless }) => intentionalDiskless !== true)
+      .map(({ replication, disk }): QuorumNode => ({
+        isVoter: true,
+        link: replication === ReplicationState.Off ? 'left' : 'connected',
+        disk,
+      }));
+    const left = tallyAfterLeaving([...voters, { isVoter: true, link: 'left', disk: own.disk }], true);
+    return !hasVotes(quorum, left) || !hasCopies(quorumMinimumRedundancy, left);
   });
 }
 

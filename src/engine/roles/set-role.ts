@@ -3,6 +3,7 @@ import { isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { isSyncTarget } from '../facts/derived';
+import { tooFewCopiesInReach } from '../facts/quorum-view';
 import { changeWord } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
@@ -14,7 +15,6 @@ import { afterDemotion } from '../state/force-secondary';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
-import { tooFewCopiesInReach } from '../twopc/needed-copies';
 import { afterPromotion, tellPeers } from './after-role-change';
 import { fenceAll } from './fencing';
 import { createUuidIfNeeded } from './uuid-before-leaving';
@@ -90,9 +90,9 @@ class RoleChange {
         volume: NO_VOLUME,
         target: undefined,
         edit: (phase, outcome) => this.edit(phase, outcome),
-        whyNoQuorum: (outcome) =>
+        whyNoQuorum: ({ reachable }) =>
           this.role === Role.Primary && !this.options.force
-            ? tooFewCopiesInReach(this.resource, outcome)
+            ? tooFewCopiesInReach(this.resource, reachable)
             : undefined,
         word: () =>
           changeWord({

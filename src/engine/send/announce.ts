@@ -6,7 +6,6 @@ import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
 import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
-import { peerDeviceOptions } from '../apply-options';
 import { isInDoubt } from '../facts/data-trust';
 import {
   authoritativeNodes,
@@ -29,6 +28,7 @@ import { hasUnstoredUuid, syncMetadata, outOfSyncBits, slotBits } from '../model
 import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
+import { peerDeviceOptions } from '../options';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
 
 const DEFAULTS = peerDeviceOptions({});
@@ -148,7 +148,8 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
  * The former UUID that a connected third node still reports after it missed our current one; otherwise 0. Other peers would treat that node
  * as in sync, and give it a full sync later. An UpToDate node is left out: it is about to confirm.
  */
-function uuidKeptBy({ now, reportedUuid: { uuid } }: PeerDevice, superblock: Superblock09): bigint {
+function uuidKeptBy({ now, known }: PeerDevice, superblock: Superblock09): bigint {
+  const { uuid } = known.reportedUuid;
   const hasDisk = now.repl >= ReplicationState.Established && now.pdsk >= DiskState.Inconsistent;
   const isBehind = now.pdsk < DiskState.UpToDate && relationTo(lineageOf(superblock), uuid) === 'former';
   return hasDisk && isBehind ? uuid : 0n;

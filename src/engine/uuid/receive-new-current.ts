@@ -146,7 +146,7 @@ function noteForEndOfSync(primary: PeerDevice, from: bigint, weakNodes: NodeMask
  * A resync has given us the UUID of `source`. If a diskless Primary has replaced it meanwhile, and writes to both of
  * us, the source may not have heard of that yet. With the former UUID we would count as left behind.
  */
-export function followPrimaryAfterSync({ device, peerNodeId: source, rsStartUuid }: PeerDevice): void {
+export function followPrimaryAfterSync({ device, peerNodeId: source, known }: PeerDevice): void {
   if (device.now.disk !== DiskState.UpToDate) return;
   for (const primary of device.peerDevices) {
     const begun = primary.session.createdDuringSync;
@@ -158,7 +158,7 @@ export function followPrimaryAfterSync({ device, peerNodeId: source, rsStartUuid
       waitForSuperblock(primary);
     }
   }
-  if (device.peerDevices.some((peer) => worksOnUnknownUuid(peer, rsStartUuid))) outdate(device);
+  if (device.peerDevices.some((peer) => worksOnUnknownUuid(peer, known.rsStartUuid))) outdate(device);
 }
 
 /** The Primary has a UUID that excludes our disk, and that our source had not yet received or stored. `left`: our UUID before the resync. */

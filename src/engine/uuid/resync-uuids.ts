@@ -32,20 +32,20 @@ export function adoptInitialUuid(peerDevice: PeerDevice): void {
   if (readBitmapUuid(fromSource) !== 'behind') return;
   setCurrentUuid(device, fromSource);
   // Our data have not changed, so a second source's handshake must not look out of date.
-  for (const { io } of device.peerDevices)
-    if (io.handshakeUuid === UUID_JUST_CREATED) io.handshakeUuid = fromSource;
+  for (const { known } of device.peerDevices)
+    if (known.handshakeUuid === UUID_JUST_CREATED) known.handshakeUuid = fromSource;
   logOwnUuids(peerDevice, 'setting UUIDs to');
 }
 
 /** Records the current UUID on which the direction of a resync is decided. */
-export function noteHandshakeUuid({ io, device }: PeerDevice): void {
-  io.handshakeUuid = currentUuidOf(device);
+export function noteHandshakeUuid({ known, device }: PeerDevice): void {
+  known.handshakeUuid = currentUuidOf(device);
 }
 
 /** Entering SyncTarget or PausedSyncT (part of the commit). */
 export function noteResyncStart(peerDevice: PeerDevice): void {
   const { device } = peerDevice;
-  peerDevice.rsStartUuid = superblockOf(device).currentUuid;
+  peerDevice.known.rsStartUuid = superblockOf(device).currentUuid;
 
   rotateIntoBitmapSlots(device, NO_NODES);
 }
@@ -60,7 +60,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   if (uuids === undefined) return NO_NODES;
   const goesBack = isOlderThanOurs(peerDevice, uuids);
   // If our UUID does not change, no node gets a bitmap UUID: only out-of-sync bits record the differences.
-  const keepsItsUuid = sameUuid(peerDevice.rsStartUuid, uuids.currentUuid);
+  const keepsItsUuid = sameUuid(peerDevice.known.rsStartUuid, uuids.currentUuid);
   pushHistoryOf(device, uuids);
   let behind = NO_NODES;
   for (let node = 0; node < MAX_NODES; node++) {
@@ -70,7 +70,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     const atSource = node === peerDevice.peerNodeId ? 'in-sync' : readBitmapUuid(uuids.bitmapUuids[node]);
     // The node has the source's UUID or a later one, apart from out-of-sync blocks.
     const differs = atSource === 'differs' && bitmapUuid !== 0n;
-    const isAhead = goesBack && sameUuid(bitmapUuid, peerDevice.rsStartUuid);
+    const isAhead = goesBack && sameUuid(bitmapUuid, peerDevice.known.rsStartUuid);
     if (isAhead) {
       // The UUID stays out of the history, where it would be treated as older than our new one.
       setBitmapUuid(device, node, 0n);
@@ -79,7 +79,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
       noteCalledInSync(device, node);
     } else if (bitmapUuid === 0n && !goesBack && !keepsItsUuid) {
       // A slot that already has an older bitmap UUID keeps it, as in the recorded kernel module.
-      setBitmapUuid(device, node, peerDevice.rsStartUuid);
+      setBitmapUuid(device, node, peerDevice.known.rsStartUuid);
       behind |= nodeBit(node);
     }
   }
@@ -94,7 +94,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   setCurrentUuid(device, uuids.currentUuid);
   // For a resync from another source this is the starting UUID: nodes that miss that resync stay at it.
   for (const other of device.peerDevices)
-    if (other !== peerDevice) other.rsStartUuid = superblock.currentUuid;
+    if (other !== peerDevice) other.known.rsStartUuid = superblock.currentUuid;
   logOwnUuids(peerDevice, 'updated UUIDs');
   markDirty(device);
   // Until the source sends its UUIDs again, they are assumed to equal ours.
@@ -109,7 +109,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
  * An invalidated disk may be resynced to older data if no other peer is connected. A node with our previous UUID then has newer data than
  * we do, and storing that UUID as its bitmap UUID would reverse the next resync.
  */
-function isOlderThanOurs({ device, rsStartUuid }: PeerDevice, uuids: PeerUuids): boolean {
+function isOlderThanOurs({ device, known: { rsStartUuid } }: PeerDevice, uuids: PeerUuids): boolean {
   if (rsStartUuid === 0n || relationTo(uuids, rsStartUuid) !== 'unknown') return false;
   return remembers(lineageOf(superblockOf(device)), uuids.currentUuid);
 }

@@ -12,36 +12,36 @@ import { type PeerDeviceChange } from '../model/state-change';
 export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerUuids): void {
   // A sync target reports its source's UUID, and a diskless peer the exposed one: neither describes its disk.
   if ((flags & UUID_FLAG.SYNC_TARGET) !== 0n || peer.now.pdsk < DiskState.Negotiating) return;
-  const { reportedUuid, unstoredUuid, resource } = peer;
+  const { reportedUuid, unstoredUuid } = peer.known;
   if (unstoredUuid !== undefined && !sameUuid(unstoredUuid.stored, currentUuid))
-    peer.unstoredUuid = undefined;
+    peer.known.unstoredUuid = undefined;
   if (sameUuid(reportedUuid.uuid, currentUuid)) return;
-  const since = resource.host.ports.scheduler.now();
-  peer.reportedUuid = { uuid: currentUuid, former: reportedUuid.uuid, since };
+  const since = peer.resource.host.ports.scheduler.now();
+  peer.known.reportedUuid = { uuid: currentUuid, former: reportedUuid.uuid, since };
 }
 
 /** Part of every commit. */
 export function noteUnstoredUuid({ peerDevice: peer, old, new: now }: PeerDeviceChange): void {
   const hadDisk = old.repl >= ReplicationState.Established && old.pdsk >= DiskState.Inconsistent;
   if (!hadDisk || (now.pdsk !== DiskState.Failed && now.repl !== ReplicationState.Off)) return;
-  const { uuid, former } = peer.reportedUuid;
+  const { uuid, former } = peer.known.reportedUuid;
   const assumed = assumedUuid(peer);
-  if (sameUuid(uuid, assumed) && hasJustReported(peer)) peer.unstoredUuid = { assumed, stored: former };
+  if (sameUuid(uuid, assumed) && hasJustReported(peer)) peer.known.unstoredUuid = { assumed, stored: former };
 }
 
 const assumedUuid = ({ device, peerNodeId }: PeerDevice): bigint =>
   device.backing?.superblock.peers[peerNodeId]?.bitmapUuid || device.exposedUuid;
 
 /** The peer may have died right after its last report: detecting that takes this long. */
-function hasJustReported({ reportedUuid, connection: { options }, resource }: PeerDevice): boolean {
-  const elapsed = resource.host.ports.scheduler.now() - reportedUuid.since;
+function hasJustReported({ known, connection: { options }, resource }: PeerDevice): boolean {
+  const elapsed = resource.host.ports.scheduler.now() - known.reportedUuid.since;
   return elapsed <= options.pingInt * 1000 + options.pingTimeout * 200;
 }
 
 /** The peer has returned with `uuid`, and its disk is as it was when we lost it: our out-of-sync bits cover all that it lacks. */
 export function isAsItWasLost(peer: PeerDevice, uuid: bigint, flags: bigint): boolean {
-  if (peer.unstoredUuid === undefined || uuid === 0n) return false;
-  const { assumed, stored } = peer.unstoredUuid;
+  if (peer.known.unstoredUuid === undefined || uuid === 0n) return false;
+  const { assumed, stored } = peer.known.unstoredUuid;
   if ((flags & UUID_FLAG.INCONSISTENT) === 0n) return false;
   return sameUuid(uuid, stored) && sameUuid(assumedUuid(peer), assumed);
 }

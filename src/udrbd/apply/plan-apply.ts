@@ -1,4 +1,5 @@
 /** From the surveys of all nodes: whether the change is safe, and the order of steps that keeps the service up. */
+import { surelyKeepsQuorum } from '../../control/contract/quorum';
 import { type Cluster, diskfulNodes, listed } from '../cluster';
 import { SetupError } from '../setup-error';
 import { roughSize } from '../sparse-files';
@@ -122,14 +123,13 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
   const good = staying.filter((node) => node.isUpToDate === true || isReconnected(node)).length - away;
   const disks = diskfulNodes(cluster).length + leavers.filter(({ hasData }) => hasData).length;
   const votes = cluster.nodes.length + leavers.length;
-  const hasQuorum =
-    disks > 2 ? 2 * good > disks : good > 0 && 2 * (staying.length - Number(isSwitching)) > votes;
+  const remaining = { nodes: staying.length - Number(isSwitching), copies: good };
   const absent = members.flatMap(({ name, isInstalled, isUp, hasDisk, isUpToDate }) =>
     !isInstalled || (isUp && (!hasDisk || isUpToDate))
       ? []
       : ` ${cluster.name} is ${isUp ? 'not UpToDate' : 'down'} on ${name}.`,
   );
-  if (!hasQuorum)
+  if (!surelyKeepsQuorum({ nodes: votes, disks }, remaining))
     refuse(
       `${primary.name} would lose quorum: during this change only ${good} of ${disks} disks are UpToDate, and ${staying.length} of ${votes} nodes are up. Bring the others back first, or change one node at a time.${absent.join('')}`,
     );

@@ -6,7 +6,6 @@ import { createHash } from 'node:crypto';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 
 import { createConnection, createDevice, createResource } from '../../../src/engine/admin/object-tree';
-import { deviceOptions, diskOptions, netOptions, resourceOptions } from '../../../src/engine/apply-options';
 import { type Opener } from '../../../src/engine/application-io';
 import { HeldStream } from '../../../src/engine/model/held-stream';
 import { openBackingFor } from '../../../src/engine/data/disk/attach-disk';
@@ -19,7 +18,13 @@ import {
   type PeerDevice,
   type Resource,
 } from '../../../src/engine/model/objects';
-import { type NetOptions } from '../../../src/engine/options';
+import {
+  deviceOptions,
+  diskOptions,
+  type NetOptions,
+  netOptions,
+  resourceOptions,
+} from '../../../src/engine/options';
 import {
   type ByteStream,
   type Endpoint,

@@ -1,6 +1,13 @@
 // Differences from the kernel module that are tested here:
 // - One of two disks is lost, with a tiebreaker and `quorum-minimum-redundancy 2`. udrbd: no quorum: a tiebreaker
 //   replaces a vote, not a copy. Kernel module: the tiebreaker keeps quorum, and writes complete with one copy.
+import {
+  hasCopies,
+  hasVotes,
+  type QuorumNode,
+  surelyKeepsQuorum,
+  tallyAfterLeaving,
+} from '../../../src/control/contract/quorum';
 import { DiskState } from '../../../src/control/contract/states';
 import { decideQuorum, type QuorumInput, type QuorumPeer } from '../../../src/engine/facts/quorum';
 
@@ -117,5 +124,46 @@ describe('quorum', () => {
     ['no UpToDate peer with quorum', input([absent], { disk: DiskState.Diskless })],
   ])('is refused with: %s', (text, given) => {
     expect(decideQuorum(given).text).toBe(text);
+  });
+});
+
+describe('what if a node leaves', () => {
+  const node = (link: QuorumNode['link'], disk: DiskState): QuorumNode => ({ isVoter: true, link, disk });
+  const good = node('connected', DiskState.UpToDate);
+  const leaving = node('left', DiskState.UpToDate);
+
+  test.each<[string, QuorumNode, boolean, boolean]>([
+    ['has left too', node('left', DiskState.Outdated), false, true],
+    ['is cut off', node('cut-off', DiskState.Outdated), false, false],
+    ['has left a diskless Primary as Outdated', node('left', DiskState.Outdated), true, true],
+    ['is unknown to a diskless Primary', node('left', DiskState.DUnknown), true, false],
+  ])('the second of three disks leaves, and the third %s', (_name, third, isDiskless, isEnough) => {
+    const left = tallyAfterLeaving([good, leaving, third], isDiskless);
+    expect([hasVotes('majority', left), hasCopies('majority', left)]).toEqual([isEnough, isEnough]);
+  });
+
+  test('where a plan is sure of quorum, the engine keeps it', () => {
+    const upTo = (most: number): number[] => Array.from({ length: most + 1 }, (_, count) => count);
+    const times = (count: number, one: QuorumPeer): QuorumPeer[] => new Array<QuorumPeer>(count).fill(one);
+    let sure = 0;
+    for (const [good, behind, away, clients, awayClients] of [3, 2, 2, 2, 2].reduce<number[][]>(
+      (lists, most) => lists.flatMap((list) => upTo(most).map((count) => [...list, count])),
+      [[]],
+    ) as [number, number, number, number, number][]) {
+      const disks = 1 + good + behind + away;
+      const all = { disks, nodes: disks + clients + awayClients };
+      if (!surelyKeepsQuorum(all, { nodes: 1 + good + behind + clients, copies: 1 + good })) continue;
+      const peers = [
+        ...times(good, upToDate),
+        ...times(behind, detached),
+        ...times(away, absent),
+        ...times(clients, client),
+        ...times(awayClients, absentClient),
+      ];
+      const { have } = decideQuorum(input(peers, { minimumRedundancy: disks > 2 ? 'majority' : 'off' }));
+      expect({ peers, have }).toEqual({ peers, have: true });
+      sure++;
+    }
+    expect(sure).toBeGreaterThan(100);
   });
 });

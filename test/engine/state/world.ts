@@ -6,17 +6,13 @@ import {
   netOptions,
   peerDeviceOptions,
   resourceOptions,
-} from '../../../src/engine/apply-options';
+} from '../../../src/engine/options';
 import { type Packet } from '../../../src/wire/packets';
 import { type Host } from '../../../src/engine/host';
 import { Connection, Device, PeerDevice, Resource } from '../../../src/engine/model/objects';
-import { PeerLink } from '../../../src/engine/model/peer-link';
-import { ConnectionIo, DeviceIo, PeerDeviceIo, ResourceIo } from '../../../src/engine/model/io-state';
 import { type BackingDevice } from '../../../src/engine/disk/backing-device';
 import { type EnginePorts, type Scheduler, type Task } from '../../../src/engine/ports';
 import { logPrefix } from '../../../src/engine/model/object-log';
-import { TransactionState } from '../../../src/engine/model/transaction-state';
-import { ResourceTwopc } from '../../../src/engine/model/twopc-state';
 import { type PeerUuids } from '../../../src/engine/model/peer-uuids';
 import { freshSuperblock09 } from '../../../src/metadata/superblock-09';
 import { PeerFlag } from '../../../src/metadata/superblock-flags';
@@ -104,30 +100,15 @@ export interface Shape {
 /** Resource `r0` on node 0. */
 export function buildResource(world: World, shape: Shape = {}): Resource {
   const options = resourceOptions(shape.resource ?? {});
-  const resource = new Resource(
-    world.host,
-    'r0',
-    0,
-    options,
-    new TransactionState(),
-    new ResourceTwopc(),
-    new ResourceIo(),
-  );
+  const resource = new Resource(world.host, 'r0', 0, options);
   world.host.resources.set('r0', resource);
   for (let vnr = 0; vnr < (shape.volumes ?? 1); vnr++) {
-    const device = new Device(resource, vnr, vnr, deviceOptions({}), !resource.usesQuorum, new DeviceIo());
+    const device = new Device(resource, vnr, vnr, deviceOptions({}));
     resource.devices.push(device);
     world.host.minors.set(vnr, device);
   }
   (shape.peers ?? ['bob']).forEach((name, index) => {
-    const connection = new Connection(
-      resource,
-      index + 1,
-      name,
-      netOptions(shape.net ?? {}),
-      new PeerLink(),
-      new ConnectionIo(),
-    );
+    const connection = new Connection(resource, index + 1, name, netOptions(shape.net ?? {}));
     connection.agreedProtocol = 124;
     Object.defineProperty(connection.link, 'up', { value: true });
     connection.link.sendData = connection.link.sendControl = (packet) => {
@@ -136,7 +117,7 @@ export function buildResource(world: World, shape: Shape = {}): Resource {
     };
     resource.connections.push(connection);
     for (const device of resource.devices) {
-      const peerDevice = new PeerDevice(device, connection, peerDeviceOptions({}), new PeerDeviceIo());
+      const peerDevice = new PeerDevice(device, connection, peerDeviceOptions({}));
       device.peerDevices.unshift(peerDevice);
       connection.peerDevices.push(peerDevice);
     }

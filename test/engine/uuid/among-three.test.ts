@@ -208,7 +208,7 @@ describe('the target of a resync', () => {
   test('leaves nobody behind within its generation', () => {
     const { superblock, b, c } = host(Inconsistent, SECOND);
     sees(b, SyncTarget, UpToDate, SECOND).bitmapUuids[c.peerNodeId] = UUID_NOT_IN_SYNC;
-    b.rsStartUuid = SECOND;
+    b.known.rsStartUuid = SECOND;
     expect(finishResyncAsTarget(b)).toBe(NO_NODES);
     expect(superblock.peers[c.peerNodeId]?.bitmapUuid).toBe(0n);
   });
@@ -221,7 +221,7 @@ describe('the target of a resync', () => {
     superblock.historyUuids[0] = FIRST;
     setBitmapUuid(device, c.peerNodeId, inSlot);
     sees(b, SyncTarget, UpToDate, FIRST).bitmapUuids[c.peerNodeId] = DAY_ZERO;
-    b.rsStartUuid = SECOND;
+    b.known.rsStartUuid = SECOND;
     finishResyncAsTarget(b);
     expect([relation(FIRST), relation(SECOND)]).toEqual(['same', 'unknown']);
   });

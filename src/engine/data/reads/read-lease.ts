@@ -6,9 +6,9 @@
  *
  * The lease has to cover the moment at which the read began, not its end. A ping that was sent later always does, however slow the link.
  */
+import { votesNeeded } from '../../../control/contract/quorum';
 import { ConnectionState, ReplicationState, Role } from '../../../control/contract/states';
 import { isDisconnectReason } from '../../facts/derived';
-import { votesNeeded } from '../../../options/quorum-setting';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../../model/objects';
 import { whenStateChanges } from '../../model/waiters';
 import { hasNode, nodesIn } from '../../node-mask';

@@ -103,11 +103,11 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
  * A resync from a third node has changed our current UUID since the handshake, so this resync might give us older data. The history does
  * not always show that the peer's UUID is older (engine.md 4.8).
  */
-function wasOvertaken({ device, uuids, io }: PeerDevice): boolean {
+function wasOvertaken({ device, uuids, known }: PeerDevice): boolean {
   const superblock = device.backing?.superblock;
   if (superblock === undefined || uuids === undefined) return false;
   const { currentUuid } = superblock;
-  return !sameUuid(currentUuid, io.handshakeUuid) && relationTo(uuids, currentUuid) === 'unknown';
+  return !sameUuid(currentUuid, known.handshakeUuid) && relationTo(uuids, currentUuid) === 'unknown';
 }
 
 const hasOldWork = (peerDevice: PeerDevice): boolean =>

@@ -51,7 +51,7 @@ const owesReport = (peer: PeerDevice): boolean =>
   peer.now.pdsk === DiskState.UpToDate &&
   peer.reportedDisk === DiskState.UpToDate &&
   peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS) &&
-  !sameUuid(peer.reportedUuid.uuid, peer.device.exposedUuid);
+  !sameUuid(peer.known.reportedUuid.uuid, peer.device.exposedUuid);
 
 function holdsUpWithheld({ device, connection, resource }: PeerDevice): boolean {
   const bit = bitOf(connection.peerNodeId);

@@ -111,11 +111,11 @@ export function setUnflushedBits({ io, peerNodeId }: Connection): void {
 /** On connection loss, records the exposed UUID if the peer may lack writes that will not be resent. */
 export function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void {
   for (const peerDevice of peerDevices)
-    if (hasUnflushed(peerDevice, areRetained)) peerDevice.io.unflushedUuid = peerDevice.device.exposedUuid;
+    if (hasUnflushed(peerDevice, areRetained)) peerDevice.known.unflushedUuid = peerDevice.device.exposedUuid;
 }
 
 /** `unflushedUuid` is cleared only when the next connection ends, not by a failed attempt to connect. */
 export function forgetUnflushed({ peerDevice, old, new: now }: PeerDeviceChange): void {
   if (old.repl !== ReplicationState.Off && now.repl === ReplicationState.Off)
-    peerDevice.io.unflushedUuid = 0n;
+    peerDevice.known.unflushedUuid = 0n;
 }

@@ -31,8 +31,8 @@ export function mayHaveLostCache(device: Device): boolean {
 
 /** A peer was lost, or its disk failed, with completed writes in its cache, and its data may have been treated as equal to ours since. */
 const mayPeersLackWrites = ({ peerDevices, exposedUuid, backing }: Device): boolean =>
-  peerDevices.some(({ io, refusedWrite, reportedUuid }) => {
-    const lacking = refusedWrite === 'completed' ? reportedUuid.uuid : io.unflushedUuid;
+  peerDevices.some(({ known, refusedWrite }) => {
+    const lacking = refusedWrite === 'completed' ? known.reportedUuid.uuid : known.unflushedUuid;
     const stored = backing?.superblockWriter.durable.currentUuid ?? exposedUuid;
     return lacking !== 0n && (sameUuid(lacking, exposedUuid) || sameUuid(lacking, stored));
   });
@@ -48,7 +48,7 @@ const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): 
 
 /** The peer has returned without the disk that cached the writes. After its attach, RECONNECT no longer shows that. */
 const returnsWithoutCache = ({ peerDevice, old, new: now }: PeerDeviceChange): boolean =>
-  peerDevice.io.unflushedUuid !== 0n &&
+  peerDevice.known.unflushedUuid !== 0n &&
   old.repl === ReplicationState.Off &&
   now.repl !== old.repl &&
   isDetached(now.pdsk);
