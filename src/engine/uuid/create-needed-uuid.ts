@@ -21,7 +21,7 @@ export function createNeededUuidAfterPing(device: Device, done: Done = nothing):
 
 /** Called for a request that waits for the new UUID. */
 export function askForNewUuid(device: Device): void {
-  if (!device.newUuid.isBeingCreated && !isPeerAttaching(device)) createNeededUuidAfterPing(device);
+  if (!device.newUuid.isBeingCreated && !isAnyDiskAttaching(device)) createNeededUuidAfterPing(device);
 }
 
 /** Without a ping, where the absence of the peers is known. */
@@ -38,8 +38,9 @@ export function createNeededUuids({ devices }: Resource, done: Done): void {
   );
 }
 
-/** Whether an attaching peer needs a new UUID is known only after it has sent its own UUIDs. */
-export const isPeerAttaching = ({ peerDevices }: Device): boolean =>
+/** Both nodes compare the UUIDs of an attaching disk with the present one. Only then is it known whether a new UUID is needed. */
+export const isAnyDiskAttaching = ({ now: { disk }, peerDevices }: Device): boolean =>
+  disk === DiskState.Negotiating ||
   peerDevices.some(({ session, now }) => session.peerAttaching || now.pdsk === DiskState.Negotiating);
 
 const mayWrite = ({ now, hasData }: Device): boolean => now.haveQuorum && hasData;
@@ -47,7 +48,7 @@ const mayWrite = ({ now, hasData }: Device): boolean => now.haveQuorum && hasDat
 function create(device: Device): void {
   whenClusterHasAnswered(device, () => {
     device.newUuid.takeReasons();
-    if (isPeerAttaching(device) || !mayWrite(device)) return end(device, false);
+    if (isAnyDiskAttaching(device) || !mayWrite(device)) return end(device, false);
     const former = currentUuidOf(device);
     newCurrentUuid(device, false, (isSettled) => {
       if (!isSettled) return end(device, false);

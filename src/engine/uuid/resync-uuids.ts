@@ -129,12 +129,12 @@ function isOnCurrent(peerDevice: PeerDevice, node: number): boolean {
 /** `uuid` is an ancestor of the source's, but none of our bitmap UUIDs: a third node that still has it would look like a split brain. */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const { device } = source;
-  const mayHaveIt = ({ peerNodeId, now, options, uuids }: PeerDevice): boolean =>
+  const mayHaveIt = ({ peerNodeId, now, options, known }: PeerDevice): boolean =>
     slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n ||
     (options.bitmap &&
       (now.repl === ReplicationState.Off ||
         now.pdsk < DiskState.Inconsistent ||
-        sameUuid(uuids?.currentUuid ?? 0n, uuid)));
+        sameUuid(known.reportedUuid.uuid, uuid)));
   const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
   if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;

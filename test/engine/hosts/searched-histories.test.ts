@@ -322,6 +322,14 @@ test.each([
     'four-disks-client',
     'load seed=918 writers=2 burst=6 later=0 think=10 eager=1 flushes=0.15 fua=0.6 zeros=0.2 reads=0.4 overlaps=0 blocks=32 sectors=12 scatter=0.3 scattered=1; slow-disk a 29,; lag a b 8.7 control,; lag a c 0.63 control,; slow-disk b 84,; lag b a 6 control,; slow-disk c 84,; lag c d 8.3 data,; lag c e 5.5 data,; lag d a 0.54,; lag d b 0.92,; lag d c 6.8 control,; lag e b 8.5 control,; fail c flushes, 3.2 ms; wait, 10 ms; mend a,; slow-disk a 13,',
   ],
+  [
+    'three-disks-io-error',
+    'slow-disk b 4.2,; wait, 0.67 ms; invalidate b, until packet 5; hang c, until b: -> Outdated',
+  ],
+  [
+    'tiebreaker',
+    'manager b; lag a c 18 data,; lag b c 51 control,; mend b; start-service; detach b, until packet 4; reset b a, 200 ms; attach b',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

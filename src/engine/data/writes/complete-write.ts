@@ -21,7 +21,7 @@ import { completeFlushes } from './flush-requests';
 import { mayNotBeRetained, becameSafe, retainData, retainForResend } from './retained-data';
 import { lookAtFlushes } from './waiting-flushes';
 import { completionGate, type Verdict } from '../../facts/completion-gate';
-import { askForNewUuid, isPeerAttaching } from '../../uuid/create-needed-uuid';
+import { askForNewUuid, isAnyDiskAttaching } from '../../uuid/create-needed-uuid';
 
 export function releaseExtents(request: WriteRequest): void {
   request.backing?.activityLog.end(request.sector, request.sectors);
@@ -116,7 +116,7 @@ function outcomeOf(request: WriteRequest): Verdict | undefined {
   if (isWithheld(device)) return undefined;
   const verdict = verdictOn(request);
   if (verdict === 'awaits-uuid') return undefined;
-  if (verdict === 'needs-uuid' && takesRequests(device) && !isPeerAttaching(device))
+  if (verdict === 'needs-uuid' && takesRequests(device) && !isAnyDiskAttaching(device))
     return void askForNewUuid(device);
   if (verdict === 'completes' && (mayNotBeRetained(request) || awaitsStableCopy(request)))
     return void startNewEpoch(device.resource);
