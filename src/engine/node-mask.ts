@@ -21,4 +21,7 @@ export function nodesIn(mask: NodeMask): number[] {
 export const nodesWhere = <T>(byNode: readonly T[], holds: (item: T) => boolean): NodeMask =>
   byNode.reduce((nodes, item, node) => (holds(item) ? nodes | nodeBit(node) : nodes), NO_NODES);
 
+export const nodesOf = (peers: readonly { readonly peerNodeId: number }[]): NodeMask =>
+  peers.reduce((nodes, { peerNodeId }) => nodes | nodeBit(peerNodeId), NO_NODES);
+
 export const bitOf = (nodeId: number): number => 1 << nodeId;

@@ -8,9 +8,9 @@ import { noteForcedDetach } from '../model/device-disk';
 import { type Device } from '../model/objects';
 import { type ChangeDone } from '../model/twopc-state';
 import { whenState } from '../model/waiters';
-import { createUuidIfNeeded } from '../roles/uuid-before-leaving';
 import { changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
+import { createUuidBeforeLeaving } from '../uuid/create-needed-uuid';
 
 export interface DetachOptions {
   readonly force: boolean;
@@ -32,7 +32,7 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
   }
   // Completed writes may be on this disk only, above all under protocol A or B: let them reach the peers first.
   const goOn = drainWrites(device, () => {
-    createUuidIfNeeded(resource, () => detachGracefully(device, options.tag, ended));
+    createUuidBeforeLeaving(resource, () => detachGracefully(device, options.tag, ended));
   });
   const ended: ChangeDone = (code, infoTexts) => {
     goOn();

@@ -1,10 +1,9 @@
 /** Decides whether a disk may be UpToDate (engine.md 2.3, the last three paragraphs). sanitize-disk.ts lists what makes it UpToDate. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
-import { MAX_NODES } from '../node-mask';
 import { missesOnePrimary } from './far-primaries';
 
 /** The disk is detached, or will be as soon as its last request has finished. */
@@ -77,15 +76,12 @@ function fencingAccepts(peer: PeerDeviceChange | undefined, side: Side, slotFlag
 export function mayBeUpToDate(node: DeviceChange, side: Side): boolean {
   const { device } = node;
   if (!mayReturnToUpToDate(node, side) || hasReconcileHold(device)) return false;
-  const slots = device.backing?.superblock.peers ?? [];
-  for (let id = 0; id < MAX_NODES; id++) {
-    const flags = slots[id]?.flags ?? 0;
-    if (id === device.resource.nodeId || (flags & PeerFlag.FENCING) === 0) continue;
-    if ((flags & (PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS)) === 0) continue;
+  return (device.backing?.superblock.peers ?? []).every((slot, id) => {
+    if (id === device.resource.nodeId || (slot.flags & PeerFlag.FENCING) === 0 || !isAnnounced(slot))
+      return true;
     const peer = node.peers.find((candidate) => candidate.peerDevice.peerNodeId === id);
-    if (!fencingAccepts(peer, side, flags)) return false;
-  }
-  return true;
+    return fencingAccepts(peer, side, slot.flags);
+  });
 }
 
 /** `uuid` was created from the exposed UUID and no peer has received it, so both stand for the same data. */

@@ -9,7 +9,7 @@ import {
   type PeerDeviceState,
 } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
-import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { complement, nodesOf, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { awaitsPrecedence } from './far-primaries';
 
 /** I/O of the resource is suspended for any reason. */
@@ -98,19 +98,13 @@ const isPrimaryNeighbour = (peer: PeerDeviceChange, side: Side): boolean =>
   peer[side].repl >= ReplicationState.Established && peer.link[side].peerRole === Role.Primary;
 
 /** We are stable if we are Primary or no established neighbour is: no other node is changing our data. */
-export function isStable(change: StateChange, node: DeviceChange, side: Side): boolean {
-  if (change[side].role === Role.Primary) return true;
-  return !node.peers.some((peer) => isPrimaryNeighbour(peer, side));
-}
+export const isStable = (change: StateChange, node: DeviceChange, side: Side): boolean =>
+  authoritativeNodes(change, node, side) === NO_NODES;
 
 /** The established Primary neighbours, if we are not stable because of them. */
 export function authoritativeNodes(change: StateChange, node: DeviceChange, side: Side): NodeMask {
   if (change[side].role === Role.Primary) return NO_NODES;
-  let mask = NO_NODES;
-  for (const peer of node.peers) {
-    if (isPrimaryNeighbour(peer, side)) mask |= nodeBit(peer.peerDevice.peerNodeId);
-  }
-  return mask;
+  return nodesOf(node.peers.filter((peer) => isPrimaryNeighbour(peer, side)).map((peer) => peer.peerDevice));
 }
 
 /** Nodes that cannot be said to hold current data of this device: all but ourselves and usable peers. */
@@ -181,6 +175,9 @@ export const isConnected = (connection: Connection): boolean =>
   connection.now.cstate === ConnectionState.Connected && connection.link.up;
 
 export const isOpenReadOnly = ({ openCount, writable }: Device): boolean => openCount > 0 && !writable;
+
+export const isDemotedInUse = (change: StateChange, { openCount, writable }: Device): boolean =>
+  change.old.role === Role.Primary && change.new.role === Role.Secondary && openCount > 0 && writable;
 
 /** Tests a flag of the UUID packet that the peer sent last. */
 export const peerSays = ({ uuids }: PeerDevice, flag: bigint): boolean =>

@@ -25,7 +25,7 @@ export const roomOnDetachedDisks = ({ peerDevices }: Device): number =>
 export function misses(device: Device, { superblock }: BackingDevice, reached: NodeMask): boolean {
   return superblock.peers.some(({ flags }, nodeId) => {
     if (nodeId === superblock.nodeId || hasNode(reached, nodeId)) return false;
-    const peer = device.peerDevices.find((candidate) => candidate.peerNodeId === nodeId);
+    const peer = device.peerDeviceOf(nodeId);
     if (peer !== undefined && !wantsBitmap(peer)) return false;
     // A diskless node may attach again, so it counts as unknown unless it has reported its disk's size.
     if (peer !== undefined && tellsItsSize(peer) && peer.sizes.maxSize > 0) return false;

@@ -2,10 +2,12 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { outOfSyncBits, slotBits } from '../model/meta-data';
+import { outOfSyncBits } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type OpenPeerDeviceChange } from '../model/state-change';
+import { currentUuidOf } from './data-trust';
 import { peerSays } from './derived';
+import { lacksOurWrites } from './unshared-writes';
 
 export const hasThirdNode = ({ device }: PeerDevice): boolean =>
   device.peerDevices.length > 1 ||
@@ -27,13 +29,8 @@ export function whoLacksWrites(peerDevice: PeerDevice): 'we' | 'peer' | undefine
 /**
  * Our UUIDs say that the peer is in sync, and blocks are out of sync for it: the end of a resync got lost, and writes with it.
  */
-export function hasBitsWithoutBitmapUuid({ device, peerNodeId, bitmapSlot }: PeerDevice): boolean {
-  const { superblock } = device.backing ?? {};
-  if (superblock === undefined || superblock.currentUuid === UUID_JUST_CREATED || bitmapSlot < 0)
-    return false;
-  if (superblock.peers[peerNodeId]?.bitmapUuid !== 0n) return false;
-  return slotBits(device, bitmapSlot) > 0;
-}
+export const hasBitsWithoutBitmapUuid = (peer: PeerDevice): boolean =>
+  lacksOurWrites(peer) && currentUuidOf(peer.device) !== UUID_JUST_CREATED;
 
 /** In a two-node cluster, our disk has writes that the peer lacks despite equal UUIDs. After a crash, the crash decides instead. */
 export const hasMoreThanUuidsSay = (peerDevice: PeerDevice): boolean =>

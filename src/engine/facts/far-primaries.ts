@@ -3,17 +3,12 @@
  * that cannot reach each other may both have quorum: the one with the higher node id gives it up.
  */
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
-import { directlyConnected, ownNode, type Resource } from '../model/objects';
+import { directlyConnected, type Resource } from '../model/objects';
 import { type OpenChange } from '../model/state-change';
-import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { complement, NO_NODES, type NodeMask } from '../node-mask';
 
-/** This node, and those that it is connected with after the change. */
-export function neighbours(resource: Resource): NodeMask {
-  let mask = ownNode(resource);
-  for (const { next, peerNodeId } of resource.connections)
-    if (next.cstate === ConnectionState.Connected) mask |= nodeBit(peerNodeId);
-  return mask;
-}
+/** The nodes that this one is not connected with after the change. */
+export const distantNodes = (resource: Resource): NodeMask => complement(directlyConnected(resource, 'next'));
 
 /** The Primaries of a two-phase commit that we have lost since its prepare: they may be far Primaries, or dead. */
 export const lostSincePrepare = (resource: Resource, primaries: NodeMask): NodeMask =>
@@ -22,9 +17,9 @@ export const lostSincePrepare = (resource: Resource, primaries: NodeMask): NodeM
 /** Part of sanitize: a Primary yields quorum until it connects to the other Primary. If it is demoted first, its disks become Outdated. */
 export function settleFarPrimaries(change: OpenChange): void {
   const state = change.new;
-  const far = complement(neighbours(change.resource));
+  const far = distantNodes(change.resource);
   state.farPrimaries &= far;
-  state.yieldsTo &= !change.resource.usesQuorum ? NO_NODES : far;
+  state.yieldsTo &= change.resource.usesQuorum ? far : NO_NODES;
   if (state.yieldsTo === NO_NODES || state.role === Role.Primary) return;
   state.yieldsTo = NO_NODES;
   for (const node of change.devices)

@@ -5,7 +5,7 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { isOlder, sameUuid } from '../model/lineage';
+import { isOlder, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, unusedBitmapIndex } from '../model/meta-data';
 import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
@@ -107,11 +107,10 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
   if (peer.now.repl !== ReplicationState.Off) return false;
   if (outOfSyncBits(peer) === 0 && isOlder(bitmapUuid, currentUuid)) return true;
   return device.peerDevices.some(
-    ({ now, uuids }) =>
-      now.repl === ReplicationState.Established &&
-      uuids !== undefined &&
-      sameUuid(uuids.currentUuid, currentUuid) &&
-      readBitmapUuid(uuids.bitmapUuids[node]) !== 'behind',
+    (other) =>
+      other.now.repl === ReplicationState.Established &&
+      reportsUuid(other, currentUuid) &&
+      readBitmapUuid(other.uuids?.bitmapUuids[node]) !== 'behind',
   );
 }
 
@@ -159,7 +158,7 @@ function dataByReports(peer: PeerDevice, reports: readonly PeerUuids[]): NodeDat
 /** The peer was lost, or lost its disk, and may have the exposed UUID. A sync target reports its source's UUID, and may have it by now. */
 function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
   const { now, uuids, device } = peer;
-  const hadIt = uuids !== undefined && sameUuid(uuids.currentUuid, device.exposedUuid);
+  const hadIt = reportsUuid(peer, device.exposedUuid);
   if (now.repl >= ReplicationState.Established)
     return now.pdsk < DiskState.Inconsistent && wantsBitmap(peer) && hadIt;
   if (now.pdsk < DiskState.Inconsistent || now.pdsk > DiskState.DUnknown) return false;
@@ -168,11 +167,8 @@ function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
 
 /** Our own disk, detached or being resynced, may have the exposed UUID. */
 function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolean {
-  const {
-    exposedUuid,
-    resource,
-    known: { lastDiskUuid },
-  } = device;
+  const { exposedUuid, resource } = device;
+  const { lastDiskUuid } = device.known;
   const reported = bitmapUuids[resource.nodeId] ?? 0n;
   if (readBitmapUuid(reported) !== 'behind') return true;
   // The peer missed the end of a resync: its bitmap UUID is older than what our disk holds.

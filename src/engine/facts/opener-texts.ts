@@ -1,6 +1,7 @@
 /** Who holds a device open: info texts of refused commands (engine.md 8.2). */
 import { StateCode } from '../../control/contract/codes';
 import { type DeviceOpener } from '../../control/contract/openers';
+import { type OpenedBy } from '../model/io-state';
 import { type Device, type Resource } from '../model/objects';
 
 /** Of more than ten openers those between the newest nine and the oldest are not named. */
@@ -30,7 +31,7 @@ export function openersInShort(device: Device): string {
   const [newest] = newestFirst;
   const oldest = newestFirst.at(-1);
   if (newest === undefined || oldest === undefined) return ` open_cnt:${device.openCount}`;
-  const one = ({ identity, since }: OpenerRecord): string =>
+  const one = ({ identity, since }: OpenedBy): string =>
     `${identity.command}:${identity.pid}:${localTime(since, '_')}`;
   if (newest === oldest) return ` [${one(newest)}]`;
   return ` [${one(newest)}${newestFirst.length > 2 ? ', ..., ' : ', '}${one(oldest)}]`;
@@ -51,12 +52,7 @@ export const deviceOpeners = ({ minor, vnr, resource, io }: Device): readonly De
       since,
     }));
 
-interface OpenerRecord {
-  readonly identity: { readonly command: string; readonly pid: number };
-  /** Milliseconds since 1970. */
-  readonly since: number;
-}
-const openedText = (minor: number, { identity, since }: OpenerRecord): string =>
+const openedText = (minor: number, { identity, since }: OpenedBy): string =>
   `drbd${minor} opened by ${identity.command} (pid ${identity.pid}) at ${localTime(since, ' ')}`;
 
 /** `2026-01-31 23:59:59.123` */

@@ -1,6 +1,6 @@
 /** The UUIDs that this node presents in a comparison (engine.md 5.4). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { sameUuid } from '../model/lineage';
+import { reportsUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 
 /**
@@ -19,11 +19,10 @@ export function resolvedCurrent(
   if (source?.uuids === undefined) return { uuid: own, syncTarget: false };
   return { uuid: source.uuids.currentUuid, syncTarget: true };
 }
-const worksOn = ({ resource, exposedUuid }: Device, { now, uuids }: PeerDevice): boolean =>
+const worksOn = ({ resource, exposedUuid }: Device, peer: PeerDevice): boolean =>
   resource.now.role === Role.Primary &&
-  now.repl === ReplicationState.PausedSyncT &&
-  uuids !== undefined &&
-  sameUuid(uuids.currentUuid, exposedUuid);
+  peer.now.repl === ReplicationState.PausedSyncT &&
+  reportsUuid(peer, exposedUuid);
 export const resolvedCurrentUuid = (device: Device, towards: PeerDevice): bigint =>
   resolvedCurrent(device, towards).uuid;
 

@@ -80,7 +80,7 @@ function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: Pe
   return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
 }
 
-/** The peer's disk has a later UUID than this Primary has ever exposed: its vote is for the nodes that went on. */
+/** The peer's disk has a later UUID than this Primary has ever exposed: it votes for the nodes with newer data. */
 const hasOvertakenPrimary = (peer: PeerDevice): boolean =>
   peer.resource.now.role === Role.Primary &&
   hasNewerUuidThan(peer, peer.device.exposedUuid) &&

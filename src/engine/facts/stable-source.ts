@@ -6,13 +6,10 @@ import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/st
 import { hasNode } from '../node-mask';
 import { isSyncTarget, peerSays } from './derived';
 
-function isEstablishedOrSyncs(repl: ReplicationState): boolean {
-  return (
-    repl === ReplicationState.Established ||
-    repl === ReplicationState.WFBitMapS ||
-    (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT)
-  );
-}
+const isEstablishedOrSyncs = (repl: ReplicationState): boolean =>
+  repl === ReplicationState.Established ||
+  repl === ReplicationState.WFBitMapS ||
+  (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT);
 
 /** `peer` is the unstable source; the stable one is sought among the other peers. */
 export function hasStableSource(node: DeviceChange, peer: PeerDeviceChange, side: Side): boolean {

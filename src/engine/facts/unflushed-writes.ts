@@ -38,12 +38,12 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
       return true;
   return false;
 }
+const wasLostWithUnflushed = ({ known, device }: PeerDevice): boolean =>
+  known.unflushedUuid !== 0n && sameUuid(known.unflushedUuid, device.exposedUuid);
+
 /** The peer has sent P_NEG_ACK, or was lost with unflushed writes in its cache. */
-export const hasLostWrites = ({ refusedWrite, connection, known, device }: PeerDevice): boolean =>
-  refusedWrite !== undefined ||
-  (!isConnected(connection) &&
-    known.unflushedUuid !== 0n &&
-    sameUuid(known.unflushedUuid, device.exposedUuid));
+export const hasLostWrites = (peer: PeerDevice): boolean =>
+  peer.refusedWrite !== undefined || (!isConnected(peer.connection) && wasLostWithUnflushed(peer));
 
 /** Another UpToDate disk has all completed writes. `among`: node ids (bits) of the peers that may count. */
 export const isElsewhere = ({ now, peerDevices }: Device, lost: Connection, among = -1): boolean =>
@@ -63,14 +63,8 @@ export const wasRestarted = ({ uuids }: PeerDevice): boolean =>
   uuids !== undefined && (uuids.flags & UUID_FLAG.RECONNECT) === 0n;
 
 /** The connecting peer was restarted before it had flushed all writes that it acknowledged, and we cannot resend them. */
-export function mayLackAcknowledged(peerDevice: PeerDevice): boolean {
-  const { device, known } = peerDevice;
-  if (!wasRestarted(peerDevice)) return false;
-  return (
-    hasUnflushed(peerDevice) ||
-    (known.unflushedUuid !== 0n && sameUuid(known.unflushedUuid, device.exposedUuid))
-  );
-}
+export const mayLackAcknowledged = (peer: PeerDevice): boolean =>
+  wasRestarted(peer) && (hasUnflushed(peer) || wasLostWithUnflushed(peer));
 
 /** The peer has not yet confirmed that it has stored this diskless Primary's new current UUID. */
 export const hasYetToConfirmUuid = ({ device, peerNodeId }: PeerDevice): boolean =>

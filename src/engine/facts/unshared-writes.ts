@@ -30,9 +30,6 @@ export function hasUnsharedWrites({ device, peers }: DeviceChange): boolean {
     );
   return (device.backing?.superblock.peers ?? []).some(
     ({ flags, bitmapIndex }, nodeId) =>
-      (flags & PeerFlag.HAVE_BITMAP) !== 0 &&
-      bitmapIndex >= 0 &&
-      !hasAll(nodeId) &&
-      slotBits(device, bitmapIndex) > 0,
+      (flags & PeerFlag.HAVE_BITMAP) !== 0 && !hasAll(nodeId) && slotBits(device, bitmapIndex) > 0,
   );
 }

@@ -15,35 +15,41 @@ const [PAUSE, BACK_OFF, LONGEST_PAUSE] = [10, 8, 500];
 export class HandshakeTurn {
   constructor(
     private readonly peer: PeerTurns,
-    readonly onBegin: () => void,
+    private readonly onBegin: () => void,
   ) {}
 
   /** Begins the handshake now, or queues it. */
   request(): void {
-    this.peer.add(this);
+    this.peer.waiting.add(this);
+    if (this.peer.running.size < TOGETHER) this.begin();
+    else this.peer.arm();
   }
   /** Moves the handshake to the front of the queue, because I/O waits for it. */
   hurry(): void {
-    this.peer.hurry(this);
+    if (this.isWaiting) this.peer.hurried.add(this);
   }
   get isWaiting(): boolean {
     return this.peer.waiting.has(this);
   }
   /** Begins the handshake at once, regardless of the limit. */
   begin(): void {
-    this.peer.begin(this);
+    if (!this.peer.waiting.delete(this)) return;
+    this.peer.hurried.delete(this);
+    this.peer.running.add(this);
+    this.onBegin();
   }
   /** The connection is made or given up. A turn that is still queued gets its `onBegin`, which finds that it is no longer wanted. */
   end(): void {
-    this.peer.end(this);
+    this.begin();
+    if (this.peer.running.delete(this)) this.peer.onTurnEnded();
   }
 }
 
 class PeerTurns {
   readonly waiting = new Set<HandshakeTurn>();
   /** The waiting turns that go first. */
-  private readonly hurried = new Set<HandshakeTurn>();
-  private readonly running = new Set<HandshakeTurn>();
+  readonly hurried = new Set<HandshakeTurn>();
+  readonly running = new Set<HandshakeTurn>();
   private timer: TimerHandle | undefined;
 
   constructor(
@@ -51,23 +57,7 @@ class PeerTurns {
     private readonly onIdle: () => void,
   ) {}
 
-  add(turn: HandshakeTurn): void {
-    this.waiting.add(turn);
-    if (this.running.size < TOGETHER) this.begin(turn);
-    else this.arm();
-  }
-  hurry(turn: HandshakeTurn): void {
-    if (this.waiting.has(turn)) this.hurried.add(turn);
-  }
-  begin(turn: HandshakeTurn): void {
-    if (!this.waiting.delete(turn)) return;
-    this.hurried.delete(turn);
-    this.running.add(turn);
-    turn.onBegin();
-  }
-  end(turn: HandshakeTurn): void {
-    this.begin(turn);
-    if (!this.running.delete(turn)) return;
+  onTurnEnded(): void {
     if (this.waiting.size > 0) this.scheduler.soon({ run: () => this.fill() });
     else if (this.running.size === 0) {
       this.timer?.cancel();
@@ -80,9 +70,9 @@ class PeerTurns {
   }
   private beginNext(): void {
     const [next] = this.hurried.size > 0 ? this.hurried : this.waiting;
-    if (next !== undefined) this.begin(next);
+    next?.begin();
   }
-  private arm(pause = PAUSE): void {
+  arm(pause = PAUSE): void {
     const due = this.scheduler.now() + pause;
     this.timer ??= this.scheduler.after(pause, {
       onTimer: () => {

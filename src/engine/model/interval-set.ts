@@ -47,8 +47,8 @@ const LISTS = 256;
 /** 4 MiB. */
 const WIDE_SECTORS = 8192;
 const bucketOf = (sector: number): number => Math.floor(sector / BUCKET_SECTORS);
-const overlaps = (a: Interval, sector: number, sectors: number): boolean =>
-  a.sector < sector + sectors && sector < a.sector + a.sectors;
+const meets = (a: Interval, sector: number, sectors: number, kinds: number): boolean =>
+  (a.intervalKind & kinds) !== 0 && a.sector < sector + sectors && sector < a.sector + a.sectors;
 /** The last bucket of a range to look at: a range that is longer than that touches every list. */
 const lastBucket = (sector: number, sectors: number): number =>
   Math.min(bucketOf(sector + sectors - 1), bucketOf(sector) + LISTS - 1);
@@ -92,26 +92,17 @@ export class IntervalSet {
   }
   /** Does `interval` overlap an earlier one of the kinds? */
   mustWait(interval: Interval, kinds: number): boolean {
-    const { sector, sectors, serial } = interval;
-    const last = lastBucket(sector, sectors);
-    for (let bucket = bucketOf(sector); bucket <= last; bucket++)
-      for (const other of this.list(bucket))
-        if (other.serial < serial && (other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
-          return true;
-    for (const other of this.wide)
-      if (other.serial < serial && (other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
-        return true;
-    return false;
+    return this.find(interval.sector, interval.sectors, kinds, interval.serial) !== undefined;
   }
-  /** Some interval of the kinds that overlaps the range. */
-  find(sector: number, sectors: number, kinds: number): Interval | undefined {
+  /** Some interval of the kinds that overlaps the range, with a serial number below `before`. */
+  find(sector: number, sectors: number, kinds: number, before = this.lastSerial + 1): Interval | undefined {
     if (this.size === 0) return undefined;
     const last = lastBucket(sector, sectors);
     for (let bucket = bucketOf(sector); bucket <= last; bucket++)
       for (const other of this.list(bucket))
-        if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors)) return other;
+        if (other.serial < before && meets(other, sector, sectors, kinds)) return other;
     for (const other of this.wide)
-      if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors)) return other;
+      if (other.serial < before && meets(other, sector, sectors, kinds)) return other;
     return undefined;
   }
   /** Calls `visit` once for each interval of the kinds that overlaps the range. `visit` may change the set. */
@@ -120,11 +111,8 @@ export class IntervalSet {
     const last = lastBucket(sector, sectors);
     for (let bucket = bucketOf(sector); bucket <= last; bucket++)
       for (const other of this.list(bucket))
-        if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
-          (found ??= new Set()).add(other);
-    for (const other of this.wide)
-      if ((other.intervalKind & kinds) !== 0 && overlaps(other, sector, sectors))
-        (found ??= new Set()).add(other);
+        if (meets(other, sector, sectors, kinds)) (found ??= new Set()).add(other);
+    for (const other of this.wide) if (meets(other, sector, sectors, kinds)) (found ??= new Set()).add(other);
     if (found !== undefined) for (const interval of found) visit(interval);
   }
 }

@@ -39,3 +39,7 @@ export function relationTo(lineage: Lineage, uuid: bigint): 'same' | 'former' | 
   if (sameUuid(lineage.currentUuid, uuid)) return 'same';
   return remembers(lineage, uuid) ? 'former' : 'unknown';
 }
+
+/** The peer has sent its UUIDs, and this is its current one. */
+export const reportsUuid = ({ uuids }: { readonly uuids: Lineage | undefined }, uuid: bigint): boolean =>
+  uuids !== undefined && sameUuid(uuids.currentUuid, uuid);

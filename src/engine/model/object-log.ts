@@ -19,11 +19,8 @@ export function logPrefix(object: LoggedObject): string {
   return `drbd ${resourceName(object)}: `;
 }
 
-export function resourceOf(object: LoggedObject): Resource {
-  if (object instanceof PeerDevice) return object.device.resource;
-  if (object instanceof Device || object instanceof Connection) return object.resource;
-  return object;
-}
+export const resourceOf = (object: LoggedObject): Resource =>
+  'resource' in object ? object.resource : object;
 
 /** The connection and the volume that an object stands for. */
 export function partsOf(object: HelperObject): {

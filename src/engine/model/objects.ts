@@ -8,7 +8,7 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { type ExportListener } from '../application-io';
 import { type Capabilities, capabilitiesOf } from '../capabilities';
 import { type BackingDevice } from '../disk/backing-device';
-import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { nodesOf, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import {
   type DeviceOptions,
   type DiskOptions,
@@ -443,11 +443,7 @@ export class PeerDevice {
 
 export const wantsBitmap = (peerDevice: PeerDevice): boolean => peerDevice.options.bitmap;
 export const ownNode = (resource: Resource): NodeMask => nodeBit(resource.nodeId);
-/** Self and every directly connected peer. */
-export function directlyConnected(resource: Resource): NodeMask {
-  let mask = ownNode(resource);
-  for (const connection of resource.connections) {
-    if (connection.now.cstate === ConnectionState.Connected) mask |= nodeBit(connection.peerNodeId);
-  }
-  return mask;
-}
+/** This node and its connected peers; with `next`, after the open transaction. */
+export const directlyConnected = (resource: Resource, side: 'now' | 'next' = 'now'): NodeMask =>
+  ownNode(resource) |
+  nodesOf(resource.connections.filter((one) => one[side].cstate === ConnectionState.Connected));

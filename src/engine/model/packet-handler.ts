@@ -35,35 +35,21 @@ function undecodable(connection: Connection, packet: Packet | WireFault, stream:
   return peerFault(connection, 'malformed', text);
 }
 
-export function onConnection<N extends PacketName>(
-  name: N,
-  handle: (connection: Connection, packet: PacketOf<N>) => HandlerResult,
-): [PacketName, ConnectionHandler] {
-  return [
+/** Makes entries of a `HandlerTable`, for handlers that take the decoded packet. */
+const decodingFor =
+  <On>(connectionOf: (on: On) => Connection) =>
+  <N extends PacketName>(
+    name: N,
+    handle: (on: On, packet: PacketOf<N>) => HandlerResult,
+  ): [PacketName, (on: On, reader: PacketReader) => HandlerResult] => [
     name,
-    (connection, reader) => {
+    (on, reader) => {
       const packet = reader.packet();
-      return isType(packet, name)
-        ? handle(connection, packet)
-        : undecodable(connection, packet, reader.stream);
+      return isType(packet, name) ? handle(on, packet) : undecodable(connectionOf(on), packet, reader.stream);
     },
   ];
-}
-
-export function onVolume<N extends PacketName>(
-  name: N,
-  handle: (peerDevice: PeerDevice, packet: PacketOf<N>) => HandlerResult,
-): [PacketName, VolumeHandler] {
-  return [
-    name,
-    (peerDevice, reader) => {
-      const packet = reader.packet();
-      return isType(packet, name)
-        ? handle(peerDevice, packet)
-        : undecodable(peerDevice.connection, packet, reader.stream);
-    },
-  ];
-}
+export const onConnection = decodingFor((connection: Connection) => connection);
+export const onVolume = decodingFor(({ connection }: PeerDevice) => connection);
 
 /** No further packet of the data stream is handled until the returned function is called. After the connection's end that does nothing. */
 export function pauseReading(connection: Connection): () => void {

@@ -1,14 +1,14 @@
 /** max-io-depth: a device works on at most this many application requests at a time, and the others wait in order. */
 import { type Scheduler, type Task } from '../ports';
+import { Fifo } from './request-lists';
 
 export class RequestDepth {
   private running = 0;
-  private waiting: Task[] = [];
-  private taken = 0;
+  private readonly waiting = new Fifo<Task>();
 
   /** True: the request may start now. Otherwise the caller gives it to `wait`. */
   tryEnter(most: number): boolean {
-    if (this.running >= most || this.taken < this.waiting.length) return false;
+    if (this.running >= most || this.waiting.length > 0) return false;
     this.running++;
     return true;
   }
@@ -18,17 +18,11 @@ export class RequestDepth {
   /** A request has completed. */
   leave(most: number, scheduler: Scheduler): void {
     this.running--;
-    if (this.waiting.length === 0) return;
-
     while (this.running < most) {
-      const start = this.waiting[this.taken];
-      if (start === undefined) break;
-      this.taken++;
+      const start = this.waiting.shift();
+      if (start === undefined) return;
       this.running++;
       scheduler.soon(start);
     }
-    if (this.taken * 2 < this.waiting.length) return;
-    this.waiting = this.waiting.slice(this.taken);
-    this.taken = 0;
   }
 }

@@ -72,14 +72,10 @@ const SAMPLE_MILLISECONDS = 3000;
 
 /** Eight samples in a ring, a new one every 3 s: the rates that `status` shows come from them. */
 export class ProgressSamples {
-  private samples: ProgressSample[];
+  private readonly samples: ProgressSample[];
   private last = 0;
   constructor(time: number, left: number) {
     this.samples = new Array<ProgressSample>(SAMPLES).fill({ time, left });
-  }
-  reset(time: number, left: number): void {
-    this.samples = new Array<ProgressSample>(SAMPLES).fill({ time, left });
-    this.last = 0;
   }
   /** True if a sample was made: a progress notification is due. */
   advance(time: number, left: number): boolean {
@@ -106,7 +102,7 @@ abstract class CountedRun {
   readonly startTime: number;
   pausedMilliseconds = 0;
   pausedSince: number | undefined;
-  readonly samples: ProgressSamples;
+  samples: ProgressSamples;
 
   constructor(
     readonly peerDevice: PeerDevice,
@@ -132,7 +128,7 @@ abstract class CountedRun {
   resume(bitsLeft: number): void {
     if (this.pausedSince !== undefined) this.pausedMilliseconds += this.now - this.pausedSince;
     this.pausedSince = undefined;
-    this.samples.reset(this.now, bitsLeft);
+    this.samples = new ProgressSamples(this.now, bitsLeft);
   }
 }
 

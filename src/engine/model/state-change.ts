@@ -67,67 +67,43 @@ export interface OpenPeerDeviceChange extends PeerDeviceChange {
 /** The change of the open transaction: no copies. */
 export const openChange = (resource: Resource, tag: string): OpenChange => changeTo('next', resource, tag);
 
-function changeTo(side: 'now' | 'next', resource: Resource, tag: string): OpenChange {
-  const links = resource.connections.map((connection) => ({
-    connection,
-    old: connection.now,
-    new: connection[side],
+const linkChange = (side: 'now' | 'next', connection: Connection): OpenLinkChange => ({
+  connection,
+  old: connection.now,
+  new: connection[side],
+});
+
+function deviceChange(side: 'now' | 'next', device: Device): OpenDeviceChange {
+  const peers = device.peerDevices.map((peerDevice) => ({
+    peerDevice,
+    old: peerDevice.now,
+    new: peerDevice[side],
+    link: linkChange(side, peerDevice.connection),
   }));
-  const linkOf = new Map(links.map((link) => [link.connection, link]));
-  const devices = resource.devices.map((device) => {
-    const peers: OpenPeerDeviceChange[] = [];
-    for (const peerDevice of device.peerDevices) {
-      const link = linkOf.get(peerDevice.connection);
-      if (link) peers.push({ peerDevice, old: peerDevice.now, new: peerDevice[side], link });
-    }
-    return { device, old: device.now, new: device[side], peers };
-  });
+  return { device, old: device.now, new: device[side], peers };
+}
+
+function changeTo(side: 'now' | 'next', resource: Resource, tag: string): OpenChange {
+  const links = resource.connections.map((connection) => linkChange(side, connection));
+  const devices = resource.devices.map((device) => deviceChange(side, device));
   return { resource, old: resource.now, new: resource[side], links, devices, tag };
 }
 
+const copyRecords = <Node extends { readonly old: object; readonly new: object }>(node: Node): Node => ({
+  ...node,
+  old: { ...node.old },
+  new: { ...node.new },
+});
+
 /** A copy that stays as it is when the objects move on. */
 export function copyChange(change: StateChange): StateChange {
-  const links = change.links.map((link) => ({
-    connection: link.connection,
-    old: { ...link.old },
-    new: { ...link.new },
-  }));
-  const linkOf = new Map(links.map((link) => [link.connection, link]));
-  const devices = change.devices.map((node) => ({
-    device: node.device,
-    old: { ...node.old },
-    new: { ...node.new },
-    peers: node.peers.map((peer) => ({
-      peerDevice: peer.peerDevice,
-      old: { ...peer.old },
-      new: { ...peer.new },
-      link: linkOf.get(peer.peerDevice.connection) ?? peer.link,
-    })),
-  }));
-  return {
-    resource: change.resource,
-    old: { ...change.old },
-    new: { ...change.new },
-    links,
-    devices,
-    tag: change.tag,
-  };
+  const copyPeer = (peer: PeerDeviceChange): PeerDeviceChange =>
+    copyRecords({ ...peer, link: copyRecords(peer.link) });
+  const devices = change.devices.map((node) => copyRecords({ ...node, peers: node.peers.map(copyPeer) }));
+  return copyRecords({ ...change, links: change.links.map(copyRecords), devices });
 }
 
 /** The committed state as a change from itself to itself, for the functions that look at one side of a change. */
 export const committedState = (resource: Resource): StateChange => changeTo('now', resource, '');
 
-/** The committed state of one device as a `DeviceChange`. */
-export function committedDevice(device: Device): DeviceChange {
-  const peers = device.peerDevices.map((peerDevice) => ({
-    peerDevice,
-    old: peerDevice.now,
-    new: peerDevice.now,
-    link: {
-      connection: peerDevice.connection,
-      old: peerDevice.connection.now,
-      new: peerDevice.connection.now,
-    },
-  }));
-  return { device, old: device.now, new: device.now, peers };
-}
+export const committedDevice = (device: Device): DeviceChange => deviceChange('now', device);

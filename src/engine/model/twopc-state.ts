@@ -33,10 +33,7 @@ export type Votes = Map<Connection, Vote>;
 
 export const voteIn = ({ type }: Reply): Vote =>
   type === 'P_TWOPC_YES' ? 'yes' : type === 'P_TWOPC_NO' ? 'no' : 'retry';
-export const anyVote = (votes: Votes, wanted: Vote): boolean => {
-  for (const vote of votes.values()) if (vote === wanted) return true;
-  return false;
-};
+export const anyVote = (votes: Votes, wanted: Vote): boolean => [...votes.values()].includes(wanted);
 
 /** Per resource: the two-phase commit in progress, and the voluntary changes that wait their turn. */
 export class ResourceTwopc {
@@ -179,8 +176,8 @@ export class RemoteTransaction {
   get ready(): boolean {
     if (this.own === 'pending' || this.resource.devices.some(({ vote }) => vote.isStoring)) return false;
     if (this.own === 'retry' || anyVote(this.votes, 'retry')) return true;
-    if (this.isConnect && this.affected !== undefined && this.own === 'yes') {
-      const { handshake } = this;
+    const { handshake } = this;
+    if (handshake !== undefined && this.own === 'yes') {
       if (handshake === 'retry' || handshake === 'disconnect' || anyVote(this.votes, 'no')) return true;
       if (handshake === 'pending') return false;
     }

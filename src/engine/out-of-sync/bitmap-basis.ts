@@ -12,7 +12,7 @@ import { markDirty, slotOf, superblockOf, syncMetadata } from '../model/meta-dat
 import { type Device, type PeerDevice } from '../model/objects';
 import { type PeerUuids } from '../model/peer-uuids';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
-import { hasNode, NO_NODES, nodeBit } from '../node-mask';
+import { hasNode, nodeBit, nodesWhere } from '../node-mask';
 
 export const hasBasis = ({ backing }: Device, node: number): boolean => backing?.bases[node] !== undefined;
 
@@ -102,10 +102,7 @@ export function noteCalledInSync(device: Device, node: number): void {
 
 /** The meta-data do not record which nodes with a bitmap UUID were sync targets, so all of them are assumed to be. */
 export function noteBasesLoaded(device: Device, { peers }: Superblock09): void {
-  device.known.servedAsTarget = peers.reduce(
-    (nodes, { bitmapUuid }, node) => (bitmapUuid === 0n ? nodes : nodes | nodeBit(node)),
-    NO_NODES,
-  );
+  device.known.servedAsTarget = nodesWhere(peers, ({ bitmapUuid }) => bitmapUuid !== 0n);
 }
 
 /** Our resync has ended. */

@@ -4,6 +4,7 @@ import { FEATURE } from '../../wire/features';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type ResyncRequest } from '../model/resync-run';
+import { overlap } from '../model/sector-range';
 
 export interface DagtagDependency {
   readonly nodeId: number;
@@ -37,11 +38,7 @@ const positionIn = ({ peerNodeId, lastDagtag }: Connection): DagtagDependency =>
 /** The range has to wait: a Primary that the request cannot name has written there, and no peer ack shows that the source has that. */
 export function overlapsUnnamedPrimary(source: PeerDevice, sector: number, sectors: number): boolean {
   const unnamed = thirdPrimaries(source).slice(source.resource.now.role === Role.Primary ? 0 : 1);
-  return unnamed.some(({ io }) =>
-    io.unacked
-      .all()
-      .some((write) => write.sector < sector + sectors && sector < write.sector + write.sectors),
-  );
+  return unnamed.some(({ io }) => io.unacked.all().some((write) => overlap(write, { sector, sectors })));
 }
 
 /** This node's position in the Primary's write stream, for a verify request or reply; none unless there is exactly one Primary. */

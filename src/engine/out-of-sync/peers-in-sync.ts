@@ -5,11 +5,11 @@ import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/extents';
 import { currentUuidOf } from '../facts/data-trust';
 import { isConnected, isSync, peerSays } from '../facts/derived';
 import { APP_WRITES, IntervalKind } from '../model/interval-set';
-import { lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { shortPosition } from '../model/recent-writes';
 import { type SectorRange, without } from '../model/sector-range';
-import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { hasNode, nodesOf, NO_NODES, type NodeMask } from '../node-mask';
 import { announceClearedSlots } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
 import { flushPeerAck } from '../send/transfer-log';
@@ -48,27 +48,14 @@ const keepsBitsForUs = (peerDevice: PeerDevice): boolean =>
  * The peer left in an orderly way with our current UUID, which `about` has too. Any block in which the three differ is out of sync on the
  * node that wrote it, or in that node's activity log if it has crashed.
  */
-function hasParted(
-  { device, connection, bitmapSlot, peerNodeId, data }: PeerDevice,
-  about: PeerDevice,
-): boolean {
+function hasParted(peer: PeerDevice, about: PeerDevice): boolean {
+  const { device, connection, bitmapSlot, peerNodeId, data } = peer;
   const { superblock } = device.backing ?? {};
-  if (
-    superblock === undefined ||
-    isConnected(connection) ||
-    !connection.leftInOrder ||
-    bitmapSlot < 0 ||
-    data.hasWritesInDoubt ||
-    data.tookOtherData
-  )
-    return false;
-  if (
-    device.now.disk !== DiskState.UpToDate ||
-    about.decision?.peerDisk === DiskState.Inconsistent ||
-    about.uuids === undefined
-  )
-    return false;
-  if (!sameUuid(about.uuids.currentUuid, superblock.currentUuid)) return false;
+  if (superblock === undefined || bitmapSlot < 0 || device.now.disk !== DiskState.UpToDate) return false;
+  if (isConnected(connection) || !connection.leftInOrder) return false;
+  if (data.hasWritesInDoubt || data.tookOtherData) return false;
+  if (about.decision?.peerDisk === DiskState.Inconsistent) return false;
+  if (!reportsUuid(about, superblock.currentUuid)) return false;
   // The peer was in sync with `about` when that one's resync began, so it may lack the blocks that we have sent since.
   if (hasNode(about.decision?.peerInSyncWith ?? NO_NODES, peerNodeId)) return false;
   return superblock.peers[peerNodeId]?.bitmapUuid === 0n;
@@ -164,10 +151,7 @@ function announceExtent(about: PeerDevice, sector: number, sectors: number): voi
   const parted = device.peerDevices.filter(
     (peer) => hasParted(peer, about) && !bitmap.anyInRange(peer.bitmapSlot, sector, sectors),
   );
-  const mask: NodeMask = [...others, ...parted].reduce(
-    (nodes, { peerNodeId }) => nodes | nodeBit(peerNodeId),
-    nodeBit(about.peerNodeId),
-  );
+  const mask = nodesOf([about, ...others, ...parted]);
   // A delayed peer ack would set the bits again that this report clears.
   flushPeerAck(device.resource);
   for (const part of isBusy ? withoutWrites(device, { sector, sectors }) : [{ sector, sectors }])
@@ -199,9 +183,7 @@ function withoutWrites({ resource, io }: Device, range: SectorRange): SectorRang
 
 function postpone(about: PeerDevice, extent: number): void {
   const { announcementsDue } = about.device.io;
-  const due = announcementsDue.get(extent);
-  if (due === undefined) announcementsDue.set(extent, new Set([about]));
-  else due.add(about);
+  announcementsDue.set(extent, (announcementsDue.get(extent) ?? new Set<PeerDevice>()).add(about));
 }
 
 /** Sends the announcements that were postponed while writes held this extent. */

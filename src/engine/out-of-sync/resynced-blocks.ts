@@ -4,7 +4,7 @@
  */
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type Device } from '../model/objects';
-import { type SectorRange } from '../model/sector-range';
+import { overlap, type SectorRange } from '../model/sector-range';
 import { type WriteRequest } from '../model/write-request';
 
 /**
@@ -17,9 +17,7 @@ export function noteResynced(device: Device, slot: number, range: SectorRange): 
   const { from, end } = backing.bitmap.coveredBits(range.sector, range.sectors);
   for (let request = resource.io.logHead; request; request = request.next) {
     if (request.device !== device || request.backing !== backing || !request.completed) continue;
-    if (request.sector >= range.sector + range.sectors || range.sector >= request.sector + request.sectors)
-      continue;
-    (request.resynced ??= []).push({ slot, from, end });
+    if (overlap(request, range)) (request.resynced ??= []).push({ slot, from, end });
   }
 }
 

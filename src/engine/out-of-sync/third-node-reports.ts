@@ -32,13 +32,8 @@ export function stillTrue(
 
 /** UUIDs say nothing of single blocks: ours and the reporter's must both be true of the whole disk. */
 export function uuidsAreTrue(reporter: PeerDevice, node: number): boolean {
-  if (
-    hasOwnWrites(reporter) ||
-    takesUsForDifferent(reporter) ||
-    isHalfSynced(reporter) ||
-    isAttaching(reporter)
-  )
-    return false;
+  if (hasOwnWrites(reporter) || takesUsForDifferent(reporter)) return false;
+  if (isHalfSynced(reporter) || isAttaching(reporter)) return false;
   const third = reporter.device.peerDeviceOf(node);
   return third === undefined || third.now.repl < ReplicationState.Established || !haveParted(third, reporter);
 }

@@ -9,7 +9,7 @@ import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { whoLacksWrites } from '../facts/equal-uuids';
 import { missesOnePrimary } from '../facts/far-primaries';
 import { hasStableSource } from '../facts/stable-source';
-import { sameUuid } from '../model/lineage';
+import { reportsUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../model/state-change';
@@ -73,11 +73,10 @@ function dueByBits(peer: PeerDevice): DueResync[] {
   return [{ peer, kind: `bits-as-${side}`, patience: waits ? Infinity : PATIENCE + turn }];
 }
 
-const hasOurUuid = ({ device, connection, now, uuids }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Established &&
-  connection.capabilities.resyncsEqualUuids &&
-  uuids !== undefined &&
-  sameUuid(uuids.currentUuid, currentUuidOf(device));
+const hasOurUuid = (peer: PeerDevice): boolean =>
+  peer.now.repl === ReplicationState.Established &&
+  peer.connection.capabilities.resyncsEqualUuids &&
+  reportsUuid(peer, currentUuidOf(peer.device));
 
 /** The better disk is the source. Of two equal ones it is the Primary's, else the one that cannot lack writes, else that with the bits. */
 function sideInResync(peer: PeerDevice): 'source' | 'target' | undefined {
@@ -127,12 +126,8 @@ const isThirdNodeFirst = (peer: PeerDevice): boolean =>
 function dueByDisks(device: Device): DueResync[] {
   const { disk } = device.now;
   if (disk !== Inconsistent && disk !== Outdated && disk !== Consistent) return [];
-  if (
-    device.lastResync === 'failed' ||
-    !device.peerDevices.every(bringsNothing) ||
-    missesOnePrimary(device.resource)
-  )
-    return [];
+  if (device.lastResync === 'failed' || missesOnePrimary(device.resource)) return [];
+  if (!device.peerDevices.every(bringsNothing)) return [];
   const node = committedDevice(device);
   const sources = node.peers.filter((peer) => isStableSource(node, peer)).map(({ peerDevice }) => peerDevice);
   const due = (kind: DueResync['kind'], peer: PeerDevice | undefined, patience: number): DueResync[] =>

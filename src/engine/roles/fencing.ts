@@ -62,57 +62,33 @@ export function fencePeer(connection: Connection, tag: string, done: (fenced: bo
   });
 }
 
-const lowerPeers = (connection: Connection, limit: DiskState): void => {
-  for (const peerDevice of connection.peerDevices) {
-    if (peerDevice.next.pdsk > limit) peerDevice.next.pdsk = limit;
-  }
-};
+/** What the exit codes mean, and the best state that the peer's disks can have then. */
+const EXITS = new Map<number, { readonly text: string; readonly peerDisk?: DiskState }>([
+  [3, { text: 'peer is inconsistent or worse', peerDisk: DiskState.Inconsistent }],
+  [4, { text: 'peer was fenced', peerDisk: DiskState.Outdated }],
+  [5, { text: 'peer is unreachable, assumed to be dead', peerDisk: DiskState.Outdated }],
+  [6, { text: 'peer is active' }],
+  [7, { text: 'peer was stonithed', peerDisk: DiskState.Outdated }],
+]);
+const MAY_BE_ALIVE = { text: 'peer unreachable, doing nothing since disk != UpToDate', peerDisk: undefined };
 
 /** `wasBack`: the peer has been connected since the helper began, and may be UpToDate again. */
 function applyExitCode(connection: Connection, exitCode: number, tag: string, wasBack: boolean): void {
   const { resource } = connection;
-  const upToDate = highestOwnDisk(connection) === DiskState.UpToDate;
-  const text = exitText(exitCode, upToDate);
-  if (text === undefined) {
-    logLine(connection, 'error', `fence-peer helper broken, returned ${exitCode}`);
-    return;
-  }
-  logLine(connection, 'info', `fence-peer helper returned ${exitCode} (${text})`);
-  if (wasBack) {
-    logLine(connection, 'info', 'Ignoring fence-peer exit code');
-    return;
-  }
+  const isUpToDate = highestOwnDisk(connection) === DiskState.UpToDate;
+  const exit = exitCode === 5 && !isUpToDate ? MAY_BE_ALIVE : EXITS.get(exitCode);
+  if (exit === undefined)
+    return logLine(connection, 'error', `fence-peer helper broken, returned ${exitCode}`);
+  logLine(connection, 'info', `fence-peer helper returned ${exitCode} (${exit.text})`);
+  if (wasBack) return logLine(connection, 'info', 'Ignoring fence-peer exit code');
   if (exitCode === 6) logLine(connection, 'warning', 'Peer is primary, outdating myself.');
   if (exitCode === 7 && connection.options.fencing !== 'resource-and-stonith') {
     logLine(connection, 'error', 'fence-peer() = 7 && fencing != Stonith !!!');
   }
   changeState(resource, { tag, verbose: true }, () => {
-    if (exitCode === 3) lowerPeers(connection, DiskState.Inconsistent);
-    else if (exitCode === 4 || exitCode === 7) lowerPeers(connection, DiskState.Outdated);
-    else if (exitCode === 5 && upToDate) lowerPeers(connection, DiskState.Outdated);
-    else if (exitCode === 6) {
-      for (const { device } of connection.peerDevices) {
-        if (device.next.disk > DiskState.Outdated) device.next.disk = DiskState.Outdated;
-      }
+    for (const { next, device } of connection.peerDevices) {
+      if (exit.peerDisk !== undefined && next.pdsk > exit.peerDisk) next.pdsk = exit.peerDisk;
+      if (exitCode === 6 && device.next.disk > DiskState.Outdated) device.next.disk = DiskState.Outdated;
     }
   });
-}
-
-function exitText(exitCode: number, upToDate: boolean): string | undefined {
-  switch (exitCode) {
-    case 3:
-      return 'peer is inconsistent or worse';
-    case 4:
-      return 'peer was fenced';
-    case 5:
-      return upToDate
-        ? 'peer is unreachable, assumed to be dead'
-        : 'peer unreachable, doing nothing since disk != UpToDate';
-    case 6:
-      return 'peer is active';
-    case 7:
-      return 'peer was stonithed';
-    default:
-      return undefined;
-  }
 }

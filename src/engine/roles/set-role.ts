@@ -15,9 +15,9 @@ import { afterDemotion } from '../state/force-secondary';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
+import { createUuidBeforeLeaving } from '../uuid/create-needed-uuid';
 import { afterPromotion, tellPeers } from './after-role-change';
 import { fenceAll } from './fencing';
-import { createUuidIfNeeded } from './uuid-before-leaving';
 
 export interface RoleOptions {
   readonly force: boolean;
@@ -47,7 +47,7 @@ export function setRole(
     done(code, infoTexts);
     wakeStateWaiters(resource);
   });
-  createUuidIfNeeded(resource, () => demotion.attempt());
+  createUuidBeforeLeaving(resource, () => demotion.attempt());
 }
 
 /** A node that was promoted by command stays Primary at the last close. */
@@ -155,26 +155,20 @@ class RoleChange {
 
   private succeeded(code: number, infoTexts: readonly string[]): void {
     const { resource, remedies } = this;
+    const isForced = remedies.has('trust-own-disk');
+    const finish = (): void => afterDeferred(resource, () => this.done(code, infoTexts));
     if (this.role === Role.Primary) {
-      if (remedies.has('trust-own-disk'))
-        logLine(resource, 'warning', 'Forced to consider local data as UpToDate!');
+      if (isForced) logLine(resource, 'warning', 'Forced to consider local data as UpToDate!');
       if (remedies.has('outdate-peers'))
         logLine(resource, 'warning', 'Forced to consider peers as Outdated!');
-      if (code !== StateCode.NothingToDo) {
-        // The change's own deferred actions run first, then the command's follow-up (engine.md 8.1).
-        afterDeferred(resource, () =>
-          afterPromotion(resource, remedies.has('trust-own-disk'), () => this.finish(code, infoTexts)),
-        );
-        return;
-      }
-    } else if (code !== StateCode.NothingToDo) {
-      afterDemotion(resource);
-      afterDeferred(resource, () => tellPeers(resource, false));
     }
-    this.finish(code, infoTexts);
-  }
-  private finish(code: number, infoTexts: readonly string[]): void {
-    afterDeferred(this.resource, () => this.done(code, infoTexts));
+    if (code === StateCode.NothingToDo) return finish();
+    // The change's own deferred actions run first, then the command's follow-up (engine.md 8.1).
+    if (this.role === Role.Primary)
+      return afterDeferred(resource, () => afterPromotion(resource, isForced, finish));
+    afterDemotion(resource);
+    afterDeferred(resource, () => tellPeers(resource, false));
+    finish();
   }
 }
 

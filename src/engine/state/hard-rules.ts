@@ -1,38 +1,24 @@
-/** Transitions that no caller may impose (engine.md 2.4). */
+/** Transitions that no caller may impose (engine.md 2.4). Like the soft rules, these return the code of a refusal, or undefined. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { isDisconnectReason } from '../facts/derived';
-import { type StateChange } from '../model/state-change';
+import { type DeviceChange, type StateChange } from '../model/state-change';
 
-function linkRule(from: ConnectionState, to: ConnectionState): StateCode {
-  if (from === to) return StateCode.Success;
-  if (from === ConnectionState.StandAlone) {
-    if (to === ConnectionState.Disconnecting) return StateCode.AlreadyStandAlone;
-    return to === ConnectionState.Unconnected ? StateCode.Success : StateCode.NeedConnection;
-  }
-  if (isDisconnectReason(from)) {
-    return to === ConnectionState.Unconnected || to === ConnectionState.Disconnecting
-      ? StateCode.Success
-      : StateCode.InTransientState;
-  }
-  if (from === ConnectionState.Disconnecting && to !== ConnectionState.StandAlone) {
+const { StandAlone, Disconnecting, Unconnected } = ConnectionState;
+
+function linkRule(from: ConnectionState, to: ConnectionState): StateCode | undefined {
+  if (from === to) return undefined;
+  if (from === StandAlone && to === Disconnecting) return StateCode.AlreadyStandAlone;
+  if (from === StandAlone && to !== Unconnected) return StateCode.NeedConnection;
+  if (isDisconnectReason(from) && to !== Unconnected && to !== Disconnecting)
     return StateCode.InTransientState;
-  }
-  return StateCode.Success;
+  return from === Disconnecting && to !== StandAlone ? StateCode.InTransientState : undefined;
 }
 
-export function checkHardRules(change: StateChange): StateCode {
-  for (const link of change.links) {
-    const code = linkRule(link.old.cstate, link.new.cstate);
-    if (code < StateCode.Success) return code;
-  }
-  for (const node of change.devices) {
-    if (
-      node.old.disk === DiskState.Diskless &&
-      (node.new.disk === DiskState.Failed || node.new.disk === DiskState.Detaching)
-    ) {
-      return StateCode.IsDiskless;
-    }
-  }
-  return StateCode.Success;
+const losesMissingDisk = ({ old, new: { disk } }: DeviceChange): boolean =>
+  old.disk === DiskState.Diskless && (disk === DiskState.Failed || disk === DiskState.Detaching);
+
+export function checkHardRules({ links, devices }: StateChange): StateCode | undefined {
+  const [refusal] = links.flatMap((link) => linkRule(link.old.cstate, link.new.cstate) ?? []);
+  return refusal ?? (devices.some(losesMissingDisk) ? StateCode.IsDiskless : undefined);
 }

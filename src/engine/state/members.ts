@@ -4,16 +4,9 @@ import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
-import { type Device, ownNode, type PeerDevice, type Resource } from '../model/objects';
+import { type Device, directlyConnected, ownNode, type PeerDevice, type Resource } from '../model/objects';
 import { type DeviceChange, type StateChange } from '../model/state-change';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-
-function connectedNodes({ connections }: Resource): NodeMask {
-  let mask = NO_NODES;
-  for (const { now, peerNodeId } of connections)
-    if (now.cstate === ConnectionState.Connected) mask |= nodeBit(peerNodeId);
-  return mask;
-}
 
 export function setMembers(resource: Resource, members: NodeMask): void {
   const before = resource.members;
@@ -21,7 +14,7 @@ export function setMembers(resource: Resource, members: NodeMask): void {
   resource.members = members;
   const gone = (before | resource.reachedByOthers) & complement(members);
   resource.leftTogether = gone === NO_NODES ? resource.leftTogether & complement(members) : gone;
-  const reached = members & complement(connectedNodes(resource));
+  const reached = members & complement(directlyConnected(resource));
   for (const device of resource.devices) {
     device.known.mayHaveMetOthers |= reached;
     if (device.backing === undefined) continue;

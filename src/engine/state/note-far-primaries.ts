@@ -1,13 +1,13 @@
 /** Acts on the far Primaries that a two-phase commit reports (far-primaries.ts): a Secondary outdates its disk, a Primary may yield. */
 import { DiskState, Role } from '../../control/contract/states';
-import { lostSincePrepare, neighbours } from '../facts/far-primaries';
+import { distantNodes, lostSincePrepare } from '../facts/far-primaries';
 import { isOnlyCurrentDisk } from '../facts/node-data';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
-import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
+import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 
 /** Part of the edit that commits a two-phase commit. `areIncapable`: no Primary has data to write to. */
 export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areIncapable: boolean): void {
-  const far = areIncapable ? NO_NODES : primaries & complement(neighbours(resource));
+  const far = areIncapable ? NO_NODES : primaries & distantNodes(resource);
   resource.next.farPrimaries = far;
   if (resource.next.role === Role.Primary) {
     for (const node of nodesIn(far))

@@ -5,47 +5,43 @@ import {
   isAheadOrBehind,
   isBitmapExchange,
   isOrBecomesSyncTarget,
-  isRunningSync,
   isStartingSync,
   isSyncSource,
   isSyncTarget,
   isVerify,
 } from '../facts/derived';
+import { type ChangeOptions } from '../model/change-options';
 import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
 
-const OK = StateCode.Success;
 const { Established, Off, WFBitMapT } = ReplicationState;
 
 export function checkPeerDeviceRules(
   change: StateChange,
   node: DeviceChange,
   peer: PeerDeviceChange,
-): StateCode {
-  const code = diskRules(change, node, peer);
-  if (code < OK) return code;
-  const replCode = replicationRules(peer);
-  if (replCode < OK) return replCode;
-  if (
-    peer.old.pdsk === DiskState.Diskless &&
-    peer.new.pdsk > DiskState.Diskless &&
-    peer.new.pdsk !== DiskState.DUnknown &&
-    !wantsBitmap(peer.peerDevice)
-  ) {
-    return StateCode.AttachNoBitmap;
-  }
-  return OK;
-}
-
-/** V17-V20. */
-function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): StateCode {
+  { isIoHeld }: ChangeOptions,
+): StateCode | undefined {
+  // V17.
   const unfenced = (side: Side): boolean =>
     peer.peerDevice.connection.options.fencing !== 'dont-care' &&
     change[side].role === Role.Primary &&
     peer[side].repl < Established &&
     peer[side].pdsk > DiskState.Outdated;
-  if (unfenced('new') && !unfenced('old')) return StateCode.PrimaryNop;
+  if (unfenced('new') && !unfenced('old')) return isIoHeld === true ? undefined : StateCode.PrimaryNop;
+  return diskRules(change, node, peer) ?? replicationRules(peer) ?? bitmapRule(peer);
+}
+
+/** V29. */
+function bitmapRule({ peerDevice, old, new: { pdsk } }: PeerDeviceChange): StateCode | undefined {
+  const attaches =
+    old.pdsk === DiskState.Diskless && pdsk > DiskState.Diskless && pdsk !== DiskState.DUnknown;
+  return attaches && !wantsBitmap(peerDevice) ? StateCode.AttachNoBitmap : undefined;
+}
+
+/** V18-V20. */
+function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): StateCode | undefined {
   const noDisk = (side: Side): boolean =>
     peer[side].repl > Established && node[side].disk < DiskState.Inconsistent;
   if (noDisk('new') && !noDisk('old')) return StateCode.NoLocalDisk;
@@ -53,7 +49,7 @@ function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChan
     peer[side].repl > Established && peer[side].pdsk < DiskState.Inconsistent;
   if (noRemote('new') && !noRemote('old')) return StateCode.NoRemoteDisk;
   const outdates = node.old.disk > DiskState.Outdated && node.new.disk === DiskState.Outdated;
-  return outdates && !mayBeOutdated(change, node) ? StateCode.ConnectedOutdates : OK;
+  return outdates && !mayBeOutdated(change, node) ? StateCode.ConnectedOutdates : undefined;
 }
 
 const becomesTargetOfSome = ({ peers }: DeviceChange): boolean =>
@@ -71,18 +67,12 @@ function mayBeOutdated(change: StateChange, node: DeviceChange): boolean {
     (link) => link.old.peerRole === Role.Primary && link.new.peerRole === Role.Unknown,
   );
   if (leaves || change.new.farPrimaries !== NO_NODES) return true;
-  if (
-    primary.new.pdsk === DiskState.Diskless &&
-    primary.old.repl === Off &&
-    primary.new.repl === Established
-  ) {
-    return true;
-  }
-  return becomesTargetOfSome(node);
+  const connects = primary.old.repl === Off && primary.new.repl === Established;
+  return (connects && primary.new.pdsk === DiskState.Diskless) || becomesTargetOfSome(node);
 }
 
 /** V21-V28. */
-function replicationRules(peer: PeerDeviceChange): StateCode {
+function replicationRules(peer: PeerDeviceChange): StateCode | undefined {
   const from = peer.old.repl;
   const to = peer.new.repl;
   const { connection } = peer.peerDevice;
@@ -94,9 +84,7 @@ function replicationRules(peer: PeerDeviceChange): StateCode {
   if (isSyncSource(from) && to === ReplicationState.WFBitMapS) return StateCode.ResyncRunning;
   if (isSyncTarget(from) && to === WFBitMapT) return StateCode.ResyncRunning;
   if (isAheadOrBehind(from) && isBitmapExchange(to)) return StateCode.ResyncRunning;
-  if (isStartingSync(to) && to !== from && from > Established) return StateCode.ResyncRunning;
-  if (isVerify(to) && from < Established) return StateCode.NeedConnection;
-  if (isVerify(to) && to !== from && from > Established) return StateCode.ResyncRunning;
-  if (isStartingSync(to) && from < Established) return StateCode.NeedConnection;
-  return isRunningSync(to) && from < Off ? StateCode.NeedConnection : OK;
+  if (!isVerify(to) && !isStartingSync(to)) return undefined;
+  if (from < Established) return StateCode.NeedConnection;
+  return to !== from && from > Established ? StateCode.ResyncRunning : undefined;
 }

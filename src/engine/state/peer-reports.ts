@@ -17,12 +17,8 @@ export function noteExposedByPeer({ session }: PeerDevice, uuid: bigint): void {
 }
 
 /** Part of every commit. */
-export function reviewExposedByPeer({
-  peerDevice: { session, uuids },
-  link,
-  old,
-  new: now,
-}: PeerDeviceChange): void {
+export function reviewExposedByPeer({ peerDevice, link, old, new: now }: PeerDeviceChange): void {
+  const { session, uuids } = peerDevice;
   // A Secondary takes newer UUIDs without reporting them, so its last report is void on promotion.
   if (link.old.peerRole === Role.Secondary && link.new.peerRole === Role.Primary) session.primaryWorksOn = 0n;
   // A Primary's last UUIDs may describe an out-of-date disk that it has now lost: its exposed UUID counts instead.

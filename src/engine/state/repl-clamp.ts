@@ -10,38 +10,29 @@ const bitmapSource: Clamp = [Inconsistent, UpToDate, Inconsistent, Consistent];
 const syncTarget: Clamp = [Inconsistent, Inconsistent, Inconsistent, UpToDate];
 const verify: Clamp = [Inconsistent, UpToDate, Inconsistent, UpToDate];
 
-function clampOf(repl: ReplicationState): Clamp {
-  switch (repl) {
-    case ReplicationState.Off:
-      return [Diskless, UpToDate, Inconsistent, DUnknown];
-    case ReplicationState.Established:
-      return [Diskless, UpToDate, Diskless, UpToDate];
-    case ReplicationState.WFBitMapT:
-    case ReplicationState.StartingSyncT:
-    case ReplicationState.WFSyncUUID:
-    case ReplicationState.Behind:
-      return bitmapTarget;
-    case ReplicationState.WFBitMapS:
-    case ReplicationState.PausedSyncS:
-    case ReplicationState.StartingSyncS:
-    case ReplicationState.Ahead:
-      return bitmapSource;
-    case ReplicationState.SyncSource:
-      return [Inconsistent, UpToDate, Inconsistent, Inconsistent];
-    case ReplicationState.SyncTarget:
-    case ReplicationState.PausedSyncT:
-      return syncTarget;
-    case ReplicationState.VerifyS:
-    case ReplicationState.VerifyT:
-      return verify;
-  }
-}
+const CLAMPS: Readonly<Record<ReplicationState, Clamp>> = {
+  [ReplicationState.Off]: [Diskless, UpToDate, Inconsistent, DUnknown],
+  [ReplicationState.Established]: [Diskless, UpToDate, Diskless, UpToDate],
+  [ReplicationState.WFBitMapT]: bitmapTarget,
+  [ReplicationState.StartingSyncT]: bitmapTarget,
+  [ReplicationState.WFSyncUUID]: bitmapTarget,
+  [ReplicationState.Behind]: bitmapTarget,
+  [ReplicationState.WFBitMapS]: bitmapSource,
+  [ReplicationState.PausedSyncS]: bitmapSource,
+  [ReplicationState.StartingSyncS]: bitmapSource,
+  [ReplicationState.Ahead]: bitmapSource,
+  [ReplicationState.SyncSource]: [Inconsistent, UpToDate, Inconsistent, Inconsistent],
+  [ReplicationState.SyncTarget]: syncTarget,
+  [ReplicationState.PausedSyncT]: syncTarget,
+  [ReplicationState.VerifyS]: verify,
+  [ReplicationState.VerifyT]: verify,
+};
 
 const lesser = (a: DiskState, b: DiskState): DiskState => (a < b ? a : b);
 const greater = (a: DiskState, b: DiskState): DiskState => (a > b ? a : b);
 
 export function clampByReplication(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  const [diskMin, diskMax, pdskMin, pdskMax] = clampOf(peer.new.repl);
+  const [diskMin, diskMax, pdskMin, pdskMax] = CLAMPS[peer.new.repl];
   node.new.disk = greater(lesser(node.new.disk, diskMax), diskMin);
   peer.new.pdsk = greater(lesser(peer.new.pdsk, pdskMax), pdskMin);
   // P_SYNC_UUID makes the target Inconsistent at once, without its reporting that.

@@ -21,26 +21,26 @@ export function stopAwaitingAttachAnswer({ session }: PeerDevice): void {
   if (session.attachAnswer === 'awaited') session.attachAnswer = undefined;
 }
 
+const resultOf = ({ peerDevice }: OpenPeerDeviceChange): Result => attachResult(peerDevice);
 const isPartner = ({ new: { pdsk, repl } }: OpenPeerDeviceChange): boolean =>
   pdsk >= DiskState.Negotiating && repl !== ReplicationState.Off;
 
 export function settleAttachNegotiation(node: OpenDeviceChange, notes: TransactionNotes): void {
   if (node.new.disk !== DiskState.Negotiating) return;
   const entering = node.old.disk !== DiskState.Negotiating;
-  if (entering) {
+  if (entering)
     notes.atCommit(() => {
       for (const peer of node.peers)
         peer.peerDevice.session.attachAnswer = isPartner(peer) ? 'awaited' : undefined;
     });
-  }
-  const resultOf = (peer: OpenPeerDeviceChange): Result =>
-    entering ? undefined : attachResult(peer.peerDevice);
   const partners = node.peers.filter(isPartner);
-  if (partners.some((peer) => resultOf(peer) === undefined)) return;
-  const disk = negotiatedDisk(node, partners, resultOf);
+  // Answers that are there when the negotiation begins belong to an earlier attach.
+  if (partners.some((peer) => entering || resultOf(peer) === undefined)) return;
+  const disk = negotiatedDisk(node, partners);
   const evidence = partners.some((peer) => peer.new.pdsk === DiskState.UpToDate) ? 'attach' : 'meta-data';
   if (disk !== DiskState.UpToDate) node.new.disk = disk;
   else if (!raiseDisk(node.device, evidence)) node.new.disk = DiskState.Outdated;
+  if (entering) return;
   for (const peer of node.peers) {
     const result = resultOf(peer);
     if (result === undefined || peer.new.repl === ReplicationState.Off) continue;
@@ -50,11 +50,7 @@ export function settleAttachNegotiation(node: OpenDeviceChange, notes: Transacti
   }
 }
 
-function negotiatedDisk(
-  node: OpenDeviceChange,
-  partners: readonly OpenPeerDeviceChange[],
-  resultOf: (peer: OpenPeerDeviceChange) => Result,
-): DiskState {
+function negotiatedDisk(node: OpenDeviceChange, partners: readonly OpenPeerDeviceChange[]): DiskState {
   if (partners.some((peer) => resultOf(peer) === ReplicationState.WFBitMapT))
     // The peer with this Primary's data was lost meanwhile, and the source that remains is older.
     return holdsOlderData(node, 'new') ? DiskState.Detaching : DiskState.Inconsistent;
@@ -65,15 +61,12 @@ function negotiatedDisk(
   const good = partners.filter(
     (peer) => peer.new.pdsk === DiskState.UpToDate && resultOf(peer) !== ReplicationState.WFBitMapS,
   );
-  if (good.length === 0) return diskStateWithoutPartner(node);
+  // The meta-data decide, unless this Primary has already written elsewhere what this disk lacks (9.1).
+  if (good.length === 0)
+    return holdsOlderData(node, 'new') ? DiskState.Detaching : diskStateFromMetadata(node, 'new');
   // A split brain is ignored while a Primary writes to that peer. The peer's data are the ones in use, so our disk is Outdated.
   const hasDiverged = (peer: OpenPeerDeviceChange): boolean =>
     resultOf(peer) === ReplicationState.Established &&
     isUnknownTo(node.device, peer.peerDevice.uuids?.currentUuid ?? 0n);
   return good.some(hasDiverged) ? DiskState.Outdated : DiskState.UpToDate;
-}
-
-/** What the meta-data says, unless this Primary has already written elsewhere what this disk does not hold (9.1). */
-function diskStateWithoutPartner(node: OpenDeviceChange): DiskState {
-  return holdsOlderData(node, 'new') ? DiskState.Detaching : diskStateFromMetadata(node, 'new');
 }

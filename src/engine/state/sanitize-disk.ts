@@ -11,7 +11,7 @@ import {
 } from '../facts/data-trust';
 import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { waitsForBitmapResync } from '../facts/equal-uuids';
-import { sameUuid } from '../model/lineage';
+import { reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import {
   type DeviceChange,
@@ -26,8 +26,7 @@ import { type TransactionNotes } from './transaction-notes';
 const isPeerStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevice, UUID_FLAG.STABLE);
 const hasGotStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevice, UUID_FLAG.GOT_STABLE);
 const hasPeersCurrentUuid = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
-  peer.peerDevice.uuids !== undefined &&
-  sameUuid(peer.peerDevice.uuids.currentUuid, currentUuidOf(node.device));
+  reportsUuid(peer.peerDevice, currentUuidOf(node.device));
 /** Some peer has data that we lack, whatever another peer reports. */
 const awaitsResync = ({ peers }: OpenDeviceChange): boolean =>
   peers.some((peer) => isOrBecomesSyncTarget(peer.new.repl));
@@ -74,16 +73,10 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
   }
   const established =
     peer.old.repl < ReplicationState.Established && peer.new.repl >= ReplicationState.Established;
-  if (node.new.disk === DiskState.Consistent && (established || endsDoubt(node, peer)))
-    raiseDisk(node.device, 'meta-data');
-  if (
-    node.new.disk === DiskState.Consistent &&
-    peer.old.pdsk === DiskState.Consistent &&
-    peer.new.pdsk === DiskState.UpToDate &&
-    isPeerStable(peer)
-  ) {
+  if (node.new.disk !== DiskState.Consistent) return;
+  if ((established || endsDoubt(node, peer)) && raiseDisk(node.device, 'meta-data')) return;
+  if (peer.old.pdsk === DiskState.Consistent && peer.new.pdsk === DiskState.UpToDate && isPeerStable(peer))
     raiseDisk(node.device, 'equal-peer');
-  }
 }
 
 /** A diskless Primary with other data is demoted, or the last disk that could have been newer has connected. */
@@ -125,22 +118,13 @@ export function compareWithDisklessPrimary(
   notes: TransactionNotes,
 ): void {
   const met = meetsDisklessPrimary(node, peer);
-  if (met === undefined) return;
-  const { device } = node;
-  if (met === 'our-data') {
-    // An Inconsistent disk, partly resynced or invalidated, can have an equal UUID too.
-    if (
-      node.old.disk < DiskState.UpToDate &&
-      node.new.disk !== DiskState.Inconsistent &&
-      raiseDisk(device, 'diskless-primary')
-    ) {
-      notes.log(device, 'info', 'Upgrading local disk to D_UP_TO_DATE since current UUID matches.');
-    }
-    return;
-  }
-
-  if (node.new.disk === DiskState.UpToDate) {
-    node.new.disk = DiskState.Consistent;
+  const { device, old, new: next } = node;
+  // An Inconsistent disk, partly resynced or invalidated, can have an equal UUID too.
+  const mayBeRaised = old.disk < DiskState.UpToDate && next.disk !== DiskState.Inconsistent;
+  if (met === 'our-data' && mayBeRaised && raiseDisk(device, 'diskless-primary'))
+    notes.log(device, 'info', 'Upgrading local disk to D_UP_TO_DATE since current UUID matches.');
+  if (met === 'other-data' && next.disk === DiskState.UpToDate) {
+    next.disk = DiskState.Consistent;
     notes.log(device, 'info', 'Downgrading local disk to D_CONSISTENT since current UUID differs.');
   }
 }

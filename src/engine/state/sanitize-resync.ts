@@ -58,28 +58,18 @@ export function pauseSyncSource(node: OpenDeviceChange, peer: OpenPeerDeviceChan
   if (newlySource && node.peers.some((other) => other !== peer && isSyncTarget(other.new.repl))) {
     peer.new.resyncSuspOtherConnection = true;
   }
-  const paused = resyncSuspended(peer.new, node.new);
-  if (peer.new.repl === ReplicationState.SyncSource && paused) {
-    peer.new.repl = ReplicationState.PausedSyncS;
-  } else if (peer.new.repl === ReplicationState.PausedSyncS && !paused) {
-    peer.new.repl = ReplicationState.SyncSource;
-  }
+  if (isSyncSource(peer.new.repl))
+    peer.new.repl = resyncSuspended(peer.new, node.new)
+      ? ReplicationState.PausedSyncS
+      : ReplicationState.SyncSource;
 }
 
 /** S14: a full sync from one peer makes the other peers wait as sources. */
 export function pauseOtherPeers(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  if (peer.new.repl !== ReplicationState.StartingSyncT || peer.old.repl === ReplicationState.StartingSyncT) {
-    return;
-  }
-  for (const other of node.peers) {
-    if (
-      other !== peer &&
-      other.new.pdsk >= DiskState.Inconsistent &&
-      other.new.repl === ReplicationState.Established
-    ) {
-      other.new.repl = ReplicationState.PausedSyncT;
-    }
-  }
+  if (peer.new.repl !== ReplicationState.StartingSyncT || peer.old.repl === peer.new.repl) return;
+  for (const { new: other } of node.peers)
+    if (other.pdsk >= DiskState.Inconsistent && other.repl === ReplicationState.Established)
+      other.repl = ReplicationState.PausedSyncT;
 }
 
 /** S24: decides whether writes are replicated to an Inconsistent disk, ours or the peer's. */

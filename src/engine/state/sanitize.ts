@@ -1,11 +1,12 @@
 /** Sanitize: the implications of an edit, in the order of engine.md 2.3. Later rules see the effect of earlier ones. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { hasAccessibleData, isDisconnectReason, isSuspended } from '../facts/derived';
-import { neighbours, settleFarPrimaries } from '../facts/far-primaries';
+import { isDetached } from '../facts/data-trust';
+import { hasAccessibleData, isDemotedInUse, isDisconnectReason, isSuspended } from '../facts/derived';
+import { distantNodes, settleFarPrimaries } from '../facts/far-primaries';
 import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
 import { computeQuorum } from '../facts/quorum-view';
 import { type ChangeOptions } from '../model/change-options';
-import { sameUuid } from '../model/lineage';
+import { reportsUuid } from '../model/lineage';
 import { type Resource } from '../model/objects';
 import {
   type OpenChange,
@@ -13,7 +14,7 @@ import {
   type OpenLinkChange,
   type OpenPeerDeviceChange,
 } from '../model/state-change';
-import { complement, NO_NODES } from '../node-mask';
+import { NO_NODES } from '../node-mask';
 import { clampByReplication } from './repl-clamp';
 import { settleAttachNegotiation } from './sanitize-attach';
 import {
@@ -30,13 +31,12 @@ import { TransactionNotes } from './transaction-notes';
 
 export function sanitize(change: OpenChange, options: ChangeOptions): TransactionNotes {
   const notes = new TransactionNotes();
-  for (const link of change.links) {
-    // The role of a disconnected peer is unknown.
-    if (link.new.cstate < ConnectionState.Connected) {
-      link.new.peerRole = Role.Unknown;
-      if (link.old.cstate >= ConnectionState.Connected) replicationOff(change, link);
-    }
-  }
+  // The role of a disconnected peer is unknown, and the end of a connection turns replication off for all its volumes.
+  for (const link of change.links)
+    if (link.new.cstate < ConnectionState.Connected) link.new.peerRole = Role.Unknown;
+  for (const { link, new: state } of change.devices.flatMap(({ peers }) => peers))
+    if (link.old.cstate >= ConnectionState.Connected && link.new.cstate < ConnectionState.Connected)
+      state.repl = ReplicationState.Off;
   const maybeCrashedPrimary = change.links.some((link) => isMaybeCrashedPrimary(link, options));
   settleFarPrimaries(change);
   for (const node of change.devices) {
@@ -45,15 +45,6 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
   }
   sanitizeResource(change, options);
   return notes;
-}
-
-/** The end of a connection turns replication off for all its volumes. */
-function replicationOff(change: OpenChange, link: OpenLinkChange): void {
-  for (const node of change.devices) {
-    for (const peer of node.peers) {
-      if (peer.peerDevice.connection === link.connection) peer.new.repl = ReplicationState.Off;
-    }
-  }
 }
 
 function isMaybeCrashedPrimary(link: OpenLinkChange, options: ChangeOptions): boolean {
@@ -74,22 +65,15 @@ function sanitizeDevice(
   notes: TransactionNotes,
 ): void {
   // A diskless device cannot be detached or outdated.
-  if (node.old.disk === DiskState.Diskless && node.new.disk === DiskState.Detaching) {
-    node.new.disk = DiskState.Diskless;
-  }
-  if (
-    options.ignOutdFail === true &&
-    node.old.disk < DiskState.Outdated &&
-    node.new.disk === DiskState.Outdated
-  ) {
-    node.new.disk = node.old.disk;
-  }
+  const { old, new: next } = node;
+  if (old.disk === DiskState.Diskless && next.disk === DiskState.Detaching) next.disk = old.disk;
+  if (options.ignOutdFail === true && old.disk < DiskState.Outdated && next.disk === DiskState.Outdated)
+    next.disk = old.disk;
   settleAttachNegotiation(node, notes);
-  let goodPeer = false;
-  for (const peer of node.peers) {
-    if (isGoodPeer(node, peer)) goodPeer = true;
-    sanitizeLink(change, node, peer);
-  }
+  const goodPeer = node.peers.some(
+    (peer) => peer.new.pdsk === DiskState.UpToDate && reportsUuid(peer.peerDevice, node.device.exposedUuid),
+  );
+  for (const peer of node.peers) sanitizeLink(change, node, peer);
   selectSyncTarget(node);
   for (const peer of node.peers) {
     pauseSyncSource(node, peer);
@@ -97,12 +81,7 @@ function sanitizeDevice(
 
     clampByReplication(node, peer);
     // A diskless peer has no disk to lose.
-    if (
-      peer.old.pdsk === DiskState.Diskless &&
-      (peer.new.pdsk === DiskState.Failed || peer.new.pdsk === DiskState.Detaching)
-    ) {
-      peer.new.pdsk = DiskState.Diskless;
-    }
+    if (peer.old.pdsk === DiskState.Diskless && isDetached(peer.new.pdsk)) peer.new.pdsk = DiskState.Diskless;
     upgradeFromOutdated(node, peer);
     upgradeOwnDisk(node, peer);
     upgradeBesidePrimary(node, peer);
@@ -113,16 +92,6 @@ function sanitizeDevice(
   }
   for (const peer of node.peers) distrustOlderPeer(change, node, peer);
   settleQuorum(node, notes, options);
-}
-
-/** The peer is UpToDate and has our exposed UUID. */
-function isGoodPeer(node: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean {
-  const { uuids } = peer.peerDevice;
-  return (
-    peer.new.pdsk === DiskState.UpToDate &&
-    uuids !== undefined &&
-    sameUuid(node.device.exposedUuid, uuids.currentUuid)
-  );
 }
 
 /** What ends with a connection or a disk, S6 to S10. */
@@ -171,19 +140,15 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: 
   if (decision.byTiebreaker && decision.have && !(node.old.byTiebreaker && node.old.quorum))
     notes.log(device, 'info', 'Would lose quorum, but using tiebreaker logic to keep');
   node.new.byTiebreaker = decision.byTiebreaker;
+  node.new.haveQuorum = decision.have || !device.resource.usesQuorum;
+  if (decision.have) return;
   if (!device.resource.usesQuorum) {
-    if (node.old.quorum && !decision.have) {
-      notes.log(device, 'info', 'Would have lost quorum (not enforced, quorum disabled)');
-    }
-    node.new.haveQuorum = true;
+    if (node.old.quorum) notes.log(device, 'info', 'Would have lost quorum (not enforced, quorum disabled)');
     return;
   }
-  node.new.haveQuorum = decision.have;
-  if (!decision.have) forgetOutdated(node);
-  if (!decision.have && node.new.disk === DiskState.UpToDate && device.restoreQuorum) {
-    node.new.haveQuorum = true;
-    notes.log(device, 'info', 'Restored quorum from before reboot');
-  }
+  forgetOutdated(node);
+  node.new.haveQuorum = node.new.disk === DiskState.UpToDate && device.restoreQuorum;
+  if (node.new.haveQuorum) notes.log(device, 'info', 'Restored quorum from before reboot');
 }
 
 /**
@@ -219,7 +184,7 @@ function isSoleAuthority(node: OpenDeviceChange): boolean {
 
 /** There are members that we are not directly connected to: we cannot tell whether they have outdated themselves. */
 const hasDistantMembers = (resource: Resource): boolean =>
-  (resource.members & complement(neighbours(resource))) !== NO_NODES;
+  (resource.members & distantNodes(resource)) !== NO_NODES;
 
 /** S29 to S33: the reasons for which I/O is suspended. */
 function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
@@ -240,20 +205,8 @@ function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
   if (losesData && suspendsWithoutData) state.suspNoData = true;
   state.suspQuorum =
     resource.options.onNoQuorum === 'suspend-io' && change.devices.some((node) => !node.new.haveQuorum);
-  if (
-    !change.old.suspUuid &&
-    isSuspended(change, 'old') &&
-    !isSuspended(change, 'new') &&
-    change.devices.some((node) => node.device.newUuid.isNeeded)
-  ) {
-    state.suspUuid = true;
-  }
-  if (
-    change.old.role === Role.Primary &&
-    state.role === Role.Secondary &&
-    options.fsIgnOpeners === true &&
-    change.devices.some((node) => node.device.openCount > 0 && node.device.writable)
-  ) {
+  const resumes = !change.old.suspUuid && isSuspended(change, 'old') && !isSuspended(change, 'new');
+  if (resumes && change.devices.some((node) => node.device.newUuid.isNeeded)) state.suspUuid = true;
+  if (options.fsIgnOpeners === true && change.devices.some(({ device }) => isDemotedInUse(change, device)))
     state.failIo = true;
-  }
 }

@@ -1,75 +1,53 @@
 /** Rules that refuse a requested change (engine.md 2.5). The first rule that objects decides. */
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { hasAccessibleData, isOpenReadOnly, isSyncTarget } from '../facts/derived';
+import { hasAccessibleData, isDemotedInUse, isOpenReadOnly, isSyncTarget } from '../facts/derived';
 import { computeQuorum } from '../facts/quorum-view';
 import { type ChangeOptions } from '../model/change-options';
-import { type DeviceChange, type LinkChange, type StateChange } from '../model/state-change';
+import {
+  type DeviceChange,
+  type LinkChange,
+  type PeerDeviceChange,
+  type StateChange,
+} from '../model/state-change';
 import { NO_NODES } from '../node-mask';
 import { checkPeerDeviceRules } from './peer-device-rules';
 
-const OK = StateCode.Success;
-
-export function checkSoftRules(change: StateChange, options: ChangeOptions): StateCode {
-  const code = resourceRules(change);
-  if (code < OK) return code;
-  for (const link of change.links) {
-    const linkCode = linkRules(change, link);
-    if (linkCode < OK) return linkCode;
-  }
+export function checkSoftRules(change: StateChange, options: ChangeOptions): StateCode | undefined {
+  let refusal = resourceRules(change);
+  for (const link of change.links) refusal ??= linkRules(change, link);
   for (const node of change.devices) {
-    const deviceCode = deviceRules(change, node, options);
-    if (deviceCode < OK) return deviceCode;
-    for (const peer of node.peers) {
-      const peerCode = checkPeerDeviceRules(change, node, peer);
-      const isExcused = peerCode === StateCode.PrimaryNop && options.isIoHeld === true;
-      if (peerCode < OK && !isExcused) return peerCode;
-    }
+    refusal ??= deviceRules(change, node, options);
+    for (const peer of node.peers) refusal ??= checkPeerDeviceRules(change, node, peer, options);
   }
-  return OK;
+  return refusal;
 }
 
 /** V1-V3. */
-function resourceRules(change: StateChange): StateCode {
-  if (change.old.role === change.new.role || change.new.role !== Role.Primary) return OK;
-  for (const link of change.links) {
-    if (!link.connection.options.allowTwoPrimaries && link.new.peerRole === Role.Primary) {
-      return StateCode.TwoPrimaries;
-    }
-  }
-  for (const node of change.devices) {
-    for (const { peerDevice, old } of node.peers) {
-      if (peerDevice.inHandshake && old.repl === ReplicationState.Off) return StateCode.InTransientState;
-    }
-  }
-  if (change.old.role === Role.Secondary && change.new.failIo) return StateCode.DeviceInUse;
-  return OK;
+function resourceRules(change: StateChange): StateCode | undefined {
+  if (change.old.role === change.new.role || change.new.role !== Role.Primary) return undefined;
+  const excludesUs = (link: LinkChange): boolean =>
+    !link.connection.options.allowTwoPrimaries && link.new.peerRole === Role.Primary;
+  if (change.links.some(excludesUs)) return StateCode.TwoPrimaries;
+  const connects = ({ peerDevice, old }: PeerDeviceChange): boolean =>
+    peerDevice.inHandshake && old.repl === ReplicationState.Off;
+  if (change.devices.some(({ peers }) => peers.some(connects))) return StateCode.InTransientState;
+  return change.old.role === Role.Secondary && change.new.failIo ? StateCode.DeviceInUse : undefined;
 }
 
-/** V4-V8. */
-function linkRules(change: StateChange, link: LinkChange): StateCode {
-  const from = link.old.cstate;
-  const to = link.new.cstate;
-  if (to === ConnectionState.Disconnecting && from === ConnectionState.StandAlone) {
-    return StateCode.AlreadyStandAlone;
-  }
-  if (to === ConnectionState.Connecting && from < ConnectionState.Unconnected) {
-    return StateCode.NoNetConfig;
-  }
-  if (to === ConnectionState.Disconnecting && from === ConnectionState.Unconnected) {
+/** V6-V8. The hard rules have already refused what V4 and V5 would. */
+function linkRules(change: StateChange, link: LinkChange): StateCode | undefined {
+  if (link.old.cstate === ConnectionState.Unconnected && link.new.cstate === ConnectionState.Disconnecting)
     return StateCode.InTransientState;
-  }
   const becomesPrimary = link.old.peerRole !== Role.Primary && link.new.peerRole === Role.Primary;
-  if (becomesPrimary && !link.connection.options.allowTwoPrimaries) {
-    if (change.new.role === Role.Primary) return StateCode.TwoPrimaries;
-    const held = change.devices.some(({ device }) => isOpenReadOnly(device));
-    if (!change.new.failIo && held) return StateCode.PrimaryReader;
-  }
-  return OK;
+  if (!becomesPrimary || link.connection.options.allowTwoPrimaries) return undefined;
+  if (change.new.role === Role.Primary) return StateCode.TwoPrimaries;
+  const held = change.devices.some(({ device }) => isOpenReadOnly(device));
+  return held && !change.new.failIo ? StateCode.PrimaryReader : undefined;
 }
 
 /** V9-V16. */
-function deviceRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode {
+function deviceRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode | undefined {
   const { device } = node;
   const from = node.old.disk;
   const to = node.new.disk;
@@ -78,18 +56,10 @@ function deviceRules(change: StateChange, node: DeviceChange, options: ChangeOpt
   if ((attaches || detaches) && node.peers.some(({ peerDevice }) => peerDevice.inHandshake)) {
     return StateCode.InTransientState;
   }
-  if (
-    change.old.role === Role.Primary &&
-    change.new.role === Role.Secondary &&
-    device.openCount > 0 &&
-    device.writable &&
-    options.fsIgnOpeners !== true
-  ) {
-    return StateCode.DeviceInUse;
-  }
+  if (isDemotedInUse(change, device) && options.fsIgnOpeners !== true) return StateCode.DeviceInUse;
   if (from === DiskState.Diskless && to > DiskState.Attaching) return StateCode.IsDiskless;
   if (becomesOutdatedFromBelow(node)) return StateCode.LowerThanOutdated;
-  return options.isIoHeld === true ? OK : dataRules(change, node, options);
+  return options.isIoHeld === true ? undefined : dataRules(change, node, options);
 }
 
 /** V12. */
@@ -103,7 +73,7 @@ function becomesOutdatedFromBelow(node: DeviceChange): boolean {
 }
 
 /** V13-V16. */
-function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode {
+function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode | undefined {
   const { device } = node;
   const hadData = hasAccessibleData(node, 'old');
   const hasData = hasAccessibleData(node, 'new');
@@ -122,9 +92,10 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
     if (text !== '') options.infoTexts?.push(text);
     return StateCode.NoQuorum;
   }
-  let negotiating = node.new.disk === DiskState.Negotiating ? 1 : 0;
-  for (const peer of node.peers) if (peer.new.pdsk === DiskState.Negotiating) negotiating++;
-  return negotiating > 1 ? StateCode.InTransientState : OK;
+  const disks = [node.new.disk, ...node.peers.map((peer) => peer.new.pdsk)];
+  return disks.filter((disk) => disk === DiskState.Negotiating).length > 1
+    ? StateCode.InTransientState
+    : undefined;
 }
 
 /** The other nodes have committed. If another disk has dropped out since our vote, a refusal would leave them waiting forever. */

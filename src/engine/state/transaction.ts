@@ -57,39 +57,37 @@ function endChange(change: OpenChange, options: ChangeOptions): StateCode {
   const recalculates = options.forceRecalc === true || change.resource.members !== members;
   if (!recalculates && !isEdited(change) && !hasPendingResult(change)) return StateCode.NothingToDo;
   const notes = sanitize(change, options);
-  let code = checkHardRules(change);
-  if (code >= StateCode.Success && options.hard !== true) code = checkSoftRules(change, options);
-  if (code < StateCode.Success) {
-    if (options.verbose === true) logRefusal(change, code);
-    return code;
+  const refusal =
+    checkHardRules(change) ?? (options.hard === true ? undefined : checkSoftRules(change, options));
+  if (refusal !== undefined) {
+    if (options.verbose === true) logRefusal(change, refusal);
+    return refusal;
   }
-  if (options.prepare === true) return code;
+  if (options.prepare === true) return StateCode.Success;
   updateMembers(change, options);
   logChange(change);
   notes.apply();
   change.resource.host.actions.finishChange(change);
   const committed = copyChange(change);
-  commit(change);
+  for (const { old, new: next } of recordsOf(change)) Object.assign(old, next);
   updateAdmission(committed);
   change.resource.host.actions.afterCommit(committed);
   checkInvariants(committed);
-  return code;
+  return StateCode.Success;
 }
 
-function sameRecord(a: object, b: object): boolean {
-  const values: unknown[] = Object.values(b);
-  return Object.values(a).every((value, index) => value === values[index]);
-}
+/** The old and the new record of every object. */
+const recordsOf = (change: OpenChange): { old: object; new: object }[] => [
+  change,
+  ...change.links,
+  ...change.devices.flatMap((node) => [node, ...node.peers]),
+];
 
-function isEdited(change: OpenChange): boolean {
-  return (
-    !sameRecord(change.old, change.new) ||
-    change.links.some((link) => !sameRecord(link.old, link.new)) ||
-    change.devices.some(
-      (node) => !sameRecord(node.old, node.new) || node.peers.some((peer) => !sameRecord(peer.old, peer.new)),
-    )
-  );
-}
+const isEdited = (change: OpenChange): boolean =>
+  recordsOf(change).some(({ old, new: next }) => {
+    const values: unknown[] = Object.values(next);
+    return Object.values(old).some((value, index) => value !== values[index]);
+  });
 
 /** GOT_STABLE or a result of the attach negotiation has arrived, so sanitize has to run even without an edit. */
 function hasPendingResult(change: OpenChange): boolean {
@@ -100,15 +98,6 @@ function hasPendingResult(change: OpenChange): boolean {
         (disk === DiskState.Negotiating && attachResult(peerDevice) !== undefined),
     ),
   );
-}
-
-function commit(change: OpenChange): void {
-  Object.assign(change.resource.now, change.new);
-  for (const link of change.links) Object.assign(link.connection.now, link.new);
-  for (const node of change.devices) {
-    Object.assign(node.device.now, node.new);
-    for (const peer of node.peers) Object.assign(peer.peerDevice.now, peer.new);
-  }
 }
 
 function discardEdits(resource: Resource): void {

@@ -5,12 +5,12 @@
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { isDetached } from '../facts/data-trust';
-import { neighbours } from '../facts/far-primaries';
+import { distantNodes } from '../facts/far-primaries';
 import { changedField, type ChangeWord } from '../model/change-words';
 import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
 import { type Device, type Resource } from '../model/objects';
 import { arePrimariesIncapable, type ClusterOutcome } from '../model/twopc-state';
-import { complement, NO_NODES } from '../node-mask';
+import { NO_NODES } from '../node-mask';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { changeState } from '../state/transaction';
 import { whenAll } from '../when-all';
@@ -78,7 +78,7 @@ export const cannotBeOutdated = (resource: Resource, outcome: ClusterOutcome): b
 
 const hasFarPrimary = (resource: Resource, outcome: ClusterOutcome): boolean =>
   resource.usesQuorum &&
-  (outcome.primaryNodes & complement(neighbours(resource))) !== NO_NODES &&
+  (outcome.primaryNodes & distantNodes(resource)) !== NO_NODES &&
   !arePrimariesIncapable(outcome);
 
 /** We voted yes to this change and never got the verdict. The initiator may have committed it. */

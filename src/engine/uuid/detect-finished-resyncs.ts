@@ -4,7 +4,7 @@ import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { resolvedCurrent } from '../facts/own-uuids';
-import { isAnnounced, sameUuid } from '../model/lineage';
+import { isAnnounced, isOlder, sameUuid } from '../model/lineage';
 import {
   isPartialSlot,
   markDirty,
@@ -18,7 +18,7 @@ import {
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
-import { hasNode, MAX_NODES } from '../node-mask';
+import { hasNode } from '../node-mask';
 import { hasBasis, noteCalledInSync, noteCaughtUp } from '../out-of-sync/bitmap-basis';
 import { clearByUuids, copySlot } from '../out-of-sync/clear-bits';
 import { slotsWithSameUuid } from './slots-with-uuid';
@@ -94,12 +94,9 @@ function wasSyncedByOthers(
 function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): boolean {
   const { device } = peerDevice;
   const peerIsTarget = isAnnouncedTarget(uuids);
-  const superblock = superblockOf(device);
   let changed = false;
-  for (let node = 0; node < MAX_NODES; node++) {
-    if (node === device.resource.nodeId) continue;
-    const slot = slotOf(superblock, node);
-    if (!isAnnounced(slot)) continue;
+  for (const [node, slot] of superblockOf(device).peers.entries()) {
+    if (node === device.resource.nodeId || !isAnnounced(slot)) continue;
     const other = device.peerDeviceOf(node);
     if (other !== undefined && other !== peerDevice && other.now.repl > ReplicationState.Established)
       continue;
@@ -126,7 +123,9 @@ function clearBitmapUuid(peerDevice: PeerDevice, node: number): void {
   const { device } = peerDevice;
   const slot = slotOf(superblockOf(device), node);
   // The dagtag is kept: it records where in the write stream the bitmap started.
-  pushHistoryAfterClear(device, node);
+  const previous = slot.bitmapUuid;
+  slot.bitmapUuid = 0n;
+  pushHistory(device, previous);
   markDirty(device);
   if (node === peerDevice.peerNodeId) {
     logOwnUuids(peerDevice, 'updated UUIDs');
@@ -148,13 +147,6 @@ function clearBitmapUuid(peerDevice: PeerDevice, node: number): void {
   }
   clearByUuids(peerDevice, node);
   device.backing?.bitmap.noteBitsOnly(slot.bitmapIndex);
-}
-
-function pushHistoryAfterClear(device: Device, node: number): void {
-  const slot = slotOf(superblockOf(device), node);
-  const previous = slot.bitmapUuid;
-  slot.bitmapUuid = 0n;
-  pushHistory(device, previous);
 }
 
 const nameOf = (device: Device, node: number): string => device.peerDeviceOf(node)?.connection.name ?? '';
@@ -209,27 +201,18 @@ function followNode(device: Device, from: number, to: number): void {
 /** The peer has the same bitmap UUID for two absent nodes, so it has copied a slot. We do the same if we have a slot with that UUID. */
 function mirrorSlotCopies(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   const { device } = peerDevice;
-  const superblock = superblockOf(device);
-  const absent = (node: number): boolean => {
+  const absent = [...superblockOf(device).peers.entries()].filter(([node, { flags }]) => {
     const other = device.peerDeviceOf(node);
-    const { flags } = slotOf(superblock, node);
-    const hasBitmap = (flags & PeerFlag.HAVE_BITMAP) !== 0;
-    return (
-      hasBitmap && other !== peerDevice && (other?.now.repl ?? ReplicationState.Off) === ReplicationState.Off
-    );
-  };
+    const isAway = other === undefined || (other !== peerDevice && other.now.repl === ReplicationState.Off);
+    return isAway && (flags & PeerFlag.HAVE_BITMAP) !== 0;
+  });
   let changed = false;
-  for (let from = 0; from < MAX_NODES; from++) {
+  for (const [from, source] of absent) {
     const uuid = uuids.bitmapUuids[from] ?? 0n;
-    if (!absent(from) || readBitmapUuid(uuid) !== 'behind') continue;
-    const source = slotOf(superblock, from);
-    if (source.bitmapUuid === 0n || !sameUuid(source.bitmapUuid, uuid)) continue;
-    for (let to = 0; to < MAX_NODES; to++) {
-      if (to === from || !absent(to)) continue;
-      const target = slotOf(superblock, to);
-      const reported = uuids.bitmapUuids[to] ?? 0n;
-      if (!sameUuid(reported, uuid) || sameUuid(target.bitmapUuid, uuid) || target.bitmapUuid === 0n)
-        continue;
+    if (readBitmapUuid(uuid) !== 'behind' || source.bitmapUuid === 0n || !sameUuid(source.bitmapUuid, uuid))
+      continue;
+    for (const [to, target] of absent) {
+      if (!sameUuid(uuids.bitmapUuids[to] ?? 0n, uuid) || !isOlder(target.bitmapUuid, uuid)) continue;
       if (source.bitmapDagtag <= target.bitmapDagtag) continue;
       followNode(device, from, to);
       changed = true;

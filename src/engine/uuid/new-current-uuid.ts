@@ -28,8 +28,6 @@ import { rotateIntoBitmapSlots } from './rotate';
 import { rememberCurrent, setCurrentUuid } from './stored-uuids';
 import { exposeNewUuid, noteUnannounced, noteUnusedOnDisk, takeUuidsToAnnounce } from './unused-uuids';
 
-type Done = () => void;
-const nothing: Done = () => undefined;
 /** `settled`: the UUIDs are on disk and announced, or none were needed. */
 type Settled = (settled: boolean) => void;
 
@@ -41,7 +39,7 @@ const inHandshake = (resource: Resource): boolean =>
  * Creates a new current UUID if one is needed, after any handshake has ended. `forced` is for a forced promotion: Inconsistent peers do not
  * take that UUID. `done` is called when the UUID is settled or could not be written, possibly at once.
  */
-export function newCurrentUuid(device: Device, forced: boolean, done: Settled = nothing): void {
+export function newCurrentUuid(device: Device, forced: boolean, done: Settled = () => undefined): void {
   const { resource } = device;
   if (inHandshake(resource))
     return whenState(
@@ -110,10 +108,7 @@ function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
     // A detaching disk may have stored the UUID, but its UUIDs are no longer sent to peers.
     const leaves = error === 0 && device.now.disk < DiskState.Negotiating;
     if (leaves || error !== 0) noteUnannounced(device, superblock.currentUuid, before.currentUuid);
-    if (leaves) {
-      done('failed');
-      return;
-    }
+    if (leaves) return done('failed');
     // A disk is detached only after its last meta-data write has ended, so the superblock can still be rolled back.
     if (error !== 0) {
       Object.assign(superblock, before);

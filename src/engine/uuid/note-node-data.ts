@@ -10,7 +10,7 @@ import { hasOwnData } from '../facts/node-data';
 import { mayHaveEndedResync } from '../facts/absent-disk';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
-import { hasNode, type NodeMask, NO_NODES, nodeBit } from '../node-mask';
+import { hasNode, nodesOf, NO_NODES, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
@@ -67,9 +67,7 @@ function caughtUpWith({ device, uuids, peerNodeId }: PeerDevice): NodeMask {
     bitmapSlot >= 0 &&
     superblock.peers[node]?.bitmapUuid !== 0n &&
     uuids.bitmapUuids[node] === 0n;
-  return device.peerDevices
-    .filter(hasCaughtUp)
-    .reduce((nodes, peer) => nodes | nodeBit(peer.peerNodeId), NO_NODES);
+  return nodesOf(device.peerDevices.filter(hasCaughtUp));
 }
 
 /** A sync target may finish its resync, and take our current UUID, before it learns that we are Ahead. */
@@ -124,10 +122,9 @@ const mayEndResyncUnasked = (change: StateChange, { peerDevice, new: now }: Peer
 /** A peer that was connected when the disk was last in use may have finished a resync that the meta-data do not record. */
 export function noteAttached(device: Device, superblock: Superblock09): void {
   noteBasesLoaded(device, superblock);
-  device.known.mayBeOnCurrent = superblock.peers.reduce(
-    (nodes, slot, node) =>
-      (slot.flags & PeerFlag.CONNECTED) !== 0 && slot.bitmapUuid !== 0n ? nodes | nodeBit(node) : nodes,
-    NO_NODES,
+  device.known.mayBeOnCurrent = nodesWhere(
+    superblock.peers,
+    (slot) => (slot.flags & PeerFlag.CONNECTED) !== 0 && slot.bitmapUuid !== 0n,
   );
   const { resource, exposedUuid } = device;
   if (!resource.usesQuorum || resource.now.role === Role.Primary) return;

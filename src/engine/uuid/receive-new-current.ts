@@ -3,14 +3,14 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { isSyncSource, isSyncTarget, isVerify } from '../facts/derived';
-import { lineageOf, relationTo, sameUuid } from '../model/lineage';
-import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
+import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
+import { outOfSyncBits, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { pauseReading } from '../model/packet-handler';
 import { assumeNewCurrent, type PeerUuids, uuidsOfCurrent } from '../model/peer-uuids';
 import { type CreatedUuid } from '../model/session';
-import { hasNode, MAX_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { hasNode, nodeBit, type NodeMask } from '../node-mask';
 import { noteSentNewUuid } from '../out-of-sync/bitmap-basis';
 import { sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
@@ -36,19 +36,15 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
       if (uuids && !hasNode(weak, peerNodeId)) assumeNewCurrent(uuids, uuid, weak);
     return;
   }
-  if (device.backing === undefined) {
-    setExposedUuid(device, uuid, true);
-    return;
-  }
+  if (device.backing === undefined) return void setExposedUuid(device, uuid, true);
   // We do not get the Primary's writes: if we took its UUID, nothing would show that they are missing here.
   if (device.now.disk < DiskState.UpToDate && hasNode(weak, device.resource.nodeId)) return;
   if (isLeftBehind(peerDevice, weak)) return outdate(device);
   const superblock = superblockOf(device);
   const previous = superblock.currentUuid;
   const got = rotateIntoBitmapSlots(device, weak, connection.lastDagtag);
-  for (let node = 0; node < MAX_NODES; node++) {
+  for (const [node, slot] of superblock.peers.entries()) {
     if (node === device.resource.nodeId || hasNode(weak, node)) continue;
-    const slot = slotOf(superblock, node);
     if (slot.bitmapUuid === 0n || (slot.flags & PeerFlag.HAVE_BITMAP) === 0) continue;
     noteSentNewUuid(device, node);
     setBitmapUuidWithHistory(device, node, uuid);
@@ -109,7 +105,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   // disk.
   const ownPrimary = device.resource.now.role === Role.Primary;
   // The UUID must be new: a disk that was attached after the Primary, then with a disk of its own, created it must not take it.
-  const begins = before === undefined || !sameUuid(before.currentUuid, uuid);
+  const begins = !reportsUuid(peerDevice, uuid);
   const follows =
     device.backing === undefined ? ownPrimary : device.now.disk === DiskState.UpToDate && begins;
   if (primary && follows && peerDevice.now.repl >= ReplicationState.Established) {
@@ -167,9 +163,9 @@ function worksOnUnknownUuid({ device, connection, now, session, uuids }: PeerDev
   return connection.now.peerRole === Role.Primary && !sameUuid(uuid, left) && isUnknownTo(device, uuid);
 }
 /** The Primary still exposes the last UUID that it created. It may have withdrawn that, and attached its disk. */
-function worksOnLast({ uuids }: PeerDevice, begun: readonly CreatedUuid[]): boolean {
+function worksOnLast(primary: PeerDevice, begun: readonly CreatedUuid[]): boolean {
   const last = begun.at(-1);
-  return last !== undefined && uuids !== undefined && sameUuid(uuids.currentUuid, last.uuid);
+  return last !== undefined && reportsUuid(primary, last.uuid);
 }
 /** Records that this node id exists, although the node may never need a bitmap. */
 function noteNode({ device, peerNodeId }: PeerDevice): void {

@@ -3,8 +3,9 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isStable, isSyncTarget, weakNodes } from '../facts/derived';
+import { servesData } from '../facts/node-data';
 import { skippedUuids } from '../facts/unused-uuid';
-import { isAnnounced, sameUuid } from '../model/lineage';
+import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -63,7 +64,8 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     if (has(UUID_FLAG.NEW_DATAGEN)) receiveNewCurrent(peerDevice, received.currentUuid, received.nodeMask);
     if (detectFinishedResyncs(peerDevice)) {
       writeBitmap(device);
-      announceToOthers(peerDevice);
+      for (const other of device.peerDevices)
+        if (other !== peerDevice && other.now.repl > ReplicationState.Off) sendUuids(other, 0n);
     }
     syncMetadata(device);
   } else if (followsPeer(peerDevice)) {
@@ -90,17 +92,14 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
  * The peer sent these UUIDs before it got the one that we created while diskless, and counts as having the new one (engine.md 4.4).
  * Otherwise we would expose the previous UUID again, and our old disk would be treated as current.
  */
-function crossedOurNewUuid({ device, now, uuids }: PeerDevice, received: PeerUuids): boolean {
-  const {
-    exposedUuid,
-    known: { exposedUuidPredecessor },
-  } = device;
+function crossedOurNewUuid(peer: PeerDevice, received: PeerUuids): boolean {
+  const { device, now } = peer;
+  const { exposedUuidPredecessor } = device.known;
   if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
   if (now.repl < ReplicationState.Established || exposedUuidPredecessor === 0n) return false;
   // These UUIDs belong to a disk that the peer is attaching.
   if (now.pdsk <= DiskState.Negotiating) return false;
-  if (uuids === undefined || !sameUuid(uuids.currentUuid, exposedUuid)) return false;
-  return sameUuid(received.currentUuid, exposedUuidPredecessor);
+  return reportsUuid(peer, device.exposedUuid) && sameUuid(received.currentUuid, exposedUuidPredecessor);
 }
 
 /** Records the node ids that the peer knows, ours included: those nodes may need a bitmap some day. */
@@ -158,13 +157,8 @@ function notePeerHasNoBits(peerDevice: PeerDevice): void {
 }
 
 /** A diskless Secondary follows the UUID of its UpToDate peers. */
-function followsPeer({ device, now }: PeerDevice): boolean {
-  return (
-    device.resource.now.role === Role.Secondary &&
-    now.repl >= ReplicationState.Established &&
-    now.pdsk === DiskState.UpToDate
-  );
-}
+const followsPeer = (peer: PeerDevice): boolean =>
+  peer.resource.now.role === Role.Secondary && servesData(peer);
 
 /**
  * The Primary writes without nodes that we, being diskless, still reach. Our vote must not give them quorum later, so we send them the new
@@ -203,13 +197,6 @@ export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): 
     if (other.now.pdsk === DiskState.Diskless) sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
     // That peer still knows our UUID as just created, and would take that value after a resync from here.
     else if (other !== peerDevice) sendUuids(other, 0n);
-  }
-}
-
-function announceToOthers(peerDevice: PeerDevice): void {
-  for (const other of peerDevice.device.peerDevices) {
-    if (other === peerDevice || other.now.repl <= ReplicationState.Off) continue;
-    sendUuids(other, 0n);
   }
 }
 

@@ -3,12 +3,12 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, hasNewerUuidThan } from '../facts/data-trust';
 import { peerMayLackWrites } from '../facts/equal-uuids';
-import { isAnnounced, lineageOf, relationTo, remembers, sameUuid } from '../model/lineage';
+import { isAnnounced, lineageOf, relationTo, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { targetRunOf } from '../model/resync-run';
-import { MAX_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { noteCalledInSync } from '../out-of-sync/bitmap-basis';
 import { forgetCrash, noteMayLackWrites } from './last-writes';
 import { rotateIntoBitmapSlots } from './rotate';
@@ -63,10 +63,9 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   const keepsItsUuid = sameUuid(peerDevice.known.rsStartUuid, uuids.currentUuid);
   pushHistoryOf(device, uuids);
   let behind = NO_NODES;
-  for (let node = 0; node < MAX_NODES; node++) {
-    if (node === device.resource.nodeId) continue;
-    if (!isAnnounced(slotOf(superblock, node))) continue;
-    const { bitmapUuid } = slotOf(superblock, node);
+  for (const [node, slot] of superblock.peers.entries()) {
+    if (node === device.resource.nodeId || !isAnnounced(slot)) continue;
+    const { bitmapUuid } = slot;
     const atSource = node === peerDevice.peerNodeId ? 'in-sync' : readBitmapUuid(uuids.bitmapUuids[node]);
     // The node has the source's UUID or a later one, apart from out-of-sync blocks.
     const differs = atSource === 'differs' && bitmapUuid !== 0n;
@@ -74,7 +73,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     if (isAhead) {
       // The UUID stays out of the history, where it would be treated as older than our new one.
       setBitmapUuid(device, node, 0n);
-    } else if (atSource === 'in-sync' || differs || isOnCurrent(peerDevice, node)) {
+    } else if (atSource === 'in-sync' || differs || isOnCurrent(device.peerDeviceOf(node), uuids)) {
       if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
       noteCalledInSync(device, node);
     } else if (bitmapUuid === 0n && !goesBack && !keepsItsUuid) {
@@ -115,16 +114,11 @@ function isOlderThanOurs({ device, known: { rsStartUuid } }: PeerDevice, uuids: 
 }
 
 /** A connected node whose disk is known to have the source's UUID. A diskless node reports its exposed UUID. */
-function isOnCurrent(peerDevice: PeerDevice, node: number): boolean {
-  const other = peerDevice.device.peerDeviceOf(node);
-  return (
-    other?.uuids !== undefined &&
-    other.now.pdsk >= DiskState.Outdated &&
-    other.now.pdsk !== DiskState.DUnknown &&
-    peerDevice.uuids !== undefined &&
-    sameUuid(other.uuids.currentUuid, peerDevice.uuids.currentUuid)
-  );
-}
+const isOnCurrent = (other: PeerDevice | undefined, source: PeerUuids): boolean =>
+  other !== undefined &&
+  other.now.pdsk >= DiskState.Outdated &&
+  other.now.pdsk !== DiskState.DUnknown &&
+  reportsUuid(other, source.currentUuid);
 
 /** `uuid` is an ancestor of the source's, but none of our bitmap UUIDs: a third node that still has it would look like a split brain. */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {

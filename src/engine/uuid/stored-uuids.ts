@@ -3,7 +3,6 @@
  * makes it dirty; the caller decides when it is written.
  */
 import { DiskState, Role } from '../../control/contract/states';
-import { type Superblock09 } from '../../metadata/superblock-09';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isAnnounced, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
@@ -12,8 +11,6 @@ import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { setExposedUuid } from '../state/exposed-uuid';
 
 const PRIMARY_BIT = 1n;
-
-const isCurrent = ({ currentUuid }: Superblock09, uuid: bigint): boolean => sameUuid(uuid, currentUuid);
 
 /** The primary bit follows the committed role. The exposed UUID follows without a log line, except on an Inconsistent Primary. */
 export function setCurrentUuid(device: Device, uuid: bigint): void {
@@ -41,7 +38,7 @@ export function setBitmapUuid(
 export function setBitmapUuidWithHistory(device: Device, nodeId: number, uuid: bigint): void {
   const previous = slotOf(superblockOf(device), nodeId).bitmapUuid;
   setBitmapUuid(device, nodeId, uuid);
-  if (previous !== 0n) pushHistory(device, previous);
+  pushHistory(device, previous);
 }
 
 /** Adds a peer's history UUIDs and bitmap UUIDs to our history. */
@@ -53,8 +50,7 @@ export function pushHistoryOf(device: Device, { historyUuids, bitmapUuids }: Pee
 export function pushHistory(device: Device, uuid: bigint): void {
   const superblock = superblockOf(device);
   const value = withoutPrimaryBit(uuid);
-  if (value === 0n || value === UUID_JUST_CREATED) return;
-  if (isCurrent(superblock, value)) return;
+  if (value === 0n || value === UUID_JUST_CREATED || sameUuid(value, superblock.currentUuid)) return;
   const { historyUuids } = superblock;
   markDirty(device);
   if (historyUuids[0] === 0n) {
@@ -70,9 +66,8 @@ export function pushHistory(device: Device, uuid: bigint): void {
 
 /** Puts the current UUID into the history, before it is replaced without becoming any node's bitmap UUID. */
 export function rememberCurrent(device: Device): void {
-  const superblock = superblockOf(device);
-  const { historyUuids, currentUuid } = superblock;
-  if (historyUuids.some((uuid) => isCurrent(superblock, uuid))) return;
+  const { historyUuids, currentUuid } = superblockOf(device);
+  if (historyUuids.some((uuid) => sameUuid(uuid, currentUuid))) return;
   if (historyUuids[0] !== 0n) {
     historyUuids.pop();
     historyUuids.unshift(0n);

@@ -155,12 +155,10 @@ export function noteUnannounced(device: Device, uuid: bigint, predecessor: bigin
 
 /** The UUIDs that peers have to go through before the next one, so that a disk which has one of them returns as an ancestor, not as a split brain. */
 export function takeUuidsToAnnounce(device: Device): readonly bigint[] {
-  const {
-    exposedUuid,
-    known: { unannouncedUuid },
-  } = device;
+  const { unannouncedUuid } = device.known;
   const skipped = skippedUuids(device);
-  if (unannouncedUuid === undefined || !sameUuid(unannouncedUuid.predecessor, exposedUuid)) return skipped;
+  if (unannouncedUuid === undefined || !sameUuid(unannouncedUuid.predecessor, device.exposedUuid))
+    return skipped;
   device.known.unannouncedUuid = undefined;
   return skipped.includes(unannouncedUuid.uuid) ? skipped : [unannouncedUuid.uuid, ...skipped];
 }

@@ -6,16 +6,11 @@ import { type PeerDevice } from '../model/objects';
 export function logOwnUuids(peerDevice: PeerDevice, text: string): void {
   const { device } = peerDevice;
   const superblock = device.backing?.superblock;
-  if (superblock === undefined) {
-    logLine(peerDevice, 'info', `${text} exposed data uuid: ${hex16(device.exposedUuid)}`);
-    return;
-  }
-  const bitmap = superblock.peers[peerDevice.peerNodeId]?.bitmapUuid ?? 0n;
-  logLine(
-    peerDevice,
-    'info',
-    `${text} ${uuidFields(superblock.currentUuid, bitmap, superblock.historyUuids)}`,
-  );
+  if (superblock === undefined)
+    return logLine(peerDevice, 'info', `${text} exposed data uuid: ${hex16(device.exposedUuid)}`);
+  const { currentUuid, historyUuids, peers } = superblock;
+  const bitmap = peers[peerDevice.peerNodeId]?.bitmapUuid ?? 0n;
+  logLine(peerDevice, 'info', `${text} ${uuidFields(currentUuid, bitmap, historyUuids)}`);
 }
 
 export function uuidFields(current: bigint, bitmap: bigint, history: readonly bigint[]): string {
