@@ -16,6 +16,7 @@ import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
 import { keepVote } from '../twopc/keep-votes';
 import { isInUse, type ResourceRecord, volumeOf } from './resource-record';
+import { noteMayLackWrites } from '../uuid/last-writes';
 
 /** The previous daemon outdated the peers that it left. Without that knowledge, fencing would suspend I/O for them. */
 function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): void {
@@ -58,6 +59,9 @@ function recallExposedUuids(devices: readonly Device[], record: ResourceRecord):
 export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): void {
   const primaries = resource.connections.filter(({ peerNodeId }) => record.primaries?.includes(peerNodeId));
   for (const connection of primaries) noteFormerConnection(connection, Role.Primary);
+  if (primaries.every(({ options }) => options.protocol === 'C'))
+    for (const device of resource.devices)
+      if (volumeOf(record, device.minor)?.hasAllWrites) noteMayLackWrites(device, false);
   if (primaries.length > 0)
     recallExposedUuids(
       resource.devices.filter(({ options }) => options.intentionalDiskless),

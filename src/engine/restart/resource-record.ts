@@ -24,6 +24,8 @@ export interface VolumeRecord {
   readonly disks: readonly DiskRecord[];
   /** Completed writes may be lost, and no flush has reported that yet. */
   readonly flushFails?: true;
+  /** The disk has every write that it has acknowledged, if only in its cache. */
+  readonly hasAllWrites?: true;
 }
 export interface ResourceRecord {
   readonly snapshot: ResourceSnapshot;
@@ -59,6 +61,7 @@ function volumeRecord(device: Device): VolumeRecord {
     exposedUuid: toHex64(exposedUuid),
     ...(backing && { storedUuid: toHex64(backing.superblockWriter.durable.currentUuid) }),
     disks: backing === undefined ? [] : diskRecords(backing),
+    ...(backing && !device.mayLackWrites && { hasAllWrites: true }),
     ...((isUnreported || resendsOnlyCopy(device)) && { flushFails: true }),
   };
 }

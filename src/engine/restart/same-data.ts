@@ -14,6 +14,7 @@ import { wasRestarted } from '../facts/unflushed-writes';
 import { lineageOf, remembers, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
+import { peerMayLackWrites } from '../facts/equal-uuids';
 
 /** A Primary creates a new current UUID when it loses a peer: the disk may have it and the record not, or the other way round. */
 function isDiskOf(
@@ -65,7 +66,8 @@ export class SameData {
   /** All data have been compared with the record: own disks are attached, and peers serve the other volumes. */
   isVerified({ devices, now }: Resource): boolean {
     const isServed = (device: Device): boolean =>
-      this.isOnOwnDisk(device) || (exposesPeersData(device) && !this.mayLackUnflushed(device));
+      this.isOnOwnDisk(device) ||
+      (exposesPeersData(device) && !this.mayLackUnflushed(device) && !this.awaitsResync(device));
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
@@ -145,6 +147,15 @@ export class SameData {
     return recorded !== undefined && sameUuid(fromHex64(recorded), exposedUuid)
       ? undefined
       : 'a peer has newer data';
+  }
+
+  /** A disk that has lost its cache counts as UpToDate until one that has not resyncs it. A flush would pass over what it lacks. */
+  private awaitsResync({ peerDevices }: Device): boolean {
+    const servers = peerDevices.filter(servesData);
+    const differs = ({ uuids }: PeerDevice): boolean =>
+      servers.some(({ peerNodeId }) => uuids?.bitmapUuids[peerNodeId] !== 0n);
+    const isBehind = (peer: PeerDevice): boolean => peerMayLackWrites(peer) && differs(peer);
+    return this.before.snapshot.info.role === Role.Primary && servers.some(isBehind);
   }
 
   /** The writes that a diskless Primary retained were lost with its daemon. Only a disk that has stayed attached still has them. */

@@ -124,9 +124,14 @@ const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
   chosenAtConnect(peerDevice) !== undefined ||
   hasMoreThanUuidsSay(peerDevice);
 
-/** Under quorum a udrbd Primary compares the copies that it reads from disks with bits between them, until told that the bits are gone. */
+/**
+ * Under quorum a udrbd Primary compares the copies that it reads from disks with bits between them, until told that the bits are gone.
+ * Without a disk it sends no flags that would tell it from a kernel module.
+ */
 const comparesReads = (peer: PeerDevice): boolean =>
-  peer.connection.now.peerRole === Role.Primary && peer.resource.usesQuorum && peerSays(peer, OWN_UUID_FLAGS);
+  peer.connection.now.peerRole === Role.Primary &&
+  peer.resource.usesQuorum &&
+  (peer.now.pdsk === DiskState.Diskless || peerSays(peer, OWN_UUID_FLAGS));
 
 /**
  * A third node that has our current UUID, but blocks that are yet to be resynced to it or from it. Other peers would read "no bitmap UUID"
@@ -140,7 +145,8 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
   const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
   const isNews =
     !hasNode(device.announcedOutOfSync, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
-  if (isAway && isNews && !comparesReads(peer)) return false;
+  const isWanted = comparesReads(peer) || (device.mayLackWrites && peer.resource.usesQuorum);
+  if (isAway && isNews && !isWanted) return false;
   return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
 }
 

@@ -65,7 +65,8 @@ export function loadLastWrites(device: Device, backing: BackingDevice): void {
   const { superblock } = backing;
   const runs = !device.leftCrashed && continuesItsRun(device, backing);
   device.crashedPrimary = (superblock.flags & DeviceFlag.CRASHED_PRIMARY) !== 0 && !runs;
-  device.mayLackWrites = mayLackWrites(superblock) || stoppedUnderPrimary(superblock);
+  device.mayLackWrites =
+    mayLackWrites(superblock) || stoppedUnderPrimary(superblock, device.resource.usesQuorum);
   device.primaryLostQuorum = (superblock.flags & DeviceFlag.PRIMARY_LOST_QUORUM) !== 0;
 }
 
@@ -76,16 +77,16 @@ export function reviewCrash(device: Device, backing: BackingDevice): void {
 
 /**
  * This Secondary crashed while connected to a Primary, and may have lost unflushed writes. A crashed Primary has its own flag, and wins. As
- * in the kernel module, nothing is concluded in a cluster of two disks and a diskless third node.
+ * in the kernel module, nothing is concluded with two disks and a diskless third node, unless they use quorum.
  */
-function stoppedUnderPrimary({ flags, peers, nodeId }: Superblock09): boolean {
+function stoppedUnderPrimary({ flags, peers, nodeId }: Superblock09, usesQuorum: boolean): boolean {
   const isAnother = ({ flags: known }: PeerSlot09, node: number): boolean => node !== nodeId && known !== 0;
   const hasBitmap = ({ flags: known }: PeerSlot09): boolean => (known & PeerFlag.HAVE_BITMAP) !== 0;
   return (
     (flags & DeviceFlag.PRIMARY_IND) !== 0 &&
     (flags & DeviceFlag.CRASHED_PRIMARY) === 0 &&
     peers.some((slot) => (slot.flags & PeerFlag.CONNECTED) !== 0) &&
-    (peers.filter(hasBitmap).length > 1 || peers.filter(isAnother).every(hasBitmap))
+    (usesQuorum || peers.filter(hasBitmap).length > 1 || peers.filter(isAnother).every(hasBitmap))
   );
 }
 

@@ -50,7 +50,8 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
     setBitmapUuidWithHistory(device, node, uuid);
   }
   // Out-of-sync bits on either side mean that a resync is still due, so the flag stays.
-  if (!hasBitsOnEitherSide(peerDevice)) noteMayLackWrites(device, false);
+  if (!device.peerDevices.some((peer) => !hasNode(got, peer.peerNodeId) && hasBitsOnEitherSide(peer)))
+    noteMayLackWrites(device, false);
   setCurrentUuid(device, uuid);
   // We may be resynced to an older UUID before we have all data of this one; the history must identify it as older.
   if (device.now.disk === DiskState.Inconsistent && peerDevice.uuids) pushHistoryOf(device, peerDevice.uuids);

@@ -41,9 +41,14 @@ export function setBitmapUuidWithHistory(device: Device, nodeId: number, uuid: b
   pushHistory(device, previous);
 }
 
-/** Adds a peer's history UUIDs and bitmap UUIDs to our history. */
+/**
+ * Adds a peer's history UUIDs and bitmap UUIDs to our history, oldest first: a full history drops what was added first, and an absent node
+ * most likely has one of the newest. What we lack is decided beforehand, or each dropped UUID would be added again and drop the next.
+ */
 export function pushHistoryOf(device: Device, { historyUuids, bitmapUuids }: PeerUuids): void {
-  for (const uuid of historyUuids) pushHistory(device, uuid);
+  const own = superblockOf(device).historyUuids;
+  const lacking = historyUuids.filter((uuid) => !own.some((entry) => sameUuid(entry, uuid)));
+  for (const uuid of lacking.reverse()) pushHistory(device, uuid);
   for (const uuid of bitmapUuids) if (readBitmapUuid(uuid) === 'behind') pushHistory(device, uuid);
 }
 

@@ -330,6 +330,11 @@ test.each([
     'tiebreaker',
     'manager b; lag a c 18 data,; lag b c 51 control,; mend b; start-service; detach b, until packet 4; reset b a, 200 ms; attach b',
   ],
+  ['three-disks-client-io-error', 'isolate b,; isolate c; heal b d'],
+  [
+    'two-disks-client-both',
+    'luck 52848; load seed=826 writers=4 burst=40 later=6 think=0 eager=0.2 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=40 scatter=0.3 scattered=1; lag a b 0.64 data,; lag c a 2.7 data,; lag c b 8.3,; crash b, until completion 2; wait, 0.51 ms; crash c, until change 1; power-off a, 0.053 ms; up a, 18000 ms',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
