@@ -308,7 +308,6 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
       connection.next.peerRole = announced.role;
     }
   };
-  const beginsAsTarget = attaching || peerDevice.now.repl === ReplicationState.Established;
   const isBehind = staged.pdsk === DiskState.Outdated || staged.pdsk === DiskState.Inconsistent;
   if (isBehind && peerDevice.now.pdsk === DiskState.UpToDate) resource.host.settings.onPeerAway?.(connection);
   // The peer's loss of its disk or its quorum cannot be refused, even if it costs us quorum or our last access to data.
@@ -324,8 +323,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   wakeStateWaiters(resource);
   if (peerDevice.now.repl === ReplicationState.Behind) return followFromBehind(peerDevice, announced.conn);
   tellPeerOfResync(peerDevice, announced);
-  if (beginsAsTarget && peerDevice.now.repl === ReplicationState.WFBitMapT)
-    expectBitmap(connection, [peerDevice]);
+  if (attaching && peerDevice.now.repl === ReplicationState.WFBitMapT) expectBitmap(connection, [peerDevice]);
   return 'ok';
 }
 

@@ -14,7 +14,7 @@ function schedule(resource: Resource): void {
 
 function drain(resource: Resource): void {
   const { transaction } = resource;
-  while (!transaction.deferredHeld) {
+  while (transaction.deferredHolds === 0) {
     const work = transaction.deferred.shift();
     if (work === undefined) return;
     work();
@@ -24,9 +24,9 @@ function drain(resource: Resource): void {
 /** Stops the queue behind the work that is running, until the returned function is called (once). */
 export function holdDeferred(resource: Resource): () => void {
   const { transaction } = resource;
-  transaction.deferredHeld = true;
+  transaction.deferredHolds++;
   return () => {
-    transaction.deferredHeld = false;
+    transaction.deferredHolds--;
     if (transaction.deferred.length > 0) schedule(resource);
   };
 }

@@ -17,6 +17,6 @@ export class TransactionState {
   readonly wakeTask = new SingleTask();
   readonly deferred: DeferredWork[] = [];
   readonly deferredTask = new SingleTask();
-  /** A deferred step waits for something, such as a helper program, and the queue is stopped. */
-  deferredHeld = false;
+  /** How many things a deferred step waits for, such as helper programs. The queue is stopped meanwhile. */
+  deferredHolds = 0;
 }

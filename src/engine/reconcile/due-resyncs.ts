@@ -28,7 +28,7 @@ export interface DueResync {
     | 'find-source'
     /** No disk is UpToDate, and a diskless Primary exposes our UUID: a new handshake makes our disk UpToDate, if it lacks nothing. */
     | 'reconnect'
-    /** We are the source of a resync that the peer has never begun: a new handshake settles it. */
+    /** We are the source of a resync that the peer has never begun, or wait for its bitmap: a new handshake settles it. */
     | 'one-sided';
   /** Milliseconds for which the resync must stay due, since other nodes may make it needless. Infinity: something else has to end first. */
   readonly patience: number;
@@ -56,7 +56,8 @@ export const dueResyncs = (device: Device): DueResync[] => [
 
 /** Under the other protocols the peer's state may wait in a buffer for minutes, and a kernel module does not report every state. */
 const isOneSided = (peer: PeerDevice): boolean =>
-  peer.now.repl === ReplicationState.SyncSource &&
+  (peer.now.repl === ReplicationState.SyncSource ||
+    (peer.now.repl === ReplicationState.WFBitMapT && peer.session.peerBitmap.isAwaited)) &&
   peer.session.lastReplState === ReplicationState.Established &&
   peer.connection.options.protocol === 'C' &&
   peerSays(peer, OWN_UUID_FLAGS);

@@ -1,5 +1,12 @@
 /** What must hold when all faults are over. There are no exceptions for what the kernel module would do. */
-import { DiskState, diskStateName } from '../../control/contract/states';
+import {
+  DiskState,
+  diskStateName,
+  ReplicationState,
+  replicationStateName,
+} from '../../control/contract/states';
+import { outOfSyncBits } from '../../engine/model/meta-data';
+import { type Device } from '../../engine/model/objects';
 import { letterOf } from '../cluster/layout';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
@@ -44,12 +51,29 @@ export function complaints(cluster: ManagedCluster): string[] {
     ...(pending > 0 ? [`a command hangs on ${letter}`] : []),
   ]);
   const service = nodes.some(({ application }) => application.isServing) ? [] : ['nobody serves'];
-  const volumes = disks.flatMap(({ letter, device }) =>
-    (device?.resource.devices ?? [])
-      .filter(({ vnr, now }) => vnr > 0 && now.disk !== DiskState.UpToDate)
-      .map(({ vnr, now }) => `volume ${vnr} of ${letter} stays ${diskStateName(now.disk)}`),
-  );
+  const volumes = disks.flatMap((node) => ofFurtherVolumes(node, disks));
   return [...links, ...states, ...volumes, ...hanging, ...service, ...views];
+}
+
+function ofFurtherVolumes({ letter, device, peers }: ManagedNode, disks: readonly ManagedNode[]): string[] {
+  const ofPeer = (volume: Device, other: ManagedNode): string | string[] => {
+    const peer = volume.peerDeviceOf(other.nodeId);
+    if (peer === undefined) return [];
+    const { repl, pdsk } = peer.now;
+    if (repl !== ReplicationState.Established)
+      return `stays ${replicationStateName(repl)} towards ${other.letter}`;
+    if (!disks.includes(other)) return [];
+    if (pdsk !== DiskState.UpToDate) return `takes ${other.letter} for ${diskStateName(pdsk)}`;
+    return outOfSyncBits(peer) > 0 ? `keeps out-of-sync bits for ${other.letter}` : [];
+  };
+  return (device?.resource.devices ?? [])
+    .filter(({ vnr }) => vnr > 0)
+    .flatMap((volume) =>
+      [
+        ...(volume.now.disk === DiskState.UpToDate ? [] : [`stays ${diskStateName(volume.now.disk)}`]),
+        ...peers.flatMap((other) => ofPeer(volume, other)),
+      ].map((text) => `volume ${volume.vnr} of ${letter} ${text}`),
+    );
 }
 
 /** Of a healthy cluster. */

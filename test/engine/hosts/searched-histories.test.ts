@@ -335,6 +335,10 @@ test.each([
     'two-disks-client-both',
     'luck 52848; load seed=826 writers=4 burst=40 later=6 think=0 eager=0.2 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=40 scatter=0.3 scattered=1; lag a b 0.64 data,; lag c a 2.7 data,; lag c b 8.3,; crash b, until completion 2; wait, 0.51 ms; crash c, until change 1; power-off a, 0.053 ms; up a, 18000 ms',
   ],
+  [
+    'three-disks-linstor',
+    'kill c; idle; detach a; slow-disk c 20,; up c, until c: -> SyncTarget; wait, 1 ms; lag b a 300 data,; attach a, until c: resync-finished; wait, 80 ms; power-off b,; lag b a 0.2,; busy; wait; expect a replication c Established; expect a disk UpToDate',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
